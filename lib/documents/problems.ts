@@ -14,6 +14,8 @@ export function eitherOf(words: readonly string[]): string {
 export interface Problem extends Remark {
   /** Where to look in the file, if not at `path`. */
   readonly at?: KeyPath;
+  /** What the schema found, for callers that add advice. */
+  readonly found?: 'no-value' | 'too-big' | 'text' | 'section' | 'other-type';
 }
 
 /** `issues` must come from a parse with `reportInput`. */
@@ -28,8 +30,15 @@ export function problemsOf(issues: readonly Issue[], root: Shape, prefix: KeyPat
     const branch =
       issue.code === 'invalid_union' ? issue.errors.find((one) => !one.some(isOtherKind)) : undefined;
     if (branch !== undefined) return problemsOf(branch, root, path);
-    return [{ path, text: sentence(issue, shape, String(path.at(-1) ?? '')) }];
+    return [{ path, text: sentence(issue, shape, String(path.at(-1) ?? '')), ...finding(issue) }];
   });
+}
+
+function finding({ code, input }: Issue): Pick<Problem, 'found'> {
+  if (code === 'too_big') return { found: 'too-big' };
+  if (!['invalid_type', 'invalid_value', 'invalid_union'].includes(code) || input === undefined) return {};
+  if (input === null) return { found: 'no-value' };
+  return { found: typeof input === 'string' ? 'text' : isRecord(input) ? 'section' : 'other-type' };
 }
 
 /** `update.deadline: must be …` */

@@ -276,6 +276,7 @@ export {
   type RestartPolicy,
   type RestartReport,
 } from './mesos/restart-labels.js';
+export { earlyExitStatus } from './mesos/early-exit-status.js';
 export { UPLOAD_DIRECTORY, UPLOAD_ID, UPLOAD_LIMITS, hasUpload, uploadUri } from './mesos/upload-uri.js';
 export { PROTOCOL_OF_WORKING_DIRS, WORKING_DIR_LABEL, findWorkingDir } from './mesos/working-dir-label.js';
 export type { NamesQuestion } from './services/agent-questions.js';

@@ -30,8 +30,8 @@ describe('the flags of tepui run --gang', () => {
 
 describe('what tepui run --gang says', () => {
   it('names --mem after a rank was killed for its memory, and only then', () => {
-    assert.match(memoryAdvice('Memory limit exceeded: the limit is 128 MB')!, /--mem/);
-    assert.equal(memoryAdvice('exited with status 137'), null);
+    assert.match(memoryAdvice({ reason: 'REASON_CONTAINER_LIMITATION_MEMORY' })!, /--mem/);
+    assert.equal(memoryAdvice({ reason: 'REASON_COMMAND_EXECUTOR_FAILED' }), null);
   });
 
   it('includes the wait for an unreachable agent, and not when the job runs next', async () => {

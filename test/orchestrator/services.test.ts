@@ -78,6 +78,7 @@ describe('services on a real cluster', () => {
       ({ backoff_until_ms }) => backoff_until_ms > Date.now() + 300_000,
     );
     assert.match(looping.last_failure!.message, /status 3/);
+    assert.deepEqual([again.last_failure!.exit_status, looping.last_failure!.exit_status], [undefined, 3]);
     await Promise.all([client.remove('victim'), client.remove('loop')]);
   });
 

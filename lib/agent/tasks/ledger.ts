@@ -194,8 +194,14 @@ export class TaskLedger {
   }
 }
 
-function restartReport({ count, down, message, sinceMs, waitMs }: RestartState): RestartReport {
-  return { count, down, message, ...(down && waitMs > 0 && { dueMs: sinceMs + waitMs }) };
+function restartReport({ count, down, message, exitStatus, sinceMs, waitMs }: RestartState): RestartReport {
+  return {
+    count,
+    down,
+    message,
+    ...(exitStatus !== undefined && { exitStatus }),
+    ...(down && waitMs > 0 && { dueMs: sinceMs + waitMs }),
+  };
 }
 
 function firstPhase({ waitsForVolumes }: TaskRecord): Phase {

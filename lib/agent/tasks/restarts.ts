@@ -118,6 +118,7 @@ export class Restarts {
       count: (before?.count ?? 0) + 1,
       down: true,
       message: endingStatus(ending).message,
+      ...ownExit(ending),
       failures,
       // An end that nobody saw may be of any age.
       sinceMs: exitMs ?? (ending.kind === 'lost' && !this.seen.has(task) ? 0 : nowMs),
@@ -147,6 +148,11 @@ export class Restarts {
       this.processes.restart(taskProcess(task.record.task));
     }
   }
+}
+
+function ownExit(ending: Ending): Pick<RestartState, 'exitStatus'> {
+  const isOwn = ending.kind === 'exited' && !ending.killed && ending.limitation === undefined;
+  return isOwn && 'exitCode' in ending.exit ? { exitStatus: ending.exit.exitCode } : {};
 }
 
 /** The first failure is made up for at once. */

@@ -33,9 +33,10 @@ function showStatus(context: Context): Promise<number> {
 function statusText(status: ClusterStatus): string {
   const { clusterId, leader, term, trouble, alarms, warnings } = status;
   const cluster = clusterId === null ? 'cluster not formed' : `cluster ${clusterId}`;
-  const why = describeVoters(status);
   // What a group waits for that has not formed has a line of its own.
-  const unled = why === trouble ? 'no leader' : `no leader: ${why}`;
+  const unled = status.members.some(({ voter }) => voter)
+    ? `no leader: ${describeVoters(status)}`
+    : 'no leader';
   const leading = leader === null ? unled : `leader ${leader}`;
   const warned = warnings.map(({ member, text }) => `WARNING  ${member}: ${text}`);
   const more = [

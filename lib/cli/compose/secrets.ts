@@ -24,6 +24,9 @@ export const secretStep: Step = async ({ operator, project }) => {
     const scope = name.startsWith(`${project.group}/`) ? '' : ', for every project that uses it';
     actions.push({
       description: `secret ${name}: ${version === 0 ? 'create' : `set to a new value${scope}`}`,
+      ...(version !== 0 && {
+        hintAfterFailure: `the secret ${name} keeps its new value, which each new instance gets. If that is wrong, correct it and apply again`,
+      }),
       async perform() {
         versions[name] = (await operator.invoke(setSecret, { name, value })).updated_ms;
         return { secretVersions: { ...versions } };

@@ -16,6 +16,8 @@ export interface StepRun {
 export interface Action {
   /** For `diff` and `--dry-run`, and before it is performed: `secret shop/db: set`. */
   readonly description: string;
+  /** Said if a deployment fails afterwards, since nothing undoes the action. */
+  readonly hintAfterFailure?: string;
   /** It is not reached if the masters refuse a dry run of the specs. */
   perform(): Promise<Answers | undefined>;
 }

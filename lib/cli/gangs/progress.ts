@@ -59,7 +59,7 @@ export class GangProgress {
 function describePhase({ gang, count }: JobRun): string | null {
   const { phase, attempt, message, ranks } = gang!;
   if (phase === 'queued')
-    return message === '' ? null : `queued again for attempt ${attempt}, after: ${message}`;
+    return ranks.length === 0 ? null : `queued again for attempt ${attempt}, after: ${message}`;
   if (phase === 'stopping') return `stopping all ranks: ${message}`;
   if (phase !== 'running') return null;
   return `${attempt === 1 ? '' : `attempt ${attempt}: `}running ${count} ${count === 1 ? 'rank' : 'ranks'} on ${hostsText(ranks)}`;

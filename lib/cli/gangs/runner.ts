@@ -122,7 +122,7 @@ export class GangRunner {
         `the files of rank ${tasks[0].rank} stay on its agent for now: \`tepui files list ${tasks[0].taskId}\``,
       );
     this.note(`job ${this.name} ${state}${message === '' ? '' : `: ${message}`}`);
-    const advice = memoryAdvice(failed?.message ?? '');
+    const advice = memoryAdvice(failed ?? {});
     if (advice !== null) this.note(advice);
     return exitStatus;
   }

@@ -32,9 +32,9 @@ export function gangSummary({ gang, count: ranks }: JobRun): string {
     .join(', ');
 }
 
-/** Null unless `failure`, a rank's message, is that of its agent about the memory limit. */
-export function memoryAdvice(failure: string): string | null {
-  return failure.includes('Memory limit exceeded')
+/** Null unless the rank was killed at its memory limit. */
+export function memoryAdvice({ reason }: Pick<JobTask, 'reason'>): string | null {
+  return reason === 'REASON_CONTAINER_LIMITATION_MEMORY'
     ? 'give each rank more memory with --mem, such as --mem 2G'
     : null;
 }

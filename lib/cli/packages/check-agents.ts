@@ -8,6 +8,7 @@ import {
   type Installation,
   type Needs,
 } from '../../packages/index.js';
+import { earlyExitStatus } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { report } from './cluster.js';
@@ -18,8 +19,8 @@ async function refusal(
   faults: AgentCheck['faults'],
 ) {
   const agent = (await operator.agents()).items.find(({ id }) => id === failure.agentId);
-  const status = Number(/\b(?:status|code|with) (\d+)$/.exec(failure.message)?.[1]);
-  const fault = faults.get(status) ?? `cannot run its tasks: ${failure.message}`;
+  const status = failure.exitStatus ?? earlyExitStatus(failure.message);
+  const fault = faults.get(status ?? 0) ?? `cannot run its tasks: ${failure.message}`;
   return new TepuiError(
     'USAGE',
     `the agent ${agent?.name ?? failure.agentId} on ${agent?.hostname} ${fault}`,

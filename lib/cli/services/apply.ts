@@ -10,7 +10,7 @@ import {
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
-import { newJobHints, pullHints, runOnceHints, secretHints } from '../compose/hints.js';
+import { newJobHints, pullHints, runOnceHints } from '../compose/hints.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
@@ -40,7 +40,12 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     return EXIT.done;
   }
   return withOperator(context, async (operator) => {
-    const { index, changes, steps } = await submitFiles(context, operator, files, warnings, dryRun);
+    const {
+      index,
+      changes,
+      steps,
+      hintsAfterFailure = [],
+    } = await submitFiles(context, operator, files, warnings, dryRun);
     const schedules = describeSchedules(
       specs,
       Date.now(),
@@ -72,7 +77,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     if (compose === undefined || context.json) return code;
     const hints = pullHints(changes);
     if (code === EXIT.endedBadly)
-      hints.push(...(await runOnceHints(operator, compose)), ...secretHints(compose, steps));
+      hints.push(...(await runOnceHints(operator, compose)), ...hintsAfterFailure);
     hints.forEach(say);
     return code;
   });
@@ -114,7 +119,9 @@ async function submitFiles(
   { loaded, compose }: SpecFiles,
   warnings: Warnings,
   dryRun: boolean,
-): Promise<ApplyResult & { readonly steps?: readonly string[] }> {
+): Promise<
+  ApplyResult & { readonly steps?: readonly string[]; readonly hintsAfterFailure?: readonly string[] }
+> {
   if (compose === undefined) return submit(context, operator, loaded, warnings, dryRun);
   const prepared = await prepare({ context, operator, project: compose, performs: !dryRun });
   warn(context, warnings.addGeneral(prepared.warnings));
@@ -153,7 +160,8 @@ async function submitFiles(
   });
   const result = await send(project, false);
   await retryFailedJobs(operator, project.group, result.changes);
-  return { ...result, steps };
+  const hintsAfterFailure = prepared.actions.flatMap(({ hintAfterFailure }) => hintAfterFailure ?? []);
+  return { ...result, steps, hintsAfterFailure };
 }
 
 async function sendSpecs(

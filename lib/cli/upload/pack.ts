@@ -19,6 +19,8 @@ export interface Packed {
   readonly files: number;
   /** Paths by the reason for which they were left out. A directory ends with a slash. */
   readonly skipped: ReadonlyMap<string, readonly string[]>;
+  /** An ignore rule has left something out. */
+  readonly hasIgnored: boolean;
 }
 
 type Found = { readonly name: string } & (
@@ -48,7 +50,7 @@ export function formatSize(bytes: number): string {
 }
 
 function pack(given: string, root: string): Packed {
-  const { found, skipped } = walk(given, root);
+  const { found, ...left } = walk(given, root);
   const files = found.filter((one) => one.type === 'File');
   const checkSize = (bytes: number, limit: number, when: string): void => {
     if (bytes <= limit) return;
@@ -71,12 +73,13 @@ function pack(given: string, root: string): Packed {
   });
   const { gzip } = packEntries(entries);
   checkSize(gzip.length, UPLOAD_LIMITS.bytes, 'compressed');
-  return { archive: gzip, files: files.length, skipped };
+  return { archive: gzip, files: files.length, ...left };
 }
 
-function walk(given: string, root: string): { found: Found[]; skipped: Packed['skipped'] } {
+function walk(given: string, root: string): { found: Found[] } & Pick<Packed, 'skipped' | 'hasIgnored'> {
   const found: Found[] = [];
   const skipped = new Map<string, string[]>();
+  let hasIgnored = false;
   const skip = (reason: string, name: string): void => {
     if (!skipped.has(reason)) skipped.set(reason, []);
     skipped.get(reason)!.push(name);
@@ -93,6 +96,7 @@ function walk(given: string, root: string): { found: Found[]; skipped: Packed['s
       const file = path.join(root, name);
       const stat = fs.lstatSync(file);
       const reason = raw.toString() === '.git' ? 'by default' : rules.reasonToSkip(file, stat.isDirectory());
+      hasIgnored ||= reason !== null && name !== '.git';
       if (reason !== null) skip(reason, stat.isDirectory() ? `${name}/` : name);
       else if (stat.isDirectory()) visit(name, rules.enter(file));
       // As in Git, only the executable bit counts.
@@ -108,7 +112,7 @@ function walk(given: string, root: string): { found: Found[]; skipped: Packed['s
     }
   };
   visit('', IgnoreRules.at(root));
-  return { found, skipped };
+  return { found, skipped, hasIgnored };
 }
 
 /** The shortest relative form of a link that stays inside `root`. Agents unpack no other. */

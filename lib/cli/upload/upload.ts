@@ -68,7 +68,7 @@ async function send(
   }
 }
 
-function describePacked(directory: string, { archive, files, skipped }: Packed): string {
+function describePacked(directory: string, { archive, files, skipped, hasIgnored }: Packed): string {
   const lines = [
     `uploading ${files} ${files === 1 ? 'file' : 'files'} of ${directory} (${formatSize(archive.length)} compressed)`,
   ];
@@ -77,10 +77,7 @@ function describePacked(directory: string, { archive, files, skipped }: Packed):
     const more = names.length > SKIPPED_SHOWN ? ` and ${names.length - SKIPPED_SHOWN} more` : '';
     lines.push(`skipped ${reason}: ${shallowFirst.slice(0, SKIPPED_SHOWN).join(', ')}${more}`);
   }
-  if (
-    [...skipped].some(([reason, names]) => reason.startsWith('by ') && names.some((name) => name !== '.git/'))
-  )
-    lines.push(`to send an ignored file, write !NAME in ${OWN_IGNORE_FILE}`);
+  if (hasIgnored) lines.push(`to send an ignored file, write !NAME in ${OWN_IGNORE_FILE}`);
   return lines.map((line) => `tepui: ${printable(line)}\n`).join('');
 }
 

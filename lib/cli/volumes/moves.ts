@@ -89,7 +89,7 @@ function vanished(move: Move): Move {
 async function waitingReason(operator: Operator, { name, state }: Move): Promise<string> {
   if (state !== 'placing') return '';
   const service = await operator.services.get(name).catch(() => null);
-  return service?.waiting.find(({ reason }) => !reason.startsWith('instance '))?.reason ?? '';
+  return service?.waiting.find(({ sinceMs }) => sinceMs > 0)?.reason ?? '';
 }
 
 function duringOutage(error: unknown): null {

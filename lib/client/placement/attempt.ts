@@ -5,7 +5,7 @@ import { DEFAULT_WEIGHT, type Candidates } from './candidates.js';
 import { countTest, countsTasks, describeConstraint } from './constraints.js';
 import type { Bin } from './hosts.js';
 import type { Tallies, Tally } from './tallies.js';
-import type { LeaningRequest, PlacementInput, PlacementRequest, WaitReason } from './types.js';
+import type { LeaningRequest, Obstacle, PlacementInput, PlacementRequest } from './types.js';
 
 /** Below the default of affinities and spreads, so that the strategy only decides between equals. */
 const STRATEGY_WEIGHT = 10;
@@ -93,8 +93,8 @@ export class Attempt {
     return null;
   }
 
-  reasons(): WaitReason[] {
-    const counts = new Map(this.candidates.excluded);
+  reasons(): Obstacle[] {
+    const found = new Map(this.candidates.excluded.map((one) => [one.reason, { ...one }]));
     const short = new Map<string, string>();
     let previous: Bin | null = null;
     for (const bin of this.candidates.bins) {
@@ -104,9 +104,21 @@ export class Attempt {
       const lacking = bin.left.lacking(this.amounts) ?? '';
       if (!short.has(lacking)) short.set(lacking, `not enough ${lacking}`);
       const reason = this.forbidden(bin) ?? this.unavailable(bin) ?? short.get(lacking)!;
-      counts.set(reason, (counts.get(reason) ?? 0) + 1);
+      const known = found.get(reason);
+      if (known !== undefined) known.agents++;
+      else found.set(reason, { reason, agents: 1, ...this.kindOfObstacle(bin, lacking) });
     }
-    return [...counts].map(([reason, agents]) => ({ reason, agents })).sort((a, b) => b.agents - a.agents);
+    return [...found.values()].sort((a, b) => b.agents - a.agents);
+  }
+
+  /** In the order of `forbidden` and `unavailable`. */
+  private kindOfObstacle(bin: Bin, lacking: string): Omit<Obstacle, 'reason' | 'agents'> {
+    if (this.limits.some(({ tally, allows }) => !allows(tally.at(bin.host.index))))
+      return { kind: 'constraint' };
+    if (this.volumes.some((id) => !bin.volumes.has(id))) return { kind: 'volume' };
+    if (this.forbidden(bin) !== null) return { kind: 'rule', agentId: bin.agent.id };
+    if (this.unavailable(bin) === null) return { kind: 'resource', resource: lacking };
+    return bin.isFilled ? { kind: 'resource', resource: 'ports' } : { kind: 'other' };
   }
 
   private unavailable(bin: Bin): string | null {

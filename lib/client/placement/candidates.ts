@@ -1,7 +1,7 @@
 import { fieldOf } from './agent-facts.js';
 import { checkConstraint, describeConstraint, valueTest } from './constraints.js';
 import type { Bin, Host } from './hosts.js';
-import type { Constraint, PlacementRequest } from './types.js';
+import type { Constraint, Obstacle, PlacementRequest } from './types.js';
 
 export const DEFAULT_WEIGHT = 50;
 
@@ -10,8 +10,7 @@ export interface Candidates {
   readonly bins: readonly Bin[];
   /** For each bin: the weights of the affinities that its agent matches. */
   readonly affinity: Float64Array;
-  /** By reason: how many agents are ruled out. */
-  readonly excluded: ReadonlyMap<string, number>;
+  readonly excluded: readonly Obstacle[];
 }
 
 /** Finds candidates once for all requests that ask the same, and tests each constraint once per agent. */
@@ -39,17 +38,19 @@ export class CandidateFinder {
     constraints = [],
     affinities = [],
   }: PlacementRequest): Candidates {
-    const excluded = new Map<string, number>();
+    const excluded: Obstacle[] = [];
     let hosts = agentId === undefined ? [...this.hosts.values()] : [this.hosts.get(agentId) ?? []].flat();
-    if (agentId !== undefined && hosts.length === 0) excluded.set(`no offer from agent ${agentId}`, 1);
+    if (agentId !== undefined && hosts.length === 0)
+      excluded.push({ kind: 'other', reason: `no offer from agent ${agentId}`, agents: 1 });
     if (hosts.some(({ agent }) => agent.id === exceptAgentId)) {
       hosts = hosts.filter(({ agent }) => agent.id !== exceptAgentId);
-      excluded.set('it is there already', 1);
+      excluded.push({ kind: 'other', reason: 'it is there already', agents: 1 });
     }
     for (const constraint of constraints) {
       const passed = hosts.filter(this.test(constraint));
-      if (passed.length < hosts.length)
-        excluded.set(`constraint ${describeConstraint(constraint)}`, hosts.length - passed.length);
+      const agents = hosts.length - passed.length;
+      if (agents > 0)
+        excluded.push({ kind: 'constraint', reason: `constraint ${describeConstraint(constraint)}`, agents });
       hosts = passed;
     }
     const bins = hosts.flatMap((host) =>

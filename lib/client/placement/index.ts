@@ -6,4 +6,4 @@ export { Placer, shapeOf } from './placer.js';
 export { PortSet } from './port-set.js';
 export { stockedHosts, type Stock } from './stocks.js';
 export { Tallies } from './tallies.js';
-export type { LeaningRequest, PlacedTask, PlacementRequest, PlacementRule } from './types.js';
+export type { LeaningRequest, Obstacle, PlacedTask, PlacementRequest, PlacementRule } from './types.js';

@@ -13,7 +13,9 @@ export function place<R extends PlacementRequest>(input: PlacementInput<R>): Pla
   const waiting: Waiting<R>[] = [];
   for (const request of requests.toSorted((a, b) => (b.priority ?? 0) - (a.priority ?? 0))) {
     const choice = placer.place(request);
-    if (choice.bin === undefined) waiting.push({ request, ...choice });
+    if (choice.bin !== undefined) continue;
+    const reasons = choice.reasons.map(({ reason, agents }) => ({ reason, agents }));
+    waiting.push({ request, ...choice, reasons });
   }
 
   const bins = [...hosts.values()].flatMap((host) => [...host.bins.values()]);

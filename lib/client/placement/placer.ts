@@ -3,11 +3,11 @@ import { CandidateFinder } from './candidates.js';
 import type { Bin, Host } from './hosts.js';
 import { Preemption } from './preemption.js';
 import { Tallies } from './tallies.js';
-import type { LeaningRequest, PlacementInput, WaitReason, Waiting } from './types.js';
+import type { LeaningRequest, Obstacle, PlacementInput, Waiting } from './types.js';
 
 export type Choice =
   | { readonly bin: Bin; readonly ports: readonly number[] }
-  | (Omit<Waiting, 'request'> & { readonly bin?: undefined });
+  | (Pick<Waiting, 'preemption'> & { readonly reasons: readonly Obstacle[]; readonly bin?: undefined });
 
 /** Places one request after the other on hosts that have their running tasks already. */
 export class Placer {
@@ -16,7 +16,7 @@ export class Placer {
   private readonly preemption: Preemption | null;
   private readonly plugIns: Required<Pick<PlacementInput, 'fitness' | 'rules'>>;
   /** Until something is assigned, a request fails like an earlier one that asked the same. */
-  private readonly failures: Map<string, readonly WaitReason[]> = new Map();
+  private readonly failures: Map<string, readonly Obstacle[]> = new Map();
 
   constructor(hosts: ReadonlyMap<string, Host>, input: Omit<PlacementInput, 'offers' | 'requests'>) {
     const { running = [], fitness = [], rules = [] } = input;

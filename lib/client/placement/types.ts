@@ -146,6 +146,16 @@ export interface WaitReason {
   readonly agents: number;
 }
 
+/** A reason with what a program needs to tell it from others. */
+export interface Obstacle extends WaitReason {
+  /** `rule`: one of the caller's. */
+  readonly kind: 'constraint' | 'resource' | 'volume' | 'rule' | 'other';
+  /** The one that is lacking. */
+  readonly resource?: string;
+  /** Of a rule: an agent that it has ruled out. */
+  readonly agentId?: string;
+}
+
 export interface Waiting<R extends PlacementRequest = PlacementRequest> {
   readonly request: R;
   /** The most frequent first. Empty if no agent is known. */

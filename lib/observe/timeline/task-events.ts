@@ -101,11 +101,9 @@ function happeningOf(task: TaskView): Happening {
   }
   if (state === RUNNING && name === 'REASON_TASK_CHECK_STATUS_UPDATED')
     return ['checked', 'the result of its check changed'];
-  const saysHow = /exited|signal|SIG[A-Z]/.test(message);
-  const facts = [
-    ...(name === null || name === 'REASON_COMMAND_EXECUTOR_FAILED' ? [] : [wordsOf(name, ' ')]),
-    ...(exit === null || saysHow ? [] : [exitWords(exit)]),
-  ].join(', ');
+  // Without a more specific reason, the agent's message is about how the command ended.
+  const isPlain = name === null || name === 'REASON_COMMAND_EXECUTOR_FAILED';
+  const facts = isPlain ? '' : [wordsOf(name, ' '), ...(exit === null ? [] : [exitWords(exit)])].join(', ');
   const detail = message === '' || facts === '' ? message + facts : `${shortened(message)} (${facts})`;
   return [stateWord(state), facts === '' ? shortened(detail) : detail, severity];
 }

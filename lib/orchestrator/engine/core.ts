@@ -182,6 +182,9 @@ export interface QueueEntry {
 }
 
 export interface AgentRefusal {
+  /** See `AgentRefusal` in orchestrator.proto. */
+  readonly kind: 'constraint' | 'resource' | 'reservation' | 'quota' | 'closed' | 'other';
+  readonly resource?: string | undefined;
   readonly reason: string;
   readonly agents: number;
   /** Some of them. */

@@ -178,6 +178,7 @@ export class Placement {
             { ...request, role: sourceRole(request) },
             hosts.keys(),
             choice.reasons,
+            (agentId) => this.kindOfRule(request, agentId, test),
           );
         };
       }
@@ -233,6 +234,20 @@ export class Placement {
     if (reason !== null) return reason;
     if (priority < (this.cluster.floors.get(agentId) ?? priority)) return KEPT_FOR_PRIORITY;
     return want.reserved === undefined || contains(left, want.reserved) ? null : 'its reservation is in use';
+  }
+
+  /** Which of the rules keeps the request off the agent, in their order. */
+  private kindOfRule(
+    request: Request,
+    agentId: string,
+    beyondQuota: ((pool: Pool) => string | null) | null,
+  ): AgentRefusal['kind'] {
+    const pool = this.pool(agentId)!;
+    if (pool.closed !== null) return 'closed';
+    if (this.ruledOut(request, agentId) === null)
+      return (beyondQuota?.(pool) ?? null) === null ? 'other' : 'quota';
+    const { reserved } = request.want;
+    return reserved === undefined || contains(pool.left, reserved) ? 'other' : 'reservation';
   }
 
   /** Null if quota allows the request anywhere. Otherwise it may still fit into what an agent has reserved for its role. */

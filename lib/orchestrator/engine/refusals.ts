@@ -1,4 +1,4 @@
-import type { LeaningRequest, Placer } from '../../client/placement/index.js';
+import type { LeaningRequest, Obstacle, Placer } from '../../client/placement/index.js';
 import type { AgentRefusal } from './core.js';
 
 const AGENTS_NAMED = 50;
@@ -9,7 +9,8 @@ export function agentRefusals(
   placer: Placer,
   request: LeaningRequest,
   agentIds: Iterable<string>,
-  reasons: readonly Omit<AgentRefusal, 'agentIds'>[],
+  reasons: readonly Obstacle[],
+  kindOfRule: (agentId: string) => AgentRefusal['kind'],
 ): AgentRefusal[] {
   const named = new Map(reasons.map(({ reason }) => [reason, [] as string[]]));
   const asked = request.agentId === undefined ? [...agentIds].slice(0, AGENTS_NAMED) : [request.agentId];
@@ -17,5 +18,11 @@ export function agentRefusals(
     const choice = placer.place({ ...request, agentId });
     if (choice.bin === undefined) named.get(choice.reasons[0]?.reason ?? '')?.push(agentId);
   }
-  return reasons.slice(0, REASONS_KEPT).map((one) => ({ ...one, agentIds: named.get(one.reason)! }));
+  return reasons.slice(0, REASONS_KEPT).map(({ kind, resource, reason, agents, agentId }) => ({
+    kind: kind === 'rule' ? kindOfRule(agentId!) : kind === 'volume' ? 'reservation' : kind,
+    resource,
+    reason,
+    agents,
+    agentIds: named.get(reason)!,
+  }));
 }

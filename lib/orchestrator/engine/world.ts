@@ -47,6 +47,7 @@ export interface Restarts {
   readonly down: boolean;
   /** How it last ended. */
   readonly message: string;
+  readonly exitStatus?: number;
 }
 
 /** A removed agent has no facts. */

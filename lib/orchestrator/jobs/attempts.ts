@@ -26,7 +26,7 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
     outcome: Attempt['outcome'],
     message: string,
     agentOk: boolean | null = null,
-    exitStatus = 0,
+    how: Pick<Attempt, 'exitStatus' | 'reason'> = {},
   ): Verdict => {
     const attempt = { taskId: taskIds[0]!, index, attempt: failures + 1, agentId, hostname, startedMs: atMs };
     // The times of tasks stay ahead after a clock was.
@@ -38,7 +38,7 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
         endedMs,
         outcome,
         message: message.slice(0, LONGEST_MESSAGE),
-        ...(exitStatus > 0 && { exitStatus }),
+        ...how,
       },
       agentOk,
     };
@@ -56,7 +56,7 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
     if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
     if (task.killRequested || task.state === 'TASK_KILLED')
       return ended('failed', killCause(world, record, task));
-    return ended('failed', task.message || task.state, false, exitStatusOf(task));
+    return ended('failed', task.message || task.state, false, howItFailed(task));
   }
   const lostMs = isUnreachable ? (record.lostMs ?? nowMs) : undefined;
   const lostAtMs = lostMs === undefined ? null : endOfDuration(world, lostMs, spec.lostAfter * 1000, nowMs);
@@ -71,10 +71,10 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
   return { kind: 'live', timedOut, lostMs, wakeAtMs: earliest([lostAtMs, timedOut ? null : limitMs]) };
 }
 
-/** As a shell reports it; 0 if it is unknown. */
-function exitStatusOf({ exit }: TaskFacts): number {
-  if (exit === null) return 0;
-  return 'signal' in exit ? 128 + exit.signal : exit.code;
+function howItFailed({ exit, reason }: TaskFacts): Pick<Attempt, 'exitStatus' | 'reason'> {
+  // As a shell reports it.
+  const exitStatus = exit === null ? 0 : 'signal' in exit ? 128 + exit.signal : exit.code;
+  return { ...(exitStatus > 0 && { exitStatus }), ...(reason !== null && { reason }) };
 }
 
 export function killCause(world: World, { agentId, hostname }: TaskRecord, task: TaskFacts): string {

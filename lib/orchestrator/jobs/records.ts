@@ -140,6 +140,8 @@ export interface Attempt {
   readonly message: string;
   /** See `JobTask.exit_status`. */
   readonly exitStatus?: number;
+  /** See `JobTask.reason`. */
+  readonly reason?: string;
 }
 
 /** One index of an open run, from its first launch until it needs no further attempt. */

@@ -34,5 +34,6 @@ export function endedTask(one: Attempt): api.JobTask {
     ended_ms: one.endedMs,
     message: one.message,
     ...(one.exitStatus !== undefined && { exit_status: one.exitStatus }),
+    ...(one.reason !== undefined && { reason: one.reason }),
   };
 }

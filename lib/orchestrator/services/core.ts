@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Step } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { mayStillWrite, stopDisplaced } from '../sharing/instances.js';
@@ -69,7 +70,8 @@ export function stepService(name: string, world: World, nowMs: number): Step {
       rollout.stop(member);
   }
   stopDisplaced(rollout);
-  if (spec.shared) stepSharedVolume(rollout);
+  let volumeWaits: true | undefined;
+  if (spec.shared) volumeWaits = stepSharedVolume(rollout) === 'waits' || undefined;
   else if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
@@ -80,6 +82,7 @@ export function stepService(name: string, world: World, nowMs: number): Step {
     ...advance(rollout),
     signalled,
     backoff: retries.finish(),
+    volumeWaits,
     notes: pass.notes.slice(0, NOTES_KEPT),
   };
   if (JSON.stringify(status) !== JSON.stringify(before))
@@ -96,7 +99,7 @@ export function stepService(name: string, world: World, nowMs: number): Step {
 
 function setNotes(pass: Pass, notes: readonly string[]): void {
   const status = pass.records.status();
-  if (status !== null && status.notes.join() !== notes.join())
+  if (status !== null && !isDeepStrictEqual(status.notes, notes))
     pass.write({ key: pass.records.statusKey, value: { ...status, notes } });
 }
 

@@ -30,7 +30,13 @@ export function unblocked(pass: Pass, desired: DesiredService, status: Status): 
   if (obstacle === null)
     return cleared(desired, {
       ...status,
-      deployment: { ...deployment, state: 'running', message: '', progressMs: pass.nowMs },
+      deployment: {
+        ...deployment,
+        state: 'running',
+        message: '',
+        awaitsInstances: false,
+        progressMs: pass.nowMs,
+      },
     });
   const { message, fails, promotionOf } = obstacle;
   if (!fails) pass.notes.push(message);

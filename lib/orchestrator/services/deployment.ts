@@ -6,6 +6,7 @@ import { tooManyFailures } from './blame.js';
 import { unblocked } from './dependencies.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import {
+  awaitsInstances,
   isHeld,
   isOf,
   wantedInstances,
@@ -36,6 +37,7 @@ export function begin(pass: Pass, desired: DesiredService, before: Status | null
     instances,
     state: last?.hash === hash && !isHeld(last) ? 'running' : 'blocked',
     message: '',
+    awaitsInstances: false,
     startedMs: nowMs,
     finishedMs: 0,
     best: 0,
@@ -122,8 +124,7 @@ function underWay(rollout: Rollout, status: Status): Status {
   // Then nothing is left but to wait for a person, for instances that are stopping, or for `replaceAfter`.
   const isAhead =
     (hasPassed && (rollout.gated || !old.some(isActive))) || awaitsReplacement(pass, spec, deployment);
-  const wasAhead = deployment.state === 'awaiting-promotion' || deployment.message === '';
-  const hasProgressed = available > deployment.best || (wasAhead && !isAhead);
+  const hasProgressed = available > deployment.best || (!isAhead && !awaitsInstances(deployment));
   const counts = spec.shared
     ? 'the volume has no agent yet'
     : `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
@@ -145,6 +146,7 @@ function underWay(rollout: Rollout, status: Status): Status {
   const running = {
     state: 'running',
     message: isAhead ? '' : counts,
+    awaitsInstances: !isAhead,
     best: Math.max(available, deployment.best),
     ...stall,
   } as const;

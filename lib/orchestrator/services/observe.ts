@@ -1,4 +1,5 @@
 // Brings the instances' records in line with their tasks, and finds the failures.
+import type { TaskFacts } from '../engine/world.js';
 import type { Member, Pass } from './pass.js';
 import type { Failure, Instance } from './records.js';
 
@@ -63,10 +64,23 @@ function ended(pass: Pass, member: Member): Failed | null {
   const timeMs = Math.min(stateMs, pass.nowMs);
   return {
     instance: { ...instance, ...streakAfter(pass, instance, 1) },
-    failure: { taskId, agentId, version: instance.version, state, message, timeMs },
+    failure: {
+      taskId,
+      agentId,
+      version: instance.version,
+      state,
+      message,
+      exitStatus: ownExitStatus(culprit),
+      timeMs,
+    },
     times: 1,
     member: null,
   };
+}
+
+function ownExitStatus({ state, reason, exit }: TaskFacts): number | null {
+  const isOwn = state === 'TASK_FINISHED' || reason === 'REASON_COMMAND_EXECUTOR_FAILED';
+  return isOwn && exit !== null && 'code' in exit ? exit.code : null;
 }
 
 function restarted(pass: Pass, member: Member): Failed | null {
@@ -85,6 +99,7 @@ function restarted(pass: Pass, member: Member): Failed | null {
     version: instance.version,
     state: 'TASK_FAILED',
     message: task.restarts!.message,
+    exitStatus: task.restarts!.exitStatus ?? null,
     timeMs: Math.min(task.stateMs, pass.nowMs),
   };
   return { instance: member.instance, failure, times, member };

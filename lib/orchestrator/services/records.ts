@@ -170,6 +170,8 @@ export interface Deployment {
   readonly best: number;
   readonly progressMs: number;
   readonly stalledMs?: number;
+  /** It waited for instances at its last step, so its deadline runs. Read it with `awaitsInstances`. */
+  readonly awaitsInstances?: boolean;
   readonly failures: number;
   /** It failed because a dependency did. It starts no instance, and its version is not to blame. */
   readonly unmet?: true | undefined;
@@ -188,6 +190,13 @@ export function isOf(deployment: Deployment | undefined, desired: DesiredService
   return deployment?.version === desired.version && deployment.instances === wantedInstances(desired);
 }
 
+/** Release 5dbb4db2 has no such field. It gave a running deployment a message only while that waited for instances. */
+export function awaitsInstances(deployment: Deployment): boolean {
+  return (
+    deployment.state !== 'awaiting-promotion' && (deployment.awaitsInstances ?? deployment.message !== '')
+  );
+}
+
 /** No instance of its version may start. */
 export function isHeld({ state, unmet }: Deployment): boolean {
   return state === 'blocked' || (state === 'failed' && unmet === true);
@@ -202,6 +211,8 @@ export interface Failure {
   readonly version: number;
   readonly state: string;
   readonly message: string;
+  /** See `InstanceFailure.exit_status`. Absent from records that an earlier release wrote. */
+  readonly exitStatus?: number | null;
   readonly timeMs: number;
 }
 
@@ -236,7 +247,9 @@ export interface Status {
   readonly autoscale: Scaling | null;
   /** The `signal` digest that a ready instance was last given. */
   readonly signalled?: string | undefined;
-  /** Why instances wait, other than for room on an agent. */
+  /** Of a shared volume: it is being moved, or waits for something other than room on an agent. */
+  readonly volumeWaits?: true | undefined;
+  /** Why instances wait, other than for room on an agent. They are only shown. */
   readonly notes: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 // Services as clients see them, from any master's copy of the state.
-import type { api } from '../../wire/index.js';
+import { earlyExitStatus, type api } from '../../wire/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey, splitOwner, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -98,9 +98,11 @@ export function serviceView(
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
   const shown = { ...facts, problems };
+  const volumeWaits =
+    status?.volumeWaits === true || world.record(partKey(records.key, WAITING_PART)) !== null;
   return {
     spec,
-    status: { ...shown, state: serviceState(shown, desired) },
+    status: { ...shown, state: serviceState(shown, desired, volumeWaits) },
     progressMs: Math.max(desired.updatedMs, progressMs - stalledMs),
   };
 }
@@ -136,12 +138,13 @@ function cancelledView(desired: DesiredService, status: Status | null): Partial<
 function serviceState(
   status: Omit<ServiceView['status'], 'state'>,
   { deleted, spec }: DesiredService,
+  volumeWaits: boolean,
 ): string {
   const { deployment, desired, ready, instances, problems } = status;
   if (deleted) return 'deleting';
   if (status.stop !== undefined) return 'stopped';
   if (deployment?.state !== 'complete') return deployment?.state === 'failed' ? 'failed' : 'deploying';
-  if (spec.shared) return status.waiting.length === 0 ? 'healthy' : 'degraded';
+  if (spec.shared) return volumeWaits ? 'degraded' : 'healthy';
   if (desired === 0) return 'stopped';
   if (problems.some(({ kind }) => kind === 'crash-loop')) return 'crash-looping';
   if (ready >= desired) return 'healthy';
@@ -160,7 +163,7 @@ export function versionVerdicts(records: ServiceRecords): (version: Version) => 
 }
 
 function failureView(world: World, records: ServiceRecords, failure: Failure): api.InstanceFailure {
-  const { taskId, agentId, version, state, message, timeMs } = failure;
+  const { taskId, agentId, version, state, message, timeMs, exitStatus = earlyExitStatus(message) } = failure;
   const host = world.agent(agentId)?.hostname ?? '';
   return {
     task_id: taskId,
@@ -170,6 +173,7 @@ function failureView(world: World, records: ServiceRecords, failure: Failure): a
     version,
     state,
     message,
+    ...(exitStatus !== null && { exit_status: exitStatus }),
     time_ms: timeMs,
     version_ms: records.version(version)?.versionMs ?? 0,
   };
@@ -193,7 +197,9 @@ export function refusalsOf(
   owner: Owner,
 ): Pick<api.ExplainWaitingReply, 'refusals' | 'refused_ms'> {
   const refused = world.record<WaitingRecord>(partKey(owner, WAITING_PART))?.value.refused;
-  const refusals = (refused?.refusals ?? []).map(({ reason, agents, agentIds }) => ({
+  const refusals = (refused?.refusals ?? []).map(({ kind, resource = '', reason, agents, agentIds }) => ({
+    kind,
+    resource,
     reason,
     agents,
     examples: agentIds.map((id) => ({ agent_id: id, host: world.agent(id)?.hostname ?? '' })),

@@ -11,21 +11,26 @@ import { keptSlots, slotFault } from '../services/stateful.js';
 import { spaceOnly, withRoomFor } from './placing.js';
 import { borrowersOf, companionsOf, mounts, sharersIn, volumeSpec } from './users.js';
 
-export function stepSharedVolume(rollout: Rollout): void {
+/** `waits`: for something other than room on an agent. */
+type Progress = 'waits' | 'proceeds';
+
+export function stepSharedVolume(rollout: Rollout): Progress {
   const { pass, spec } = rollout;
   const { world, records } = pass;
-  if (stepMoves(pass, rollout).moving.size > 0) return;
+  if (stepMoves(pass, rollout).moving.size > 0) return 'waits';
   pass.uncounted.add(records.keyOf('slot', 0));
   const slot = keptSlots(pass).find(({ ordinal }) => ordinal === 0);
   if (slot === undefined) return place(rollout);
   const fault = slotFault(pass, spec, slot);
-  if (fault !== null) return void pass.notes.push(`instance 0 ${fault}`);
+  if (fault !== null) return wait(rollout, `instance 0 ${fault}`);
   const holding = holdingOf(world, slot);
   const missing = reserveWant(world, records, spaceOnly(spec), 0, slot);
   const { operations } = grow(spec, missing === null ? holding.volumes : [], slot.role);
-  if (missing === null && operations.length === 0) return publish(rollout, slot);
-  if (!takesTasks(world.agent(slot.agentId)))
-    return void pass.notes.push(`waits for its agent on ${slot.host}`);
+  if (missing === null && operations.length === 0) {
+    publish(rollout, slot);
+    return 'proceeds';
+  }
+  if (!takesTasks(world.agent(slot.agentId))) return wait(rollout, `waits for its agent on ${slot.host}`);
   pass.wants.push(
     missing ?? {
       request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
@@ -33,10 +38,17 @@ export function stepSharedVolume(rollout: Rollout): void {
       grant: () => ({ writes: [], operations }),
     },
   );
+  return 'proceeds';
+}
+
+function wait({ pass }: Rollout, note: string): Progress {
+  pass.notes.push(note);
+  return 'waits';
 }
 
 /** Beside a companion that has a place. If none has, the first by name chooses for all. */
-function place({ pass, spec }: Rollout): void {
+function place(rollout: Rollout): Progress {
+  const { pass, spec } = rollout;
   const { world, records } = pass;
   const companions = companionsOf(world, spec.name, spec.role);
   const others = companions.volumes.slice(1);
@@ -52,7 +64,8 @@ function place({ pass, spec }: Rollout): void {
   if (placed !== undefined)
     pass.wants.push({ ...want, request: { ...want.request, agentId: placed.agentId } });
   else if (first === undefined) pass.wants.push(withRoomFor(world, want, companions));
-  else pass.notes.push(`waiting for the volume ${first} to be placed; see \`tepui explain ${first}\``);
+  else return wait(rollout, `waiting for the volume ${first} to be placed; see \`tepui explain ${first}\``);
+  return 'proceeds';
 }
 
 /** Tells the users, through the slot, that the volume is there, what its limit is, and whether its directory must exist. */

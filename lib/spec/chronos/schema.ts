@@ -5,10 +5,12 @@ import {
   childOf,
   definedKeys,
   isRecord,
+  keyPathOf,
   keyed,
   problemsOf,
   shapeOf,
   type KeyPath,
+  type Problem,
   type Shape,
 } from '../../documents/index.js';
 
@@ -219,6 +221,16 @@ export function unknownKeys(value: unknown, shape: Shape | undefined = shapeOf(j
 
 const MAX_DEPTH = 32;
 
+/** A refusal of a job for the values of its fields. */
+export class FieldsError extends TepuiError {
+  readonly problems: readonly Problem[];
+
+  constructor(problems: readonly Problem[]) {
+    super('INVALID_ARGUMENT', problems.map(keyed).join('; '));
+    this.problems = problems;
+  }
+}
+
 /** Chronos takes null for absent. */
 function withoutNulls(value: unknown, depth: number): unknown {
   if (depth === MAX_DEPTH)
@@ -234,9 +246,9 @@ export function parseChronosJob(json: unknown): ChronosJob {
   const result = job.safeParse(withoutNulls(json, 0), { reportInput: true });
   if (result.success) return result.data;
   const problems = problemsOf(result.error.issues.slice(0, 20), shapeOf(job)).slice(0, 20);
-  throw new TepuiError('INVALID_ARGUMENT', problems.map(keyed).join('; '));
+  throw new FieldsError(problems);
 }
 
 export function refuse(field: string, why: string): never {
-  throw new TepuiError('INVALID_ARGUMENT', `${field}: ${why}`);
+  throw new FieldsError([{ path: keyPathOf(field), text: why }]);
 }

@@ -5,14 +5,13 @@ import {
   coerce,
   definedKeys,
   isRecord,
-  keyPathOf,
   keyed,
   shapeOf,
   type KeyPath,
   type Problem,
 } from '../../documents/index.js';
 import { isChronosJob, translateChronos } from '../chronos/convert.js';
-import { CHRONOS_FIELDS } from '../chronos/schema.js';
+import { CHRONOS_FIELDS, FieldsError } from '../chronos/schema.js';
 import {
   POD_FIELDS,
   appFields,
@@ -164,11 +163,11 @@ function readChronos(content: Record<string, unknown>): Contents {
     return single(checkSpec(input), false, (path) => path, [...chronosWarnings(content), ...warnings]);
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    const problems = error.message.split(/; (?=[\w.]+: )/).map((one): Problem => {
-      const [, field, text = one] = /^([\w.]+): (.*)$/s.exec(one) ?? [];
-      const path = field === undefined ? [] : keyPathOf(field);
-      return { path, text: `${text} (read as a Chronos job, since it has no \`kind: job\`)` };
-    });
+    const found = error instanceof FieldsError ? error.problems : [{ path: [], text: error.message }];
+    const problems = found.map(({ path, text }) => ({
+      path,
+      text: `${text} (read as a Chronos job, since it has no \`kind: job\`)`,
+    }));
     return { found: [], problems };
   }
 }

@@ -77,21 +77,21 @@ export function withHint(problem: Problem, kind: Spec['kind'], content: Record<s
     (kind === 'job' || !isRecord(content[top]))
   )
     return { path: [top], text: restartHint(content[top], kind) };
-  if (top === 'volumes' && below.length === 1 && problem.text.endsWith('not text'))
+  if (top === 'volumes' && below.length === 1 && problem.found === 'text')
     return {
       ...problem,
       text: 'must be a section such as {path: data, size: 10G}. Write SOURCE:PATH under `mounts`',
     };
-  const isNoSection = below.length === 0 && problem.text.startsWith('must be a section');
+  const isNoSection = below.length === 0 && (problem.found === 'text' || problem.found === 'other-type');
   if (isNoSection && top === 'lookups') return { ...problem, text: `${problem.text}, such as {db: shop/db}` };
   if (isNoSection && top === 'onChange')
     return { ...problem, text: `${problem.text}, such as {lookups: signal, secrets: restart}` };
-  if (problem.path.at(-2) === 'envTemplates' && problem.text.endsWith('not a section'))
+  if (problem.path.at(-2) === 'envTemplates' && problem.found === 'section')
     return { ...problem, text: 'begins with {, so it must be in quotes' };
   const isShare = top === 'update' && (below[0] === 'minHealthy' || below[0] === 'maxSurge');
-  if (isShare && problem.text.startsWith('must be at most'))
+  if (isShare && problem.found === 'too-big')
     return { ...problem, text: `${problem.text}. For a number of instances, use ${below[0]}Count` };
-  if (problem.text === 'has no value')
+  if (problem.found === 'no-value')
     return { ...problem, text: `has no value. Empty text, and text that begins with #, must be in quotes` };
   const key = problem.at?.at(-1);
   if (typeof key !== 'string') return problem;

@@ -42,8 +42,8 @@ async function checkAgents(
       service.last_failure?.version === change.version;
     const service = await deployed(change, hasFailed, signal);
     if (!hasFailed(service)) return;
-    const { agent_name: agent, host, message } = service.last_failure!;
-    const fault = faults.find(({ exit_status: status }) => message.endsWith(` ${status}`));
+    const { agent_name: agent, host, message, exit_status: exitStatus } = service.last_failure!;
+    const fault = faults.find(({ exit_status: status }) => status === exitStatus);
     refuse(`the agent ${agent} on ${host} ${fault?.text ?? `cannot run its tasks: ${message}`}`);
   } finally {
     await call('Orchestrator/DeleteService', { name: change.name }, signal);

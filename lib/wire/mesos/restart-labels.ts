@@ -6,10 +6,11 @@ export const RESTART_POLICY_LABEL = 'tepui.restart';
 /** See `Register.protocol` in agent.proto. */
 export const PROTOCOL_OF_RESTARTS = 2;
 
-const [COUNT, DOWN, MESSAGE, DUE] = [
+const [COUNT, DOWN, MESSAGE, EXIT_STATUS, DUE] = [
   'tepui.restarts',
   'tepui.down',
   'tepui.last_exit',
+  'tepui.last_exit_status',
   'tepui.restart_at_ms',
 ];
 /** Characters. Masters keep a task's last status only if it is small. */
@@ -35,6 +36,8 @@ export interface RestartReport {
   readonly down: boolean;
   /** How the process last ended, in the words of a terminal status. */
   readonly message: string;
+  /** Only if it exited by itself, and not of a signal. */
+  readonly exitStatus?: number;
   /** While it is down and backs off: when it starts again, by the agent's clock. */
   readonly dueMs?: number;
 }
@@ -55,12 +58,19 @@ export function findRestartPolicy({ labels }: Pick<mesos.TaskInfo, 'labels'>): R
   }
 }
 
-export function restartReportLabels({ count, down, message, dueMs }: RestartReport): mesos.Labels {
+export function restartReportLabels({
+  count,
+  down,
+  message,
+  exitStatus,
+  dueMs,
+}: RestartReport): mesos.Labels {
   return {
     labels: [
       { key: COUNT, value: String(count) },
       { key: DOWN, value: String(down) },
       { key: MESSAGE, value: Array.from(message).slice(0, LONGEST_MESSAGE).join('') },
+      ...(exitStatus === undefined ? [] : [{ key: EXIT_STATUS, value: String(exitStatus) }]),
       ...(dueMs === undefined ? [] : [{ key: DUE, value: String(Math.round(dueMs)) }]),
     ],
   };
@@ -69,11 +79,13 @@ export function restartReportLabels({ count, down, message, dueMs }: RestartRepo
 export function findRestartReport({ labels }: Pick<mesos.TaskStatus, 'labels'>): RestartReport | null {
   const count = Number(labelValue(labels, COUNT));
   if (!Number.isSafeInteger(count)) return null;
+  const exitStatus = Number(labelValue(labels, EXIT_STATUS));
   const dueMs = Number(labelValue(labels, DUE));
   return {
     count,
     down: labelValue(labels, DOWN) === 'true',
     message: labelValue(labels, MESSAGE) ?? '',
+    ...(Number.isSafeInteger(exitStatus) && { exitStatus }),
     ...(Number.isSafeInteger(dueMs) && { dueMs }),
   };
 }

@@ -7,31 +7,33 @@ import { Refusal, sortOf, type Answer, type Entry, type MarathonRequest } from '
 import { definitionOf, embedsOf, timestamp } from './views.js';
 
 /** Marathon's reasons in its order, with the orchestrator's that each stands for. */
-const FUNNEL: readonly (readonly [string, RegExp | null])[] = [
-  ['UnfulfilledRole', /quota/],
-  ['UnfulfilledConstraint', /^constraint /],
-  ['NoCorrespondingReservationFound', /^(?:its reservation|volume )/],
-  ['AgentMaintenance', /^the agent is /],
-  ['InsufficientCpus', /^not enough cpus$/],
-  ['InsufficientMemory', /^not enough mem$/],
-  ['InsufficientDisk', /^not enough disk$/],
-  ['InsufficientGpus', /^not enough gpus$/],
-  ['InsufficientPorts', /^(?:not enough ports$|port \d)/],
+const FUNNEL: readonly (readonly [name: string, kind: string | null, resource?: string])[] = [
+  ['UnfulfilledRole', 'quota'],
+  ['UnfulfilledConstraint', 'constraint'],
+  ['NoCorrespondingReservationFound', 'reservation'],
+  ['AgentMaintenance', 'closed'],
+  ['InsufficientCpus', 'resource', 'cpus'],
+  ['InsufficientMemory', 'resource', 'mem'],
+  ['InsufficientDisk', 'resource', 'disk'],
+  ['InsufficientGpus', 'resource', 'gpus'],
+  ['InsufficientPorts', 'resource', 'ports'],
   ['DeclinedScarceResources', null],
 ];
 
 /** One that Marathon has no name for stays as it is. */
-function marathonReason(reason: string): string {
-  if (reason.startsWith('constraint ')) return 'UnfulfilledConstraint';
-  return FUNNEL.find(([, pattern]) => pattern?.test(reason))?.[0] ?? reason;
+function marathonReason(refusal: api.AgentRefusal): string {
+  const step = FUNNEL.find(
+    ([, kind, resource = '']) => kind === refusal.kind && resource === refusal.resource,
+  );
+  return step?.[0] ?? refusal.reason;
 }
 
 /** Each step gets the agents that the steps before it have left. */
 function funnelOf(refusals: readonly api.AgentRefusal[], total: number): object[] {
   const counts = new Map(FUNNEL.map(([reason]) => [reason, 0]));
-  for (const { reason, agents } of refusals) {
-    const name = marathonReason(reason);
-    counts.set(name, (counts.get(name) ?? 0) + agents);
+  for (const refusal of refusals) {
+    const name = marathonReason(refusal);
+    counts.set(name, (counts.get(name) ?? 0) + refusal.agents);
   }
   let left = total;
   return [...counts].map(([reason, declined]) => ({
@@ -42,10 +44,10 @@ function funnelOf(refusals: readonly api.AgentRefusal[], total: number): object[
 }
 
 function unusedOffersOf({ refusals, refused_ms }: api.ExplainWaitingReply): object[] {
-  return refusals.flatMap(({ reason, examples }) =>
-    examples.map(({ agent_id, host }) => ({
+  return refusals.flatMap((refusal) =>
+    refusal.examples.map(({ agent_id, host }) => ({
       offer: { id: agent_id, agentId: agent_id, hostname: host, resources: [], attributes: [] },
-      reason: [marathonReason(reason)],
+      reason: [marathonReason(refusal)],
       timestamp: timestamp(refused_ms ?? 0),
     })),
   );

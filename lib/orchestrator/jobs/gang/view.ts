@@ -45,7 +45,8 @@ export function explainGang(
   const { gang, number } = run;
   if (gang.phase === 'stopping') return [`Run ${number} stops all its ranks: ${gang.cause.message}.`];
   if ('ranks' in gang && members.length === 0) {
-    if (gang.message === '') return [];
+    // No attempt has been made yet.
+    if (gang.ranks.length === 0) return [];
     if (isInQueue) return [`Run ${number} is queued again, after: ${gang.message}.`];
     const from = new Date(gang.sinceMs + gang.delaySeconds * 1000).toISOString().replace(/\.\d+/, '');
     return [`Run ${number} starts its ranks again from ${from} on, after: ${gang.message}.`];
