@@ -103,7 +103,7 @@ describe('tepui status', () => {
     const { exitCode, out } = await harness.run('status');
     assert.equal(exitCode, 1);
     assert.match(out, /no leader: 2 of 3 voters reachable \(m1 and m3; m2 refused\)/);
-    assert.match(out, /^m2 {6}unreachable {2}yes {10}- {4}- {5}- {2}m2:2$/m);
+    assert.match(out, /^m2 {6}unreachable {2}yes {10}- {4}- {5}- {2}m2:2 {2}0\.2\.0\+1a2b3c4d$/m);
   });
 
   it('believes the members about a leader that cannot be asked in time', async () => {

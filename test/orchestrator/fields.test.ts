@@ -84,7 +84,7 @@ describe("an agent's refusal", () => {
   }
 
   for (const [more, kind, resource] of [
-    [{ mem: 100_000 }, 'resource', 'mem'],
+    [{ instances: 2, mem: 5000 }, 'resource', 'mem'],
     [{ ports: [{ name: 'http', hostPort: 80 }] }, 'resource', 'ports'],
     [{ constraints: ['rack IS moon'] }, 'constraint', ''],
     [{ instances: 2, constraints: ['hostname UNIQUE'] }, 'constraint', ''],
