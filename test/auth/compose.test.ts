@@ -37,7 +37,7 @@ describe('a Compose project on a cluster with auth', () => {
 
   before(async () => {
     cluster = await SecuredCluster.create(1);
-    await cluster.start();
+    await cluster.startMasters();
     await cluster.put({
       name: 'team',
       rules: [
@@ -48,12 +48,12 @@ describe('a Compose project on a cluster with auth', () => {
     token = await cluster.token('alice', ['team']);
   });
 
-  after(() => cluster.stop());
+  after(() => cluster.remove());
 
   it('is refused at once while the cluster network is off', async () => {
     assert.match((await apply(token, FILE)).stderr, /need the cluster network, which is off. Add `network:/);
     await cluster.kill('m1');
-    await cluster.start({ network: NETWORK });
+    await cluster.startMasters({ network: NETWORK });
   });
 
   it('sets no secret if its specs are refused, or an external secret is missing', async () => {

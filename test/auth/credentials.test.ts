@@ -42,7 +42,7 @@ describe('the credentials that a master takes', () => {
     await once(server.listen(0, '127.0.0.1'), 'listening');
     issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     cluster = await SecuredCluster.create(1);
-    await cluster.start({
+    await cluster.startMasters({
       auth: {
         credentialsFile: cluster.write('credentials', '\u{feff}marathon  s3:cret\r\n\r\nchronos other\r\n'),
         oidc: { issuer, audience: 'tepui' },
@@ -63,7 +63,7 @@ describe('the credentials that a master takes', () => {
 
   after(async () => {
     server.close();
-    await cluster.stop();
+    await cluster.remove();
   });
 
   /** The principal and its policies, or the status of the refusal. */

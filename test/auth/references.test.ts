@@ -52,14 +52,14 @@ describe("references to another team's services and jobs", () => {
 
   before(async () => {
     cluster = await SecuredCluster.create(1);
-    await cluster.start();
+    await cluster.startMasters();
     await cluster.startAgent();
     [a, b, c] = [await team('a'), await team('b'), await team('c')];
     r = await team('r', { actions: ['service.read', 'job.read'], roles: ['b'] });
     await b.services.apply([service('b', 'b-service'), job('b', 'b-job', { manual: true })]);
   });
 
-  after(() => cluster.stop());
+  after(() => cluster.remove());
 
   it('need the right to read their target', async () => {
     await assert.rejects(a!.services.apply([service('a', 'a-service', { dependsOn: ['b-service'] })]), {

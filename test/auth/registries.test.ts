@@ -19,13 +19,13 @@ describe("the agents' trust in a registry", () => {
 
   before(async () => {
     cluster = await SecuredCluster.create(1);
-    await cluster.start();
+    await cluster.startMasters();
     const { cert: ca } = await selfSignedServer('registry.test', Date.now());
     login = { address, manager: '', ca, username: 'tepui', password: 'open-sesame' };
     await cluster.admin.invoke(methods.trustRegistry, login);
   });
 
-  after(() => cluster.stop());
+  after(() => cluster.remove());
 
   it('is not for an operator to change, nor for one who may do all in a role, or all with secrets', async () => {
     for (const caller of [

@@ -61,7 +61,7 @@ describe("the table of a master's routes", () => {
 
   before(async () => {
     cluster = await SecuredCluster.create(1);
-    await cluster.start({ limits: { badCredentialsPerSecond: 100_000 } });
+    await cluster.startMasters({ limits: { badCredentialsPerSecond: 100_000 } });
     client = new Client(cluster.grpc[0]!, credentials.createSsl(cluster.ca.cert), {
       'grpc.enable_http_proxy': 0,
       'grpc.ssl_target_name_override': 'localhost',
@@ -78,7 +78,7 @@ describe("the table of a master's routes", () => {
 
   after(async () => {
     client.close();
-    await cluster.stop();
+    await cluster.remove();
   });
 
   async function overHttp(

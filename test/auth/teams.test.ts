@@ -75,7 +75,7 @@ describe('two teams on three masters', () => {
 
   before(async () => {
     cluster = await SecuredCluster.create(3);
-    await cluster.start({ limits: { badCredentialsPerSecond: 100_000 } });
+    await cluster.startMasters({ limits: { badCredentialsPerSecond: 100_000 } });
     await cluster.startAgent();
     follower = ((await leaderIndex()) + 1) % 3;
     await cluster.put(teamPolicy('a'), teamPolicy('b'));
@@ -95,7 +95,7 @@ describe('two teams on three masters', () => {
 
   after(async () => {
     await Promise.all(frameworks.map((one) => one.framework.close()));
-    await cluster.stop();
+    await cluster.remove();
   });
 
   function reservation(role: string, principal: string) {

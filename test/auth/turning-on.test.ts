@@ -11,13 +11,13 @@ describe('a running cluster without auth', () => {
 
   before(async () => {
     cluster = await SecuredCluster.create(3);
-    await cluster.start({ auth: null });
+    await cluster.startMasters({ auth: null });
     await cluster.startAgent();
   });
 
   after(async () => {
     await scheduler.framework.close();
-    await cluster.stop();
+    await cluster.remove();
   });
 
   async function roll(mode: string): Promise<void> {

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Service } from '../../lib/client/index.js';
-import { FrameworkCluster } from '../frameworks/cluster.js';
-import type { DevClusterOptions } from '../support/dev-cluster.js';
+import { DevCluster, type DevClusterOptions } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { tepui } from '../support/tepui-process.js';
 
@@ -23,16 +22,16 @@ function textOf(file: string): string {
 
 /** A dev cluster on which a test uses packages through the CLI. */
 export class PackageCluster {
-  readonly cluster: FrameworkCluster;
+  readonly cluster: DevCluster;
 
-  private constructor(cluster: FrameworkCluster) {
+  private constructor(cluster: DevCluster) {
     this.cluster = cluster;
   }
 
   /** Each agent has 4 CPUs and 4 GB. */
   static async start(agents: number, options: DevClusterOptions = {}): Promise<PackageCluster> {
-    const cluster = await FrameworkCluster.start(agents, options);
-    chmodSync(cluster.dev.dir, 0o755);
+    const cluster = await DevCluster.start({ agents, respawn: true, ...options });
+    chmodSync(cluster.dir, 0o755);
     return new PackageCluster(cluster);
   }
 
@@ -49,7 +48,7 @@ export class PackageCluster {
   }
 
   private async succeed(args: readonly string[], options: { before?: string } = {}): Promise<string> {
-    const { code, stdout, stderr } = await tepui(args, { env: this.cluster.dev.env, ...options });
+    const { code, stdout, stderr } = await tepui(args, { env: this.cluster.env, ...options });
     if (code !== 0)
       assert.fail(
         `tepui ${args.join(' ')} exited with ${code}:\n${stdout.slice(-4000)}${stderr}${this.taskOutput()}`,
@@ -134,14 +133,14 @@ export class PackageCluster {
       .filter((pid) => /^\d+$/.test(pid))
       .filter((pid) => {
         const variables = textOf(`/proc/${pid}/environ`).split('\0');
-        const ours = variables.some((one) => one.startsWith(`MESOS_SANDBOX=${this.cluster.dev.dir}/`));
+        const ours = variables.some((one) => one.startsWith(`MESOS_SANDBOX=${this.cluster.dir}/`));
         return ours && (taskId === undefined || variables.includes(`TEPUI_TASK_ID=${taskId}`));
       })
       .map(Number);
   }
 
   private taskOutput(): string {
-    const { dir } = this.cluster.dev;
+    const { dir } = this.cluster;
     return readdirSync(dir, { recursive: true, encoding: 'utf8' })
       .filter((file) => /\/std(out|err)$/.test(file))
       .map((file) => ({ file, text: textOf(path.join(dir, file)).slice(-2500) }))

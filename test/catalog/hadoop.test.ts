@@ -27,7 +27,7 @@ describe('hadoop', function () {
   it('installs, and stores a file', async () => {
     const output = await cluster.install('hadoop', `properties=${QUICK.join(',')}`);
     assert.match(output, /^hdfs +hdfs:\/\/127\.0\.0\.1:\d+$/m);
-    const file = path.join(cluster.cluster.dev.dir, 'text');
+    const file = path.join(cluster.cluster.dir, 'text');
     writeFileSync(file, TEXT);
     await cluster.runWithInput(file, 'hadoop', 'dfs', '-put', '-', '/text');
   });

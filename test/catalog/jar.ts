@@ -13,7 +13,7 @@ export async function jarOf(
   program: string,
   ...fetch: readonly string[]
 ): Promise<string> {
-  const directory = path.join(cluster.cluster.dev.dir, program);
+  const directory = path.join(cluster.cluster.dir, program);
   mkdirSync(directory);
   const fetched = await cluster.tepui('catalog', 'fetch', ...fetch, '--software-dir', SOFTWARE_DIR);
   const [, key, archive] = /^(\w+)=(.*)#/m.exec(fetched)!;

@@ -5,7 +5,7 @@ import { createReadStream, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { Program } from '../frameworks/program.js';
+import { Program } from '../support/program.js';
 import { tepui } from '../support/tepui-process.js';
 import { PackageCluster, SOFTWARE_DIR } from './cluster.js';
 
@@ -14,7 +14,7 @@ const FEW_PARTITIONS = 'properties=offsets.topic.num.partitions=3,num.partitions
 
 /** Kafka's VerifiableProducer, which sends 0, 1, 2, … with acks=all, and prints what became of each. */
 async function startProducer(cluster: PackageCluster): Promise<Program> {
-  const { dir } = cluster.cluster.dev;
+  const { dir } = cluster.cluster;
   const fetched = await cluster.tepui('catalog', 'fetch', 'kafka', '--software-dir', SOFTWARE_DIR);
   execFileSync('tar', ['-xf', /^kafka=(.*)#/m.exec(fetched)![1]!, '-C', dir]);
   const config = path.join(dir, 'producer.properties');
@@ -124,7 +124,7 @@ describe('kafka on the ZooKeeper port of a secure cluster', () => {
     await cluster.tepui('install', 'kafka', ...flags, ...settings.flatMap((one) => ['--set', one]));
     assert.equal(downloads.length, 1);
     assert.match(await cluster.tepui('volumes'), /queues/);
-    const input = path.join(cluster.cluster.dev.dir, 'words');
+    const input = path.join(cluster.cluster.dir, 'words');
     writeFileSync(input, WORDS.join('\n'));
     await cluster.runWithInput(input, 'kafka', 'produce', '--topic', 'words');
     assert.deepEqual(await words(), WORDS);
@@ -134,9 +134,9 @@ describe('kafka on the ZooKeeper port of a secure cluster', () => {
     assert.match(await cluster.tepui('tokens'), /package-kafka +package-kafka +valid/);
     const { id } = (await cluster.instances('kafka/broker'))[0]!;
     const token = (await cluster.tepui('exec', id, '--', 'printenv', 'ZOOKEEPER_TOKEN')).trim();
-    const { dev, zooKeeper } = cluster.cluster;
+    const { env, zooKeeper } = cluster.cluster;
     const list = (znode: string) =>
-      tepui(['zk', 'ls', znode, '--servers', zooKeeper], { env: { ...dev.env, TEPUI_TOKEN: token } });
+      tepui(['zk', 'ls', znode, '--servers', zooKeeper], { env: { ...env, TEPUI_TOKEN: token } });
     assert.equal((await list('/package-kafka/brokers/ids')).stdout, '0\n');
     await zk('create', '/other');
     assert.match((await list('/other')).stderr, /NO_AUTH|PERMISSION_DENIED|not allowed|may not/i);

@@ -17,7 +17,7 @@ describe('samza on a secure cluster', function () {
   after(() => cluster.stop());
 
   async function send(...words: readonly string[]): Promise<void> {
-    const file = path.join(cluster.cluster.dev.dir, 'lines');
+    const file = path.join(cluster.cluster.dir, 'lines');
     writeFileSync(
       file,
       words

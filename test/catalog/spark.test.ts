@@ -18,7 +18,7 @@ describe('spark on a secure cluster', function () {
   });
   after(() => cluster.stop());
 
-  const file = (name: string) => path.join(cluster.cluster.dev.dir, 'job', name);
+  const file = (name: string) => path.join(cluster.cluster.dir, 'job', name);
   async function appears(name: string): Promise<void> {
     const failed = async () =>
       (await cluster.cluster.tasks()).find(({ id, state }) => id === submission && state === 'TASK_FAILED');

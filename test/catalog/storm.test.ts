@@ -13,7 +13,7 @@ describe('storm on a secure cluster', function () {
   this.bail(true);
   before(async () => {
     cluster = await PackageCluster.start(1, { secure: true });
-    file = path.join(cluster.cluster.dev.dir, 'sum');
+    file = path.join(cluster.cluster.dir, 'sum');
   });
   after(() => cluster.stop());
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { condaPackage, runTool } from '../frameworks/install.js';
-import { Program } from '../frameworks/program.js';
+import { Program } from '../support/program.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { RELEASE, VERSION, packagesDirectory } from './support/packages.js';
 import { DEPLOY, fileIn, inToolsRoot, offline } from './support/tools.js';

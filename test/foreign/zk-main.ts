@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { startZooKeeper } from './differential/zookeeper-server.js';
 import { eventually } from '../support/eventually.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
+import { startZooKeeper } from './differential/servers.js';
 
 // `tepui zk` on Debian's ZooKeeper: `node dist/test/foreign/zk-main.js [ADDRESS]`. With an address: on the server there.
 

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { DevCluster } from '../support/dev-cluster.js';
+import { PATIENCE_MS } from '../support/program.js';
 import { tepui } from '../support/tepui-process.js';
 import { pipPackage, python } from './install.js';
-import { PATIENCE_MS } from './program.js';
 
 const PACKAGES = ['chronos-python==1.2.1', 'httplib2==0.22.0', 'pyparsing==3.1.4'];
 

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -13,6 +11,7 @@ import { debianPackages } from '../support/debian-packages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
 import { httpGet } from '../support/http-get.js';
+import { Program } from '../support/program.js';
 import { tepui, TepuiProcess } from '../support/tepui-process.js';
 import { runTool } from './install.js';
 
@@ -29,7 +28,7 @@ describe('discovery on a real cluster', () => {
   let cluster: DevCluster;
   let client: ServiceClient;
   let starts: string;
-  const children: ChildProcess[] = [];
+  const children: Program[] = [];
 
   const web = (body: string) => ({
     name: 'shop/web',
@@ -53,7 +52,7 @@ describe('discovery on a real cluster', () => {
   });
 
   after(async () => {
-    for (const child of children) child.kill();
+    for (const child of children) await child.kill();
     client.operator.close();
     await cluster.stop();
   });
@@ -134,7 +133,7 @@ describe('discovery on a real cluster', () => {
       `--web.listen-address=${address}`,
       `--storage.tsdb.path=${cluster.dir}/tsdb`,
     ];
-    const prometheus = spawn('prometheus', flags, { stdio: 'ignore' });
+    const prometheus = new Program('prometheus', flags);
     children.push(prometheus);
     const [target] = await eventually(async () => {
       const { data } = JSON.parse(await httpGet(`http://${address}/api/v1/targets`)) as {
@@ -144,8 +143,7 @@ describe('discovery on a real cluster', () => {
     }, PATIENCE_MS);
     const { service, __meta_tepui_label_team_name: team } = target!.discoveredLabels;
     assert.deepEqual([service, team], ['shop/web', 'shop']);
-    prometheus.kill();
-    await once(prometheus, 'exit');
+    await prometheus.end();
   });
 
   it('rolls ten instances behind HAProxy through two leader kills, with no failed request and never too few', async () => {

@@ -24,12 +24,12 @@ describe('tepui lb on a cluster with auth', () => {
   before(async () => {
     debianPackages('haproxy');
     cluster = await SecuredCluster.create(3);
-    await cluster.start();
+    await cluster.startMasters();
   });
 
   after(async () => {
     await lb.end();
-    await cluster.stop();
+    await cluster.remove();
     scratch.remove();
   });
 

@@ -8,9 +8,9 @@ import { freeAddress } from '../../chaos/cluster/ports.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { MarathonClient, webApp } from '../support/marathon-client.js';
+import { Program } from '../support/program.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 import { condaPackage } from './install.js';
-import { Program } from './program.js';
 
 const POLL_MS = 100;
 

@@ -5,9 +5,9 @@ import { promisify } from 'node:util';
 import { ROOT } from '../docs/pages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { blocksOf } from '../support/document.js';
+import { PATIENCE_MS } from '../support/program.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { pipPackages, python } from './install.js';
-import { PATIENCE_MS } from './program.js';
 
 const PAGE = 'docs/reference/http.md';
 const PACKAGES = ['openapi-python-client==0.29.1', 'openapi-schema-validator==0.9.0'];

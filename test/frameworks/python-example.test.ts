@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
 import { Operator } from '../../lib/client/index.js';
 import { ROOT } from '../docs/pages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { blocksOf } from '../support/document.js';
+import { Program } from '../support/program.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { pipPackage, python } from './install.js';
 
@@ -47,22 +45,21 @@ describe(`the Python framework of ${GUIDE}`, () => {
 
   it('finishes each task once and removes itself, although the leader that serves it is killed', async () => {
     const { leader } = cluster.announcement;
-    const child = spawn('sh', ['-ec', script([cluster.master(leader).grpc, ...cluster.grpcAddresses])], {
-      cwd: work.path,
-      env: { ...process.env, PYTHONPATH: libraries, PATH: `${work.path}/bin:${process.env['PATH']}` },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    const closed = once(child, 'close');
-    let errors = '';
-    child.stderr.on('data', (data: Buffer) => (errors += data.toString()));
-    const lines: string[] = [];
-    for await (const line of createInterface(child.stdout)) {
-      if (lines.push(line) === 1) cluster.signal(leader, 'SIGKILL');
-    }
-    assert.deepEqual(await closed, [0, null], errors);
+    const framework = new Program(
+      'sh',
+      ['-ec', script([cluster.master(leader).grpc, ...cluster.grpcAddresses])],
+      {
+        cwd: work.path,
+        env: { PYTHONPATH: libraries, PATH: `${work.path}/bin:${process.env['PATH']}` },
+      },
+    );
+    await framework.next('');
+    cluster.signal(leader, 'SIGKILL');
+    const { code, stderr: errors } = await framework.whenEnded;
+    assert.equal(code, 0, errors);
     assert.ok(errors.includes(cluster.master(leader).grpc), `it lost its stream: ${errors}`);
     const expected = Array.from({ length: TASKS }, (_, n) => `python-${n} TASK_FINISHED`);
-    assert.deepEqual(lines.sort(), expected.sort());
+    assert.deepEqual(framework.lines.toSorted(), expected.sort());
 
     const operator = new Operator({ addresses: cluster.grpcAddresses });
     const { items } = await operator.frameworks().finally(() => operator.close());

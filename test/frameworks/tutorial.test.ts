@@ -1,24 +1,16 @@
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../docs/pages.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { blocksOf, commandsOf, type Command } from '../support/document.js';
 import { eventually } from '../support/eventually.js';
+import { PATIENCE_MS, Program } from '../support/program.js';
 import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { runTool } from './install.js';
-import { PATIENCE_MS } from './program.js';
 
 const PAGE = 'docs/guides/tutorial.md';
-
-interface Terminal {
-  readonly child: ChildProcess;
-  readonly exitCode: Promise<number | null>;
-  output: string;
-}
 
 /**
  * The page's commands run in an empty home directory, with the `tepui` that they install there from `npm pack`. Only their
@@ -27,7 +19,7 @@ interface Terminal {
 describe(PAGE, () => {
   const offset = suiteOffset(2);
   const home = tempFolder();
-  const staying: Terminal[] = [];
+  const staying: Program[] = [];
   let env: NodeJS.ProcessEnv;
 
   before(async () => {
@@ -35,11 +27,9 @@ describe(PAGE, () => {
     runTool('npm', ['pack', '--silent', '--pack-destination', home.path, ROOT]);
     const prefix = path.join(home.path, 'prefix');
     mkdirSync(prefix);
-    const inherited = Object.entries(process.env).filter(
-      ([name]) => !/^(TEPUI_|XDG_|npm_|PATH$|HOME$)/.test(name),
-    );
+    const unset = Object.keys(process.env).filter((name) => /^(TEPUI|XDG|npm)_/.test(name));
     env = {
-      ...Object.fromEntries(inherited),
+      ...Object.fromEntries(unset.map((name) => [name, undefined])),
       HOME: home.path,
       PATH: [path.join(prefix, 'bin'), path.dirname(process.execPath), '/usr/bin', '/bin'].join(
         path.delimiter,
@@ -56,16 +46,13 @@ describe(PAGE, () => {
   });
 
   after(async () => {
-    for (const { child, exitCode } of staying.toReversed()) {
-      child.kill('SIGINT');
-      await exitCode;
-    }
+    for (const terminal of staying.toReversed()) await terminal.end('SIGINT');
     home.remove();
   });
 
   /** The load balancer and the agent take ports that a second master would have. */
   function withFreePorts(line: string): string {
-    const token = /(?<=join agent .*--token )\S+/.exec(staying[0]?.output ?? '')?.[0] ?? '';
+    const token = /(?<=join agent .*--token )\S+/.exec(staying[0]?.stdout ?? '')?.[0] ?? '';
     return line
       .replace(':5060', `:${5060 + offset()}`)
       .replace(':8080', `:${5150 + offset()}`)
@@ -74,20 +61,15 @@ describe(PAGE, () => {
       .replace(/^tepui join .*/, `$& --set listen.http=127.0.0.1:${5160 + offset()}`);
   }
 
-  function type(line: string): Terminal {
-    const child = spawn('sh', ['-c', `exec 2>&1; exec ${withFreePorts(line)}`], {
+  function type(line: string): Program {
+    return new Program('sh', ['-c', `exec 2>&1 </dev/null; exec ${withFreePorts(line)}`], {
       cwd: home.path,
       env,
-      stdio: ['ignore', 'pipe', 'ignore'],
     });
-    const exitCode = once(child, 'close').then(() => child.exitCode);
-    const terminal = { child, exitCode, output: '' };
-    child.stdout.on('data', (data: Buffer) => (terminal.output += data.toString()));
-    return terminal;
   }
 
   /** The page leaves out lines, and `…` stands for any text within one. */
-  function assertShows({ output }: Terminal, { line, output: shown }: Command): void {
+  function assertShows({ stdout: output }: Program, { line, output: shown }: Command): void {
     const parts = shown.flatMap((text) => text.replace(/\S*AGENT_TOKEN|:5060/g, '…').split('…'));
     let rest = output;
     for (const part of parts.map((text) => text.trim())) {
@@ -102,7 +84,7 @@ describe(PAGE, () => {
       staying.push(terminal);
       return eventually(() => (assertShows(terminal, command), true), PATIENCE_MS);
     }
-    assert.equal(await terminal.exitCode, kind === 'fails' ? 1 : 0, `${command.line}:\n${terminal.output}`);
+    assert.equal(await terminal.exited, kind === 'fails' ? 1 : 0, `${command.line}:\n${terminal.stdout}`);
     assertShows(terminal, command);
     return true;
   }

@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import path from 'node:path';
-import { stringify } from 'yaml';
 import type { Operator } from '../../lib/client/index.js';
 import { diagnosticsService, orchestratorService, type api } from '../../lib/wire/index.js';
 import { eventually } from '../support/eventually.js';
-import { TepuiProcess, type ProcessOptions } from '../support/tepui-process.js';
 
 export const PATIENCE_MS = 90_000;
 
@@ -50,17 +46,4 @@ export function told(
 
 export function apply(operator: Operator, spec: object): Promise<api.ApplyReply> {
   return operator.invoke(orchestratorService.methods.apply, { specs: [{ json: JSON.stringify(spec) }] });
-}
-
-/** A master or an agent with a configuration of the test's own, in `folder`. */
-export function startProcess(
-  kind: 'master' | 'agent',
-  folder: string,
-  config: { readonly id: string; readonly [key: string]: unknown },
-  options: ProcessOptions = {},
-): TepuiProcess {
-  const file = path.join(folder, `${config.id}.yaml`);
-  const listen = kind === 'agent' ? { listen: { http: '127.0.0.1:0' } } : {};
-  writeFileSync(file, stringify({ dataDir: path.join(folder, config.id), ...listen, ...config }));
-  return new TepuiProcess([kind, '--config', file], options);
 }

@@ -48,7 +48,7 @@ describe("apply's warnings and guards on a cluster", () => {
   async function tepui(argv: readonly string[], more: Partial<CliIo> = {}): Promise<Finished> {
     const harness = new Harness();
     harness.input = 'value';
-    Object.assign(harness.env, cluster.dev.env, { TEPUI_TOKEN: cluster.adminToken, TEPUI_TIMEOUT: '60' });
+    Object.assign(harness.env, cluster.env, { TEPUI_TOKEN: cluster.adminToken, TEPUI_TIMEOUT: '60' });
     const exitCode = await main(argv, { ...harness.io, ports: systemPorts, ...more });
     return { exitCode, out: harness.out, err: harness.err };
   }
@@ -60,13 +60,14 @@ describe("apply's warnings and guards on a cluster", () => {
   const heads = ({ err }: Pick<Finished, 'err'>): string[] =>
     [...err.replaceAll(file, 'FILE').matchAll(/^warning: FILE: line \d+(?:: [\w.]+(?=: ))?/gm)].map(String);
   const BOTH = ['warning: FILE: line 4: schedule', 'warning: FILE: line 5: secrets.PASSWORD'];
-  const jobs = async (): Promise<string[]> => (await cluster.admin.jobs.list()).items.map(({ name }) => name);
+  const jobs = async (): Promise<string[]> =>
+    (await cluster.operator.jobs.list()).items.map(({ name }) => name);
   const services = async (prefix: string): Promise<string[]> =>
-    (await cluster.admin.services.list({ prefix })).items.flatMap(({ name, state }) =>
+    (await cluster.operator.services.list({ prefix })).items.flatMap(({ name, state }) =>
       state === 'deleting' ? [] : name,
     );
   const http = (route: string, body: object): ReturnType<GuardedCluster['request']> =>
-    cluster.request(`https://${cluster.dev.master('m1').http}${route}`, { token: cluster.adminToken, body });
+    cluster.request(`https://${cluster.master('m1').http}${route}`, { token: cluster.adminToken, body });
 
   it('--validate and --dry-run show warnings and the schedule, and --strict changes nothing', async () => {
     for (const [flags, exitCode, warnings] of [
@@ -91,12 +92,12 @@ describe("apply's warnings and guards on a cluster", () => {
 
   it('the SDK and the JSON API give warnings, and strict refuses them', async () => {
     const spec = { kind: 'job', name: 'api', command: 'run', secretFiles: { key: '/absent' } } as const;
-    const { warnings } = await cluster.admin.services.apply([spec], { dryRun: true });
+    const { warnings } = await cluster.operator.services.apply([spec], { dryRun: true });
     assert.deepEqual(
       warnings.map(({ name, key }) => [name, key]),
       [['api', 'secretFiles.key']],
     );
-    await assert.rejects(cluster.admin.services.apply([spec], { strict: true }), {
+    await assert.rejects(cluster.operator.services.apply([spec], { strict: true }), {
       code: 'INVALID_ARGUMENT',
       message: /^job api: secretFiles.key: there is no secret absent/,
     });
@@ -132,14 +133,11 @@ describe("apply's warnings and guards on a cluster", () => {
   it("Docker's parameters in Marathon's API need the rights of their keys, and `services show` warns of the others", async () => {
     const put = async (key: string, value: string): Promise<number> => {
       const container = { docker: { image: 'app', parameters: [{ key, value }] } };
-      const response = await cluster.open(
-        `https://${cluster.dev.master('m1').http}/v2/apps/moved?force=true`,
-        {
-          method: 'PUT',
-          token: team,
-          body: { role: 'team', user: 'nobody', instances: 0, container },
-        },
-      );
+      const response = await cluster.open(`https://${cluster.master('m1').http}/v2/apps/moved?force=true`, {
+        method: 'PUT',
+        token: team,
+        body: { role: 'team', user: 'nobody', instances: 0, container },
+      });
       return response.resume().statusCode!;
     };
     assert.equal(await put('label', 'a=b'), 201);
@@ -273,7 +271,7 @@ describe("apply's warnings and guards on a cluster", () => {
     }
     const ask = async (question: string): Promise<string> => {
       assert.match(question, /:\n {2}service p\/old\nDelete it\?/);
-      await cluster.admin.services.apply([{ name: 'p/meanwhile', command: 'run', instances: 0 }]);
+      await cluster.operator.services.apply([{ name: 'p/meanwhile', command: 'run', instances: 0 }]);
       return 'yes';
     };
     await apply(idle('p/new'), ['--prune'], { ask });
@@ -300,7 +298,7 @@ describe("apply's warnings and guards on a cluster", () => {
   it("Marathon's API changes it with abandonVolumes, and not with force", async () => {
     const put = async (containerPath: string, query: string): Promise<number> => {
       const container = { volumes: [{ containerPath, mode: 'RW', persistent: { size: 1 } }] };
-      const response = await cluster.open(`https://${cluster.dev.master('m1').http}/v2/apps/store?${query}`, {
+      const response = await cluster.open(`https://${cluster.master('m1').http}/v2/apps/store?${query}`, {
         method: 'PUT',
         token: cluster.adminToken,
         body: { cmd: 'run', instances: 0, container },
@@ -334,7 +332,7 @@ describe("apply's warnings and guards on a cluster", () => {
   it('install does not warn of the secrets that it is about to store', async () => {
     const secrets = { A: 'packages/demo/zookeeper-token', B: 'absent' };
     const specs = [parseSpec({ name: 'demo/zk', command: 'run', secrets })];
-    const { warnings } = await cluster.admin.services.apply(specs, { dryRun: true });
+    const { warnings } = await cluster.operator.services.apply(specs, { dryRun: true });
     const shown = installationWarnings({ name: 'demo' }, specs, warnings);
     assert.deepEqual(
       [warnings.length, shown.map(({ message }) => message.split(': ')[1])],
@@ -356,8 +354,8 @@ describe("apply's warnings and guards on a cluster", () => {
     demo('other');
     assert.match((await tepui(['upgrade', 'demo'])).err, /without the data in data,/);
     assert.equal((await tepui(['upgrade', 'demo', '--abandon-volumes'])).exitCode, 0);
-    const { spec } = await cluster.admin.services.get('demo/store');
-    const { warnings } = await cluster.admin.services.apply([spec!], { dryRun: true });
+    const { spec } = await cluster.operator.services.get('demo/store');
+    const { warnings } = await cluster.operator.services.apply([spec!], { dryRun: true });
     assert.match(warnings[0]!.message, /from manager "package:demo" to no manager.*`tepui upgrade`/);
     await apply(idle('demo/agent-check'), ['--manager', 'theirs']);
     assert.match((await tepui(['upgrade', 'demo'])).err, /agent-check exists and is not of this package/);

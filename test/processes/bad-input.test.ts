@@ -196,7 +196,7 @@ describe('bad input', function () {
       let other: DevCluster;
       before(async () => {
         await Promise.all([
-          cluster.end('SIGINT'),
+          cluster.stop(),
           DevCluster.start({ masters: 3, agents: 0 }).then((started) => (other = started)),
         ]);
       });

@@ -8,10 +8,10 @@ import { json } from 'node:stream/consumers';
 import { freeAddress } from '../../chaos/cluster/ports.js';
 import { Operator } from '../../lib/client/index.js';
 import type { mesos } from '../../lib/wire/index.js';
-import { PATIENCE_MS, apply, found, gone, startProcess, told } from '../observe/support.js';
+import { PATIENCE_MS, apply, found, gone, told } from '../observe/support.js';
 import { eventually } from '../support/eventually.js';
+import { LoopbackCluster } from '../support/loopback-cluster.js';
 import { Subscription } from '../support/mesos-client.js';
-import { tempFolder } from '../support/temp-folder.js';
 import { tepui, type TepuiProcess } from '../support/tepui-process.js';
 
 interface Span {
@@ -27,12 +27,11 @@ interface Export {
 
 describe('a master with traces, and two agents with health checks', function () {
   this.timeout(3 * PATIENCE_MS);
-  let folder: ReturnType<typeof tempFolder>;
+  let cluster: LoopbackCluster;
   let operator: Operator;
   let [grpc, http] = ['', ''];
   let master: TepuiProcess;
   let startMaster: () => TepuiProcess;
-  const agents: TepuiProcess[] = [];
   const spans: Span[] = [];
   const collector = createServer((request, response) => {
     void json(request).then((body) => {
@@ -42,7 +41,7 @@ describe('a master with traces, and two agents with health checks', function () 
       response.end('{}');
     });
   });
-  const sick = (id: string): string => path.join(folder.path, `${id}-is-sick`);
+  const sick = (id: string): string => path.join(cluster.dir, `${id}-is-sick`);
   const modes = (wanted: string): Promise<boolean> =>
     eventually(
       async () =>
@@ -55,13 +54,13 @@ describe('a master with traces, and two agents with health checks', function () 
     );
 
   before(async () => {
-    folder = tempFolder();
+    cluster = new LoopbackCluster();
     await once(collector.listen(0, '127.0.0.1'), 'listening');
     [grpc, http] = [await freeAddress(), await freeAddress()];
     const peer = await freeAddress();
     const traces = { endpoint: `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces` };
     startMaster = () =>
-      startProcess('master', folder.path, {
+      cluster.launch('master', {
         id: 'm1',
         members: { m1: peer },
         listen: { grpc, http, peer, zookeeper: 'off' },
@@ -70,7 +69,7 @@ describe('a master with traces, and two agents with health checks', function () 
     master = startMaster();
     for (const id of ['a1', 'a2']) {
       const disk = { command: `! cat ${sick(id)}`, intervalMs: 200 };
-      agents.push(startProcess('agent', folder.path, { id, masters: [grpc], healthChecks: { disk } }));
+      cluster.launch('agent', { id, masters: [grpc], healthChecks: { disk } });
     }
     operator = new Operator({ addresses: [grpc], timeoutMs: PATIENCE_MS });
     await modes('a1 active, a2 active');
@@ -78,10 +77,8 @@ describe('a master with traces, and two agents with health checks', function () 
 
   after(async () => {
     operator.close();
-    await Promise.all(agents.map((agent) => agent.end('SIGINT')));
-    await master.end();
+    await cluster.remove();
     collector.close();
-    folder.remove();
   });
 
   it('rescinds the offers of a failing host, and says why in agents, explain and doctor', async () => {

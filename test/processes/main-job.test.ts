@@ -36,7 +36,7 @@ describe('the main job', function () {
 
   afterEach(async () => {
     operator.close();
-    await cluster.end('SIGINT');
+    await cluster.stop();
   });
 
   async function running(): Promise<TaskSummary[]> {
@@ -86,10 +86,8 @@ describe('the main job', function () {
       await eventually(async () => (await longTasks()).length === 4, LIMIT_MS);
       const pids = [...taskPids(cluster), ...processesMentioning(cluster.dir).map(({ pid }) => pid)];
       assert.ok(pids.length >= 11, `masters, agents, holders, sample and tasks: ${pids.length}`);
-      const ended = new Promise((resolve) => cluster.process.once('exit', resolve));
       const begun = Date.now();
-      cluster.process.kill(how === 'Ctrl-C' ? 'SIGINT' : 'SIGKILL');
-      await ended;
+      await cluster.process.end(how === 'Ctrl-C' ? 'SIGINT' : 'SIGKILL');
       await eventually(() => pids.every((pid) => !isAlive(pid)), LIMIT_MS);
       assert.deepEqual(processesMentioning(cluster.dir), []);
       assert.ok(Date.now() - begun < LIMIT_MS, `took ${Date.now() - begun} ms`);

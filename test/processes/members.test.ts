@@ -8,7 +8,7 @@ describe('processes: who is in the group', function () {
   let group: GrowingGroup;
 
   afterEach(async () => {
-    await group.end();
+    await group.remove('SIGKILL');
   });
 
   it('grows from one to three to five and back under load, and every write is acknowledged and kept', async () => {
@@ -54,7 +54,7 @@ describe('processes: who is in the group', function () {
     const writers = new Writers(group.addresses, 1);
     try {
       await group.processes.get('m2')!.end('SIGKILL');
-      rmSync(group.place('m2').folder, { recursive: true });
+      rmSync(group.dataDir('m2'), { recursive: true });
       group.startWith('m2', 'used.up', 'm3');
       await group.untilVoters('m1', 'm2', 'm3');
       await group.processes.get('m1')!.end('SIGKILL');
@@ -71,7 +71,7 @@ describe('processes: who is in the group', function () {
     group = await GrowingGroup.of(['m1', 'm2', 'm3']);
     for (const id of ['m2', 'm3']) await group.join(id, 'm1');
     await group.untilVoters('m1', 'm2', 'm3');
-    const { folder } = group.place('m2');
+    const folder = group.dataDir('m2');
     await group.processes.get('m2')!.end();
     cpSync(folder, `${folder}-aside`, { recursive: true });
     rmSync(folder, { recursive: true });

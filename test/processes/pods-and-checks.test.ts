@@ -29,7 +29,7 @@ describe('pods and checks', function () {
   this.timeout(300_000);
   let cluster: OperatedCluster;
 
-  const flag = (name: string): string => path.join(cluster.dev.dir, name);
+  const flag = (name: string): string => path.join(cluster.dir, name);
   const until = (file: string): string => `until test -e ${file}; do sleep 0.05; done`;
   const heard = (id: string, holds: (status: mesos.TaskStatus) => boolean): Promise<mesos.TaskStatus> =>
     eventually(
@@ -126,7 +126,7 @@ describe('pods and checks', function () {
   });
 
   it('reports the results of HTTP and TCP checks', async () => {
-    const port = Number(cluster.dev.announcement.masters[0]!.http!.split(':').at(-1));
+    const port = Number(cluster.announcement.masters[0]!.http!.split(':').at(-1));
     const running = await run('checked', 'sleep 600', {
       check: { type: 'HTTP', http: { port, path: '/no-such-page' }, ...OFTEN },
       health_check: { type: 'TCP', tcp: { port }, ...OFTEN },

@@ -1,39 +1,21 @@
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Operator } from '../../lib/client/index.js';
-import { DevCluster, TEPUI } from '../support/dev-cluster.js';
+import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { TepuiProcess } from '../support/tepui-process.js';
 
 const LIMIT_MS = 30_000;
 
-class Command {
-  out = '';
-  readonly exited: Promise<number | null>;
-  private readonly child: ChildProcess;
-
-  constructor(cluster: DevCluster, ...argv: string[]) {
-    const masters = cluster.grpcAddresses.join(',');
-    const env = { ...process.env, TEPUI_MASTERS: masters };
-    this.child = spawn(process.execPath, [TEPUI, ...argv], { env, stdio: ['ignore', 'pipe', 'inherit'] });
-    this.child.stdout?.on('data', (data: Buffer) => (this.out += data.toString()));
-    this.exited = new Promise((resolve) => this.child.once('close', resolve));
-  }
-
-  interrupt(): void {
-    this.child.kill('SIGINT');
-  }
-
-  running(): number {
-    return this.out.split('\n').filter((line) => line.includes('"TASK_RUNNING"')).length;
-  }
-
-  get last(): unknown {
-    return JSON.parse(this.out.trim().split('\n').at(-1) ?? 'null');
-  }
+function command(cluster: DevCluster, ...argv: string[]): TepuiProcess {
+  return new TepuiProcess(argv, { env: cluster.env });
 }
+
+const running = ({ lines }: TepuiProcess): number =>
+  lines.filter((line) => line.includes('"TASK_RUNNING"')).length;
+const last = ({ lines }: TepuiProcess): unknown => JSON.parse(lines.at(-1) ?? 'null');
 
 describe('tepui run on a real cluster', function () {
   this.timeout(120_000);
@@ -55,7 +37,7 @@ describe('tepui run on a real cluster', function () {
 
   it('runs every instance once and exits 0, while the leader is killed', async () => {
     const script = `echo run >> ${folder}/$TEPUI_TASK_ID; sleep 3`;
-    const run = new Command(
+    const run = command(
       cluster,
       'run',
       '--name',
@@ -68,18 +50,18 @@ describe('tepui run on a real cluster', function () {
       '-c',
       script,
     );
-    await eventually(() => run.running() >= 5, LIMIT_MS);
+    await eventually(() => running(run) >= 5, LIMIT_MS);
     const { leader } = await operator.status();
     cluster.signal(leader ?? '', 'SIGKILL');
     assert.equal(await run.exited, 0);
-    assert.deepEqual(run.last, { finished: 20, failed: 0, lost: 0 });
+    assert.deepEqual(last(run), { finished: 20, failed: 0, lost: 0 });
     const files = readdirSync(folder);
     assert.equal(files.length, 20);
     for (const file of files) assert.equal(readFileSync(path.join(folder, file), 'utf8'), 'run\n', file);
   });
 
   it('exits 1 when a task fails, and launches it again with --retry', async () => {
-    const run = new Command(
+    const run = command(
       cluster,
       'run',
       '--name',
@@ -93,13 +75,13 @@ describe('tepui run on a real cluster', function () {
       'exit 3',
     );
     assert.equal(await run.exited, 1);
-    assert.match(run.out, /"task":"bad-0","state":"TASK_FAILED"/);
-    assert.match(run.out, /"task":"bad-0\.1","state":"TASK_FAILED"/);
-    assert.deepEqual(run.last, { finished: 0, failed: 1, lost: 0 });
+    assert.match(run.stdout, /"task":"bad-0","state":"TASK_FAILED"/);
+    assert.match(run.stdout, /"task":"bad-0\.1","state":"TASK_FAILED"/);
+    assert.deepEqual(last(run), { finished: 0, failed: 1, lost: 0 });
   });
 
   it('kills its tasks and removes its framework at Ctrl-C, and exits 130', async () => {
-    const run = new Command(
+    const run = command(
       cluster,
       'run',
       '--name',
@@ -111,8 +93,8 @@ describe('tepui run on a real cluster', function () {
       'sleep',
       '1000',
     );
-    await eventually(() => run.running() === 3, LIMIT_MS);
-    run.interrupt();
+    await eventually(() => running(run) === 3, LIMIT_MS);
+    run.child.kill('SIGINT');
     assert.equal(await run.exited, 130);
     await eventually(async () => {
       const { items } = await operator.tasks();

@@ -44,7 +44,7 @@ describe('secrets', function () {
   let cluster: OperatedCluster;
 
   function cli(command: string, ...args: string[]): Promise<Ending> {
-    const env = { TEPUI_MASTERS: cluster.dev.grpcAddresses.join(), TEPUI_TIMEOUT: '60' };
+    const env = { TEPUI_MASTERS: cluster.grpcAddresses.join(), TEPUI_TIMEOUT: '60' };
     return tepui([...command.split(' '), ...args], { env, before: `exec < ${scratch.path}/input` });
   }
 
@@ -69,7 +69,7 @@ describe('secrets', function () {
   });
 
   it('reach a task as a variable and as a file, whole or by key, also after a failover', async () => {
-    await cluster.killLeader();
+    await cluster.startFailover();
     const whole = await run('whole', using(`${HAS_VARIABLE} && ${HAS_FILE}`));
     assert.equal(whole.state, 'TASK_FINISHED', whole.message);
     const keyed = await run('keyed', using(HAS_VARIABLE, { name: '/team/json', key: 'password' }));
@@ -137,7 +137,7 @@ describe('secrets', function () {
     });
 
     it('are in no data directory, snapshot, log line, listing or sandbox', async () => {
-      const snapshot = await cli('snapshot save', path.join(cluster.dev.dir, 'backup'));
+      const snapshot = await cli('snapshot save', path.join(cluster.dir, 'backup'));
       assert.equal(snapshot.code, 0, snapshot.stderr);
       const listings = [
         (await cli('secrets', '--json')).stdout,
@@ -147,17 +147,15 @@ describe('secrets', function () {
         JSON.stringify(cluster.updates),
       ];
       assert.match(listings[0]!, /"name":"team\/db"/);
-      fs.writeFileSync(path.join(cluster.dev.dir, 'listings'), listings.join('\n'));
+      fs.writeFileSync(path.join(cluster.dir, 'listings'), listings.join('\n'));
       // The search sees what is stored in the clear.
-      const named = filesContaining(cluster.dev.dir, 'team/json').map((file) =>
-        path.relative(cluster.dev.dir, file),
-      );
+      const named = filesContaining(cluster.dir, 'team/json').map((file) => path.relative(cluster.dir, file));
       for (const place of ['m1/raft', 'm2/raft', 'm3/raft', 'backup', 'listings'])
         assert.ok(
           named.some((file) => file.startsWith(place)),
           `${place} is not among ${named.join()}`,
         );
-      assert.deepEqual(filesContaining(cluster.dev.dir, VALUE), []);
+      assert.deepEqual(filesContaining(cluster.dir, VALUE), []);
       const read = await cli('files cat', 'server', 'conf/password');
       assert.match(read.stderr, /agents do not serve it/);
     });

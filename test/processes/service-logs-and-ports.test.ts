@@ -25,7 +25,7 @@ describe('logs, exec and port-forward by service', function () {
   const running: TepuiProcess[] = [];
   const cli = (...args: string[]): Promise<Ending> => cliAs(cluster.adminToken, ...args);
   const start = (...args: string[]): TepuiProcess =>
-    running[running.push(new TepuiProcess(args, { env: { ...cluster.dev.env, TEPUI_TIMEOUT: '60' } })) - 1]!;
+    running[running.push(new TepuiProcess(args, { env: { ...cluster.env, TEPUI_TIMEOUT: '60' } })) - 1]!;
   const ready = (name: string, count: number, except = ''): Promise<string[]> =>
     eventually(async () => {
       const ids = (await admin.services.get(name)).instances.flatMap((one) =>
@@ -42,7 +42,7 @@ describe('logs, exec and port-forward by service', function () {
     let [stdout, stderr] = ['', ''];
     const out = (data: string | Uint8Array): void => void (stdout += Buffer.from(data).toString());
     const err = (data: string | Uint8Array): void => void (stderr += Buffer.from(data).toString());
-    const env = { ...cluster.dev.env, TEPUI_TOKEN: token, TEPUI_TIMEOUT: '60' };
+    const env = { ...cluster.env, TEPUI_TOKEN: token, TEPUI_TIMEOUT: '60' };
     const terminals = { out: false, err: false };
     const code = await main(args, { ...io, out, outBytes: out, err, errBytes: err, env, terminals });
     return { code, stdout, stderr };
@@ -50,7 +50,7 @@ describe('logs, exec and port-forward by service', function () {
 
   before(async () => {
     cluster = await GuardedCluster.start({ agents: 1, respawn: true });
-    ({ admin } = cluster);
+    admin = cluster.operator;
     const talk = 'echo out; echo err >&2; exec sleep 600';
     const crash = 'if [ -e ran ]; then echo second; exec sleep 600; fi; : > ran; printf first; exit 1';
     const check = { port: 'echo', interval: 0.2 };
@@ -167,7 +167,7 @@ describe('logs, exec and port-forward by service', function () {
     const rule = { roles: ['a'], users: [userInfo().username] };
     const open = async (name: string, action: string, port: string): Promise<void> => {
       const token = await cluster.token(name, [{ actions: ['read-only'] }, { ...rule, actions: [action] }]);
-      const operator = new Operator({ ...cluster.dev.connection, token, timeoutMs: PATIENCE_MS });
+      const operator = new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
       try {
         const forward = await operator.portForward({ to: { service: 'echo' }, port });
         assert.deepEqual(
@@ -180,7 +180,7 @@ describe('logs, exec and port-forward by service', function () {
       }
     };
     await assert.rejects(open('bob', 'task.exec', 'echo'), { code: 'PERMISSION_DENIED' });
-    const masterPort = cluster.dev.grpcAddresses[0]!.split(':')[1]!;
+    const masterPort = cluster.grpcAddresses[0]!.split(':')[1]!;
     await assert.rejects(open('cid', 'task.forward', masterPort), /declares no TCP port/);
     await open('dan', 'task.forward', 'echo');
     const entries = (await cluster.audit()).filter(({ principal }) => principal === 'dan');
@@ -239,7 +239,7 @@ describe('logs, exec and port-forward by service', function () {
       const { leader } = await admin.statusOnceLed();
       let bytes = 0;
       for await (const data of socket as AsyncIterable<Buffer>) {
-        if (bytes < 3e7 && bytes + data.length >= 3e7) cluster.dev.signal(leader!, 'SIGKILL');
+        if (bytes < 3e7 && bytes + data.length >= 3e7) cluster.signal(leader!, 'SIGKILL');
         bytes += data.length;
         received.update(data);
       }
@@ -253,7 +253,7 @@ describe('logs, exec and port-forward by service', function () {
       const [fresh] = await ready('echo', 1, old);
       assert.equal(await echo(ports[0]!, 'new'), 'new.');
       await eventually(() => forward.stderr.includes(`now leads to ${fresh}`), PATIENCE_MS);
-      cluster.dev.signal('a1', 'SIGKILL');
+      cluster.signal('a1', 'SIGKILL');
       await eventually(async () => (await echo(ports[0]!, 'back').catch(() => '')) === 'back.', PATIENCE_MS);
       assert.equal((await forward.end('SIGINT')).code, 130);
     });

@@ -85,7 +85,7 @@ describe('shared volumes on a secure cluster', function () {
   });
 
   it("cannot be mounted by another team's service", async () => {
-    const { operator, dev } = cluster;
+    const { operator } = cluster;
     const rules = [
       { actions: ['service.write', 'task.launch', 'volume.export', 'volume.import'], roles: ['blog'] },
     ];
@@ -94,7 +94,7 @@ describe('shared volumes on a secure cluster', function () {
       principal: 'blog',
       policies: ['blog'],
     });
-    const other = new Operator({ ...dev.connection, token, timeoutMs: PATIENCE_MS });
+    const other = new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
     try {
       const thief = { ...service('thief', 'true', 'v1'), user: 'nobody' };
       await assert.rejects(other.services.apply([thief]), { code: 'PERMISSION_DENIED' });
@@ -124,7 +124,7 @@ describe('shared volumes on a secure cluster', function () {
   });
 
   it('take an import while their users are stopped, and outlive a deletion', async () => {
-    const archive = path.join(cluster.dev.dir, 'v2.tar');
+    const archive = path.join(cluster.dir, 'v2.tar');
     await holds('v2', 'log', 'b\n'.repeat(3));
     await cluster.succeeds(`volumes export v2 0 -f ${archive}`);
     fs.writeFileSync(await cluster.file('v2', 'log'), 'spoilt\n');

@@ -50,7 +50,7 @@ describe('the data of volumes, on a secure cluster', function () {
     await cluster.stopService('db');
     fs.writeFileSync(await cluster.file('db', 'note'), 'later\n');
     fs.writeFileSync(await cluster.file('db', 'extra'), '');
-    const file = path.join(cluster.dev.dir, 'db.tar');
+    const file = path.join(cluster.dir, 'db.tar');
     fs.writeFileSync(file, archive);
     assert.match(
       (await cluster.tepui(`volumes import db 0 -f ${file}`)).err,
@@ -77,7 +77,7 @@ describe('the data of volumes, on a secure cluster', function () {
     const importing = cluster.operator.volumeData.import(volume, input, { replace: true });
     input.write(archive.subarray(0, 500_000));
     await eventually(() => cluster.directories('db').length === 2, PATIENCE_MS);
-    cluster.dev.signal('a1', 'SIGKILL');
+    cluster.signal('a1', 'SIGKILL');
     input.end(archive.subarray(500_000));
     await assert.rejects(importing, { code: 'COPY_LOST' });
     await onlyDirectory();
@@ -85,13 +85,13 @@ describe('the data of volumes, on a secure cluster', function () {
 
     const deep = await cluster.file('db', 'd');
     fs.mkdirSync(deep + '/d'.repeat(200), { recursive: true });
-    const failed = await cluster.tepui(`volumes export db 0 -f ${cluster.dev.dir}/failed.tar`);
+    const failed = await cluster.tepui(`volumes export db 0 -f ${cluster.dir}/failed.tar`);
     assert.match(failed.err, /more than 200 directories deep/);
     assert.deepEqual(
-      fs.readdirSync(cluster.dev.dir).filter((name) => name.startsWith('failed')),
+      fs.readdirSync(cluster.dir).filter((name) => name.startsWith('failed')),
       [],
     );
-    const earlier = path.join(cluster.dev.dir, 'earlier.tar');
+    const earlier = path.join(cluster.dir, 'earlier.tar');
     fs.writeFileSync(earlier, archive);
     assert.notEqual((await cluster.tepui(`volumes export db 0 -f ${earlier}`)).exitCode, 0);
     assert.ok(fs.readFileSync(earlier).equals(archive));
@@ -105,7 +105,7 @@ describe('the data of volumes, on a secure cluster', function () {
     });
     await eventually(() => cluster.directories('db').length === 2, PATIENCE_MS);
     await cluster.operator.services.scale('db', 1);
-    const tasks = path.join(cluster.dev.dir, 'a1', 'tasks');
+    const tasks = path.join(cluster.dir, 'a1', 'tasks');
     await eventually(async () => {
       const [instance] = (await cluster.operator.services.get('db')).instances;
       return (
@@ -129,7 +129,7 @@ describe('the data of volumes, on a secure cluster', function () {
   });
 
   it('is read by a job only in its role, and for a caller with rights to the service', async () => {
-    const { operator, dev } = cluster;
+    const { operator } = cluster;
     const job = {
       kind: 'job',
       name: 'backup',
@@ -148,7 +148,7 @@ describe('the data of volumes, on a secure cluster', function () {
       principal: 'jobs',
       policies: ['jobs'],
     });
-    const limited = new Operator({ ...dev.connection, token, timeoutMs: PATIENCE_MS });
+    const limited = new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
     await assert.rejects(
       limited.services.apply([{ ...job, role: 'db' }]).finally(() => limited.close()),
       /no policy that allows service.write for name "db", role "db"/,
@@ -156,7 +156,7 @@ describe('the data of volumes, on a secure cluster', function () {
   });
 
   it('is copied only by a caller with rights to its role, and the audit log has one entry for an export', async () => {
-    const { operator, dev } = cluster;
+    const { operator } = cluster;
     const volume = await cluster.volumeOf('db');
     const as = async (role: string): Promise<Operator> => {
       const rules = [{ actions: ['volume.export', 'service.write'], roles: [role] }];
@@ -165,7 +165,7 @@ describe('the data of volumes, on a secure cluster', function () {
         principal: role,
         policies: [role],
       });
-      return new Operator({ ...dev.connection, token, timeoutMs: PATIENCE_MS });
+      return new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
     };
     const [own, other] = [await as('db'), await as('web')];
     try {
@@ -262,7 +262,7 @@ describe('the data of volumes, on a secure cluster', function () {
   });
 
   it('is an orphan after a restore from before its creation, and replaces a new volume once that is confirmed', async () => {
-    const { operator, dev } = cluster;
+    const { operator } = cluster;
     const orphans = async (): Promise<string[]> =>
       (await operator.volumeData.orphans()).items.map(({ id }) => id);
     const rules = [{ actions: ['service.write', 'volume.export'], roles: ['db'] }];
@@ -271,7 +271,7 @@ describe('the data of volumes, on a secure cluster', function () {
       principal: 'team',
       policies: ['team'],
     });
-    const snapshot = path.join(dev.dir, 'early.snapshot');
+    const snapshot = path.join(cluster.dir, 'early.snapshot');
     assert.equal((await cluster.piped(`snapshot save ${snapshot}`)).code, 0);
     await cluster.deploy('late', 'exec sleep 600');
     fs.writeFileSync(await cluster.file('late', 'note'), 'first');
@@ -283,7 +283,7 @@ describe('the data of volumes, on a secure cluster', function () {
 
     await cluster.deploy('late', 'exec sleep 600');
     fs.writeFileSync(await cluster.file('late', 'note'), 'second');
-    const team = new Operator({ ...dev.connection, token, timeoutMs: PATIENCE_MS });
+    const team = new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
     await assert.rejects(
       team.volumeData.adopt('late', 0).finally(() => team.close()),
       /volume.export for all roles/,

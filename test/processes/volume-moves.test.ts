@@ -22,7 +22,7 @@ describe('a move of a stateful instance', function () {
 
   before(async () => {
     cluster = await VolumeCluster.start({ masters: 3, agents: 2, respawn: true });
-    journal = path.join(cluster.dev.dir, 'journal');
+    journal = path.join(cluster.dir, 'journal');
     await cluster.deploy('db', counter(journal));
     fs.writeFileSync(await cluster.file('db', 'blob'), BLOB);
   });
@@ -50,7 +50,7 @@ describe('a move of a stateful instance', function () {
     const hasPart = (one: string): boolean =>
       one.includes('.import-') && (fs.statSync(`${one}/blob`, { throwIfNoEntry: false })?.size ?? 0) > 0;
     await eventually(() => cluster.directories('db').some(hasPart), PATIENCE_MS);
-    cluster.dev.signal(to, 'SIGSTOP');
+    cluster.signal(to, 'SIGSTOP');
     assert.equal((await until('db', (one) => one.id === id)).state, 'copying');
     return { from, to, id };
   }
@@ -74,7 +74,7 @@ describe('a move of a stateful instance', function () {
     const { agentId } = (await cluster.operator.volumeData.list()).find((one) => one.agentName === agent)!;
     const offers: mesos.Offer[] = [];
     const handlers = { offers: (more: readonly mesos.Offer[]) => void offers.push(...more) };
-    const framework = new Framework({ ...cluster.dev.connection, name: 'other', roles: ['db'], handlers });
+    const framework = new Framework({ ...cluster.connection, name: 'other', roles: ['db'], handlers });
     const volumesIn = ({ resources = [] }: mesos.Offer) => resources.filter(({ disk }) => disk?.persistence);
     await framework.start();
     try {
@@ -91,15 +91,15 @@ describe('a move of a stateful instance', function () {
 
   it('goes on when the leader is killed in the middle of the copy', async () => {
     const { to, id } = await halfway();
-    cluster.dev.signal((await cluster.operator.statusOnceLed()).leader!, 'SIGKILL');
-    cluster.dev.signal(to, 'SIGCONT');
+    cluster.signal((await cluster.operator.statusOnceLed()).leader!, 'SIGKILL');
+    cluster.signal(to, 'SIGCONT');
     await until('db', (one) => one.id === id && one.state === 'done');
     await assertIntactOn(to);
   });
 
   it('begins its copy anew when both agents are killed in the middle', async () => {
     const { from, to, id } = await halfway();
-    for (const agent of [from, to]) cluster.dev.signal(agent, 'SIGKILL');
+    for (const agent of [from, to]) cluster.signal(agent, 'SIGKILL');
     await until('db', (one) => one.id === id && one.state === 'done');
     await assertIntactOn(to);
   });
@@ -111,7 +111,7 @@ describe('a move of a stateful instance', function () {
       .find((one) => one.includes('.import-'))!
       .replace(/\.import-\w+$/, '');
     execFileSync('cp', ['-a', `${await cluster.file('db', '')}/.`, target]);
-    cluster.dev.signal(to, 'SIGKILL');
+    cluster.signal(to, 'SIGKILL');
     const { state, message } = await until(
       'db',
       (one) => one.id === id && ['done', 'failed'].includes(one.state),
@@ -140,7 +140,7 @@ describe('a move of a stateful instance', function () {
       (await until('db', (one) => one.id === id && one.state === 'failed')).message,
       'it was cancelled',
     );
-    cluster.dev.signal(to, 'SIGCONT');
+    cluster.signal(to, 'SIGCONT');
     await assertIntactOn(from);
   });
 
@@ -149,7 +149,7 @@ describe('a move of a stateful instance', function () {
     fs.writeFileSync(`${cluster.directories('db').find((one) => one.includes('.import-'))!}/blob`, 'damage', {
       flag: 'r+',
     });
-    cluster.dev.signal(to, 'SIGCONT');
+    cluster.signal(to, 'SIGCONT');
     assert.match(
       (await until('db', (one) => one.id === id && one.state === 'failed')).message,
       /differs from the original/,
@@ -159,10 +159,10 @@ describe('a move of a stateful instance', function () {
 
   it('keeps the new copy when a restore takes the masters back into its middle', async () => {
     const { to, id } = await halfway();
-    const snapshot = path.join(cluster.dev.dir, 'halfway.snapshot');
+    const snapshot = path.join(cluster.dir, 'halfway.snapshot');
     const saved = await cluster.piped(`snapshot save ${snapshot}`);
     assert.equal(saved.code, 0, saved.err);
-    cluster.dev.signal(to, 'SIGCONT');
+    cluster.signal(to, 'SIGCONT');
     await until('db', (one) => one.id === id && one.state === 'done');
     await assertIntactOn(to);
     const restored = await cluster.piped(`snapshot restore ${snapshot} --online --yes`);
@@ -174,9 +174,9 @@ describe('a move of a stateful instance', function () {
   it('neither overwrites nor deletes a used copy when a restored move is given up', async () => {
     const { from, to, id } = await halfway();
     const old = await cluster.file('db', '');
-    const snapshot = path.join(cluster.dev.dir, 'given-up.snapshot');
+    const snapshot = path.join(cluster.dir, 'given-up.snapshot');
     assert.equal((await cluster.piped(`snapshot save ${snapshot}`)).code, 0);
-    cluster.dev.signal(to, 'SIGCONT');
+    cluster.signal(to, 'SIGCONT');
     await until('db', (one) => one.id === id && one.state === 'done');
     await assertIntactOn(to);
     const [live, { id: volume }] = [await cluster.file('db', ''), await cluster.volumeOf('db')];
@@ -191,10 +191,10 @@ describe('a move of a stateful instance', function () {
     const restore = async (): Promise<void> =>
       assert.equal((await cluster.piped(`snapshot restore ${snapshot} --online --yes`)).code, 0);
 
-    cluster.dev.signal(from, 'SIGSTOP');
+    cluster.signal(from, 'SIGSTOP');
     await restore();
     await cluster.succeeds('services move db 0 --cancel');
-    await kept().finally(() => cluster.dev.signal(from, 'SIGCONT'));
+    await kept().finally(() => cluster.signal(from, 'SIGCONT'));
 
     // As if the old agent had been away since the switch, and still had its copy.
     await cluster.stopService('db');
@@ -215,7 +215,7 @@ describe('a move of a stateful instance', function () {
   it('starts nothing on empty volumes when a restore takes the masters back before it, and adopts the moved ones', async () => {
     await cluster.deploy('notes', 'exec sleep 600');
     fs.writeFileSync(await cluster.file('notes', 'note'), 'kept');
-    const snapshot = path.join(cluster.dev.dir, 'before.snapshot');
+    const snapshot = path.join(cluster.dir, 'before.snapshot');
     assert.equal((await cluster.piped(`snapshot save ${snapshot}`)).code, 0);
     execFileSync('mkfifo', [await cluster.file('notes', 'pipe')]);
     assert.match((await cluster.succeeds('services move notes 0')).out, /now.*left out .*named pipe/);

@@ -37,7 +37,7 @@ describe('an agent with a reserved disk and revocable CPUs', function () {
 
   before(async () => {
     cluster = await OperatedCluster.start();
-    disk = path.join(cluster.dev.dir, 'disk');
+    disk = path.join(cluster.dir, 'disk');
     fs.mkdirSync(disk);
     await cluster.restartAgent(configured(2));
   });
@@ -61,7 +61,7 @@ describe('an agent with a reserved disk and revocable CPUs', function () {
     await cluster.change('/api/v1', { type: 'CREATE_VOLUMES', create_volumes: named });
     await run('writer', 'echo precious > var/db/file');
 
-    await Promise.all([cluster.killLeader(), cluster.restartAgent(configured(2))]);
+    await Promise.all([cluster.startFailover(), cluster.restartAgent(configured(2))]);
     await run('reader', 'test "$(cat var/db/file)" = precious');
 
     const waiter = (one: mesos.Offer): Partial<mesos.TaskInfo> => ({
@@ -69,7 +69,7 @@ describe('an agent with a reserved disk and revocable CPUs', function () {
       command: { value: 'sleep 600' },
     });
     await cluster.run('waiter', isVolume, waiter, 'TASK_RUNNING');
-    const operator = new Operator({ addresses: cluster.dev.grpcAddresses, timeoutMs: PATIENCE_MS });
+    const operator = new Operator({ addresses: cluster.grpcAddresses, timeoutMs: PATIENCE_MS });
     const { frameworkId } = (await operator.tasks()).items[0]!;
     const { data } = await operator.taskFiles(frameworkId, 'waiter').read('var/db/file');
     assert.equal(Buffer.from(data).toString(), 'precious\n');
@@ -109,7 +109,7 @@ describe('an agent with a reserved disk and revocable CPUs', function () {
     const agent_id = (await agents())[0]?.agent_info.id;
     const drain_agent = { agent_id, deadline: { seconds: 3 }, max_grace_period: { seconds: 1 } };
     await cluster.change('/api/v1', { type: 'DRAIN_AGENT', drain_agent });
-    await cluster.killLeader();
+    await cluster.startFailover();
     const { state, reason } = await cluster.update('stubborn', 'TASK_KILLED');
     assert.deepEqual([state, reason], ['TASK_KILLED', 'REASON_AGENT_DRAINING']);
     await eventually(async () => (await agents())[0]?.drain_info?.state === 'DRAINED', PATIENCE_MS);

@@ -35,7 +35,7 @@ describe('Sessions of ZooKeeper clients, with masters that are cut off or stand 
 
   afterEach(async () => {
     for (const session of sessions.splice(0)) session.destroy();
-    await group.end();
+    await group.remove();
   });
 
   async function open(id: string, former?: RawSession, timeoutMs = TIMEOUT_MS): Promise<RawSession> {
@@ -149,7 +149,7 @@ describe('Sessions of ZooKeeper clients, with masters that are cut off or stand 
     await Promise.all(group.others(home).map((id) => group.kill(id)));
     await before.end();
     await pause(TIMEOUT_MS + 1_000);
-    for (const id of group.others(home)) group.run(id);
+    for (const id of group.others(home)) group.start('master', id);
     const after = await open(other, before);
     assert.equal(after.key.id, before.key.id);
     assert.equal((await statOf(after, '/mine'))?.ephemeralOwner, before.key.id);
@@ -178,7 +178,7 @@ describe('A client of ZooKeeper that is content with reads, at a real master tha
   before(async () => {
     group = await CutGroup.start({ readOnly: true });
   });
-  after(() => group.end());
+  after(() => group.remove());
 
   it('is served them, is refused writes with -119, and comes back to write when the master is back', async () => {
     const [home] = group.others(await group.leader()) as [string];

@@ -28,7 +28,7 @@ describe("an agent's HTTP listener in a cluster with auth", function () {
   const tokens = { a: '', b: '' };
   const own = { a: { container: '', directory: '' }, b: { container: '', directory: '' } };
 
-  const url = (route: string): string => `http://${cluster.dev.announcement.agents[0]!.http}${route}`;
+  const url = (route: string): string => `http://${cluster.announcement.agents[0]!.http}${route}`;
   const status = async (route: string, sent: Sent): Promise<number> =>
     (await cluster.request(url(route), sent)).status;
   const executors = async (token: string) =>
@@ -70,7 +70,7 @@ describe("an agent's HTTP listener in a cluster with auth", function () {
   before(async () => {
     cluster = await GuardedCluster.start({ masters: 1, agents: 1 });
     for (const team of ['a', 'b'] as const) {
-      await cluster.admin.invoke(secretsService.methods.setSecret, {
+      await cluster.operator.invoke(secretsService.methods.setSecret, {
         name: `${team}/db`,
         value: Buffer.from(team),
       });
@@ -93,7 +93,7 @@ describe("an agent's HTTP listener in a cluster with auth", function () {
         'sleep',
         '600',
       ];
-      runs.push(new TepuiProcess(args, { env: { ...cluster.dev.env, TEPUI_TOKEN: tokens[team] } }));
+      runs.push(new TepuiProcess(args, { env: { ...cluster.env, TEPUI_TOKEN: tokens[team] } }));
       own[team] = await eventually(
         async () =>
           runs.at(-1)!.hasEnded ? { container: '', directory: '' } : (await executors(tokens[team]))[0],
@@ -208,6 +208,6 @@ describe("an agent's HTTP listener in a cluster with auth", function () {
   });
 
   it('remembers on disk that the masters have auth', () => {
-    assert.equal(fs.readFileSync(path.join(cluster.dev.dir, 'a1/meta/auth-mode'), 'utf8'), 'enforce');
+    assert.equal(fs.readFileSync(path.join(cluster.dir, 'a1/meta/auth-mode'), 'utf8'), 'enforce');
   });
 });

@@ -16,10 +16,10 @@ describe('the audit log and the limits of a cluster with auth', function () {
   let cluster: GuardedCluster;
 
   const setSecret = (name: string, value = 'x') =>
-    cluster.admin.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(value) });
+    cluster.operator.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(value) });
   const leader = async () =>
-    cluster.dev.master(
-      await eventually(async () => (await cluster.admin.status()).leader ?? undefined, PATIENCE_MS),
+    cluster.master(
+      await eventually(async () => (await cluster.operator.status()).leader ?? undefined, PATIENCE_MS),
     );
   const recorded = (line: string) =>
     eventually(
@@ -37,7 +37,7 @@ describe('the audit log and the limits of a cluster with auth', function () {
     const entry = (await cluster.audit()).at(-1)!;
     assert.equal(summary(entry), 'admin secret.write secret "db" done');
     assert.deepEqual([entry.index, entry.address, entry.credential], [index, '127.0.0.1', 'token']);
-    assert.deepEqual(filesContaining(cluster.dev.dir, value), []);
+    assert.deepEqual(filesContaining(cluster.dir, value), []);
   });
 
   it('has changes over HTTP, failed changes and refusals, and no reads', async () => {
@@ -47,7 +47,7 @@ describe('the audit log and the limits of a cluster with auth', function () {
     await cluster.request(`${base}/state`, { token: viewer });
     for (const token of [cluster.adminToken, viewer, undefined])
       await cluster.request(`${base}/api/v1`, { token, body });
-    await assert.rejects(cluster.admin.invoke(secretsService.methods.deleteSecret, { name: 'absent' }));
+    await assert.rejects(cluster.operator.invoke(secretsService.methods.deleteSecret, { name: 'absent' }));
     await recorded('admin role.update role "web" done');
     await recorded('- operator.call refused UNAUTHENTICATED');
     await recorded('admin secret.write secret "absent" failed UNKNOWN_SECRET');
@@ -60,17 +60,17 @@ describe('the audit log and the limits of a cluster with auth', function () {
 
   it('is the same on every master after a failover, through which tepui audit -f misses and repeats nothing', async () => {
     const follower = new TepuiProcess(['audit', '-f', '--json', '--action', 'secret.*'], {
-      env: cluster.dev.env,
+      env: cluster.env,
     });
     const targets = (): string[] => [...follower.stdout.matchAll(/before|after/g)].map(([word]) => word);
     await eventually(() => follower.stdout !== '', PATIENCE_MS);
     await setSecret('before');
-    for (const { id } of cluster.dev.announcement.masters) {
-      cluster.dev.signal(id, 'SIGKILL');
-      const { pid } = cluster.dev.master(id);
+    for (const { id } of cluster.announcement.masters) {
+      cluster.signal(id, 'SIGKILL');
+      const { pid } = cluster.master(id);
       await eventually(
         async () =>
-          (await cluster.admin.status()).members.some(
+          (await cluster.operator.status()).members.some(
             (one) => one.id === id && one.pid !== pid && one.healthy,
           ),
         PATIENCE_MS,
@@ -81,8 +81,8 @@ describe('the audit log and the limits of a cluster with auth', function () {
     assert.equal((await follower.end('SIGINT')).code, 130);
     assert.deepEqual(targets(), ['before', 'after']);
     const all = await cluster.audit();
-    for (const address of cluster.dev.grpcAddresses) {
-      const one = new Operator({ ...cluster.dev.connection, addresses: [address], timeoutMs: PATIENCE_MS });
+    for (const address of cluster.grpcAddresses) {
+      const one = new Operator({ ...cluster.connection, addresses: [address], timeoutMs: PATIENCE_MS });
       assert.deepEqual((await one.invoke(auditService.methods.listEntries, { limit: 1000 })).entries, all);
       one.close();
     }

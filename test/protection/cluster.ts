@@ -4,7 +4,6 @@ import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import type { Policy } from '../../lib/auth/index.js';
-import { Operator } from '../../lib/client/index.js';
 import { auditService, authService, type api } from '../../lib/wire/index.js';
 import { DevCluster, type DevClusterOptions } from '../support/dev-cluster.js';
 import { tepui, type Ending } from '../support/tepui-process.js';
@@ -20,47 +19,39 @@ export interface Sent {
 }
 
 /** `tepui dev --secure`, with its admin. */
-export class GuardedCluster {
-  readonly dev: DevCluster;
-  readonly admin: Operator;
-  readonly adminToken: string;
-  readonly ca: string;
-
-  private constructor(dev: DevCluster) {
-    this.dev = dev;
-    this.admin = new Operator({ ...dev.connection, timeoutMs: PATIENCE_MS });
-    this.adminToken = dev.announcement.token!;
-    this.ca = readFileSync(dev.announcement.ca!, 'utf8');
+export class GuardedCluster extends DevCluster {
+  protected override setUp(options: DevClusterOptions): Promise<void> {
+    return super.setUp({ ...options, secure: true });
   }
 
-  static async start(options: DevClusterOptions): Promise<GuardedCluster> {
-    return new GuardedCluster(await DevCluster.start({ ...options, secure: true }));
+  get adminToken(): string {
+    return this.announcement.token!;
   }
 
-  async stop(): Promise<void> {
-    this.admin.close();
-    await this.dev.stop();
+  get ca(): string {
+    return readFileSync(this.announcement.ca!, 'utf8');
   }
 
   /** With rules, for a policy of the principal's own name. */
   async token(principal: string, policy: string | Policy['rules'], ttlMs = 0): Promise<string> {
     const { createToken, putPolicies } = authService.methods;
     if (typeof policy !== 'string')
-      await this.admin.invoke(putPolicies, { policies: [{ name: principal, rules: policy }] });
+      await this.operator.invoke(putPolicies, { policies: [{ name: principal, rules: policy }] });
     const policies = [typeof policy === 'string' ? policy : principal];
-    return (await this.admin.invoke(createToken, { principal, policies, ttl_ms: ttlMs })).token;
+    return (await this.operator.invoke(createToken, { principal, policies, ttl_ms: ttlMs })).token;
   }
 
   async revoke(principal: string): Promise<void> {
-    await this.admin.invoke(authService.methods.revokeToken, { principal });
+    await this.operator.invoke(authService.methods.revokeToken, { principal });
   }
 
   async audit(request: Partial<api.AuditRequest> = {}): Promise<readonly api.AuditEntry[]> {
-    return (await this.admin.invoke(auditService.methods.listEntries, { limit: 1000, ...request })).entries;
+    return (await this.operator.invoke(auditService.methods.listEntries, { limit: 1000, ...request }))
+      .entries;
   }
 
   cli(token: string, ...args: string[]): Promise<Ending> {
-    return tepui(args, { env: { ...this.dev.env, TEPUI_TOKEN: token, TEPUI_TIMEOUT: '60' } });
+    return tepui(args, { env: { ...this.env, TEPUI_TOKEN: token, TEPUI_TIMEOUT: '60' } });
   }
 
   /** Resolves when the response begins. */

@@ -30,7 +30,7 @@ describe('a leader with the default timeouts', function () {
 
   before(async () => {
     cluster = await SecuredCluster.create(3);
-    await cluster.start();
+    await cluster.startMasters();
   });
 
   beforeEach(async () => {
@@ -39,7 +39,7 @@ describe('a leader with the default timeouts', function () {
   });
 
   afterEach(() => sender.close());
-  after(() => cluster.stop());
+  after(() => cluster.remove());
 
   async function withstands(requests: readonly CostlyRequest[]): Promise<void> {
     for (const { title, send } of requests) {

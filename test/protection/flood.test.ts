@@ -66,23 +66,23 @@ describe('a flood at the leader, with the default timeouts,', function () {
   async function causesNoElection(
     run: (leader: { grpc: string; http: string }) => Promise<void>,
   ): Promise<void> {
-    const { leader, term } = await cluster.admin.statusOnceLed();
-    const { grpc, http } = cluster.dev.announcement.masters.find(({ id }) => id === leader)!;
+    const { leader, term } = await cluster.operator.statusOnceLed();
+    const { grpc, http } = cluster.announcement.masters.find(({ id }) => id === leader)!;
     await run({ grpc, http: http! });
-    await cluster.admin.weights.set({ web: 2 });
-    const after = await cluster.admin.statusOnceLed();
+    await cluster.operator.weights.set({ web: 2 });
+    const after = await cluster.operator.statusOnceLed();
     assert.deepEqual([after.leader, after.term], [leader, term]);
   }
 
   it('of gRPC calls with bad tokens keeps no admin from being served, and causes no election', () =>
     causesNoElection(async ({ grpc }) => {
       const floods = Promise.all(Array.from({ length: CONNECTIONS }, () => flood(grpc, cluster.ca)));
-      assert.deepEqual((await cluster.admin.agents()).items, []);
+      assert.deepEqual((await cluster.operator.agents()).items, []);
       await floods;
     }));
 
   it('is kept small: a connection may have 100 gRPC calls open until one is admitted', async () => {
-    const session = connect(`https://${cluster.dev.grpcAddresses[0]}`, { ca: cluster.ca });
+    const session = connect(`https://${cluster.grpcAddresses[0]}`, { ca: cluster.ca });
     const limit = async () => ((await once(session, 'remoteSettings')) as [Settings])[0].maxConcurrentStreams;
     assert.equal(await limit(), 100);
     session

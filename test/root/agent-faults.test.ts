@@ -10,10 +10,10 @@ import path from 'node:path';
 import { freeAddress } from '../../chaos/cluster/ports.js';
 import { Operator } from '../../lib/client/index.js';
 import type { mesos } from '../../lib/wire/index.js';
-import { PATIENCE_MS, findings, found, gone, startProcess, told } from '../observe/support.js';
+import { PATIENCE_MS, findings, found, gone, told } from '../observe/support.js';
 import { eventually } from '../support/eventually.js';
+import { LoopbackCluster } from '../support/loopback-cluster.js';
 import { Subscription } from '../support/mesos-client.js';
-import { tempFolder } from '../support/temp-folder.js';
 import { tepui, type TepuiProcess } from '../support/tepui-process.js';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
@@ -22,8 +22,8 @@ const START_TIMEOUT_MS = 4000;
 
 describe('an agent that cannot work', function () {
   this.timeout(3 * PATIENCE_MS);
-  const folder = tempFolder();
-  const disk = path.join(folder.path, 'disk');
+  const cluster = new LoopbackCluster();
+  const disk = path.join(cluster.dir, 'disk');
   const dataDir = path.join(disk, 'a1');
   const filler = path.join(disk, 'filler');
   const offers = new Map<string, mesos.Offer>();
@@ -75,7 +75,7 @@ describe('an agent that cannot work', function () {
         type: 'SCALAR' as const,
         scalar: { value },
       })),
-      command: { value: `echo >> ${folder.path}/${id}; ${command}`, uris },
+      command: { value: `echo >> ${cluster.dir}/${id}; ${command}`, uris },
     };
     const operations = [{ type: 'LAUNCH' as const, launch: { task_infos: [task] } }];
     await framework.call({
@@ -108,7 +108,7 @@ describe('an agent that cannot work', function () {
       `${id} in ${state}`,
     );
   const startsOf = (id: string): number =>
-    fs.statSync(path.join(folder.path, id), { throwIfNoEntry: false })?.size ?? 0;
+    fs.statSync(path.join(cluster.dir, id), { throwIfNoEntry: false })?.size ?? 0;
   const mode = (wanted: string): Promise<boolean> =>
     eventually(async () => (await operator.agents()).items[0]?.mode === wanted, PATIENCE_MS, wanted);
   const cli = async (...args: string[]): Promise<string> =>
@@ -134,11 +134,10 @@ describe('an agent that cannot work', function () {
     [grpc, http] = [await freeAddress(), await freeAddress()];
     const peer = await freeAddress();
     const listen = { grpc, http, peer, zookeeper: 'off' };
-    startMaster = () => startProcess('master', folder.path, { id: 'm1', members: { m1: peer }, listen });
+    startMaster = () => cluster.launch('master', { id: 'm1', members: { m1: peer }, listen });
     master = startMaster();
     const settings = { sandboxes: { minAgeMs: 0, minFreePercent: 1 }, startTimeoutMs: START_TIMEOUT_MS };
-    startAgent = () =>
-      startProcess('agent', folder.path, { id: 'a1', dataDir, masters: [grpc], ...settings });
+    startAgent = () => cluster.launch('agent', { id: 'a1', dataDir, masters: [grpc], ...settings });
     agent = startAgent();
     operator = new Operator({ addresses: [grpc], timeoutMs: PATIENCE_MS });
     await subscribe();
@@ -153,7 +152,7 @@ describe('an agent that cannot work', function () {
     files.close();
     spawnSync('umount', [BOOT_ID]);
     execFileSync('umount', ['--lazy', disk]);
-    folder.remove();
+    await cluster.remove();
   });
 
   const uri = (name: string): string => `http://127.0.0.1:${(files.address() as AddressInfo).port}/${name}`;
@@ -163,7 +162,7 @@ describe('an agent that cannot work', function () {
 
     before(async () => {
       for (const id of ['stays', 'killed']) await launch(id, 'sleep 1000');
-      for (const id of ending) await launch(id, `until [ -e ${folder.path}/go ]; do sleep 0.2; done; exit 7`);
+      for (const id of ending) await launch(id, `until [ -e ${cluster.dir}/go ]; do sleep 0.2; done; exit 7`);
       for (const id of ['stays', 'killed', ...ending]) await reached(id, 'TASK_RUNNING');
     });
 
@@ -192,7 +191,7 @@ describe('an agent that cannot work', function () {
     it('kills tasks, and reports how tasks ended', async () => {
       await framework.call({ type: 'KILL', kill: { task_id: { value: 'killed' } } });
       await reached('killed', 'TASK_KILLED');
-      fs.writeFileSync(path.join(folder.path, 'go'), '');
+      fs.writeFileSync(path.join(cluster.dir, 'go'), '');
       for (const id of ending) assert.match((await reached(id, 'TASK_FAILED')).message!, /status 7/);
     });
 
@@ -296,7 +295,7 @@ describe('an agent that cannot work', function () {
   });
 
   it('is no cause of a crash loop when its host reboots three times', async () => {
-    const pidFile = path.join(folder.path, 'pid');
+    const pidFile = path.join(cluster.dir, 'pid');
     for (let boot = 1; boot <= 3; boot++) {
       updates.length = 0;
       await launch('rebooted', `echo $$ > ${pidFile}; exec sleep 1000`);
@@ -307,8 +306,8 @@ describe('an agent that cannot work', function () {
       await agent.whenEnded;
       for (const pid of [supervisorPid(), task]) process.kill(pid, 'SIGKILL');
       // In this mount namespace only.
-      fs.writeFileSync(path.join(folder.path, 'boot-id'), randomUUID());
-      if (boot === 1) mount('--bind', path.join(folder.path, 'boot-id'), BOOT_ID);
+      fs.writeFileSync(path.join(cluster.dir, 'boot-id'), randomUUID());
+      if (boot === 1) mount('--bind', path.join(cluster.dir, 'boot-id'), BOOT_ID);
       offers.clear();
       agent = startAgent();
       assert.equal((await reached('rebooted', 'TASK_FAILED')).reason, 'REASON_AGENT_RESTARTED');

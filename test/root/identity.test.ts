@@ -91,7 +91,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
     const program = cluster.write('id', fs.readFileSync('/usr/bin/id'));
     fs.chmodSync(program, 0o4755);
     suid = `${program} -u`;
-    await cluster.start();
+    await cluster.startMasters();
     await cluster.startAgent();
     const actions = ['framework', 'task.exec', 'service.*', 'job.*'];
     const users = { ann: [], bob: ['bin'], cid: ['daemon'] };
@@ -115,7 +115,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
   after(async () => {
     await Promise.all([ofAnn.framework.close(), ofAdmin.framework.close()]);
     execFileSync('umount', ['--lazy', ...Object.keys(ACCOUNTS)]);
-    await cluster.stop();
+    await cluster.remove();
   });
 
   describe('a framework without the right to root', () => {

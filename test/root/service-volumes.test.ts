@@ -19,7 +19,7 @@ describe("a service's volume on agents that run as root and enforce limits", fun
 
   before(async () => {
     cluster = await VolumeCluster.start({ masters: 1, agents: 2, limits: true });
-    fs.chmodSync(cluster.dev.dir, 0o755);
+    fs.chmodSync(cluster.dir, 0o755);
     await deploy(5);
     fs.writeFileSync(await cluster.file('db', 'blob'), BLOB);
   });
@@ -51,7 +51,7 @@ describe("a service's volume on agents that run as root and enforce limits", fun
   it("stays in use if the new agent's disk fills up during a move, and otherwise keeps its owners and set-uid bits", async () => {
     const from = (await cluster.volumeOf('db')).agentName;
     const to = from === 'a1' ? 'a2' : 'a1';
-    const disk = path.join(cluster.dev.dir, to, 'volumes');
+    const disk = path.join(cluster.dir, to, 'volumes');
     fs.mkdirSync(disk, { recursive: true });
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=1m,mode=755', 'tmpfs', disk]);
     try {
@@ -80,7 +80,7 @@ describe("a service's volume on agents that run as root and enforce limits", fun
   });
 
   it('is imported and moved with more than its size if it is shared and unlimited', async () => {
-    const archive = path.join(cluster.dev.dir, 'db.tar');
+    const archive = path.join(cluster.dir, 'db.tar');
     await cluster.succeeds(`volumes export db 0 -f ${archive}`);
     await cluster.operator.services.apply([
       { name: 'open', shared: true, volumes: [{ path: 'data', size: 1, unlimited: true }] },

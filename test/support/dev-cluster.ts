@@ -1,18 +1,14 @@
-import { spawn, type ChildProcess } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { leaseOffset } from '../../chaos/cluster/ports.js';
-import type { ConnectionOptions } from '../../lib/client/index.js';
+import { Operator, type ConnectionOptions, type TaskSummary } from '../../lib/client/index.js';
+import { eventually } from './eventually.js';
+import { tempFolder } from './temp-folder.js';
+import { TepuiProcess } from './tepui-process.js';
 
-export const TEPUI = path.join(path.dirname(fileURLToPath(import.meta.url)), '../../../bin/tepui');
+export { TEPUI } from './tepui-process.js';
 
-/** Where `dev` records its clusters in tests: commands of the user or of another test process must not find those. */
-export const STATE_HOME = path.join(TEPUI, `../../dist/test-state/${randomUUID()}`);
-process.once('exit', () => rmSync(STATE_HOME, { recursive: true, force: true }));
+const PATIENCE_MS = 180_000;
 
 export interface MasterProcess {
   readonly id: string;
@@ -54,42 +50,53 @@ export interface DevClusterOptions {
   readonly portOffset?: number;
 }
 
-/** A real cluster started by `tepui dev --json`, on ports of its own. */
+/** A real cluster started by `tepui dev --json`, on ports of its own. Subclasses add what the tests of one subject do with it. */
 export class DevCluster {
-  readonly dir: string;
-  readonly process: ChildProcess;
-  readonly announcement: Announcement;
-  private readonly ownsDir: boolean;
+  dir!: string;
+  process!: TepuiProcess;
+  announcement!: Announcement;
+  private ownsDir = false;
+  private admin: Operator | undefined;
 
-  private constructor(dir: string, ownsDir: boolean, child: ChildProcess, announcement: Announcement) {
-    this.dir = dir;
-    this.ownsDir = ownsDir;
-    this.process = child;
-    this.announcement = announcement;
+  static async start<T extends DevCluster>(this: new () => T, options: DevClusterOptions = {}): Promise<T> {
+    const cluster = new this();
+    await cluster.setUp(options);
+    return cluster;
   }
 
-  static async start(options: DevClusterOptions = {}): Promise<DevCluster> {
-    const dir = options.dir ?? mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
-    const masters = options.masters ?? 3;
-    const lease = options.portOffset === undefined ? await leaseOffset(masters, options.agents) : undefined;
-    const offset = options.portOffset ?? lease!.start;
-    const args = [options.program ?? TEPUI, 'dev', '--json', '--dir', dir, '--port-offset', String(offset)];
-    args.push('--masters', String(masters), '--agents', String(options.agents ?? 0));
+  protected async setUp(options: DevClusterOptions): Promise<void> {
+    const { masters = 3, agents = 0, program } = options;
+    this.ownsDir = options.dir === undefined;
+    this.dir = options.dir ?? tempFolder().path;
+    const lease = options.portOffset === undefined ? await leaseOffset(masters, agents) : undefined;
+    const args = [
+      'dev',
+      '--json',
+      '--dir',
+      this.dir,
+      '--port-offset',
+      String(options.portOffset ?? lease!.start),
+    ];
+    args.push('--masters', String(masters), '--agents', String(agents));
     if (options.sample !== true) args.push('--no-sample');
-    if (options.limits === true) args.push('--limits');
-    if (options.secure === true) args.push('--secure');
-    if (options.respawn === true) args.push('--respawn');
-    const env = { ...process.env, XDG_STATE_HOME: STATE_HOME };
-    const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
-    child.once('exit', () => lease?.release());
-    let errors = '';
-    child.stderr.on('data', (data: Buffer) => (errors = (errors + data.toString()).slice(-4000)));
-    const first = new Promise<string>((resolve, reject) => {
-      createInterface(child.stdout).once('line', resolve);
-      child.once('exit', (code) => reject(new Error(`dev ended with ${code} before it served: ${errors}`)));
-    });
-    const announcement = JSON.parse(await first) as Announcement;
-    return new DevCluster(dir, options.dir === undefined, child, announcement);
+    for (const flag of ['limits', 'secure', 'respawn'] as const)
+      if (options[flag] === true) args.push(`--${flag}`);
+    this.process = new TepuiProcess(args, { program });
+    void this.process.whenEnded.then(() => lease?.release());
+    this.announcement = JSON.parse(await this.process.line(/^\{/)) as Announcement;
+  }
+
+  /** The admin's client. It is closed with the cluster. */
+  get operator(): Operator {
+    return (this.admin ??= new Operator({ ...this.connection, timeoutMs: PATIENCE_MS }));
+  }
+
+  get zooKeeper(): string {
+    return this.announcement.masters.map(({ zk }) => zk).join(',');
+  }
+
+  get zkUrl(): string {
+    return `zk://${this.zooKeeper}/mesos`;
   }
 
   get grpcAddresses(): string[] {
@@ -125,17 +132,28 @@ export class DevCluster {
     return pid;
   }
 
-  /** Ends everything as Ctrl-C would; resolves when `dev` has ended. */
-  async stop(): Promise<void> {
-    await this.end('SIGINT');
+  async tasks(): Promise<readonly TaskSummary[]> {
+    return (await this.operator.tasks({ completed: true })).items;
   }
 
-  async end(signal: NodeJS.Signals): Promise<void> {
-    if (this.process.exitCode === null && this.process.signalCode === null) {
-      const ended = new Promise((resolve) => this.process.once('exit', resolve));
-      this.process.kill(signal);
-      await ended;
-    }
+  /** Kills the leader once all masters are up, waits for the next one, and returns the id of the first. */
+  async killLeader(): Promise<string> {
+    const before = await eventually(async () => {
+      const status = await this.operator.status();
+      return status.leader !== null && status.members.every(({ role }) => role !== 'unreachable') && status;
+    }, PATIENCE_MS);
+    this.signal(before.leader!, 'SIGKILL');
+    await eventually(async () => {
+      const { leader, term } = await this.operator.status();
+      return leader !== null && term > before.term;
+    }, PATIENCE_MS);
+    return before.leader!;
+  }
+
+  /** Ends everything as Ctrl-C would; resolves when `dev` has ended. */
+  async stop(): Promise<void> {
+    this.admin?.close();
+    await this.process.end('SIGINT');
     if (this.ownsDir) rmSync(this.dir, { recursive: true, force: true });
   }
 }

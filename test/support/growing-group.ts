@@ -1,54 +1,30 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { stringify } from 'yaml';
-import { freePort } from '../../chaos/cluster/ports.js';
-import { Operator, TepuiError, Tree, type ClusterStatus } from '../../lib/client/index.js';
-import { eventually } from './eventually.js';
-import { TepuiProcess, logTail, tepui, type Ending } from './tepui-process.js';
-
-const LIMIT_MS = 60_000;
-
-interface Place {
-  readonly folder: string;
-  readonly grpc: string;
-  readonly peer: string;
-}
+import { TepuiError, Tree, type ClusterStatus, type Operator } from '../../lib/client/index.js';
+import { LoopbackCluster, freeListeners, type Listeners } from './loopback-cluster.js';
+import { tepui, type Ending, type TepuiProcess } from './tepui-process.js';
 
 /** Masters that come and go as an operator has them, by the commands that an operator has. */
-export class GrowingGroup {
-  readonly dir: string;
-  readonly processes: Map<string, TepuiProcess> = new Map();
+export class GrowingGroup extends LoopbackCluster {
+  readonly addresses: readonly string[];
   readonly operator: Operator;
-  private readonly places: ReadonlyMap<string, Place>;
+  private readonly listeners: ReadonlyMap<string, Listeners>;
 
-  private constructor(dir: string, firstPort: number, ids: readonly string[]) {
-    this.dir = dir;
-    const place = (id: string, i: number): [string, Place] => {
-      const door = (n: number): string => `127.0.0.1:${firstPort + 2 * i + n}`;
-      return [id, { folder: path.join(dir, id), grpc: door(0), peer: door(1) }];
-    };
-    this.places = new Map(ids.map(place));
-    this.operator = new Operator({ addresses: this.addresses });
+  private constructor(listeners: ReadonlyMap<string, Listeners>) {
+    super();
+    this.listeners = listeners;
+    this.addresses = [...listeners.values()].map(({ grpc }) => grpc);
+    this.operator = this.connect({ addresses: this.addresses });
   }
 
   /** Room for masters of these ids; the first founds the group alone. */
   static async of(ids: readonly string[]): Promise<GrowingGroup> {
-    const dir = mkdtempSync(path.join(tmpdir(), 'tepui-members-'));
-    const group = new GrowingGroup(dir, await freePort(2 * ids.length), ids);
+    const listeners = new Map<string, Listeners>();
+    for (const id of ids) listeners.set(id, await freeListeners());
+    const group = new GrowingGroup(listeners);
     const [first] = ids as [string];
-    const { peer } = group.place(first);
-    group.start(first, ['--config', group.file(first, { members: { [first]: peer } })]);
+    const listen = { ...listeners.get(first)!, zookeeper: 'off', http: 'off' };
+    group.launch('master', { id: first, listen, members: { [first]: listen.peer } });
     await group.until(`${first} leads`, ({ leader }) => leader === first);
     return group;
-  }
-
-  get addresses(): string[] {
-    return [...this.places.values()].map(({ grpc }) => grpc);
-  }
-
-  place(id: string): Place {
-    return this.places.get(id)!;
   }
 
   /** What an operator types: `tepui members …`. */
@@ -65,25 +41,10 @@ export class GrowingGroup {
   }
 
   startWith(id: string, token: string, via: string): TepuiProcess {
-    const { folder, grpc, peer } = this.place(id);
-    const doors = [
-      '--listen-grpc',
-      grpc,
-      '--listen-peer',
-      peer,
-      '--listen-zookeeper',
-      'off',
-      '--listen-http',
-      'off',
-    ];
-    const how = ['--join', token, '--masters', this.place(via).peer];
-    return this.start(id, ['--id', id, '--data-dir', folder, ...doors, ...how]);
-  }
-
-  start(id: string, args: readonly string[]): TepuiProcess {
-    const process = new TepuiProcess(['master', ...args]);
-    this.processes.set(id, process);
-    return process;
+    const { grpc, peer } = this.listeners.get(id)!;
+    const doors = `--listen-grpc ${grpc} --listen-peer ${peer} --listen-zookeeper off --listen-http off`;
+    const how = ['--join', token, '--masters', this.listeners.get(via)!.peer];
+    return this.run('master', id, ['--id', id, '--data-dir', this.dataDir(id), ...doors.split(' '), ...how]);
   }
 
   /** How the master ended by itself. */
@@ -94,14 +55,7 @@ export class GrowingGroup {
   }
 
   async until(what: string, reached: (status: ClusterStatus) => boolean): Promise<void> {
-    try {
-      await eventually(async () => reached(await this.operator.status(1000)), LIMIT_MS, what);
-    } catch (error) {
-      const logs = [...this.processes].map(([id, { stderr }]) => {
-        return `${id}: ${stderr}\n${logTail(this.place(id).folder)}`;
-      });
-      throw new Error(`${String(error)}\n${logs.join('\n')}`, { cause: error });
-    }
+    await this.waitFor(what, async () => reached(await this.operator.status(1000)));
   }
 
   /** Exactly these vote, and that is committed: a change counts from the moment it is proposed, and may be lost. */
@@ -119,23 +73,6 @@ export class GrowingGroup {
       seenAt = Math.min(seenAt, leading.lastIndex);
       return leading.commitIndex >= seenAt;
     });
-  }
-
-  async end(): Promise<void> {
-    this.operator.close();
-    await Promise.all([...this.processes.values()].map((process) => process.end('SIGKILL')));
-    rmSync(this.dir, { recursive: true, force: true });
-  }
-
-  private file(id: string, more: object): string {
-    const { folder, grpc, peer } = this.place(id);
-    mkdirSync(folder, { recursive: true });
-    const file = path.join(folder, 'config.yaml');
-    writeFileSync(
-      file,
-      stringify({ id, dataDir: folder, listen: { grpc, peer, zookeeper: 'off', http: 'off' }, ...more }),
-    );
-    return file;
   }
 }
 

@@ -5,12 +5,10 @@ import { leaseOffset, type Lease } from '../../chaos/cluster/ports.js';
 import { Operator } from '../../lib/client/index.js';
 import type { TlsMaterial } from '../../lib/net/index.js';
 import { eventually } from './eventually.js';
-import { tempFolder } from './temp-folder.js';
-import { TepuiProcess, tepui, type Ending } from './tepui-process.js';
+import { LoopbackCluster, type Role } from './loopback-cluster.js';
+import { tepui, type Ending, type TepuiProcess } from './tepui-process.js';
 
 export const PATIENCE_MS = 90_000;
-
-type Role = 'master' | 'agent';
 
 /** What `tepui init --json` prints. */
 export interface Initialized {
@@ -24,9 +22,7 @@ export interface Initialized {
 }
 
 /** A cluster of `tepui init` and `tepui join` on loopback. Each process has a directory named by its id; all share a home directory. */
-export class InitCluster {
-  private readonly folder = tempFolder();
-  readonly dir: string = this.folder.path;
+export class InitCluster extends LoopbackCluster {
   readonly env: Record<string, string> = {
     TEPUI_TIMEOUT: '30',
     HOME: this.dir,
@@ -35,7 +31,6 @@ export class InitCluster {
   };
   initialized!: Initialized;
   private readonly offsets = new Map<string, Lease>();
-  private readonly processes = new Map<string, TepuiProcess>();
 
   /** Runs a command that finds the cluster by the context of `init`. */
   cli(...args: string[]): Promise<Ending> {
@@ -74,17 +69,11 @@ export class InitCluster {
     );
   }
 
-  start(role: Role, id: string): TepuiProcess {
-    const started = new TepuiProcess([role, '--config', this.configOf(role, id)], { env: this.env });
-    this.processes.set(id, started);
-    return started;
+  override start(role: Role, id: string): TepuiProcess {
+    return super.start(role, id, { env: this.env });
   }
 
-  async stop(id: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    await this.processes.get(id)?.end(signal);
-  }
-
-  configOf(role: Role, id: string): string {
+  override configOf(role: Role, id: string): string {
     return path.join(this.dir, id, `${role}.yaml`);
   }
 
@@ -140,11 +129,8 @@ export class InitCluster {
     );
   }
 
-  async remove(): Promise<void> {
-    const ids = [...this.processes.keys()];
-    await Promise.all(ids.filter((id) => id.startsWith('a')).map((id) => this.stop(id, 'SIGINT')));
-    await Promise.all(ids.map((id) => this.stop(id)));
+  override async remove(): Promise<void> {
+    await super.remove();
     for (const offset of this.offsets.values()) offset.release();
-    this.folder.remove();
   }
 }

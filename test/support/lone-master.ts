@@ -1,10 +1,6 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
-import { stringify } from 'yaml';
-import { freePort } from '../../chaos/cluster/ports.js';
 import { Operator, TepuiError, Tree } from '../../lib/client/index.js';
-import { eventually } from './eventually.js';
-import { TepuiProcess, logTail, type Ending } from './tepui-process.js';
+import { LoopbackCluster, freeListeners, type Listeners } from './loopback-cluster.js';
+import type { Ending, TepuiProcess } from './tepui-process.js';
 
 interface LoneOptions {
   /** The address of its HTTP listener, which is off otherwise. */
@@ -12,8 +8,6 @@ interface LoneOptions {
   /** For a master with `auth`. */
   readonly token?: string;
 }
-
-const LIMIT_MS = 60_000;
 
 /** A group of one member in a folder of the test's choice, and a client that remembers what it was promised. */
 export class LoneMaster {
@@ -24,53 +18,43 @@ export class LoneMaster {
   /** Nodes whose creation was acknowledged and whose deletion was not, with their data. */
   readonly promised: Map<string, Buffer> = new Map();
   process: TepuiProcess | null = null;
-  private readonly config: string;
+  private readonly cluster: LoopbackCluster;
   private readonly token: string | undefined;
   private tree: Tree | null = null;
   private created = 0;
 
-  private constructor(folder: string, port: number, more: object, { http = 'off', token }: LoneOptions) {
+  private constructor(cluster: LoopbackCluster, { grpc, zookeeper }: Listeners, token: string | undefined) {
+    this.cluster = cluster;
     this.token = token;
-    this.dataDir = path.join(folder, 'm1');
-    this.address = `127.0.0.1:${port}`;
-    this.config = path.join(folder, 'm1.yaml');
-    const peer = `127.0.0.1:${port + 1}`;
-    mkdirSync(folder, { recursive: true });
-    this.door = `127.0.0.1:${port + 2}`;
-    const listen = { grpc: this.address, peer, zookeeper: this.door, http };
-    const { dataDir } = this;
-    writeFileSync(this.config, stringify({ id: 'm1', dataDir, listen, members: { m1: peer }, ...more }));
+    this.dataDir = cluster.dataDir('m1');
+    this.address = grpc;
+    this.door = zookeeper;
   }
 
   /** `more`: further keys of its configuration. */
   static async in(folder: string, more: object = {}, options: LoneOptions = {}): Promise<LoneMaster> {
-    return new LoneMaster(folder, await freePort(3), more, options);
+    const cluster = new LoopbackCluster(folder);
+    const listen = { ...(await freeListeners()), http: options.http ?? 'off' };
+    cluster.configure('master', { id: 'm1', listen, members: { m1: listen.peer }, ...more });
+    return new LoneMaster(cluster, listen, options.token);
   }
 
   /** Starts it and waits until it leads; `before`: commands of bash that run first, limits mostly. */
   async start(before?: string): Promise<void> {
     await this.end();
-    const args = ['master', '--config', this.config];
-    const process = new TepuiProcess(args, before === undefined ? {} : { before });
+    const process = this.cluster.start('master', 'm1', { before });
     this.process = process;
     // Calls without an answer then end at once.
     void process.whenEnded.then(() => this.closeTree());
     this.tree = new Tree({ addresses: [this.address], callTimeoutMs: 3_000 });
     const operator = new Operator({ addresses: [this.address], token: this.token });
-    try {
-      await eventually(
-        async () => {
-          if (process.hasEnded) return true;
-          const { leader, members } = await operator.status(1000);
-          return leader === 'm1' && members[0]!.healthy;
-        },
-        LIMIT_MS,
-        'a leader',
-      );
-      if (process.hasEnded) throw new Error(`it ended: ${process.stderr}\n${logTail(this.dataDir)}`);
-    } finally {
-      operator.close();
-    }
+    const leads = async (): Promise<boolean> => {
+      if (process.hasEnded) return true;
+      const { leader, members } = await operator.status(1000);
+      return leader === 'm1' && members[0]!.healthy;
+    };
+    await this.cluster.waitFor('a leader', leads).finally(() => operator.close());
+    if (process.hasEnded) throw new Error(`it ended: ${this.cluster.logs()}`);
   }
 
   async whenEnded(): Promise<Ending> {

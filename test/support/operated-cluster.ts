@@ -11,9 +11,7 @@ import { TepuiProcess } from './tepui-process.js';
 export const PATIENCE_MS = 90_000;
 
 /** Three masters that are restarted when they die, one agent, and one framework in role `db` on the HTTP API. */
-export class OperatedCluster {
-  readonly dev: DevCluster;
-  readonly agentDir: string;
+export class OperatedCluster extends DevCluster {
   readonly updates: mesos.TaskStatus[] = [];
   private readonly agents: TepuiProcess[] = [];
   private readonly offers: Map<string, mesos.Offer> = new Map();
@@ -22,41 +20,37 @@ export class OperatedCluster {
   private turn = 0;
   private stopped = false;
 
-  private constructor(dev: DevCluster) {
-    this.dev = dev;
-    this.agentDir = path.join(dev.dir, 'own-agent');
+  protected override async setUp(): Promise<void> {
+    await super.setUp({ respawn: true });
+    void this.staySubscribed();
   }
 
-  static async start(): Promise<OperatedCluster> {
-    const cluster = new OperatedCluster(await DevCluster.start({ respawn: true }));
-    void cluster.staySubscribed();
-    return cluster;
+  get agentDir(): string {
+    return path.join(this.dir, 'own-agent');
   }
 
-  async stop(): Promise<void> {
+  override async stop(): Promise<void> {
     this.stopped = true;
     this.subscription?.close();
     for (const agent of this.agents.toReversed()) await agent.end('SIGINT');
-    await this.dev.stop();
+    await super.stop();
   }
 
   /** Kills the agent if one runs, but not its tasks, and starts one with this configuration. */
   async restartAgent(config: object): Promise<void> {
     this.agents.at(-1)?.child.kill('SIGKILL');
     await this.agents.at(-1)?.whenEnded;
-    const file = path.join(this.dev.dir, 'own-agent.yaml');
+    const file = path.join(this.dir, 'own-agent.yaml');
     const base = { id: 'own', dataDir: this.agentDir, hostname: 'own.test', listen: { http: '127.0.0.1:0' } };
-    fs.writeFileSync(file, stringify({ ...base, masters: this.dev.grpcAddresses, ...config }));
+    fs.writeFileSync(file, stringify({ ...base, masters: this.grpcAddresses, ...config }));
     this.agents.push(new TepuiProcess(['agent', '--config', file]));
   }
 
-  async killLeader(): Promise<void> {
+  /** Unlike `killLeader`, it resolves before the next election, so the test's next calls meet the failover. */
+  async startFailover(): Promise<void> {
     const { get_master } = await this.read('GET_MASTER');
     const { port } = get_master.master_info!;
-    this.dev.signal(
-      this.dev.announcement.masters.find(({ http }) => http?.endsWith(`:${port}`))!.id,
-      'SIGKILL',
-    );
+    this.signal(this.announcement.masters.find(({ http }) => http?.endsWith(`:${port}`))!.id, 'SIGKILL');
   }
 
   /** Tries the masters in turn until one of them can serve the request. */
@@ -146,7 +140,7 @@ export class OperatedCluster {
   }
 
   private nextAddress(): string {
-    const { masters } = this.dev.announcement;
+    const { masters } = this.announcement;
     return masters[this.turn++ % masters.length]!.http!;
   }
 

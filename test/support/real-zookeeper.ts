@@ -1,10 +1,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
-import { freePorts } from '../../chaos/cluster/ports.js';
-import { JavaServer, SMALL_JVM } from './java-server.js';
+import { freePort } from '../../chaos/cluster/ports.js';
+import { Program } from './program.js';
 
 export const DEBIAN_ZOOKEEPER = '/usr/share/java/zookeeper.jar';
+/** For servers that hold little and live for seconds. */
+export const SMALL_JVM = ['-Xmx384m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xshare:auto'];
 
 export interface RealZooKeeperOptions {
   readonly classPath?: string;
@@ -21,7 +23,7 @@ export class RealZooKeeper {
   address = '';
   private readonly directory: string;
   private readonly options: RealZooKeeperOptions;
-  private server: JavaServer | null = null;
+  private server: Program | null = null;
 
   constructor(directory: string, options: RealZooKeeperOptions = {}) {
     this.directory = directory;
@@ -33,13 +35,13 @@ export class RealZooKeeper {
 
   async start(): Promise<void> {
     const { classPath = DEBIAN_ZOOKEEPER, jvm = SMALL_JVM, settings } = this.options;
-    const [port] = await freePorts(1);
-    this.address = `127.0.0.1:${port!}`;
+    const port = await freePort();
+    this.address = `127.0.0.1:${port}`;
     const all = {
       tickTime: 2000,
       dataDir: this.dataDir,
       dataLogDir: this.logDir,
-      clientPort: port!,
+      clientPort: port,
       clientPortAddress: '127.0.0.1',
       'admin.enableServer': false,
       // A kill loses nothing that the kernel has.
@@ -58,11 +60,12 @@ export class RealZooKeeper {
       `-Dznode.container.checkIntervalMs=${2 ** 31 - 1}`,
     ];
     const main = 'org.apache.zookeeper.server.ZooKeeperServerMain';
-    this.server = new JavaServer(
-      [...jvm, ...properties, '-cp', classPath, main, this.config],
-      path.join(this.directory, 'output'),
-    );
-    await this.server.until(() => serves(port!));
+    this.server = new Program('java', [...jvm, ...properties, '-cp', classPath, main, this.config]);
+    await this.server.until(() => servesClients(this.address), 'ZooKeeper to serve');
+  }
+
+  get tail(): string {
+    return this.server?.tail ?? '';
   }
 
   async kill(): Promise<void> {
@@ -71,7 +74,8 @@ export class RealZooKeeper {
 }
 
 /** A server that is still loading may accept the connection and never answer. */
-function serves(port: number): Promise<boolean> {
+export function servesClients(address: string): Promise<boolean> {
+  const port = Number(address.split(':')[1]);
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port, timeout: 500 });
     let text = '';

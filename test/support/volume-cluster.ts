@@ -6,7 +6,7 @@ import path from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { isGate } from '../../lib/agent/volumes/gates.js';
 import { main } from '../../lib/cli/index.js';
-import { Operator, type StoredVolume } from '../../lib/client/index.js';
+import type { StoredVolume } from '../../lib/client/index.js';
 import { systemPorts } from '../../lib/client/internal/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { Harness, type Finished } from '../cli/harness.js';
@@ -16,33 +16,16 @@ import { eventually } from './eventually.js';
 export const PATIENCE_MS = 90_000;
 
 /** A dev cluster with stateful services, whose volumes a test can look into. */
-export class VolumeCluster {
-  readonly dev: DevCluster;
-  readonly operator: Operator;
-
-  private constructor(dev: DevCluster) {
-    this.dev = dev;
-    this.operator = new Operator({ ...dev.connection, timeoutMs: PATIENCE_MS });
-  }
-
-  static async start(options: DevClusterOptions): Promise<VolumeCluster> {
-    const cluster = new VolumeCluster(await DevCluster.start(options));
-    await eventually(
-      async () => (await cluster.operator.agents()).items.length === options.agents,
-      PATIENCE_MS,
-    );
-    return cluster;
-  }
-
-  stop(): Promise<void> {
-    this.operator.close();
-    return this.dev.stop();
+export class VolumeCluster extends DevCluster {
+  protected override async setUp(options: DevClusterOptions): Promise<void> {
+    await super.setUp(options);
+    await eventually(async () => (await this.operator.agents()).items.length === options.agents, PATIENCE_MS);
   }
 
   /** In this process. With `answer`, on a terminal where the user types that. */
   async tepui(line: string, answer?: string): Promise<Finished> {
     const harness = new Harness();
-    Object.assign(harness.env, this.dev.env, { TEPUI_TIMEOUT: '60' });
+    Object.assign(harness.env, this.env, { TEPUI_TIMEOUT: '60' });
     const ask = (question: string): Promise<string> | null =>
       answer === undefined ? null : (harness.io.err(question), Promise.resolve(answer));
     const exitCode = await main(line.split(' '), { ...harness.io, ports: systemPorts, ask });
@@ -60,7 +43,7 @@ export class VolumeCluster {
     line: string,
     input: Buffer = Buffer.alloc(0),
   ): Promise<{ code: number | null; out: Buffer; err: string }> {
-    const env = { ...process.env, ...this.dev.env, TEPUI_TIMEOUT: '60' };
+    const env = { ...process.env, ...this.env, TEPUI_TIMEOUT: '60' };
     const child = spawn(process.execPath, [TEPUI, ...line.split(' ')], { env });
     child.stdin.on('error', () => {}).end(input);
     const [out, err] = await Promise.all([buffer(child.stdout), text(child.stderr), once(child, 'exit')]);
@@ -91,8 +74,8 @@ export class VolumeCluster {
   directories(service: string): string[] {
     const below = (parent: string): string[] =>
       fs.existsSync(parent) ? fs.readdirSync(parent).map((name) => path.join(parent, name)) : [];
-    return this.dev.announcement.agents
-      .flatMap(({ id }) => below(path.join(this.dev.dir, id, 'volumes')).flatMap(below))
+    return this.announcement.agents
+      .flatMap(({ id }) => below(path.join(this.dir, id, 'volumes')).flatMap(below))
       .filter((one) => path.basename(one).startsWith(`${service}-`));
   }
 

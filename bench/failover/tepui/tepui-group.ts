@@ -47,7 +47,7 @@ export class TepuiGroup implements Group {
   async start(): Promise<void> {
     this.starting = DevCluster.start({ masters: 3, agents: this.agents });
     this.cluster = await this.starting;
-    this.reapWithUs(this.cluster.process);
+    this.reapWithUs(this.cluster.process.child);
     this.operator = new Operator({ addresses: this.cluster.grpcAddresses });
   }
 

@@ -4,16 +4,15 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { stringify } from 'yaml';
 import { freePort, freePorts } from '../../../chaos/cluster/ports.js';
 import { newToken, type Policy } from '../../../lib/auth/index.js';
-import { Operator, type ConnectionOptions } from '../../../lib/client/index.js';
+import type { ConnectionOptions, Operator } from '../../../lib/client/index.js';
 import { authService } from '../../../lib/wire/index.js';
 import { authority, certificate, type Identity } from '../../support/certificates.js';
 import { eventually } from '../../support/eventually.js';
 import { filesContaining } from '../../support/file-search.js';
-import { tempFolder } from '../../support/temp-folder.js';
-import { TepuiProcess, tepui, type Ending } from '../../support/tepui-process.js';
+import { LoopbackCluster, type Role } from '../../support/loopback-cluster.js';
+import { tepui, type Ending, type TepuiProcess } from '../../support/tepui-process.js';
 
 export const PATIENCE_MS = 60_000;
 
@@ -35,26 +34,24 @@ export interface HttpReply {
 }
 
 /** Real masters with TLS from a CA of the test, each of which can be restarted with another configuration. */
-export class SecuredCluster {
+export class SecuredCluster extends LoopbackCluster {
   readonly ca = authority('test-ca');
   readonly bootstrap = newToken();
   readonly grpc: readonly string[];
   readonly http: readonly string[];
   readonly admin: Operator;
-  private readonly folder = tempFolder();
   private readonly agent = new Agent({ keepAlive: true });
   private readonly peers: readonly string[];
-  private readonly processes = new Map<string, TepuiProcess>();
-  private readonly operators: Operator[] = [];
 
   private constructor(masters: number, firstPort: number) {
+    super();
     const addresses = (n: number): string[] =>
       Array.from({ length: masters }, (_, i) => `127.0.0.1:${firstPort + 3 * i + n}`);
     this.grpc = addresses(0);
     this.http = addresses(1);
     this.peers = addresses(2);
     // Tasks of other users must reach their sandboxes.
-    chmodSync(this.folder.path, 0o755);
+    chmodSync(this.dir, 0o755);
     this.admin = this.operator(this.bootstrap.token);
   }
 
@@ -63,16 +60,18 @@ export class SecuredCluster {
   }
 
   /** `more`: further keys of the configuration. Those under `auth` are added to the bootstrap token; `auth: null` leaves it out. */
-  async start(more: { readonly auth?: object | null; readonly [key: string]: unknown } = {}): Promise<void> {
+  async startMasters(
+    more: { readonly auth?: object | null; readonly [key: string]: unknown } = {},
+  ): Promise<void> {
     await Promise.all(this.grpc.map((_, i) => this.restart(i, more)));
   }
 
   /** Resolves once the master is ready. */
   async restart(
     i: number,
-    { auth = {}, ...more }: Parameters<SecuredCluster['start']>[0] = {},
+    { auth = {}, ...more }: Parameters<SecuredCluster['startMasters']>[0] = {},
   ): Promise<void> {
-    const process = await this.run('master', `m${i + 1}`, {
+    const process = await this.relaunch('master', `m${i + 1}`, {
       listen: { grpc: this.grpc[i], http: this.http[i], peer: this.peers[i], zookeeper: 'off' },
       members: Object.fromEntries(this.peers.map((peer, n) => [`m${n + 1}`, peer])),
       ...(auth && { auth: { bootstrapToken: this.bootstrap.digest, ...auth } }),
@@ -87,12 +86,11 @@ export class SecuredCluster {
   }
 
   async startAgent(env: Record<string, string> = {}): Promise<void> {
-    await this.run(
+    await this.relaunch(
       'agent',
       'a1',
       {
         masters: this.grpc,
-        listen: { http: '127.0.0.1:0' },
         resources: { cpus: 8, mem: 4096, disk: 4096, ports: (await freePorts(30)).map(String) },
       },
       env,
@@ -100,15 +98,9 @@ export class SecuredCluster {
     await eventually(async () => (await this.admin.agents()).items.length > 0, PATIENCE_MS, 'the agent');
   }
 
-  async kill(id: string): Promise<void> {
-    await this.processes.get(id)!.end('SIGKILL');
-  }
-
-  async stop(): Promise<void> {
-    for (const operator of this.operators) operator.close();
+  override remove(): Promise<void> {
     this.agent.destroy();
-    await Promise.all([...this.processes.values()].map((process) => process.end('SIGINT')));
-    this.folder.remove();
+    return super.remove('SIGINT');
   }
 
   stderr(id: string): string {
@@ -116,16 +108,16 @@ export class SecuredCluster {
   }
 
   log(id: string): string {
-    return readFileSync(path.join(this.folder.path, id, 'log.jsonl'), 'utf8');
+    return readFileSync(path.join(this.dataDir(id), 'log.jsonl'), 'utf8');
   }
 
   filesContaining(text: string, id: string): string[] {
-    return filesContaining(path.join(this.folder.path, id), text);
+    return filesContaining(this.dataDir(id), text);
   }
 
   /** Returns the file's path. */
   write(name: string, content: string | Buffer): string {
-    const file = path.join(this.folder.path, name);
+    const file = path.join(this.dir, name);
     writeFileSync(file, content);
     return file;
   }
@@ -140,9 +132,7 @@ export class SecuredCluster {
 
   /** It is closed with the cluster. */
   operator(token: ConnectionOptions['token'], more: Partial<ConnectionOptions> = {}): Operator {
-    const operator = new Operator({ ...this.connection(token), timeoutMs: PATIENCE_MS, ...more });
-    this.operators.push(operator);
-    return operator;
+    return this.connect({ ...this.connection(token), timeoutMs: PATIENCE_MS, ...more });
   }
 
   async token(principal: string, policies: readonly string[], ttlMs = 0): Promise<string> {
@@ -199,21 +189,15 @@ export class SecuredCluster {
     return { status: response.statusCode!, headers: response.headers, text: await text(response) };
   }
 
-  private async run(kind: string, id: string, config: object, env = {}): Promise<TepuiProcess> {
-    await this.processes.get(id)?.end();
+  private async relaunch(role: Role, id: string, config: object, env = {}): Promise<TepuiProcess> {
+    await this.stop(id);
     const { cert, key } = this.certificateOf(id);
     const tls = {
       cert: this.write(`${id}.pem`, cert),
       key: this.write(`${id}.key`, key),
       ca: this.write(`${id}-ca.pem`, this.ca.cert),
     };
-    const file = this.write(
-      `${id}.yaml`,
-      stringify({ id, dataDir: path.join(this.folder.path, id), tls, ...config }),
-    );
-    const process = new TepuiProcess([kind, '--config', file], { env });
-    this.processes.set(id, process);
-    return process;
+    return this.launch(role, { id, tls, ...config }, { env });
   }
 }
 

@@ -3,9 +3,9 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { eventually } from '../../support/eventually.js';
 import type { CutGroup } from '../../support/cut-group.js';
+import { Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { assertHeldByAtMost, count, ofRecipe, readClaims, type Claim } from './claims.js';
-import { ForeignProcess } from './foreign-process.js';
 import { byClients, doors, IDS, restart, startGroup } from './group.js';
 import { JARS_OF_CURATOR, needs } from './needs.js';
 import { Witness } from './witness.js';
@@ -28,7 +28,7 @@ describe('Recipes of Curator in three processes, while the leader is killed and 
   needs(this, 'sh', '-c', `java -version && ls ${JARS_OF_CURATOR.join(' ')}`);
   const folder = tempFolder();
   const file = path.join(folder.path, 'claims.jsonl');
-  const workers = new Map<string, ForeignProcess>();
+  const workers = new Map<string, Program>();
   let group: CutGroup;
   let claims: Claim[] = [];
 
@@ -36,7 +36,7 @@ describe('Recipes of Curator in three processes, while the leader is killed and 
     group = await startGroup();
     for (const id of IDS) {
       const java = ['java', '-Xmx128m', '-cp', JARS_OF_CURATOR.join(':'), SOURCE];
-      workers.set(id, new ForeignProcess([...java, id, doors(group, id), file]));
+      workers.set(id, new Program(java[0]!, [...java.slice(1), id, doors(group, id), file]));
     }
     await allAdvance();
     const leader = (await byClients(group)).at(-1)!;
@@ -51,18 +51,18 @@ describe('Recipes of Curator in three processes, while the leader is killed and 
     heal();
     await group.serving();
     await allAdvance();
-    for (const worker of workers.values()) worker.tell('stop');
-    for (const worker of workers.values()) await worker.heard(/^\{"stopped"/, LIMIT_MS);
+    for (const worker of workers.values()) worker.write('stop');
+    for (const worker of workers.values()) await worker.line(/^\{"stopped"/, LIMIT_MS);
     claims = readClaims(file);
   });
 
   after(async () => {
     for (const worker of workers.values()) await worker.kill();
-    await group?.end();
+    await group?.remove();
     folder.remove();
   });
 
-  function roundsOf(worker: ForeignProcess): Readonly<Record<string, number>> {
+  function roundsOf(worker: Program): Readonly<Record<string, number>> {
     const line = worker.lines.findLast((one) => one.startsWith('{"rounds"'));
     return line === undefined ? {} : (JSON.parse(line) as { rounds: Record<string, number> }).rounds;
   }
@@ -77,15 +77,15 @@ describe('Recipes of Curator in three processes, while the leader is killed and 
         return late.map((one) => `${one} of ${id}`);
       });
     await eventually(() => behind().length === 0, LIMIT_MS).catch((error: unknown) => {
-      const said = Array.from(workers.values(), (worker) => worker.complaints).join('\n');
+      const said = Array.from(workers.values(), (worker) => worker.tail).join('\n');
       throw new Error(`no ${ROUNDS} rounds of ${behind().join(', ')}:\n${said}`, { cause: error });
     });
   }
 
-  async function viewOf(worker: ForeignProcess): Promise<View> {
+  async function viewOf(worker: Program): Promise<View> {
     const from = worker.lines.length;
-    worker.tell('view');
-    const line = await worker.heard(/^\{"view"/, LIMIT_MS, from);
+    worker.write('view');
+    const line = await worker.line(/^\{"view"/, LIMIT_MS, from);
     return (JSON.parse(line) as { view: View }).view;
   }
 

@@ -17,7 +17,7 @@ export function doors(group: CutGroup, first: string): string {
 }
 
 export async function restart(group: CutGroup, id: string): Promise<void> {
-  group.run(id);
+  group.start('master', id);
   await group.serving();
 }
 

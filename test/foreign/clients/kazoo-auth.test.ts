@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import type { CutGroup } from '../../support/cut-group.js';
-import { ForeignProcess } from './foreign-process.js';
+import { Program } from '../../support/program.js';
 import { doors, startGroup } from './group.js';
 import { needs, PYTHON } from './needs.js';
 
@@ -14,13 +14,13 @@ describe('kazoo with users', function () {
   });
 
   after(async () => {
-    await group?.end();
+    await group?.remove();
   });
 
   it('logs in with SASL and with digests, and each user may do what is hers or his', async () => {
     const script = path.resolve('test/foreign/clients/kazoo/auth.py');
-    const client = new ForeignProcess([PYTHON, script, doors(group, 'm1')]);
-    assert.equal(await client.finish(), 0, client.said);
+    const client = new Program(PYTHON, ['-B', script, doors(group, 'm1')]);
+    assert.equal(await client.finish(), 0, client.tail);
     assert.deepEqual(JSON.parse(client.lines.at(-1)!), {
       'alice reads hers': 'hers',
       'anybody reads hers': 'no permission',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { eventually } from '../../support/eventually.js';
+import { Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import type { CutGroup } from '../../support/cut-group.js';
 import {
@@ -16,7 +17,6 @@ import {
   untaken,
   type Claim,
 } from './claims.js';
-import { ForeignProcess } from './foreign-process.js';
 import { doors, IDS, restart, startGroup } from './group.js';
 import { KAZOO, needs, PYTHON } from './needs.js';
 import { Witness } from './witness.js';
@@ -62,7 +62,7 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
   this.timeout(300_000);
   needs(this, ...KAZOO);
   let group: CutGroup;
-  let workers: Map<string, ForeignProcess>;
+  let workers: Map<string, Program>;
   let claims: Claim[];
   let file: string;
   const folder = tempFolder();
@@ -78,18 +78,18 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
       IDS.map((id) => {
         const recipes = id === leader ? RECIPES : [...RECIPES, 'double'];
         const script = path.resolve('test/foreign/clients/kazoo/worker.py');
-        return [id, new ForeignProcess([PYTHON, script, id, doors(group, id), file, ...recipes])];
+        return [id, new Program(PYTHON, ['-B', script, id, doors(group, id), file, ...recipes])];
       }),
     );
     await allAdvance();
     await leaderIsKilled(leader);
-    for (const worker of workers.values()) worker.tell('end double');
+    for (const worker of workers.values()) worker.write('end double');
     await eventually(() => count(ofRecipe(readClaims(file), 'double'), 'ended') === 2, LIMIT_MS);
     await restart(group, leader);
     await leaderIsCutOff();
-    for (const worker of workers.values()) worker.tell('stop');
+    for (const worker of workers.values()) worker.write('stop');
     for (const worker of workers.values()) {
-      const stopped = JSON.parse(await worker.heard(/^\{"stopped"/, LIMIT_MS)) as { stopped: string[] };
+      const stopped = JSON.parse(await worker.line(/^\{"stopped"/, LIMIT_MS)) as { stopped: string[] };
       assert.deepEqual(new Set(RECIPES), new Set(stopped.stopped.filter((one) => one !== 'double')));
     }
     claims = readClaims(file);
@@ -97,7 +97,7 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
 
   after(async () => {
     for (const worker of workers?.values() ?? []) await worker.kill();
-    await group?.end();
+    await group?.remove();
     folder.remove();
   });
 
@@ -126,7 +126,7 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
 
   /** Waits until each recipe in each process has gone on for some rounds. */
   async function allAdvance(): Promise<void> {
-    for (const [id, worker] of workers) await worker.heard(/"rounds"/, LIMIT_MS).catch(failed(id));
+    for (const [id, worker] of workers) await worker.line(/"rounds"/, LIMIT_MS).catch(failed(id));
     const before = new Map([...workers].map(([id, worker]) => [id, progressOf(worker)]));
     const behind = (): string[] =>
       [...workers].flatMap(([id, worker]) => {
@@ -137,7 +137,7 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
         );
       });
     await eventually(() => behind().length === 0, LIMIT_MS).catch((error: unknown) => {
-      const said = [...workers.values()].map((worker) => worker.complaints).join('\n');
+      const said = [...workers.values()].map((worker) => worker.tail).join('\n');
       throw new Error(`no ${ROUNDS} rounds of ${behind().join(', ')}:\n${said}`, { cause: error });
     });
   }
@@ -329,8 +329,8 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
       all = await Promise.all(
         [...workers.values()].map(async (worker) => {
           const from = worker.lines.length;
-          worker.tell('view');
-          return (JSON.parse(await worker.heard(/^\{"view"/, LIMIT_MS, from)) as { view: View }).view;
+          worker.write('view');
+          return (JSON.parse(await worker.line(/^\{"view"/, LIMIT_MS, from)) as { view: View }).view;
         }),
       );
       return wanted(all);
@@ -342,7 +342,7 @@ describe('Recipes of kazoo in three processes, while the leader is killed and th
   }
 });
 
-function progressOf(worker: ForeignProcess): Progress {
+function progressOf(worker: Program): Progress {
   const line = worker.lines.findLast((one) => one.startsWith('{"rounds"'))!;
   return JSON.parse(line) as Progress;
 }

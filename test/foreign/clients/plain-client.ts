@@ -37,7 +37,7 @@ export const PLAIN_CLIENTS: readonly PlainClient[] = [
     prepare() {
       const [command, ...args] = KAZOO;
       const { status } = spawnSync(command, args, { stdio: 'ignore' });
-      return status === 0 ? [PYTHON, path.join(SOURCES, 'kazoo/plain.py')] : null;
+      return status === 0 ? [PYTHON, '-B', path.join(SOURCES, 'kazoo/plain.py')] : null;
     },
   },
 ];

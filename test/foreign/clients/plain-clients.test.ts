@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../../support/eventually.js';
 import type { CutGroup } from '../../support/cut-group.js';
+import { Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
-import { ForeignProcess } from './foreign-process.js';
 import { doors, IDS, restart, startGroup } from './group.js';
 import { PLAIN_CLIENTS } from './plain-client.js';
 import { Witness } from './witness.js';
@@ -36,12 +36,12 @@ interface Vanishing {
 class Worker {
   readonly client: string;
   readonly name: string;
-  readonly process: ForeignProcess;
+  readonly process: Program;
 
   constructor(client: string, name: string, argv: readonly string[]) {
     this.client = client;
     this.name = name;
-    this.process = new ForeignProcess(argv);
+    this.process = new Program(argv[0]!, argv.slice(1));
   }
 
   get said(): Said[] {
@@ -59,7 +59,7 @@ class Worker {
   }
 
   async session(): Promise<{ readonly id: string; readonly password: string; readonly timeoutMs: number }> {
-    await this.process.heard(/^\{"session"/, LIMIT_MS);
+    await this.process.line(/^\{"session"/, LIMIT_MS);
     const { session, password, timeoutMs } = this.said.find((one) => one.session !== undefined)!;
     return { id: session!, password: password!, timeoutMs: timeoutMs! };
   }
@@ -108,14 +108,14 @@ describe('Clients that others wrote, while the leader is killed and the next one
     await group.serving();
     await allAdvance();
     for (const [client, worker] of doomed) vanishings.set(client, vanishing(worker));
-    for (const worker of workers) worker.process.tell('stop');
-    for (const worker of workers) await worker.process.heard(/^\{"stopped"/, LIMIT_MS);
+    for (const worker of workers) worker.process.write('stop');
+    for (const worker of workers) await worker.process.line(/^\{"stopped"/, LIMIT_MS);
   });
 
   after(async () => {
     await Promise.allSettled(vanishings.values());
     for (const { process } of [...workers, ...doomed.values()]) await process.kill();
-    await group?.end();
+    await group?.remove();
     folder.remove();
   });
 
@@ -124,7 +124,7 @@ describe('Clients that others wrote, while the leader is killed and the next one
     const wanted = new Map(workers.map((worker) => [worker, worker.acked.length + CREATES]));
     for (const [worker, least] of wanted) {
       await eventually(() => worker.acked.length >= least, LIMIT_MS).catch((error: unknown) => {
-        const words = `${worker.name}: ${worker.acked.length} of ${least} creates; it said\n${worker.process.said}`;
+        const words = `${worker.name}: ${worker.acked.length} of ${least} creates; it said\n${worker.process.tail}`;
         throw new Error(words, { cause: error });
       });
     }
@@ -148,7 +148,7 @@ describe('Clients that others wrote, while the leader is killed and the next one
     const witness = await Witness.at(group, alive);
     for (const { name } of workers) await witness.set(`/plain/${name}/told`, text);
     witness.close();
-    for (const { process } of workers) await process.heard(new RegExp(`^\\{"told": ?"${text}"`), LIMIT_MS);
+    for (const { process } of workers) await process.line(new RegExp(`^\\{"told": ?"${text}"`), LIMIT_MS);
   }
 
   async function vanishing(worker: Worker): Promise<Vanishing> {
@@ -225,9 +225,15 @@ describe('Clients that others wrote, while the leader is killed and the next one
         const [worker] = own();
         const { id, password } = await worker!.session();
         await worker!.process.kill();
-        const heir = new ForeignProcess([...command!, worker!.name, doors(group, 'm3'), id, password]);
+        const heir = new Program(command![0]!, [
+          ...command!.slice(1),
+          worker!.name,
+          doors(group, 'm3'),
+          id,
+          password,
+        ]);
         try {
-          await heir.heard(new RegExp(`^\\{"session": ?"${id}"`), LIMIT_MS);
+          await heir.line(new RegExp(`^\\{"session": ?"${id}"`), LIMIT_MS);
           const witness = await Witness.at(group, IDS[1]!);
           assert.equal(await witness.owner(`/plain/${worker!.name}/mine`), id);
           await heir.finish();

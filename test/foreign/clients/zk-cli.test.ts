@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../../support/eventually.js';
 import type { CutGroup } from '../../support/cut-group.js';
-import { ForeignProcess } from './foreign-process.js';
+import { Program } from '../../support/program.js';
 import { byClients, doors, IDS, restart, sessionsAt, startGroup } from './group.js';
 import { needs, ZK_CLI } from './needs.js';
 import { Witness } from './witness.js';
@@ -13,7 +13,7 @@ const CREATES = 10;
 
 /** ZooKeeper's own shell: the Java client. */
 class Shell {
-  readonly process: ForeignProcess;
+  readonly process: Program;
   readonly base: string;
   session = '';
   /** Nodes whose creation it was told of. */
@@ -24,23 +24,23 @@ class Shell {
     this.base = `/java-${name}`;
     const flags = ['-waitforconnection', '-timeout', String(TIMEOUT_MS), '-server', addresses];
     // It says some things to standard error.
-    this.process = new ForeignProcess(['sh', '-c', 'exec "$@" 2>&1', 'sh', ZK_CLI, ...flags]);
+    this.process = new Program('sh', ['-c', 'exec "$@" 2>&1', 'sh', ZK_CLI, ...flags]);
   }
 
   /** Waits until it prints a line like `pattern`. */
   async does(command: string, pattern: RegExp): Promise<string> {
     const from = this.process.lines.length;
-    this.process.tell(command);
-    return this.process.heard(pattern, LIMIT_MS, from);
+    this.process.write(command);
+    return this.process.line(pattern, LIMIT_MS, from);
   }
 
   async begin(): Promise<void> {
-    await this.process.heard(/^Welcome/, LIMIT_MS);
+    await this.process.line(/^Welcome/, LIMIT_MS);
     await this.does(`create ${this.base} first`, /^Created/);
     await this.does(`create -e ${this.base}/mine x`, /^Created/);
     const owner = await this.does(`stat ${this.base}/mine`, /^ephemeralOwner = /);
     this.session = owner.slice(owner.indexOf('0x') + 2).padStart(16, '0');
-    this.process.tell(`addWatch -m PERSISTENT ${this.base}`);
+    this.process.write(`addWatch -m PERSISTENT ${this.base}`);
   }
 
   /** Creates nodes, one after the other, until `count` of them are acknowledged. */
@@ -97,7 +97,7 @@ describe("ZooKeeper's own shell, while the leader is killed and the next one cut
   after(async () => {
     await Promise.allSettled([vanishing]);
     for (const { process } of doomed === undefined ? shells : [...shells, doomed]) await process.kill();
-    await group?.end();
+    await group?.remove();
   });
 
   async function allCreate(): Promise<void> {
@@ -163,14 +163,14 @@ describe("ZooKeeper's own shell, while the leader is killed and the next one cut
     for (const { base, process } of shells) {
       const from = process.lines.length;
       await witness.set(base, 'second');
-      await process.heard(new RegExp(`type:NodeDataChanged path:${base}$`), LIMIT_MS, from);
+      await process.line(new RegExp(`type:NodeDataChanged path:${base}$`), LIMIT_MS, from);
     }
     const [{ base, process }] = shells as [Shell];
-    process.tell(`ls -w ${base}/n-1`);
+    process.write(`ls -w ${base}/n-1`);
     const from = process.lines.length;
-    await process.heard(/^\[\]$/, LIMIT_MS, from);
+    await process.line(/^\[\]$/, LIMIT_MS, from);
     await shells[1]!.does(`create ${base}/n-1/child x`, /^Created/);
-    await process.heard(new RegExp(`type:NodeChildrenChanged path:${base}/n-1$`), LIMIT_MS, from);
+    await process.line(new RegExp(`type:NodeChildrenChanged path:${base}/n-1$`), LIMIT_MS, from);
     witness.close();
   });
 
@@ -183,17 +183,17 @@ describe("ZooKeeper's own shell, while the leader is killed and the next one cut
     await shell.does(`create -c ${path}/c x`, /^Created/);
     await shell.does(`create -t 60000 ${path}/t x`, /^Created/);
     await shell.does(`getAllChildrenNumber ${path}`, /^3$/);
-    shell.process.tell(`setquota -N 3 ${path}`);
+    shell.process.write(`setquota -N 3 ${path}`);
     await shell.does(`create ${path}/more x`, /Quota|quota/);
-    shell.process.tell('addauth digest user:password');
+    shell.process.write('addauth digest user:password');
     await shell.does('whoami', /^digest: user$/);
-    shell.process.tell(`setAcl ${path} auth::cdrwa`);
+    shell.process.write(`setAcl ${path} auth::cdrwa`);
     await shell.does(`getAcl ${path}`, /^'digest,'user:/);
     await shells[2]!.does('sync /', /^Sync is OK$/);
     await shells[2]!.does(`get ${path}`, /^Insufficient permission : /);
     await shell.does(`getEphemerals ${shell.base}`, new RegExp(`^\\[${shell.base}/mine\\]$`));
     await shell.does('config', /^server\.1=.*participant;/);
-    shell.process.tell(`deleteall ${path}`);
+    shell.process.write(`deleteall ${path}`);
     await shell.does(`stat ${path}`, /^Node does not exist: /);
   });
 

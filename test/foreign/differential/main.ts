@@ -1,8 +1,7 @@
 import { openSync, writeSync } from 'node:fs';
 import { Command } from 'commander';
 import { compare, type Difference } from './run.js';
-import { startTepui } from './tepui-group.js';
-import { startZooKeeper, type Servers } from './zookeeper-server.js';
+import { startTepui, startZooKeeper, type Servers } from './servers.js';
 
 const PROGRESS_MS = 10_000;
 

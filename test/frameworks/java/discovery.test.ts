@@ -5,9 +5,9 @@ import { stringify } from 'yaml';
 import { freePort } from '../../../chaos/cluster/ports.js';
 import { authority, certificate } from '../../support/certificates.js';
 import { eventually } from '../../support/eventually.js';
+import { PATIENCE_MS } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { TepuiProcess, tepui } from '../../support/tepui-process.js';
-import { PATIENCE_MS } from '../program.js';
 import { SPARK } from './packagings.js';
 import { scriptedPrograms } from './scripted.js';
 import { stubServers, subscribed } from './stub-server.js';
@@ -75,7 +75,7 @@ describe('the Java driver and a ZooKeeper port with TLS', () => {
     const [leader, follower] = [await stubs.master(), await stubs.master()];
     const scheduler = java.scheduler(`zk://spark:p@ss@${zooKeeper}/private`, { properties, env });
     await scheduler.until(
-      () => scheduler.log.includes('no master is published under /private'),
+      () => scheduler.stderr.includes('no master is published under /private'),
       'the warning',
     );
     await zk('create', '/private', '');
@@ -93,11 +93,11 @@ describe('the Java driver and a ZooKeeper port with TLS', () => {
     }
     await subscribed(leader);
     assert.equal(await scheduler.next('registered'), 'f1');
-    assert.doesNotMatch(scheduler.log, /p@ss/);
+    assert.doesNotMatch(scheduler.stderr, /p@ss/);
 
     const stranger = java.scheduler(`zk://${zooKeeper}/private`, { properties, env });
     await stranger.until(
-      () => stranger.log.includes('no permission to read /private/json.info_'),
+      () => stranger.stderr.includes('no permission to read /private/json.info_'),
       'the warning',
     );
   });

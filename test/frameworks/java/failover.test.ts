@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { FrameworkCluster } from '../cluster.js';
-import type { Program } from '../program.js';
+import { DevCluster } from '../../support/dev-cluster.js';
+import type { Program } from '../../support/program.js';
 import { SPARK } from './packagings.js';
 import { scriptedPrograms } from './scripted.js';
 
@@ -21,8 +21,8 @@ async function start(scheduler: Program, verb: string, command: string): Promise
 
 describe('a Java framework on a cluster with faults', () => {
   const java = scriptedPrograms(SPARK);
-  let cluster: FrameworkCluster;
-  beforeEach(async () => (cluster = await FrameworkCluster.start(1)));
+  let cluster: DevCluster;
+  beforeEach(async () => (cluster = await DevCluster.start({ agents: 1, respawn: true })));
   afterEach(() => cluster.stop());
 
   it('gets the result that its executor reported while the agent was down', async () => {
@@ -30,7 +30,7 @@ describe('a Java framework on a cluster with faults', () => {
     const updates = await start(scheduler, 'execute', java.executorCommand());
     scheduler.write('message t1 finish');
     await scheduler.next('message finish');
-    cluster.dev.signal('a1', 'SIGKILL');
+    cluster.signal('a1', 'SIGKILL');
     await scheduler.next('update t1 TASK_FINISHED');
     assert.deepEqual(updates(), new Set(['update t1 TASK_RUNNING', 'update t1 TASK_FINISHED t1']));
     scheduler.write('message t1 still-here');
@@ -42,11 +42,11 @@ describe('a Java framework on a cluster with faults', () => {
     ['hangs', 'SIGSTOP'],
   ] as const) {
     it(`keeps its task, and delivers a kill, when its master ${fault}`, async () => {
-      const { masters } = cluster.dev.announcement;
+      const { masters } = cluster.announcement;
       const scheduler = java.scheduler(masters.map(({ http }) => http).join(','));
       const updates = await start(scheduler, 'launch', 'exec sleep 3600');
-      const master = masters.find(({ http }) => scheduler.log.includes(`Subscribed at ${http}`))!;
-      const pid = cluster.dev.signal(master.id, signal);
+      const master = masters.find(({ http }) => scheduler.stderr.includes(`Subscribed at ${http}`))!;
+      const pid = cluster.signal(master.id, signal);
       try {
         scheduler.write('kill t1');
         await scheduler.next('reregistered');

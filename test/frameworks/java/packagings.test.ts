@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { DevCluster } from '../../support/dev-cluster.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { tepui } from '../../support/tepui-process.js';
-import { FrameworkCluster } from '../cluster.js';
 import { condaPackage, javaHome, runTool } from '../install.js';
 import { FLINK, PLAIN, SPARK, driverJar, mesosClassPath } from './packagings.js';
 import { scriptedPrograms } from './scripted.js';
@@ -17,8 +17,8 @@ function members(classPath: string, ...classes: readonly string[]): string[] {
 }
 
 describe('the Java driver with each packaging of the Mesos jar', () => {
-  let cluster: FrameworkCluster;
-  before(async () => (cluster = await FrameworkCluster.start(1)));
+  let cluster: DevCluster;
+  before(async () => (cluster = await DevCluster.start({ agents: 1, respawn: true })));
   after(() => cluster.stop());
 
   for (const packaging of [SPARK, FLINK, PLAIN]) {

@@ -1,5 +1,5 @@
 import { shellLine } from '../../../lib/base/index.js';
-import { Program } from '../program.js';
+import { Program } from '../../support/program.js';
 import { javaCommand, type Packaging } from './packagings.js';
 
 export interface Settings {
@@ -24,7 +24,7 @@ export function scriptedPrograms(packaging: Packaging, javaHome?: () => string):
   });
   afterEach(() => Promise.all(started.splice(0).map((program) => program.kill())));
   const start = (args: readonly string[], env?: NodeJS.ProcessEnv): Program => {
-    const program = new Program(java[0], [...java.slice(1), ...args], env);
+    const program = new Program(java[0], [...java.slice(1), ...args], { env });
     started.push(program);
     return program;
   };

@@ -72,7 +72,7 @@ describe('authentication and TLS of the Java driver', () => {
     it(`sends nothing to a master with a certificate ${what}`, async () => {
       const master = await stubs.master(server);
       const scheduler = java.scheduler(`https://${master.address}`, { env: trusting() });
-      await scheduler.until(() => warning.test(scheduler.log), 'the warning');
+      await scheduler.until(() => warning.test(scheduler.stderr), 'the warning');
       assert.deepEqual(master.unexpected, []);
     });
   }
@@ -81,7 +81,7 @@ describe('authentication and TLS of the Java driver', () => {
     const [follower, leader] = [await stubs.master(identity('127.0.0.1')), await stubs.master()];
     const scheduler = java.scheduler(`https://${follower.address}`, { env: trusting() });
     (await follower.next('SUBSCRIBE')).answer(307, '', { Location: `http://${leader.address}/` });
-    await scheduler.until(() => scheduler.log.includes(`trying again: ${leader.address}`), 'the warning');
+    await scheduler.until(() => scheduler.stderr.includes(`trying again: ${leader.address}`), 'the warning');
     assert.deepEqual(leader.unexpected, []);
   });
 

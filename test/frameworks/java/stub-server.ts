@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { mesosCodecs, recordIo, type executor, type mesos } from '../../../lib/wire/index.js';
 import { eventually } from '../../support/eventually.js';
-import { PATIENCE_MS } from '../program.js';
+import { PATIENCE_MS } from '../../support/program.js';
 
 /** One request, which the test answers as it likes, or never. */
 export class Exchange<Call, Event> {

@@ -6,9 +6,9 @@ import { Operator } from '../../../lib/client/index.js';
 import { authService } from '../../../lib/wire/index.js';
 import { filesContaining } from '../../support/file-search.js';
 import { LoneMaster } from '../../support/lone-master.js';
+import { PATIENCE_MS, Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { javaHome, sparkHome } from '../install.js';
-import { PATIENCE_MS, Program } from '../program.js';
 import { QUICK_JVM } from './packagings.js';
 
 describe("ZooKeeper's Java client, as Kafka configures it", () => {
@@ -41,7 +41,7 @@ describe("ZooKeeper's Java client, as Kafka configures it", () => {
       '-cp',
       path.join(sparkHome(), 'jars/*'),
     ];
-    const client = new Program(path.join(javaHome(), 'bin/java'), [...options, ...main], {});
+    const client = new Program(path.join(javaHome(), 'bin/java'), [...options, ...main]);
     await client.exited;
     return client;
   }
@@ -63,10 +63,10 @@ describe("ZooKeeper's Java client, as Kafka configures it", () => {
       policies: ['apps'],
     });
     admin.close();
-    assert.match((await create(token, token, '/kafka')).log, /Created \/kafka/);
-    assert.match((await create('solr', 'sesame', '/solr')).log, /Created \/solr/);
+    assert.match((await create(token, token, '/kafka')).stderr, /Created \/kafka/);
+    assert.match((await create('solr', 'sesame', '/solr')).stderr, /Created \/solr/);
     assert.match(
-      (await create(token, token, '/other')).log,
+      (await create(token, token, '/other')).stderr,
       /Authentication is not valid : \/other|Insufficient permission/,
     );
     assert.deepEqual(filesContaining(master.dataDir, token), []);

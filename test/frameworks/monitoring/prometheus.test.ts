@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
@@ -14,6 +14,7 @@ import { PATIENCE_MS, apply } from '../../observe/support.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { DevCluster, TEPUI } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
+import { Program } from '../../support/program.js';
 import { tepui } from '../../support/tepui-process.js';
 import { runTool } from '../install.js';
 
@@ -23,12 +24,12 @@ const shipped = (name: string): string => readFileSync(path.join(DEPLOY, name), 
 describe('monitoring a secure cluster', () => {
   let dev: DevCluster;
   let [prometheus, tokenFile] = ['', ''];
-  const children: ChildProcess[] = [];
+  const children: Program[] = [];
   const rules = (parse(shipped('alerts.yml')) as { groups: { rules: { alert: string; expr: string }[] }[] })
     .groups[0]!.rules;
 
   const start = (program: string, args: readonly string[]): void =>
-    void children.push(spawn(program, args, { stdio: 'ignore' }));
+    void children.push(new Program(program, args));
 
   async function query(expression: string): Promise<number[]> {
     const reply = await fetch(`http://${prometheus}/api/v1/query?query=${encodeURIComponent(expression)}`);
@@ -80,7 +81,7 @@ describe('monitoring a secure cluster', () => {
   });
 
   after(async () => {
-    await Promise.all(children.filter((child) => child.kill()).map((child) => once(child, 'exit')));
+    await Promise.all(children.map((child) => child.end()));
     await dev.stop();
   });
 

@@ -3,30 +3,29 @@ import { readFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import path from 'node:path';
 import { Operator, Tree, type ConnectionOptions } from '../../../lib/client/index.js';
-import { PATIENCE_MS, found, gone, startProcess } from '../../observe/support.js';
+import { PATIENCE_MS, found, gone } from '../../observe/support.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { eventually } from '../../support/eventually.js';
+import { LoopbackCluster } from '../../support/loopback-cluster.js';
 import { Subscription } from '../../support/mesos-client.js';
 import { suiteOffset } from '../../support/suite-offset.js';
-import { tempFolder } from '../../support/temp-folder.js';
 import { logTail, type ProcessOptions, type TepuiProcess } from '../../support/tepui-process.js';
 import { expiringTls, fullDisk, otherRelease, slowDisk, slowPath, wrongClock } from './faults.js';
 
 describe('the doctor, in a cluster with real faults, finds', () => {
   const offset = suiteOffset(3);
-  let folder: ReturnType<typeof tempFolder>;
+  let cluster: LoopbackCluster;
   let connection: ConnectionOptions;
   let operator: Operator;
   let proxy: Server;
   let http: string;
   let startAgent: (id: string, options: ProcessOptions) => TepuiProcess;
-  const processes: TepuiProcess[] = [];
 
   before(async () => {
     debianPackages('libfaketime', 'gcc', 'libc6-dev', 'openssl');
-    folder = tempFolder();
+    cluster = new LoopbackCluster();
     const at = (port: number, i: number): string => `127.0.0.1:${port + offset() + 100 * i}`;
-    const tls = expiringTls(folder.path);
+    const tls = expiringTls(cluster.dir);
     const slow = await slowPath(5270 + offset(), 150);
     [proxy, http] = [slow.server, at(5050, 0)];
     const shared = {
@@ -36,20 +35,15 @@ describe('the doctor, in a cluster with real faults, finds', () => {
       timing: { electionMs: 1500, agentTimeoutMs: 5000 },
       mesos: { offerTimeoutMs: 2000 },
     };
-    for (const [i, options] of [{}, wrongClock('+10s'), slowDisk(folder.path)].entries()) {
+    for (const [i, options] of [{}, wrongClock('+10s'), slowDisk(cluster.dir)].entries()) {
       const members = { m1: at(5070, 0), m2: at(5070, 1), m3: i === 0 ? slow.address : at(5070, 2) };
       const listen = { grpc: at(5060, i), peer: at(5070, i), http: at(5050, i), zookeeper: 'off' };
-      processes.push(
-        startProcess('master', folder.path, { id: `m${i + 1}`, members, listen, ...shared }, options),
-      );
+      cluster.launch('master', { id: `m${i + 1}`, members, listen, ...shared }, options);
     }
-    startAgent = (id, options) => {
-      processes.unshift(startProcess('agent', folder.path, { id, masters: [at(5060, 0)], tls }, options));
-      return processes[0]!;
-    };
+    startAgent = (id, options) => cluster.launch('agent', { id, masters: [at(5060, 0)], tls }, options);
     startAgent('a1', {
-      ...fullDisk(path.join(folder.path, 'a1')),
-      ...otherRelease(folder.path, '0.0.9'),
+      ...fullDisk(path.join(cluster.dir, 'a1')),
+      ...otherRelease(cluster.dir, '0.0.9'),
       ...wrongClock('-60s'),
     });
     connection = { addresses: [at(5060, 0)], tls: { ca: readFileSync(tls.ca, 'utf8') } };
@@ -59,9 +53,8 @@ describe('the doctor, in a cluster with real faults, finds', () => {
 
   after(async () => {
     operator.close();
-    for (const process of processes) await process.end('SIGINT');
+    await cluster.remove('SIGINT');
     proxy.close();
-    folder.remove();
   });
 
   for (const [what, code, summary] of [
@@ -94,7 +87,7 @@ describe('the doctor, in a cluster with real faults, finds', () => {
       const agent = startAgent('a2', {});
       await eventually(
         () =>
-          logTail(path.join(folder.path, 'a2')).match(
+          logTail(path.join(cluster.dir, 'a2')).match(
             new RegExp(`"pid":${agent.pid},.*"msg":"registered"`),
           ) !== null,
         PATIENCE_MS,

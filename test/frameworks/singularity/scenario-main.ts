@@ -4,14 +4,19 @@ import { writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import path from 'node:path';
 import { stringify } from 'yaml';
-import { FrameworkCluster } from '../cluster.js';
-import { Program } from '../program.js';
+import { DevCluster } from '../../support/dev-cluster.js';
+import { Program } from '../../support/program.js';
 
 const PORT = 7099;
 const SERVER = `require('http').createServer((_, r) => r.end(String(process.pid))).listen(process.env.PORT0, '127.0.0.1')`;
 
 const [java, jar, directory] = process.argv.slice(2) as [string, string, string];
-const cluster = await FrameworkCluster.start(1, { portOffset: 0, dir: path.join(directory, 'cluster') });
+const cluster = await DevCluster.start({
+  agents: 1,
+  respawn: true,
+  portOffset: 0,
+  dir: path.join(directory, 'cluster'),
+});
 
 // Mail, S3, SNS, Graphite, Sentry and a database are all off unless they are configured.
 const config = path.join(directory, 'singularity.yaml');
@@ -27,7 +32,7 @@ writeFileSync(
     hostname: 'localhost',
     checkUsageEveryMillis: 2000,
     mesos: {
-      master: cluster.dev.announcement.masters.map(({ http }) => http).join(','),
+      master: cluster.announcement.masters.map(({ http }) => http).join(','),
       frameworkName: 'Singularity',
       frameworkId: 'Singularity',
       frameworkUser: userInfo().username,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
+import { Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { condaPackage, mavenJar } from '../install.js';
-import { Program } from '../program.js';
 
 const SCENARIO = fileURLToPath(new URL('scenario-main.js', import.meta.url));
 
@@ -20,7 +20,7 @@ describe('Singularity 1.5', () => {
     const command = ['sh', '-c', SET_UP, 'sh', process.execPath, SCENARIO, java, jar, folder.path];
     const scenario = new Program('unshare', [...AS_USER, ...NAMESPACES, ...command]);
     try {
-      assert.equal(await scenario.exited, 0, scenario.log);
+      assert.equal(await scenario.exited, 0, scenario.stderr);
       assert.deepEqual(scenario.lines, ['deployed', 'kept', 'scaled', 'deleted']);
     } finally {
       await scenario.kill();

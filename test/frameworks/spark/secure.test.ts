@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import path from 'node:path';
 import { authService, secretsService } from '../../../lib/wire/index.js';
+import { DevCluster } from '../../support/dev-cluster.js';
 import { tempFolder } from '../../support/temp-folder.js';
-import { FrameworkCluster } from '../cluster.js';
 import { SUMS, Spark } from './spark.js';
 
 const GUIDE = new URL('../../../../docs/guides/spark.md', import.meta.url);
@@ -12,13 +12,13 @@ const GUIDE = new URL('../../../../docs/guides/spark.md', import.meta.url);
 describe('Apache Spark 3.5 on dev --secure', () => {
   let folder: ReturnType<typeof tempFolder>;
   let spark: Spark;
-  let cluster: FrameworkCluster;
+  let cluster: DevCluster;
   let env: { TEPUI_TLS_CA: string; TEPUI_TOKEN: string };
 
   beforeEach(async () => {
     folder = tempFolder();
     spark = new Spark(folder.path);
-    cluster = await FrameworkCluster.start(2, { masters: 1, secure: true });
+    cluster = await DevCluster.start({ agents: 2, respawn: true, masters: 1, secure: true });
     // The test may run as root, which the policy `framework` alone does not allow.
     const rules = [
       { actions: ['task.launch'], users: [userInfo().username] },
@@ -30,7 +30,7 @@ describe('Apache Spark 3.5 on dev --secure', () => {
       principal: 'spark',
       policies: ['framework', 'spark'],
     });
-    env = { TEPUI_TLS_CA: cluster.dev.announcement.ca!, TEPUI_TOKEN: token };
+    env = { TEPUI_TLS_CA: cluster.announcement.ca!, TEPUI_TOKEN: token };
     spark.proceed('map');
     spark.proceed('reduce');
   });
@@ -78,17 +78,17 @@ describe('Apache Spark 3.5 on dev --secure', () => {
       },
     );
     const port = await dispatcher.until(
-      () => /Started REST server .* port (\d+)/.exec(dispatcher.log)?.[1],
+      () => /Started REST server .* port (\d+)/.exec(dispatcher.stderr)?.[1],
       'its port',
     );
-    await dispatcher.until(() => dispatcher.log.includes('Registered as framework'), 'its subscription');
+    await dispatcher.until(() => dispatcher.stderr.includes('Registered as framework'), 'its subscription');
     const submit = spark.submit(['--master', `mesos://127.0.0.1:${port}`, '--deploy-mode', 'cluster'], {
       'spark.master.rest.enabled': 'true',
       'spark.mesos.driver.secret.names': 'spark/token',
       'spark.mesos.driver.secret.envkeys': 'TEPUI_TOKEN',
       'spark.mesos.driverEnv.TEPUI_TLS_CA': env.TEPUI_TLS_CA,
     });
-    assert.equal(await submit.exited, 0, submit.log);
+    assert.equal(await submit.exited, 0, submit.stderr);
     assert.deepEqual(await dispatcher.until(() => spark.result(), 'the result'), SUMS);
   });
 });

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { userInfo } from 'node:os';
 import path from 'node:path';
 import { authService, secretsService } from '../../../lib/wire/index.js';
+import { DevCluster } from '../../support/dev-cluster.js';
 import { tempFolder } from '../../support/temp-folder.js';
-import { FrameworkCluster } from '../cluster.js';
 import { SPARK_4 } from '../java/packagings.js';
 import { JOB, SUMS, Spark } from './spark.js';
 
 describe('Apache Spark 4', () => {
   let folder: ReturnType<typeof tempFolder>;
   let spark: Spark;
-  let cluster: FrameworkCluster;
+  let cluster: DevCluster;
   const states = async () => (await cluster.tasks()).map(({ id, state }) => `${id} ${state}`).sort();
 
   beforeEach(() => {
@@ -25,7 +25,7 @@ describe('Apache Spark 4', () => {
   });
 
   it('finishes a shuffle across a leader kill, and loses no executor', async () => {
-    cluster = await FrameworkCluster.start(2);
+    cluster = await DevCluster.start({ agents: 2, respawn: true });
     const driver = spark.submit(['--master', `spark-tepui://${cluster.zkUrl}`]);
     const places = await driver.until(() => spark.places('map'), 'the map stage');
     assert.notEqual(places[0]!.agent, places[1]!.agent);
@@ -34,7 +34,7 @@ describe('Apache Spark 4', () => {
     spark.proceed('map');
     assert.deepEqual(await driver.until(() => spark.places('reduce'), 'the reduce stage'), places);
     assert.deepEqual(await states(), ['0 TASK_RUNNING', '1 TASK_RUNNING']);
-    assert.doesNotMatch(driver.log, /Lost executor|Lost task/);
+    assert.doesNotMatch(driver.stderr, /Lost executor|Lost task/);
 
     const [framework] = (await cluster.operator.frameworks()).items;
     spark.proceed('reduce');
@@ -48,17 +48,17 @@ describe('Apache Spark 4', () => {
   });
 
   it('replaces executors that cannot start, and fails the job after ten', async () => {
-    cluster = await FrameworkCluster.start(1, { masters: 1 });
+    cluster = await DevCluster.start({ agents: 1, respawn: true, masters: 1 });
     const driver = spark.submit(['--master', `spark-tepui://${cluster.zkUrl}`], {
       'spark.tepui.executor.home': "/no such 'directory'",
     });
     assert.equal(await driver.exited, 1);
-    assert.match(driver.log + driver.lines.join('\n'), /Executors cannot start.*TASK_FAILED/);
+    assert.match(driver.stderr + driver.lines.join('\n'), /Executors cannot start.*TASK_FAILED/);
     assert.ok((await cluster.tasks()).length >= 10);
   });
 
   it('gives an idle executor back and gets another, with a token, a role and spark.authenticate', async () => {
-    cluster = await FrameworkCluster.start(1, { masters: 1, secure: true });
+    cluster = await DevCluster.start({ agents: 1, respawn: true, masters: 1, secure: true });
     const rules = [
       { actions: ['task.launch'], users: [userInfo().username] },
       { actions: ['secret.use'], secrets: ['spark/*'] },
@@ -82,7 +82,7 @@ describe('Apache Spark 4', () => {
         'spark.dynamicAllocation.executorIdleTimeout': '2s',
         'spark.tepui.executor.cpus': '0.5',
       },
-      { TEPUI_TLS_CA: cluster.dev.announcement.ca!, TEPUI_TOKEN: token },
+      { TEPUI_TLS_CA: cluster.announcement.ca!, TEPUI_TOKEN: token },
       path.join(path.dirname(JOB), 'bursts.py'),
     );
     assert.equal(await driver.next('first'), '4950');

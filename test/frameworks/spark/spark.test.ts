@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { DevCluster } from '../../support/dev-cluster.js';
+import type { Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
-import { FrameworkCluster } from '../cluster.js';
-import type { Program } from '../program.js';
 import { SUMS, Spark } from './spark.js';
 
 const GUIDE = new URL('../../../../docs/guides/spark.md', import.meta.url);
 
-const subscriptions = ({ log }: Program) => log.split('Subscribed at').length - 1;
+const subscriptions = ({ stderr }: Program) => stderr.split('Subscribed at').length - 1;
 
 describe('Apache Spark 3.5', () => {
   let folder: ReturnType<typeof tempFolder>;
   let spark: Spark;
-  let cluster: FrameworkCluster;
+  let cluster: DevCluster;
 
   beforeEach(async () => {
     folder = tempFolder();
     spark = new Spark(folder.path);
-    cluster = await FrameworkCluster.start(2);
+    cluster = await DevCluster.start({ agents: 2, respawn: true });
   });
 
   afterEach(async () => {
@@ -49,7 +49,7 @@ describe('Apache Spark 3.5', () => {
 
     assert.deepEqual(await driver.until(() => spark.result(), 'the result'), SUMS);
     assert.equal(await driver.exited, 0);
-    assert.doesNotMatch(driver.log, /Lost executor|Lost task|TASK_(LOST|FAILED|KILLED|ERROR)/);
+    assert.doesNotMatch(driver.stderr, /Lost executor|Lost task|TASK_(LOST|FAILED|KILLED|ERROR)/);
     const { items } = await cluster.operator.frameworks();
     assert.deepEqual(
       items.map(({ id, state }) => [id, state]),
@@ -81,7 +81,8 @@ describe('Apache Spark 3.5', () => {
         ],
         { SPARK_DAEMON_CLASSPATH: spark.jar },
       );
-      const find = (pattern: RegExp) => program.until(() => pattern.exec(program.log)?.[1], String(pattern));
+      const find = (pattern: RegExp) =>
+        program.until(() => pattern.exec(program.stderr)?.[1], String(pattern));
       const port = await find(/Started REST server for submitting applications on .* port (\d+)/);
       return { program, port, id: await find(/Registered as framework ID (\S+)/) };
     };
@@ -90,8 +91,8 @@ describe('Apache Spark 3.5', () => {
     const submit = spark.submit(['--master', `mesos://127.0.0.1:${first.port}`, '--deploy-mode', 'cluster'], {
       'spark.master.rest.enabled': 'true',
     });
-    assert.equal(await submit.exited, 0, submit.log);
-    const [, submission] = /"submissionId" : "(.+?)"/.exec(submit.log)!;
+    assert.equal(await submit.exited, 0, submit.stderr);
+    const [, submission] = /"submissionId" : "(.+?)"/.exec(submit.stderr)!;
     await first.program.until(() => spark.places('map'), 'the map stage');
     await first.program.kill();
 

@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Program } from '../../support/program.js';
 import { javaHome, python } from '../install.js';
 import { QUICK_JVM, SPARK, driverJar } from '../java/packagings.js';
-import { Program } from '../program.js';
 
 export const JOB: string = fileURLToPath(
   new URL('../../../../test/frameworks/spark/job.py', import.meta.url),
@@ -46,7 +46,7 @@ export class Spark {
 
   /** Starts a program of Spark's bin directory. */
   start(name: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Program {
-    const program = new Program(path.join(this.home, 'bin', name), args, { ...this.env, ...env });
+    const program = new Program(path.join(this.home, 'bin', name), args, { env: { ...this.env, ...env } });
     this.programs.push(program);
     return program;
   }

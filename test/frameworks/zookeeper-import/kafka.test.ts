@@ -5,8 +5,8 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { freePorts } from '../../../chaos/cluster/ports.js';
 import { eventually } from '../../support/eventually.js';
-import { JavaServer, SMALL_JVM } from '../../support/java-server.js';
-import { RealZooKeeper } from '../../support/real-zookeeper.js';
+import { Program } from '../../support/program.js';
+import { RealZooKeeper, SMALL_JVM } from '../../support/real-zookeeper.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { mavenJars, npmPackage } from '../install.js';
 import { move } from './move.js';
@@ -42,7 +42,7 @@ describe('Kafka 3.9 after a long workload', () => {
     for (const stop of stops.toReversed()) await stop();
   });
 
-  async function startBroker(folder: string, port: number, zookeeper: string): Promise<JavaServer> {
+  async function startBroker(folder: string, port: number, zookeeper: string): Promise<Program> {
     const settings = {
       'broker.id': 1,
       listeners: `PLAINTEXT://127.0.0.1:${port}`,
@@ -63,12 +63,9 @@ describe('Kafka 3.9 after a long workload', () => {
         .join(''),
     );
     const classPath = `${mavenJars('org.apache.kafka:kafka_2.13:3.9.1')}/*`;
-    const broker = new JavaServer(
-      [...SMALL_JVM, '-cp', classPath, 'kafka.Kafka', file],
-      path.join(folder, 'kafka.log'),
-    );
+    const broker = new Program('java', [...SMALL_JVM, '-cp', classPath, 'kafka.Kafka', file]);
     stops.push(() => broker.kill());
-    await broker.until(() => listens(port));
+    await broker.until(() => listens(port), 'the broker to listen');
     return broker;
   }
 

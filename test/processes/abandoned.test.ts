@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { fileURLToPath } from 'node:url';
+import { isRunning } from '../support/agent/processes.js';
+import { eventually } from '../support/eventually.js';
+import { Program } from '../support/program.js';
+import { tempFolder } from '../support/temp-folder.js';
+
+const MAIN = fileURLToPath(new URL('./abandoned-main.js', import.meta.url));
+
+describe('a test process that dies without running its hooks', () => {
+  const folder = tempFolder();
+  let pids: number[] = [];
+  after(() => {
+    for (const pid of pids.filter(isRunning)) process.kill(pid, 'SIGKILL');
+    folder.remove();
+  });
+
+  it('leaves neither its cluster nor its programs behind', async () => {
+    const test = new Program(process.execPath, [MAIN, folder.path]);
+    pids = (await test.next('')).split(',').map(Number);
+    assert.deepEqual(pids.map(isRunning), [true, true, true, true]);
+    await test.end('SIGKILL');
+    await eventually(() => !pids.some(isRunning), 60_000);
+  });
+});
