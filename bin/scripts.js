@@ -43,7 +43,7 @@ const SCRIPTS = {
     default: [mocha('default')],
     ...Object.fromEntries(TIERS.map((tier) => [tier, [mocha(tier)]])),
     root: [[...OWN_MOUNTS, ...mocha('root')]],
-    outages: [[...OWN_MOUNTS, '--net', ...mocha('outages')]],
+    outages: [built('test/root/images/box-main', ...mocha('outages'))],
     stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],
     damage: [built('test/storage/damage/damage-main')],

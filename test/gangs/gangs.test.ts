@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { SOFTWARE_DIR } from '../catalog/cluster.js';
 import { condaPackage, runTool } from '../frameworks/install.js';
+import { runInBox } from '../root/images/box.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
 
@@ -15,11 +14,7 @@ const OPTIONS = ['--no-config', '--exit', '--forbid-only', '--bail', '--timeout'
 async function runSuite(name: string, env: Readonly<Record<string, string>> = {}): Promise<void> {
   debianPackages('iproute2');
   const file = fileURLToPath(new URL(`./support/${name}-suite.js`, import.meta.url));
-  const suite = spawn('unshare', ['--mount', '--net', process.execPath, MOCHA, ...OPTIONS, file], {
-    env: { PATH: `${process.env['PATH']}:/usr/sbin:/sbin`, ...env },
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
-  assert.deepEqual(await once(suite, 'exit'), [0, null]);
+  assert.equal(await runInBox([process.execPath, MOCHA, ...OPTIONS, file], env), 0);
 }
 
 function runPackageSuite(name: string): Promise<void> {

@@ -4,8 +4,9 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Move, Service } from '../../lib/client/index.js';
+import { PATIENCE_MS, until } from '../root/network/site.js';
 import type { Host } from './support/host.js';
-import { AGENT_DISK_MIB, PATIENCE_MS, Site, until } from './support/site.js';
+import { AGENT_DISK_MIB, OutageSite } from './support/site.js';
 import { Workloads, ask } from './support/workloads.js';
 
 const MIB = 2 ** 20;
@@ -14,7 +15,7 @@ type Instance = Service['instances'][number];
 
 describe('a web service, a counter and a cron job on three hosts', function () {
   this.timeout(4 * PATIENCE_MS);
-  let site: Site;
+  let site: OutageSite;
   let workloads: Workloads;
   let hasFailed = true;
 
@@ -24,7 +25,7 @@ describe('a web service, a counter and a cron job on three hosts', function () {
     ...(await workloads.healthy('web')).instances,
   ];
   const pidOf = ({ ip, ports }: Instance): Promise<string> => ask(`${ip}:${ports[0]!.port}`, '/');
-  const otherThan = (...hosts: Host[]): Host => site.hosts.find((host) => !hosts.includes(host))!;
+  const otherThan = (...hosts: Host[]): Host => site.masterHosts.find((host) => !hosts.includes(host))!;
 
   /** The files of that name in the host's volumes, also in those that are still being copied. */
   function inVolumes(host: Host, name: string): string[] {
@@ -54,7 +55,7 @@ describe('a web service, a counter and a cron job on three hosts', function () {
   }
 
   before(async () => {
-    site = new Site();
+    site = new OutageSite();
     workloads = new Workloads(site);
     await site.setUp();
     site.startBalancer();
@@ -96,7 +97,7 @@ describe('a web service, a counter and a cron job on three hosts', function () {
   outage('keep their processes when every task supervisor is killed', async () => {
     const before = await instances();
     const pids = await Promise.all(before.map(pidOf));
-    for (const host of site.hosts) {
+    for (const host of site.masterHosts) {
       const lock = path.join(site.agentDir(host), 'meta/supervisor.lock');
       const supervisor = (): number => (JSON.parse(fs.readFileSync(lock, 'utf8')) as { pid: number }).pid;
       const killed = supervisor();
@@ -122,23 +123,26 @@ describe('a web service, a counter and a cron job on three hosts', function () {
       });
     const allResolve = (): Promise<unknown> =>
       Promise.all(
-        site.hosts.flatMap((host) => [resolves(host, 'web', web), resolves(host, '0.counter', [stateful])]),
+        site.masterHosts.flatMap((host) => [
+          resolves(host, 'web', web),
+          resolves(host, '0.counter', [stateful]),
+        ]),
       );
     await allResolve();
-    await Promise.all(site.hosts.map((host) => host.stop('master', 'SIGKILL')));
+    await Promise.all(site.masterHosts.map((host) => host.stop('master', 'SIGKILL')));
 
     await crash(web[0]!);
     await crash(stateful);
     await workloads.untilCounterCounts();
     await allResolve();
     await workloads.stopClients();
-    await site.edge.stop('lb', 'SIGTERM');
+    await site.control.stop('lb', 'SIGTERM');
     await assert.rejects(ask(site.balancer, '/'), /ECONNREFUSED/);
     site.startBalancer();
     await workloads.startClients();
     await Promise.all([workloads.untilPagesAreServed(), workloads.untilCounterCounts()]);
 
-    for (const host of site.hosts) site.startMaster(host);
+    for (const host of site.masterHosts) site.startMasterOn(host);
     await until('the masters know of both restarts', async () => {
       const restarts = new Map((await instances()).map((one) => [one.id, one.restarts]));
       assert.deepEqual(restarts, new Map(before.map((one, i) => [one.id, one.restarts + (i < 2 ? 1 : 0)])));
@@ -189,7 +193,7 @@ describe('a web service, a counter and a cron job on three hosts', function () {
     assert.equal((await counter()).ip, to.address);
     assert.ok(fs.readFileSync(inVolumes(to, 'ballast')[0]!).equals(ballast));
     await until('the old copy is deleted', () => inVolumes(from, 'journal').length === 0);
-    site.startMaster(leader);
+    site.startMasterOn(leader);
   });
 
   outage(
@@ -206,7 +210,7 @@ describe('a web service, a counter and a cron job on three hosts', function () {
       const printed = (output: string): string => /tepui join .*/.exec(output)![0];
       site.joinMaster(spare, printed(await site.tepui(`members replace ${dead.name}`)));
       site.joinAgent(spare, printed(await site.tepui('join-tokens create agent')));
-      site.hosts = site.hosts.map((host) => (host === dead ? spare : host));
+      site.masterHosts = site.masterHosts.map((host) => (host === dead ? spare : host));
       await site.untilWhole();
       await site.tepui(`agents remove ${dead.name}`);
       await workloads.healthy('web');
@@ -214,11 +218,11 @@ describe('a web service, a counter and a cron job on three hosts', function () {
       await dead.boot();
       for (const isReplacementUp of [true, false]) {
         if (!isReplacementUp) await spare.stop('master', 'SIGTERM');
-        const { code, stderr } = await site.startMaster(dead).whenEnded;
+        const { code, stderr } = await site.startMasterOn(dead).whenEnded;
         assert.match(stderr, /\[RETIRED\]/);
         assert.equal(code, 3);
       }
-      site.startMaster(spare);
+      site.startMasterOn(spare);
     },
   );
 });

@@ -4,7 +4,6 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Host } from '../../outages/support/host.js';
-import { hasOwn } from '../../../chaos/cluster/namespaces.js';
 import { NetworkSite } from '../../root/network/site.js';
 import { eventually } from '../../support/eventually.js';
 import { tepui } from '../../support/tepui-process.js';
@@ -81,7 +80,7 @@ export class GangSite extends NetworkSite {
       hosts: `127.0.0.1 localhost\n127.0.1.1 ${this.hosts.map(({ name }) => name).join(' ')}\n`,
       'nsswitch.conf': 'passwd: files\ngroup: files\nhosts: files\n',
     };
-    assert.ok(hasOwn('mnt'), 'this test needs namespaces of its own: npm test -- gangs');
+    assert.equal(process.env['IN_BOX'], '1', 'this test needs namespaces of its own: npm test -- gangs');
     for (const [name, text] of Object.entries(files)) {
       writeFileSync(path.join(this.dir, name), text);
       execFileSync('mount', ['--bind', path.join(this.dir, name), `/etc/${name}`]);

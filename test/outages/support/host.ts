@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { hasOwn } from '../../../chaos/cluster/namespaces.js';
 import { TepuiProcess } from '../../support/tepui-process.js';
 
 const SUBNET = '10.49.0';
@@ -22,8 +21,7 @@ function childOf(pid: number): number {
 
 /** Joins the hosts and this process, and leads nowhere else. */
 export function createBridge(): void {
-  const isApart = process.env['IN_BOX'] === '1' || (hasOwn('net') && hasOwn('mnt'));
-  assert.ok(isApart, 'this test needs namespaces of its own: npm test -- outages');
+  assert.equal(process.env['IN_BOX'], '1', 'hosts need namespaces and cgroups of their own: use runInBox');
   ip('link set lo up', 'link add hub type bridge', `address add ${SUBNET}.254/24 dev hub`, 'link set hub up');
 }
 

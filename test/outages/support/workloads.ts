@@ -7,7 +7,8 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Service } from '../../../lib/client/index.js';
-import { PATIENCE_MS, until, type Site } from './site.js';
+import { PATIENCE_MS, until } from '../../root/network/site.js';
+import type { OutageSite } from './site.js';
 
 const REQUEST_INTERVAL_MS = 100;
 
@@ -28,7 +29,7 @@ export function ask(address: string, route: string, body?: string): Promise<stri
 
 /** A web service, a counter and a cron job, and clients that use the first two through the balancer. No client repeats a request. */
 export class Workloads {
-  private readonly site: Site;
+  private readonly site: OutageSite;
   private readonly shared: string;
   private readonly failedPages: string[] = [];
   private readonly acknowledged: { readonly entry: string; readonly count: number }[] = [];
@@ -36,7 +37,7 @@ export class Workloads {
   private clients: Promise<void>[] = [];
   private isStopped = false;
 
-  constructor(site: Site) {
+  constructor(site: OutageSite) {
     this.site = site;
     this.shared = path.join(site.dir, 'shared');
   }

@@ -35,7 +35,10 @@ function hierarchies(): Hierarchy[] {
  * Runs a command with its own processes, network, mounts, /run and cgroups, so that bridges, firewall rules and
  * containers never touch the host. Its network has only loopback. Resolves with its exit code.
  */
-export async function runInBox(command: readonly string[]): Promise<number | null> {
+export async function runInBox(
+  command: readonly string[],
+  variables: NodeJS.ProcessEnv = {},
+): Promise<number | null> {
   // With version 2, a cgroup that has processes cannot pass controllers on, so the box is made at the root.
   const boxes = hierarchies().map((one) => ({
     ...one,
@@ -69,7 +72,7 @@ export async function runInBox(command: readonly string[]): Promise<number | nul
     ];
     const unshare = ['unshare', '--mount', '--net', '--pid', '--kill-child', '--mount-proc'];
     const shell = (lines: readonly string[]): string[] => ['-ec', lines.join('\n'), 'sh'];
-    const env = { PATH: `${process.env['PATH']}:/usr/sbin:/sbin`, IN_BOX: '1' };
+    const env = { ...variables, PATH: `${process.env['PATH']}:/usr/sbin:/sbin`, IN_BOX: '1' };
     const entered = [...shell(outside), 'unshare', '--cgroup', 'sh', ...shell(between)];
     const child = spawn('sh', [...entered, ...unshare, 'sh', ...shell(inside), ...command], {
       env,

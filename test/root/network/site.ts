@@ -4,11 +4,20 @@ import path from 'node:path';
 import { stringify } from 'yaml';
 import { Operator } from '../../../lib/client/index.js';
 import { Host, createBridge } from '../../outages/support/host.js';
-import { until } from '../../outages/support/site.js';
+import { eventually } from '../../support/eventually.js';
 import type { Initialized } from '../../support/init-cluster.js';
 import { tempFolder } from '../../support/temp-folder.js';
+import type { TepuiProcess } from '../../support/tepui-process.js';
 
-export { until };
+export const PATIENCE_MS = 240_000;
+
+export function until<T>(
+  what: string,
+  condition: () => T | false | undefined | Promise<T | false | undefined>,
+  pollMs = 250,
+): Promise<T> {
+  return eventually(condition, PATIENCE_MS, what, pollMs);
+}
 
 export interface SiteOptions {
   /** `KEY=VALUE`, for `--set`. */
@@ -16,6 +25,8 @@ export interface SiteOptions {
   readonly agent?: readonly string[];
   /** With 3, two more hosts have a master each. */
   readonly masters?: 1 | 3;
+  /** The masters are on the agents' hosts, and `control` has only the operator's commands. */
+  readonly colocated?: boolean;
   /** With 2, the third host has no agent. */
   readonly agents?: 2 | 3;
   readonly diskMb?: number;
@@ -32,38 +43,60 @@ export class NetworkSite {
   readonly control: Host = new Host('control', 9, this.dir);
   masterHosts: readonly Host[] = [this.control];
   operator!: Operator;
+  protected initialized!: Initialized;
+  private masterFlags: string[] = [];
+  private agentFlags: string[] = [];
   /** For other clients of the SDK. */
   access!: { addresses: string[]; token: string; tls: { ca: string } };
   private contextFlags: string[] = [];
 
-  async setUp({ master, agent, masters = 1, agents = 3, diskMb = 200 }: SiteOptions = {}): Promise<void> {
+  async setUp(options: SiteOptions = {}): Promise<void> {
+    const { master, agent, masters = 1, colocated = false, agents = 3, diskMb = 200 } = options;
     createBridge();
-    const others = [10, 11].slice(0, masters - 1).map((n) => new Host(`control${n}`, n, this.dir));
-    this.masterHosts = [this.control, ...others];
-    for (const host of [...this.masterHosts, ...this.hosts]) await this.boot(host);
-    const { control } = this;
+    const apart = [this.control, ...[10, 11].map((n) => new Host(`control${n}`, n, this.dir))];
+    this.masterHosts = (colocated ? this.hosts : apart).slice(0, masters);
+    for (const host of this.allHosts) await this.boot(host);
+    const [first, ...others] = this.masterHosts as [Host, ...Host[]];
     const timing = ['timing.heartbeatMs=300', 'timing.electionMs=3000', 'timing.agentTimeoutMs=120000'];
     const settings = flagsOf([...timing, 'zookeeper.minSessionTimeoutMs=12000', ...(master ?? [])]);
-    const init = control.start('master', ['init', '--json', '--dir', control.dir, ...settings]);
+    const init = first.start('master', ['init', '--json', '--dir', first.dir, ...settings]);
     await until('init has printed its tokens', () => init.hasEnded || init.stdout.endsWith('\n'));
     assert.ok(!init.hasEnded, init.stderr);
-    const { token, ca, join } = JSON.parse(init.stdout) as Initialized;
+    this.initialized = JSON.parse(init.stdout) as Initialized;
+    this.masterFlags = settings;
+    this.agentFlags = ['--resources', `cpus:4;mem:4096;disk:${diskMb}`, ...flagsOf(agent)];
+    const { token, ca } = this.initialized;
     const addresses = this.masterHosts.map(({ address }) => `${address}:5060`);
     this.contextFlags = ['--masters', addresses.join(), '--token', token, '--ca', ca];
     const tls = { ca: readFileSync(ca, 'utf8') };
     this.access = { addresses, token, tls };
     this.operator = new Operator({ ...this.access, timeoutMs: 30_000 });
-    for (const host of others)
-      host.start('master', [...join.master.command.split(' ').slice(1), '--dir', host.dir, ...settings]);
+    for (const host of others) this.joinMaster(host);
     await until(
       'each master votes',
       async () => (await this.operator.status(5000)).members.filter(({ voter }) => voter).length === masters,
     );
-    for (const host of this.hosts.slice(0, agents)) {
-      const flags = ['--dir', host.dir, '--resources', `cpus:4;mem:4096;disk:${diskMb}`, ...flagsOf(agent)];
-      host.start('agent', [...join.agent.command.split(' ').slice(1), ...flags]);
-    }
+    for (const host of this.hosts.slice(0, agents)) this.joinAgent(host);
     await until('each host has an agent', async () => (await this.operator.agents()).items.length === agents);
+  }
+
+  /** `command` is one that Tepui printed. */
+  joinMaster(host: Host, command: string = this.initialized.join.master.command): void {
+    host.start('master', [...command.split(' ').slice(1), '--dir', host.dir, ...this.masterFlags]);
+  }
+
+  joinAgent(
+    host: Host,
+    command: string = this.initialized.join.agent.command,
+    settings: readonly string[] = [],
+  ): void {
+    host.start('agent', [
+      ...command.split(' ').slice(1),
+      '--dir',
+      host.dir,
+      ...this.agentFlags,
+      ...flagsOf(settings),
+    ]);
   }
 
   /** With an empty /run, as after a reboot. */
@@ -74,8 +107,11 @@ export class NetworkSite {
 
   /** All of them. */
   startMaster(): void {
-    for (const host of this.masterHosts)
-      host.start('master', ['master', '--config', path.join(host.dir, 'master.yaml')]);
+    for (const host of this.masterHosts) this.startMasterOn(host);
+  }
+
+  startMasterOn(host: Host): TepuiProcess {
+    return host.start('master', ['master', '--config', path.join(host.dir, 'master.yaml')]);
   }
 
   async killMasters(): Promise<void> {
@@ -110,8 +146,12 @@ export class NetworkSite {
   /** With `keepLogs`, the directory stays. */
   async close(keepLogs = false): Promise<void> {
     this.operator?.close();
-    await Promise.all([...this.masterHosts, ...this.hosts].map((host) => host.powerOff()));
+    await Promise.all(this.allHosts.map((host) => host.powerOff()));
     if (keepLogs) console.error(`The logs are in ${this.dir}`);
     else this.folder.remove();
+  }
+
+  private get allHosts(): Host[] {
+    return [...new Set([this.control, ...this.masterHosts, ...this.hosts])];
   }
 }

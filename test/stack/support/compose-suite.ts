@@ -76,7 +76,7 @@ describe('Compose projects on three hosts', () => {
       async () => ![null, leader].includes((await site.operator.status()).leader),
     );
     await check();
-    host.start('master', ['master', '--config', path.join(host.dir, 'master.yaml')]);
+    site.startMasterOn(host);
     await until('it is back', async () =>
       (await site.operator.status()).members.every(({ healthy }) => healthy),
     );
