@@ -164,6 +164,11 @@ export class Engine {
 
   /** Null if there is nothing to carry out. */
   private planStep(owner: Owner): Plan | null {
+    // Here and not at the deletion, since a refusal may come after that.
+    if (this.world.record(owner) === null) {
+      this.suspects.delete(owner);
+      this.pauses.forget(owner);
+    }
     const step = this.step(owner);
     if (step === null) {
       this.planner.stepped(owner, null);

@@ -37,8 +37,8 @@ interface Offered {
 export class ModelLeader {
   /** How often the core was stepped. */
   steps = 0;
+  readonly engine: Engine;
   private readonly cluster: ModelCluster;
-  private readonly engine: Engine;
   private readonly timers: Timers;
   private readonly offers: Map<string, Offered> = new Map();
   /** Agents for the next survey. Null: all. */
