@@ -89,7 +89,8 @@ describe('filters', () => {
 
   it('end with their framework, however long it declined', () => {
     const filters = new Filters(50);
-    const desk = { filters, inventory: { refreshFramework: () => undefined } };
+    const inventory = { frameworks: new Map(), refreshFramework: () => undefined };
+    const desk = { filters, inventory, allocator: { forget: () => undefined } };
     const events = new OfferEvents(desk as unknown as OfferDesk);
     filters.refuse(F, '*', A, resources(2, 1024), 365 * 24 * 3_600_000);
     const removed = { kind: 'framework-tearing-down', revision: 1, frameworkId: F } as const;

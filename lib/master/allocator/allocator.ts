@@ -131,6 +131,11 @@ export class Allocator implements LeaderLoop {
     lap.pass(clientKey(frameworkId, role));
   }
 
+  /** Their framework is removed. Where nothing is launched, a lap may never end. */
+  forget(clients: readonly Client[]): void {
+    for (const lap of this.laps.values()) for (const { key } of clients) lap.passed.delete(key);
+  }
+
   lapOf(agentId: AgentId): Lap | undefined {
     return this.laps.get(agentId);
   }

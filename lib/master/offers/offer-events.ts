@@ -47,6 +47,7 @@ export class OfferEvents {
       'framework-tearing-down': (event) => {
         // Else what it declined would be kept for as long as it said, a year at most.
         this.desk.filters.revived(event.frameworkId, null);
+        this.desk.allocator.forget(this.desk.inventory.frameworks.get(event.frameworkId)?.clients ?? []);
         framework(event);
       },
       'framework-completed': framework,

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import * as fc from 'fast-check';
 import { Filters } from '../../../lib/master/allocator/filters.js';
+import { Lap } from '../../../lib/master/allocator/lap.js';
 import { MASTER_LIMITS, type Sorter } from '../../../lib/master/index.js';
 import { contains } from '../../../lib/resources/index.js';
 import { World, resources } from '../world.js';
@@ -193,6 +195,26 @@ describe('an agent that idle frameworks decline', () => {
     assert.deepEqual(busy.agents(), ['a2']);
     busy.decline(busy.offers()[0]!, 0.5);
     assert.deepEqual(idle[0]!.agents(), ['a2'], 'the next lap');
+  });
+
+  it('keeps nothing of the frameworks that declined it and were removed', () => {
+    const world = new World();
+    addAgent(world, 'a1', 'cpus:1');
+    const pass = mock.method(Lap.prototype, 'pass');
+    try {
+      for (let i = 0; i < 5; i++) {
+        const team = new Team(world, `F${i}`, `r${i}`);
+        team.decline(team.offers()[0]!, 3600);
+        team.scheduler.ask({ type: 'TEARDOWN' });
+      }
+      const laps = pass.mock.calls.map((call) => call.this as Lap);
+      assert.deepEqual(
+        laps.map(({ passed }) => passed.size),
+        [0, 0, 0, 0, 0],
+      );
+    } finally {
+      pass.mock.restore();
+    }
   });
 
   it('visits each of 300 once, without a look at the filters of those before', () => {
