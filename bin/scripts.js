@@ -49,6 +49,7 @@ const SCRIPTS = {
     damage: [built('test/storage/damage/damage-main')],
     cuts: [built('test/replica/power-cuts-main')],
     catalog: [built('test/catalog/main')],
+    soak: [built('test/soak/main')],
     differential: [built('test/foreign/differential/main')],
     kazoo: [
       ['node', 'bin/build.js'],

@@ -1,0 +1,43 @@
+// The soak test's tolerances, and its table.
+import type { Verdict } from './levels.js';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** How far a floor may rise from the third quarter to the last. Every other count must not rise at all. */
+const TOLERANCES: Readonly<Record<string, number>> = {
+  // Compiled code and hash tables still grow a little.
+  heap: 1 * MIB,
+  buffers: 1 * MIB,
+  rss: 16 * MIB,
+  descriptors: 2,
+  // Logs and journals are rotated by size.
+  bytes: 1 * MIB,
+  files: 2,
+  // One write buffer of the Raft log.
+  'database bytes': 32 * MIB,
+  'database files': 16,
+  'state bytes': 64 * KIB,
+};
+
+export function toleranceOf(_subject: string, measure: string): number {
+  return TOLERANCES[measure] ?? 0;
+}
+
+export function formatTable(verdicts: readonly Verdict[]): string {
+  const header = ['SUBJECT', 'MEASURE', 'SAMPLES', 'Q1', 'Q2', 'Q3', 'Q4', 'GROWTH', 'TOLERANCE', 'RESULT'];
+  const rows = verdicts.map(({ subject, measure, samples, floors, growth, tolerance, outcome }) => {
+    const isSize = /heap|buffers|rss|bytes/.test(measure);
+    const shown = (value: number | undefined): string =>
+      value === undefined ? '-' : isSize ? (value / MIB).toFixed(2) : String(value);
+    const numbers = [floors[0], floors[1], floors[2], floors[3], growth, tolerance].map(shown);
+    return [subject, isSize ? `${measure}, MiB` : measure, String(samples), ...numbers, outcome];
+  });
+  const lines = [header, ...rows.sort((a, b) => a[0]!.localeCompare(b[0]!))];
+  const widths = header.map((_, column) => Math.max(...lines.map((line) => line[column]!.length)));
+  const pad = (cell: string, column: number): string =>
+    column < 2 || column === header.length - 1
+      ? cell.padEnd(widths[column]!)
+      : cell.padStart(widths[column]!);
+  return lines.map((line) => line.map(pad).join('  ').trimEnd()).join('\n');
+}
