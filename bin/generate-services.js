@@ -1,11 +1,12 @@
 'use strict';
-// The parts of lib/wire/generated that describe the services of protos/tepui/v1.
+// The parts of lib/wire/generated that describe the services of protos/tepui.
+const path = require('node:path');
 
 /** @typedef {import('protobufjs').Service} Service */
 /** @typedef {import('protobufjs').Method} Method */
 
-/** These have codecs of their own in lib/wire, which give the SDK's released shapes. */
-const HAND_CODED = new Set(['Agent', 'Coordination', 'MesosOperator', 'Operator', 'Relay', 'Scheduler']);
+/** lib/wire/services exports these, with hand-written codecs for their hot methods. */
+const HAND_CODED = new Set(['Agent', 'Coordination', 'Operator', 'Relay', 'Scheduler']);
 
 /** @param {string} name */
 function camel(name) {
@@ -27,8 +28,8 @@ function callsOf({ name, methodsArray }, nameOf) {
   return `\nexport interface ${name}Calls {\n${lines.join('')}}\n`;
 }
 
-/** @param {Service} service */
-function serviceObject({ name, methodsArray }) {
+/** @param {Service} service @param {string} protos @param {string} types the module of its types */
+function serviceModule({ name, fullName, filename, methodsArray }, protos, types) {
   const lines = methodsArray.map((method) => {
     const outline = {
       shape: shapeOf(method),
@@ -39,23 +40,27 @@ function serviceObject({ name, methodsArray }) {
     };
     return `  ${camel(method.name)}: ${JSON.stringify(outline)},\n`;
   });
-  return (
-    `\nexport type ${name}Methods = MethodsOf<api.${name}Calls>;\n` +
-    `export const ${camel(name)}Service: Service<${name}Methods> = generatedService<${name}Methods>('tepui.v1.${name}', {\n${lines.join('')}});\n`
-  );
-}
-
-/** @param {Service[]} services */
-function servicesModule(services) {
+  const source = `'${fullName.slice(1)}', '${path.relative(protos, filename)}'`;
   return (
     "import { generatedService, type MethodsOf } from '../generated-service.js';\n" +
     "import type { Service } from '../methods.js';\n" +
-    "import type * as api from './tepui.js';\n" +
-    services
-      .filter(({ name }) => !HAND_CODED.has(name))
-      .map(serviceObject)
-      .join('')
+    `import type { ${name}Calls } from './${types}.js';\n` +
+    `\nexport type ${name}Methods = MethodsOf<${name}Calls>;\n` +
+    `export const ${camel(name)}Service: Service<${name}Methods> = generatedService<${name}Methods>(${source}, {\n${lines.join('')}});\n`
   );
 }
 
-module.exports = { callsOf, servicesModule };
+/** Each service has a module of its own, so that a bundle holds only those that it uses. @param {Service} service */
+function serviceFile({ name }) {
+  return `${name.toLowerCase()}-service`;
+}
+
+/** @param {Service[]} services */
+function servicesIndex(services) {
+  return services
+    .filter(({ name }) => !HAND_CODED.has(name))
+    .map((service) => `export * from './${serviceFile(service)}.js';\n`)
+    .join('');
+}
+
+module.exports = { callsOf, serviceFile, serviceModule, servicesIndex };

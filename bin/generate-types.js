@@ -4,7 +4,7 @@
 const { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } = require('node:fs');
 const path = require('node:path');
 const { Enum, Root, Type } = require('protobufjs');
-const { callsOf, servicesModule } = require('./generate-services.js');
+const { callsOf, serviceFile, serviceModule, servicesIndex } = require('./generate-services.js');
 
 /** @typedef {import('protobufjs').Field} Field */
 /** @typedef {import('protobufjs').Namespace} Namespace */
@@ -157,7 +157,9 @@ function generate() {
   const qualified = (type) => (moduleOf(type) === 'tepui' ? '' : `${moduleOf(type)}.`) + nameOf(type);
   const calls = services.map((service) => callsOf(service, qualified)).join('');
   write('generated/tepui', typesModule('tepui', of('tepui'), exchanged) + calls);
-  write('generated/services', servicesModule(services));
+  for (const service of services)
+    write(`generated/${serviceFile(service)}`, serviceModule(service, PROTOS, 'tepui'));
+  write('generated/services', servicesIndex(services));
   const enums = definitions.filter((each) => each instanceof Enum && moduleOf(each) === 'mesos');
   write('mesos/generated/numbers', enums.map(numbersTable).join(''));
 }

@@ -6,7 +6,7 @@ import type { ServedService } from './services.js';
 type AnyMethod = Method<unknown, unknown, Shape>;
 
 /**
- * Encodes a reply of a generated service, with the items of its lists in slices. In protobuf, the encodings of a message's parts
+ * Encodes a reply, with the items of its lists in slices. In protobuf, the encodings of a message's parts
  * simply follow each other.
  */
 export async function encodeInSlices({ path, response }: AnyMethod, reply: unknown): Promise<EncodedMessage> {
@@ -25,11 +25,11 @@ export async function encodeInSlices({ path, response }: AnyMethod, reply: unkno
   return new EncodedMessage(parts);
 }
 
-/** The service with handlers that encode their replies in slices, if it is a generated one. */
+/** The service with handlers that encode their replies in slices. */
 export function withSlicedReplies(served: ServedService): ServedService {
   const handlers = Object.entries(served.service.methods).map(([key, method]) => {
     const handler = served.handlers[key] as (request: unknown, caller: Caller) => Promise<unknown>;
-    if (method.shape !== 'unary' || method.generated !== true) return [key, handler];
+    if (method.shape !== 'unary' || served.service.name === 'tepui.v1.Operator') return [key, handler];
     const encoding = async (request: unknown, caller: Caller): Promise<EncodedMessage> =>
       encodeInSlices(method, await handler(request, caller));
     return [key, takingSameAs(handler, encoding)];

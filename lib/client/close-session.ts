@@ -1,4 +1,5 @@
 import type { SessionId } from '../base/index.js';
+import { coordinationService } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 
 /** A goodbye is worth this long; the group forgets the session by itself later. */
@@ -8,7 +9,8 @@ const GOODBYE_MS = 500;
 export async function closeSession(endpoints: Endpoints, session: SessionId | null): Promise<void> {
   try {
     const door = endpoints.servingDoor();
-    if (session !== null && door !== null) await door.call('closeSession', { session }, GOODBYE_MS);
+    if (session !== null && door !== null)
+      await door.call(coordinationService.methods.closeSession, { session }, GOODBYE_MS);
   } catch {
     // The session expires unused.
   } finally {

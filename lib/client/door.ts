@@ -1,5 +1,6 @@
 import type { TepuiError } from '../base/index.js';
-import type { StreamTypes, UnaryTypes } from './messages.js';
+import type { Given, Unary } from '../wire/index.js';
+import type { StreamTypes } from './messages.js';
 
 /**
  * One member's gRPC door as the rest of this room sees it: a port with a gRPC side (`grpc.ts`) and an
@@ -17,11 +18,11 @@ export interface Door {
     handlers: StreamHandlers<StreamTypes[M]['reply']>,
   ): DoorStream<StreamTypes[M]['request']>;
   /** Ends with UNREACHABLE if surely not sent, else with the member's refusal, DEADLINE or OUTCOME_UNKNOWN. */
-  call<M extends keyof UnaryTypes>(
-    method: M,
-    request: UnaryTypes[M]['request'],
+  call<Request, Reply>(
+    method: Unary<Request, Reply>,
+    request: Given<Request>,
     timeoutMs: number,
-  ): Promise<UnaryTypes[M]['reply']>;
+  ): Promise<Reply>;
   /** Drops the connection: open streams end, and whoever waits for it hears UNREACHABLE. */
   close(): void;
 }

@@ -18,7 +18,7 @@ export interface FollowHandlers<Request, Reply> {
 /** Masters send a message at least every 5 s on these streams. */
 const SILENCE_MS = 15_000;
 
-/** A server stream of a generated service, opened again after every break. Not started yet. */
+/** A server stream, opened again after every break. Not started yet. */
 export function followStream<Request, Reply>(
   endpoints: Endpoints,
   world: World,

@@ -3,7 +3,6 @@ import { BATCH_HEADER, type ClientStream, type GrpcChannel } from '../net/index.
 import {
   agentService,
   coordinationService,
-  mesosOperatorService,
   operatorService,
   schedulerService,
   type Bidi,
@@ -46,13 +45,12 @@ export function openGrpcStream<M extends keyof StreamTypes>(
   return stream;
 }
 
-type ServerStreamName = 'events' | 'saveSnapshot' | 'subscribe';
+type ServerStreamName = 'events' | 'saveSnapshot';
 type BidiName = Exclude<keyof StreamTypes, ServerStreamName | 'generated'>;
 
 const SERVER_STREAMS: Record<ServerStreamName, unknown> = {
   events: operatorService.methods.events,
   saveSnapshot: operatorService.methods.saveSnapshot,
-  subscribe: mesosOperatorService.methods.subscribe,
 };
 
 const BIDI_METHODS: Record<BidiName, unknown> = {

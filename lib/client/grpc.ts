@@ -1,21 +1,11 @@
 import { TepuiError } from '../base/index.js';
 import { GrpcChannel, asTepuiError, channelCredentials } from '../net/index.js';
-import {
-  coordinationService,
-  mesosOperatorService,
-  operatorService,
-  relayService,
-  type RelayMethods,
-  type CoordinationMethods,
-  type MesosOperatorMethods,
-  type OperatorMethods,
-  type Unary,
-} from '../wire/index.js';
+import { operatorService, type Unary, type Given } from '../wire/index.js';
 import type { TlsOptions } from './connection.js';
 import { bearerOf, plaintextRefusal, type TokenOptions } from './credentials.js';
 import type { Dial, Door, DoorStream, StreamHandlers } from './door.js';
 import { openGrpcStream } from './grpc-streams.js';
-import type { StreamTypes, UnaryTypes } from './messages.js';
+import type { StreamTypes } from './messages.js';
 import { LONGEST_TIMER_MS } from './system/index.js';
 import { probeTcp } from './tcp-probe.js';
 
@@ -97,18 +87,12 @@ class GrpcDoor implements Door {
     return stream;
   }
 
-  async call<M extends keyof UnaryTypes>(
-    method: M,
-    request: UnaryTypes[M]['request'],
+  call<Request, Reply>(
+    method: Unary<Request, Reply>,
+    request: Given<Request>,
     timeoutMs: number,
-  ): Promise<UnaryTypes[M]['reply']> {
-    if (method === 'generated') {
-      const addressed = request as UnaryTypes['generated']['request'];
-      return await this.channel.call(addressed.method, addressed.request, { deadlineMs: timeoutMs });
-    }
-    const name: keyof UnaryMethods = method;
-    const exchange = UNARY_METHODS[name] as unknown as Unary<typeof request, UnaryTypes[M]['reply']>;
-    return await this.channel.call(exchange, request, { deadlineMs: timeoutMs });
+  ): Promise<Reply> {
+    return this.channel.call(method, request as Request, { deadlineMs: timeoutMs });
   }
 
   close(): void {
@@ -125,18 +109,6 @@ class GrpcDoor implements Door {
     return new TepuiError('TLS', message, { fields: { reason: 'TLS failed' }, cause: error });
   }
 }
-
-type UnaryMethods = Pick<CoordinationMethods, 'openSession' | 'closeSession'> &
-  RelayMethods &
-  Omit<MesosOperatorMethods, 'subscribe'> &
-  Omit<OperatorMethods, 'events' | 'saveSnapshot'>;
-
-const UNARY_METHODS: UnaryMethods = {
-  ...coordinationService.methods,
-  ...relayService.methods,
-  ...operatorService.methods,
-  ...mesosOperatorService.methods,
-};
 
 /** Streams are opened from timers, where nobody could catch an error. A master refuses the empty value with a reason. */
 function authorizationOf(token: NonNullable<TokenOptions['token']>): () => string {

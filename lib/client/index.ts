@@ -7,7 +7,6 @@ export type {
   RestoreReply,
   RestoreStep,
   WireSnapshotFacts,
-  ExplainReply,
   FrameworkSummary,
   ListReply,
   MemberRole,
@@ -18,7 +17,6 @@ export type {
   OperatorEvent,
   Quantities,
   ReadConsistency,
-  RoleStatus,
   Stat,
   TaskSummary,
   ChangeMembersReply,
@@ -79,6 +77,7 @@ export type {
 export type { DrainOptions } from './sharing/drain.js';
 export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
 export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';
+export type { ExplainReply, RoleStatus } from './sharing/roles.js';
 export type { Volume, VolumeName, VolumeSpec, Volumes } from './sharing/volumes.js';
 export type { Weights } from './sharing/weights.js';
 export type { GangQueue, JobRun, Jobs, JobStatus, JobTask } from './jobs.js';

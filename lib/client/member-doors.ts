@@ -1,5 +1,5 @@
 import { asTepuiError } from '../net/index.js';
-import type { StatusReply } from '../wire/index.js';
+import { operatorService, type StatusReply } from '../wire/index.js';
 import type { Dial, Door } from './door.js';
 
 /**
@@ -49,7 +49,7 @@ export class MemberDoors {
 
   private async ask(door: Door, timeoutMs: number): Promise<StatusReply> {
     try {
-      const reply = await door.call('status', {}, timeoutMs);
+      const reply = await door.call(operatorService.methods.status, {}, timeoutMs);
       this.keep(door);
       return reply;
     } catch (error) {

@@ -1,5 +1,5 @@
 import type { ErrorCode, TepuiError } from '../base/index.js';
-import type { master } from '../wire/index.js';
+import { mesosOperatorService, type master } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
 import type { World } from './system/index.js';
@@ -30,11 +30,13 @@ export function operatorSubscription(
   endpoints: Endpoints,
   world: World,
   handlers: SubscriptionHandlers,
-): Link<'subscribe'> {
+): Link<'generated'> {
+  const method = mesosOperatorService.methods.subscribe;
   let afterIndex = 0;
-  const link: Link<'subscribe'> = new Link('subscribe', endpoints, world, {
-    opened: (stream) => void stream.write({ afterIndex }),
-    message: (event) => {
+  const link: Link<'generated'> = new Link('generated', endpoints, world, {
+    opened: (stream) => void stream.write({ method, request: { after_index: afterIndex } }),
+    message: (reply) => {
+      const event = reply as master.Event;
       link.serving();
       afterIndex = Number(event.resume_index ?? afterIndex);
       handlers.event(event);

@@ -1,22 +1,4 @@
-import type {
-  agent,
-  AgentSummary,
-  ExplainReply,
-  FrameworkSummary,
-  Given,
-  ListReply,
-  ReadConsistency,
-  RestoreReply,
-  RestoreStep,
-  RoleStatus,
-  ServerStreaming,
-  TaskSummary,
-  Unary,
-  ChangeMembersReply,
-  ChangeMembersRequest,
-  TransferLeadershipReply,
-  master,
-} from '../wire/index.js';
+import { mesosOperatorService, operatorService, relayService, type agent, type AgentSummary, type FrameworkSummary, type Given, type ListReply, type ReadConsistency, type RestoreReply, type RestoreStep, type ServerStreaming, type TaskSummary, type Unary, type ChangeMembersReply, type ChangeMembersRequest, type TransferLeadershipReply, type master } from '../wire/index.js';
 import { TepuiError, randomHex, type ErrorCode } from '../base/index.js';
 import type { AgentId, FrameworkId, MemberId, TaskId } from '../base/index.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
@@ -31,7 +13,6 @@ import { Tunnel } from './forward/tunnel.js';
 import { Jobs } from './jobs.js';
 import { Logs } from './logs/logs.js';
 import { MemberDoors } from './member-doors.js';
-import type { UnaryTypes } from './messages.js';
 import { asTepuiError } from '../net/index.js';
 import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
 import { isRepeatable, memberAnswered } from './refusals.js';
@@ -40,11 +21,14 @@ import { isRead } from './sharing/calls.js';
 import { drainCall, type DrainOptions } from './sharing/drain.js';
 import { Quotas } from './sharing/quotas.js';
 import { Reservations } from './sharing/reservations.js';
+import { toExplainReply, toRoleStatus, type ExplainReply, type RoleStatus } from './sharing/roles.js';
 import { Volumes } from './sharing/volumes.js';
 import { Weights } from './sharing/weights.js';
 import { receiveSnapshot, type SnapshotSink } from './snapshot.js';
 import { TaskFiles, type AskAgent } from './task-files.js';
 import { VolumeData } from './volume-data.js';
+
+const { methods } = operatorService;
 
 export interface OperatorOptions extends ConnectionOptions {
   /** How long a request is tried, in ms. Default 10 s. */
@@ -126,11 +110,11 @@ export class Operator {
   }
 
   agents({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<AgentSummary>> {
-    return this.ask('listAgents', { consistency }, true);
+    return this.ask(methods.listAgents, { consistency }, true);
   }
 
   frameworks({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<FrameworkSummary>> {
-    return this.ask('listFrameworks', { consistency }, true);
+    return this.ask(methods.listFrameworks, { consistency }, true);
   }
 
   tasks(options: ListTasksOptions = {}): Promise<ListReply<TaskSummary>> {
@@ -140,27 +124,27 @@ export class Operator {
       agentId: (options.agentId ?? null) as AgentId | null,
       completed: options.completed ?? false,
     };
-    return this.ask('listTasks', request, true);
+    return this.ask(methods.listTasks, request, true);
   }
 
   /** `graceMs`: time between SIGTERM and SIGKILL; default: the task's own. */
   killTask(frameworkId: string, taskId: string, graceMs?: number): Promise<{ readonly index: number }> {
     const ids = { frameworkId: frameworkId as FrameworkId, taskId: taskId as TaskId };
-    return this.ask('killTask', { ...ids, graceMs: graceMs ?? 0 }, false);
+    return this.ask(methods.killTask, { ...ids, graceMs: graceMs ?? 0 }, false);
   }
 
   teardownFramework(frameworkId: string): Promise<{ readonly index: number }> {
-    return this.ask('teardownFramework', { frameworkId: frameworkId as FrameworkId }, false);
+    return this.ask(methods.teardownFramework, { frameworkId: frameworkId as FrameworkId }, false);
   }
 
   /** The agent is gone for good: its tasks end, and what it had is forgotten. */
   removeAgent(agentId: string): Promise<{ readonly index: number }> {
-    return this.ask('removeAgent', { agentId: agentId as AgentId }, false);
+    return this.ask(methods.removeAgent, { agentId: agentId as AgentId }, false);
   }
 
   /** Any call of Mesos's operator API but SUBSCRIBE. A change resolves with null once it is committed. */
   async call(call: master.Call): Promise<master.Response | null> {
-    const response = await this.ask('call', call, isRead(call));
+    const response = await this.ask(mesosOperatorService.methods.call, call, isRead(call));
     return response.type === 'UNKNOWN' ? null : response;
   }
 
@@ -170,13 +154,14 @@ export class Operator {
   }
 
   /** Every role that has a weight, a quota, a reservation or a framework. A parent precedes its children. */
-  roles(): Promise<ListReply<RoleStatus>> {
-    return this.ask('listRoles', {}, true);
+  async roles(): Promise<ListReply<RoleStatus>> {
+    const { index, items } = await this.ask(mesosOperatorService.methods.listRoles, {}, true);
+    return { index, items: items.map(toRoleStatus) };
   }
 
   /** Why there are no more offers. `name` is the framework's or the agent's id, or the role. */
-  explain(kind: 'framework' | 'role' | 'agent', name: string): Promise<ExplainReply> {
-    return this.ask('explain', { kind, name }, true);
+  async explain(kind: 'framework' | 'role' | 'agent', name: string): Promise<ExplainReply> {
+    return toExplainReply(await this.ask(mesosOperatorService.methods.explain, { kind, name }, true));
   }
 
   /** Stops the agent's offers and kills its tasks. Resolves when the drain has begun; `agents` shows its end. */
@@ -196,14 +181,14 @@ export class Operator {
 
   /** Who is in the group, and what it does about that by itself. Resolves when the change is committed. */
   async changeMembers(change: ChangeMembersRequest): Promise<ChangeMembersReply> {
-    if (change.kind === 'show') return this.ask('changeMembers', change, true);
+    if (change.kind === 'show') return this.ask(methods.changeMembers, change, true);
     const { clock } = this.ports.world;
     const deadlineAt = clock.monotonicMs() + this.timeoutMs;
     // Each is harmless to repeat. A member that was removed cannot tell that it was: another one can.
     for (let lost = false; ;) {
       try {
         const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
-        return await this.ask('changeMembers', change, false, Math.min(leftMs, CHANGE_TIMEOUT_MS));
+        return await this.ask(methods.changeMembers, change, false, Math.min(leftMs, CHANGE_TIMEOUT_MS));
       } catch (cause) {
         const error = asTepuiError(cause);
         lost ||= error.certainty === 'unknown';
@@ -215,7 +200,7 @@ export class Operator {
         await this.pause(CHANGE_RETRY_MS);
       }
     }
-    const now = await this.ask('changeMembers', { kind: 'show', value: true }, true);
+    const now = await this.ask(methods.changeMembers, { kind: 'show', value: true }, true);
     // It may as well be the successor that nobody knows.
     if (
       change.kind === 'replace' &&
@@ -233,7 +218,7 @@ export class Operator {
    */
   async restoreStep(restore: string, step: RestoreStep): Promise<RestoreReply> {
     try {
-      return await this.ask('restore', { restore, step }, true);
+      return await this.ask(methods.restore, { restore, step }, true);
     } catch (cause) {
       const error = asTepuiError(cause);
       if (step.kind !== 'commit' || REFUSED_RESTORE.has(error.code)) throw error;
@@ -272,12 +257,12 @@ export class Operator {
   /** A call of Mesos's agent API, through a master. Null if it has no response. A WAIT call rejects with DEADLINE after a second. */
   async callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
     const request = { agentId, task: null, request: { kind: 'call', value: call } } as const;
-    return (await this.ask('callAgent', request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type))).response;
+    return (await this.ask(relayService.methods.callAgent, request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type))).response;
   }
 
   /** Without `to`: to the most up-to-date voter. */
   transferLeadership(to?: string): Promise<TransferLeadershipReply> {
-    return this.ask('transferLeadership', { to: (to ?? null) as MemberId | null }, false);
+    return this.ask(methods.transferLeadership, { to: (to ?? null) as MemberId | null }, false);
   }
 
   /**
@@ -320,7 +305,7 @@ export class Operator {
   }
 
   /**
-   * Any unary method of a generated service, such as `discoveryService.methods.list`. Fields that are left out have their defaults.
+   * Any unary method of a service, such as `discoveryService.methods.list`. Fields that are left out have their defaults.
    * A method that is safe to repeat goes to the next master after `attemptMs` without an answer.
    */
   async invoke<Request, Reply>(
@@ -330,16 +315,16 @@ export class Operator {
     attemptMs: number = READ_TIMEOUT_MS,
   ): Promise<Reply> {
     const changesNothing = method.readOnly === true || (request as { dry_run?: boolean }).dry_run === true;
-    return (await this.ask(
-      'generated',
-      { method, request },
+    return await this.ask(
+      method,
+      request,
       method.repeatable === true && (changesNothing || 'changes-once'),
       timeoutMs,
       attemptMs,
-    )) as Reply;
+    );
   }
 
-  /** Any server stream of a generated service, opened anew at another master after every break, until the returned function is called. */
+  /** Any server stream of a service, opened anew at another master after every break, until the returned function is called. */
   watch<Request, Reply>(
     method: ServerStreaming<Request, Reply>,
     handlers: FollowHandlers<Request, Reply>,
@@ -369,13 +354,13 @@ export class Operator {
     return this.endpoints.current();
   }
 
-  private async ask<M extends keyof UnaryTypes>(
-    method: M,
-    request: UnaryTypes[M]['request'],
+  private async ask<Request, Reply>(
+    method: Unary<Request, Reply>,
+    request: Given<Request>,
     harmless: boolean | 'changes-once',
     timeoutMs: number = this.timeoutMs,
     attemptMs: number = READ_TIMEOUT_MS,
-  ): Promise<UnaryTypes[M]['reply']> {
+  ): Promise<Reply> {
     const { clock } = this.ports.world;
     const deadlineAt = clock.monotonicMs() + timeoutMs;
     let mayBeDone = false;
@@ -416,7 +401,7 @@ export class Operator {
       const deadlineAt = clock.monotonicMs() + timeoutMs;
       for (;;) {
         try {
-          return await this.ask('callAgent', { agentId: endedOn, task, request }, true, timeoutMs);
+          return await this.ask(relayService.methods.callAgent, { agentId: endedOn, task, request }, true, timeoutMs);
         } catch (error) {
           if (asTepuiError(error).code !== 'AGENT_UNREACHABLE' || clock.monotonicMs() >= deadlineAt)
             throw error;

@@ -7,6 +7,7 @@ import {
   type TimerHandle,
 } from '../base/index.js';
 import { asTepuiError } from '../net/index.js';
+import { operatorService } from '../wire/index.js';
 import { CallTable, type PendingCall, type Settle } from './calls.js';
 import type { Door } from './door.js';
 import { keepsSequence } from './refusals.js';
@@ -343,7 +344,7 @@ export class Pipeline<Body, Value> {
   private ping(attached: Attached<Body>): void {
     if (attached.pinging) return;
     attached.pinging = true;
-    attached.door.call('status', {}, this.deadAfterMs).then(
+    attached.door.call(operatorService.methods.status, {}, this.deadAfterMs).then(
       ({ leader }) => {
         attached.pinging = false;
         attached.aliveAt = this.now();

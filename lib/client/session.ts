@@ -1,6 +1,6 @@
 import { TepuiError, formatDuration, type ErrorCode, type SessionId } from '../base/index.js';
 import { asTepuiError } from '../net/index.js';
-import { errorOf, type Refusal } from '../wire/index.js';
+import { errorOf, coordinationService, type Refusal } from '../wire/index.js';
 import type { PendingCall, Settle } from './calls.js';
 import type { Door } from './door.js';
 import { Pipeline } from './pipeline.js';
@@ -169,11 +169,11 @@ export class Session<Body, Value> {
 
   private open(door: Door, done: (error: TepuiError | null) => void): void {
     this.standing = { kind: 'opening' };
-    door.call('openSession', { timeoutMs: 0 }, OPEN_TIMEOUT_MS).then(
-      ({ session, timeoutMs }) => {
+    door.call(coordinationService.methods.openSession, {}, OPEN_TIMEOUT_MS).then(
+      ({ session, timeout_ms: timeoutMs }) => {
         if (this.closed) return;
         if (this.standing.kind === 'opening') {
-          this.standing = { kind: 'open', id: session, timeoutMs, usedAt: this.now() };
+          this.standing = { kind: 'open', id: session as SessionId, timeoutMs, usedAt: this.now() };
         }
         done(null);
       },

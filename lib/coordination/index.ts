@@ -20,6 +20,7 @@ export {
   answerOf,
   type Answer,
   type Node,
+  type OpenedSession,
   type Refused,
   type SessionUse,
   type SessionWrite,

@@ -21,6 +21,12 @@ export interface Refused {
 /** How a request ended. */
 export type Answer<T> = { readonly kind: 'done'; readonly value: T } | Refused;
 
+export interface OpenedSession {
+  readonly session: SessionId;
+  readonly timeoutMs: number;
+  readonly index: number;
+}
+
 export interface Written {
   readonly index: number;
   /** Term of the log entry that carries the write. */
@@ -75,10 +81,7 @@ export class CoordinationService {
   }
 
   /** Opens a session under an id that nobody else has. Repeating a lost call opens another one, which expires. */
-  openSession(
-    timeoutMs: number,
-    done: (answer: Answer<{ session: SessionId; timeoutMs: number; index: number }>) => void,
-  ): void {
+  openSession(timeoutMs: number, done: (answer: Answer<OpenedSession>) => void): void {
     const session = randomHex(this.random, 8) as SessionId;
     const { sessionTimeoutMinMs, sessionTimeoutMaxMs } = this.replica.machine.limits;
     const asked = timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : timeoutMs;

@@ -40,7 +40,7 @@ export interface ServiceSource {
   readonly logger: Logger;
 }
 
-/** The generated gRPC services of a master, with their handlers. */
+/** The gRPC services that a master's modules add, with their handlers. */
 export function generatedServices(source: ServiceSource): ServedService[] {
   const { master, replica } = source;
   const jobs = jobsHandlers(source.orchestrator);

@@ -1,11 +1,13 @@
 // Services and messages whose codecs come from their schema alone. See bin/generate-services.js.
 import { checkSize, decodeError, type MessageCodec } from './codec.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES, CLIENT_REPLY_LIMIT_BYTES } from './limits.js';
+import { checkedUnion } from './mesos/mesos-codecs.js';
+import { checkInput } from './message/checks.js';
 import { withDefaults } from './message/defaults.js';
 import { decodeJson, encodeJson } from './message/json.js';
 import type { MessageLayout } from './message/layout.js';
 import { decodeProtobuf, encodeProtobuf } from './message/protobuf.js';
-import { serviceOf, type Method, type Service, type Shape } from './methods.js';
+import type { Method, Service, Shape } from './methods.js';
 import { methodLayouts, ownLayout } from './protos.js';
 
 /** A message as a sender may give it: fields that have their default can be left out. */
@@ -42,13 +44,19 @@ function coded<T>(name: string, convert: () => T): T {
 }
 
 /** The codec of a message of protos/tepui/v1, by its full name: also for records. The schema is read at the first use. */
-export function ownCodec<T>(
-  name: string,
-  limitBytes: number = CLIENT_MESSAGE_LIMIT_BYTES,
-  service?: string,
-): MessageCodec<T> {
+export function ownCodec<T>(name: string, limitBytes: number = CLIENT_MESSAGE_LIMIT_BYTES): MessageCodec<T> {
+  return schemaCodec(name, { limitBytes, isInput: false });
+}
+
+interface CodecOptions {
+  readonly limitBytes: number;
+  /** See `checkInput`. */
+  readonly isInput: boolean;
+}
+
+function schemaCodec<T>(name: string, { limitBytes, isInput }: CodecOptions, file?: string): MessageCodec<T> {
   let cached: MessageLayout | null = null;
-  const layout = (): MessageLayout => (cached ??= ownLayout(name, service));
+  const layout = (): MessageLayout => (cached ??= ownLayout(name, file));
   return {
     encode(value) {
       const bytes = coded(name, () => encodeProtobuf(layout(), value as object));
@@ -58,25 +66,35 @@ export function ownCodec<T>(
     decode(bytes) {
       checkSize(name, bytes.length, limitBytes);
       const whole = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-      return coded(name, () => withDefaults(layout(), decodeProtobuf(layout(), whole)) as T);
+      return coded(name, () => {
+        const message = withDefaults(layout(), decodeProtobuf(layout(), whole));
+        if (isInput) checkInput(layout(), message);
+        return checkedUnion(name, message) as T;
+      });
     },
   };
 }
 
-export function generatedService<M>(name: string, outlines: Readonly<Record<keyof M, Outline>>): Service<M> {
-  const methods = Object.entries<Outline>(outlines).map(([key, outline]) => {
-    const request = ownCodec(outline.request, CLIENT_MESSAGE_LIMIT_BYTES, name);
-    return [
-      key,
-      {
-        ...outline,
-        generated: true,
-        request,
-        response: ownCodec(outline.response, CLIENT_REPLY_LIMIT_BYTES, name),
-      },
-    ];
-  });
-  return serviceOf<object>(name, Object.fromEntries(methods) as object) as Service<M>;
+const REQUEST: CodecOptions = { limitBytes: CLIENT_MESSAGE_LIMIT_BYTES, isInput: true };
+const REPLY: CodecOptions = { limitBytes: CLIENT_REPLY_LIMIT_BYTES, isInput: false };
+
+/** `file` is the service's schema, below protos. */
+export function generatedService<M>(
+  name: string,
+  file: string,
+  outlines: Readonly<Record<keyof M, Outline>>,
+): Service<M> {
+  const methods = Object.entries<Outline>(outlines).map(([key, outline]) => [
+    key,
+    {
+      ...outline,
+      name: key,
+      path: `/${name}/${key.charAt(0).toUpperCase()}${key.slice(1)}`,
+      request: schemaCodec(outline.request, REQUEST, file),
+      response: schemaCodec(outline.response, REPLY, file),
+    },
+  ]);
+  return { name, methods: Object.fromEntries(methods) as M };
 }
 
 /** Converts between JSON and the bytes of a method's messages. Both throw MALFORMED. */

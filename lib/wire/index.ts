@@ -22,20 +22,7 @@ export {
 } from './services/agent.js';
 export type { MessageCodec } from './codec.js';
 export { errorOf, refusalOf, type ReadConsistency, type Refusal } from './services/common.js';
-export {
-  coordinationService,
-  type CloseSessionReply,
-  type CloseSessionRequest,
-  type CoordinationMethods,
-  type OpenSessionReply,
-  type OpenSessionRequest,
-  type ReadReply,
-  type ReadRequest,
-  type Stat,
-  type TreeOperation,
-  type WriteReply,
-  type WriteRequest,
-} from './services/coordination.js';
+export { coordinationService, type CoordinationMethods, type ReadReply, type ReadRequest, type Stat, type TreeOperation, type WriteReply, type WriteRequest } from './services/coordination.js';
 export { FrameSplitter, type FrameVisitor } from './frames/frame-splitter.js';
 export { FrameBatch, decodeFrames, type NumberedFrame } from './frames/frames.js';
 export { framesWithLength, withLength } from './frames/frames-message.js';
@@ -64,14 +51,6 @@ export {
   type LegacyParts,
   type OperatorMessages,
 } from './mesos/mesos-operator.js';
-export {
-  mesosOperatorService,
-  type ExplainReply,
-  type ExplainRequest,
-  type MesosOperatorMethods,
-  type Quantities,
-  type RoleStatus,
-} from './services/mesos-operator-service.js';
 export { isListing, type Lazy, type Listing } from './message/listing.js';
 export { millisecondsOf, nanosecondsOf } from './mesos/mesos-time.js';
 export type * as executor from './mesos/generated/executor.js';
@@ -91,6 +70,7 @@ export type {
   Launch,
   LaunchAdditions,
   LaunchHook,
+  Quantities,
   SortCandidate,
   Sorter,
 } from './module-types.js';
@@ -264,6 +244,7 @@ export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
 export { JOB_LABEL, SERVICE_LABEL, ownerIn } from './mesos/service-label.js';
 export { SNAPSHOT_VERSION } from './services/peer.js';
+export { required } from './message/values.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';
 export {

@@ -4,6 +4,8 @@ export type Shape = 'unary' | 'server-stream' | 'client-stream' | 'bidi';
 
 /** One method of a service: its path, the shape of its call and how its messages are coded. */
 export interface Method<Request, Response, S extends Shape> {
+  /** Its key in `Service.methods`. */
+  readonly name: string;
   readonly path: string;
   readonly shape: S;
   readonly request: MessageCodec<Request>;
@@ -12,8 +14,6 @@ export interface Method<Request, Response, S extends Shape> {
   readonly repeatable?: boolean;
   /** That level is `NO_SIDE_EFFECTS`. */
   readonly readOnly?: boolean;
-  /** Its codecs come from the schema alone, and take a message that has only some of its fields. */
-  readonly generated?: boolean;
 }
 
 export type Unary<Request, Response> = Method<Request, Response, 'unary'>;
@@ -27,25 +27,19 @@ export interface Service<M> {
   readonly methods: M;
 }
 
-interface Outline {
-  readonly shape: Shape;
-  readonly request: MessageCodec<unknown>;
-  readonly response: MessageCodec<unknown>;
+/** The service, with hand-written codecs for some of its methods. */
+export function withCodecs<M extends { readonly [K in keyof M]: Codecs }>(
+  { name, methods }: Service<Readonly<Record<keyof M, object>>>,
+  codecs: { readonly [K in keyof M]?: Pick<M[K], keyof Codecs> },
+): Service<M> {
+  const all = Object.entries<object>(methods).map(([key, method]) => [
+    key,
+    { ...method, ...codecs[key as keyof M] },
+  ]);
+  return { name, methods: Object.fromEntries(all) as M };
 }
 
-/**
- * The service of that full name. Its schema is not read before a message needs it, so that no start waits for that; a test holds
- * the two together.
- */
-export function serviceOf<M extends { readonly [K in keyof M]: Outline }>(
-  name: string,
-  outline: { readonly [K in keyof M]: Omit<M[K], 'path'> },
-): Service<M> {
-  const methods = Object.entries<Outline>(outline as unknown as Record<string, Outline>).map(
-    ([key, method]) => {
-      const path = `/${name}/${key.charAt(0).toUpperCase()}${key.slice(1)}`;
-      return [key, { ...method, path }];
-    },
-  );
-  return { name, methods: Object.fromEntries(methods) as M };
+interface Codecs {
+  readonly request: unknown;
+  readonly response: unknown;
 }

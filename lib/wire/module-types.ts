@@ -1,6 +1,8 @@
 // What users' modules implement. Masters and agents call them, and the SDK exports the types.
-import type { Quantities } from './services/mesos-operator-service.js';
 import type * as mesos from './mesos/index.js';
+
+/** Scalar resources by name: processors for `cpus`, megabytes for `mem` and `disk`. */
+export type Quantities = Readonly<Record<string, number>>;
 
 /** A role among its sibling roles, or a framework among those of its role. */
 export interface SortCandidate {

@@ -27,7 +27,6 @@ export type SchemaFile =
   | 'mesos'
   | 'executor'
   | 'relay'
-  | 'mesosOperator'
   | 'quota'
   | 'master';
 
@@ -38,7 +37,6 @@ const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly readi
   peer: { path: 'tepui/peer/v1/peer.proto', reading: NUMBERS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
-  mesosOperator: { path: 'tepui/v1/mesos_operator.proto', reading: MESOS },
   master: { path: 'mesos/v1/master/master.proto', reading: MESOS },
   quota: { path: 'mesos/v1/quota/quota.proto', reading: MESOS },
   mesos: { path: 'mesos/v1/scheduler/scheduler.proto', reading: MESOS },
@@ -69,11 +67,10 @@ export function messageLayout(file: SchemaFile, name: string): MessageLayout {
   return layoutOf(rootWith(file).lookupType(name));
 }
 
-/** A message of protos/tepui/v1, or one that a file there imports. With a service that uses it, fewer files are read. */
-export function ownLayout(name: string, service = ''): MessageLayout {
+/** A message of protos/tepui, or one that a file there imports. Without `file`, all of protos/tepui/v1 may be read. */
+export function ownLayout(name: string, file?: string): MessageLayout {
   const known =
-    root.lookup(name, [protobuf.Type]) ??
-    root.loadSync(filesWith(service), { keepCase: true }).lookupType(name);
+    root.lookup(name, [protobuf.Type]) ?? root.loadSync(file ?? ownFiles(), { keepCase: true }).lookupType(name);
   return layoutOf(known as Type);
 }
 

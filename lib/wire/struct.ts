@@ -1,4 +1,5 @@
-import { MalformedError, TepuiError, assert } from '../base/index.js';
+import { MalformedError, assert } from '../base/index.js';
+import { unknownMember, unknownValue } from './message/values.js';
 
 /** A message as protobufjs hands it over: snake_case names, absent when unset. */
 export type WireObject = Record<string, unknown>;
@@ -122,10 +123,7 @@ export function oneOf<T extends string>(names: readonly [T, ...T[]]): FieldCodec
       const value = raw[name];
       if (value === undefined) return names[0];
       if (names.includes(value as T)) return value as T;
-      throw new TepuiError(
-        'UNSUPPORTED',
-        `${name}: value ${JSON.stringify(value)} is unknown to this release`,
-      );
+      throw unknownValue(name, value);
     },
     write: (raw, name, value) => {
       if (value !== names[0]) raw[name] = value;
@@ -215,9 +213,7 @@ export function union<T extends { readonly kind: string }>(name: string, members
   return {
     fromWire(raw) {
       const member = byName.get(raw[name] as string);
-      if (member === undefined) {
-        throw new TepuiError('UNSUPPORTED', `${name}: no field that this release knows is set`);
-      }
+      if (member === undefined) throw unknownMember(name);
       return { kind: member.kind, ...member.codec.read(raw, member.name) } as unknown as T;
     },
     toWire(value) {

@@ -32,7 +32,7 @@ describe('the coordination door', () => {
   beforeEach(async () => {
     world = new DoorWorld();
     await world.start();
-    ({ session } = await world.client.call(methods.openSession, { timeoutMs: 0 }));
+    session = (await world.client.call(methods.openSession, { timeout_ms: 0 })).session as SessionId;
   });
 
   afterEach(() => world.close());
@@ -53,9 +53,9 @@ describe('the coordination door', () => {
 
   it('opens sessions of the agreed length', async () => {
     const { sessionTimeoutMinMs } = world.machine.limits;
-    assert.equal((await world.client.call(methods.openSession, { timeoutMs: 0 })).timeoutMs, 600_000);
+    assert.equal((await world.client.call(methods.openSession, { timeout_ms: 0 })).timeout_ms, 600_000);
     assert.equal(
-      (await world.client.call(methods.openSession, { timeoutMs: 1 })).timeoutMs,
+      (await world.client.call(methods.openSession, { timeout_ms: 1 })).timeout_ms,
       sessionTimeoutMinMs,
     );
   });

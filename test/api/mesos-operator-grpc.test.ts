@@ -92,7 +92,7 @@ describe('the operator API over gRPC', () => {
   });
 
   it('resumes a stream after its last index, and forgets a subscriber that left', async () => {
-    const first = world.client.subscribe(methods.subscribe, { afterIndex: 0 });
+    const first = world.client.subscribe(methods.subscribe, { after_index: 0 });
     const [subscribed] = await new Received<master.Event>(first).count(1);
     first.cancel();
     await eventually(async () => {
@@ -102,7 +102,7 @@ describe('the operator API over gRPC', () => {
     }, 30_000);
     addAgent(world, 'b', 'cpus:1');
     const second = world.client.subscribe(methods.subscribe, {
-      afterIndex: Number(subscribed!.resume_index),
+      after_index: Number(subscribed!.resume_index),
     });
     const [resumed, added] = await new Received<master.Event>(second).count(2);
     assert.deepEqual(resumed?.type === 'SUBSCRIBED' && resumed.subscribed, { heartbeat_interval_seconds: 5 });

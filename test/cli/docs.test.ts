@@ -74,7 +74,7 @@ function prepare(harness: Harness): void {
   group.answers.set('teardownFramework', () => ({ index: 195 }));
   group.answers.set('removeAgent', () => ({ index: 195 }));
   // The only generated method that the guide calls is the listing of volumes.
-  group.answers.set('generated', () => ({ volumes: [] }));
+  group.answers.set('listVolumes', () => ({ volumes: [] }));
   group.answers.set('transferLeadership', () => ({ leader: 'm1', term: 8 }));
   group.onSubscribed = () => offer(harness);
   group.onCall = (call) => {

@@ -47,7 +47,7 @@ describe('names in place of ids', () => {
     answers.set('listAgents', () => ({ index: 9, items: AGENTS }));
     answers.set('listFrameworks', () => ({ index: 9, items: FRAMEWORKS }));
     answers.set('listTasks', (_, ids) => ({ index: 9, items: tasksOf(ids as Ids) }));
-    answers.set('generated', () => ({ volumes: [] }));
+    answers.set('listVolumes', () => ({ volumes: [] }));
     answers.set('removeAgent', (_, ids) => change(AGENTS, (ids as Ids).agentId, 'UNKNOWN_AGENT'));
     answers.set('teardownFramework', (_, ids) =>
       change(FRAMEWORKS, (ids as Ids).frameworkId, 'UNKNOWN_FRAMEWORK'),

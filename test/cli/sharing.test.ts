@@ -85,7 +85,7 @@ describe('the commands that share a cluster', () => {
   });
 
   it('wait for the removal of an agent with --mark-gone', async () => {
-    harness.group.answers.set('generated', () => ({ volumes: [] }));
+    harness.group.answers.set('listVolumes', () => ({ volumes: [] }));
     drainSteps(['drained', 0], null);
     assert.equal((await harness.run('agents', 'drain', 'a1', '--mark-gone', '--json')).exitCode, 0);
     assert.deepEqual(harness.lines().at(-1), { agentId: 'agent-1', mode: 'removed', tasks: 0 });

@@ -30,8 +30,8 @@ export async function serve(group: FakeGroup): Promise<{ server: GrpcServer; add
     call: () => Promise.reject(new Error('not used')),
   });
   server.add(coordinationService, {
-    openSession: (request) => group.call(address, 'openSession', request),
-    closeSession: (request) => group.call(address, 'closeSession', request),
+    openSession: (request) => group.call(address, coordinationService.methods.openSession, request),
+    closeSession: (request) => group.call(address, coordinationService.methods.closeSession, request),
     read: (stream) => stream.end(),
     write: (stream) => stream.end(),
   });

@@ -1,12 +1,6 @@
 import { TepuiError } from '../../lib/base/index.js';
-import type {
-  Dial,
-  Door,
-  DoorStream,
-  StreamHandlers,
-  StreamTypes,
-  UnaryTypes,
-} from '../../lib/client/internal/index.js';
+import type { Dial, Door, DoorStream, StreamHandlers, StreamTypes } from '../../lib/client/internal/index.js';
+import type { Given, Unary } from '../../lib/wire/index.js';
 
 type Method = keyof StreamTypes;
 
@@ -23,11 +17,7 @@ export interface ServerEnd<M extends Method = Method> {
 export interface Behind {
   request<M extends Method>(stream: ServerEnd<M>, request: StreamTypes[M]['request']): void;
   ended(stream: ServerEnd): void;
-  call<M extends keyof UnaryTypes>(
-    address: string,
-    method: M,
-    request: UnaryTypes[M]['request'],
-  ): Promise<UnaryTypes[M]['reply']>;
+  call<Request, Reply>(address: string, method: Unary<Request, Reply>, request: Request): Promise<Reply>;
 }
 
 /** `refusing`: no process there. `stuck`: connections are accepted and nothing comes (a stopped process). */
@@ -102,14 +92,11 @@ class FakeDoor implements Door {
     return stream;
   }
 
-  async call<M extends keyof UnaryTypes>(
-    method: M,
-    request: UnaryTypes[M]['request'],
-  ): Promise<UnaryTypes[M]['reply']> {
+  async call<Request, Reply>(method: Unary<Request, Reply>, request: Given<Request>): Promise<Reply> {
     if (this.network.condition(this.address) === 'refusing') throw unreachable(this.address, 'refused');
     // A real call would end with its deadline; nobody here waits that long.
     if (this.network.condition(this.address) === 'stuck') await new Promise(() => undefined);
-    const reply = await this.network.behind.call(this.address, method, request);
+    const reply = await this.network.behind.call(this.address, method, request as Request);
     await new Promise<void>((resolve) => this.network.deliver(resolve));
     return reply;
   }

@@ -1,6 +1,6 @@
-import { TepuiError, type ErrorCode, type SessionId } from '../../lib/base/index.js';
-import type { StreamTypes, UnaryTypes } from '../../lib/client/internal/index.js';
-import { refusalOf, type Refusal, type Stat, type WriteReply } from '../../lib/wire/index.js';
+import { TepuiError, type ErrorCode } from '../../lib/base/index.js';
+import type { StreamTypes } from '../../lib/client/internal/index.js';
+import { refusalOf, type Refusal, type Stat, type WriteReply, type Unary } from '../../lib/wire/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { FakeNetwork, type Behind, type ServerEnd } from './fake-door.js';
 
@@ -32,6 +32,13 @@ const STAT: Stat = {
   dataLength: 0,
   numChildren: 0,
 };
+
+function snakeCase(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(snakeCase);
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  const rename = (key: string): string => key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [rename(key), snakeCase(one)]));
+}
 
 /**
  * The smallest group that keeps the promises of the door: one state behind all members, exactly one execution
@@ -68,8 +75,8 @@ export class FakeGroup implements Behind {
   readonly frameworks: Set<string> = new Set();
   /** Ids of frameworks that were removed. */
   readonly removed: Set<string> = new Set();
-  /** How unary calls are answered; may throw. */
-  readonly answers: Map<keyof UnaryTypes, (address: string, request: unknown) => unknown> = new Map();
+  /** How unary methods are answered, by their names; may throw. An answer may spell its keys as the SDK does, and leave out defaults. */
+  readonly answers: Map<string, (address: string, request: unknown) => unknown> = new Map();
   private held: (() => void)[] = [];
   /** Sequences below it were acknowledged, by session. */
   private readonly floors: Map<string, number> = new Map();
@@ -115,29 +122,34 @@ export class FakeGroup implements Behind {
     if (this.stream === (stream as unknown)) this.stream = null;
   }
 
-  call<M extends keyof UnaryTypes>(
+  async call<Request, Reply>(
     address: string,
-    method: M,
-    request: UnaryTypes[M]['request'],
-  ): Promise<UnaryTypes[M]['reply']> {
-    if (this.refusing !== null) return Promise.reject(new TepuiError(this.refusing, 'as told'));
+    method: Unary<Request, Reply>,
+    request: Request,
+  ): Promise<Reply> {
+    if (this.refusing !== null) throw new TepuiError(this.refusing, 'as told');
+    if (method.path.startsWith('/tepui.v1.Operator/'))
+      return (await this.answer(address, method.name, request)) as Reply;
+    const reply = await this.answer(
+      address,
+      method.name,
+      method.request.decode(method.request.encode(request)),
+    );
+    return method.response.decode(method.response.encode(snakeCase(reply) as Reply));
+  }
+
+  private answer(address: string, method: string, request: unknown): unknown {
     if (method === 'openSession') {
       const session = `session-${this.openedSessions.length + 1}`;
       this.openedSessions.push(session);
       this.sessions.set(session, new Map());
-      const reply = { session: session as SessionId, timeoutMs: 600_000, index: ++this.revision };
-      return Promise.resolve(reply as never);
+      return { session, timeoutMs: 600_000, index: ++this.revision };
     }
     const answer = this.answers.get(method);
-    if (answer !== undefined) {
-      return new Promise((resolve) => {
-        resolve(answer(address, request));
-      });
-    }
-    if (method === 'callAgent')
-      return Promise.reject(new TepuiError('NO_FILE', 'these tasks have no sandboxes'));
+    if (answer !== undefined) return answer(address, request);
+    if (method === 'callAgent') throw new TepuiError('NO_FILE', 'these tasks have no sandboxes');
     if (method === 'closeSession') this.closedSessions.push((request as { session: string }).session);
-    return Promise.resolve({ index: ++this.revision } as never);
+    return { index: ++this.revision };
   }
 
   private writeRequest(stream: ServerEnd<'write'>, request: WriteRequest): void {

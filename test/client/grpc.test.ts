@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import type { SessionId, TepuiError } from '../../lib/base/index.js';
+import type { TepuiError } from '../../lib/base/index.js';
 import { dialGrpc } from '../../lib/client/grpc.js';
 import { Tree, type TlsOptions } from '../../lib/client/index.js';
 import type { Door } from '../../lib/client/internal/index.js';
@@ -12,9 +12,9 @@ import { outcomeOf } from './outcome.js';
 const STAT = { czxid: 1, mzxid: 1, pzxid: 1, ctimeMs: 0, mtimeMs: 0 };
 const COUNTS = { version: 0, cversion: 0, dataLength: 0, numChildren: 0 };
 
-function ready(door: Door, timeoutMs: number): Promise<TepuiError | null> {
+function ready(door: Door, timeout_ms: number): Promise<TepuiError | null> {
   return new Promise((resolve) => {
-    door.ready(timeoutMs, resolve);
+    door.ready(timeout_ms, resolve);
   });
 }
 
@@ -26,7 +26,7 @@ async function member(arrived: WriteRequest[], endAt: number): Promise<{ server:
   });
   const notUsed = (): Promise<never> => Promise.reject(new Error('not used'));
   server.add(coordinationService, {
-    openSession: () => Promise.resolve({ session: 'abc' as SessionId, timeoutMs: 600_000, index: 1 }),
+    openSession: () => Promise.resolve({ session: 'abc', timeout_ms: 600_000, index: 1 }),
     closeSession: () => Promise.resolve({ index: 2 }),
     read: () => void notUsed,
     write: (stream) => {

@@ -72,10 +72,10 @@ describe('the operator client', () => {
 
   it('resumes a subscription at the next master after the last resume_index', async () => {
     const asked: unknown[] = [];
-    const streams: ServerEnd<'subscribe'>[] = [];
+    const streams: ServerEnd<'generated'>[] = [];
     group.request = (stream, request) => {
-      streams.push(stream as unknown as ServerEnd<'subscribe'>);
-      asked.push([stream.address, request]);
+      streams.push(stream as unknown as ServerEnd<'generated'>);
+      asked.push([stream.address, (request as { request: unknown }).request]);
     };
     operator.subscribe({ event: () => {}, ended: assert.ifError });
     await world.settle();
@@ -84,8 +84,8 @@ describe('the operator client', () => {
     group.network.kill('m1:1');
     await world.advance(10);
     assert.deepEqual(asked, [
-      ['m1:1', { afterIndex: 0 }],
-      ['m2:2', { afterIndex: 15 }],
+      ['m1:1', { after_index: 0 }],
+      ['m2:2', { after_index: 15 }],
     ]);
   });
 
@@ -187,9 +187,10 @@ describe('the operator client', () => {
       call: () => Promise<unknown>,
     ): Promise<unknown> => {
       let calls = 0;
-      group.answers.set('generated', () => {
-        throw new TepuiError(calls++ === 0 ? first : 'NO_LEADER', 'as told');
-      });
+      for (const method of ['apply', 'scaleService', 'listServices'])
+        group.answers.set(method, () => {
+          throw new TepuiError(calls++ === 0 ? first : 'NO_LEADER', 'as told');
+        });
       const outcome = outcomeOf(call());
       await world.advance(11_000);
       return (await outcome).error?.code;

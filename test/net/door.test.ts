@@ -85,10 +85,10 @@ describe('a gRPC door', () => {
 
   it('answers a call', async () => {
     await serve({
-      openSession: async ({ timeoutMs }) => ({ session: 's' as SessionId, timeoutMs, index: 4 }),
+      openSession: async ({ timeout_ms }) => ({ session: 's', timeout_ms, index: 4 }),
     });
-    const reply = await channel.call(coordinationService.methods.openSession, { timeoutMs: 1500 });
-    assert.deepEqual(reply, { session: 's', timeoutMs: 1500, index: 4 });
+    const reply = await channel.call(coordinationService.methods.openSession, { timeout_ms: 1500 });
+    assert.deepEqual(reply, { session: 's', timeout_ms: 1500, index: 4 });
   });
 
   it('answers a call that fails with the code of the error', async () => {
@@ -97,27 +97,27 @@ describe('a gRPC door', () => {
         throw new TepuiError('NO_LEADER', 'no leader for 4.2 s');
       },
     });
-    const call = channel.call(coordinationService.methods.openSession, { timeoutMs: 0 });
+    const call = channel.call(coordinationService.methods.openSession, { timeout_ms: 0 });
     await assert.rejects(call, { code: 'NO_LEADER', message: 'no leader for 4.2 s' });
   });
 
   it('answers a malformed request with its code and keeps serving', async () => {
     await serve({
-      openSession: async () => ({ session: 's' as SessionId, timeoutMs: 0, index: 0 }),
+      openSession: async () => ({ session: 's', timeout_ms: 0, index: 0 }),
     });
     const { openSession } = coordinationService.methods;
     const garbage = { ...openSession.request, encode: () => Buffer.from('ff', 'hex') };
-    await assert.rejects(channel.call({ ...openSession, request: garbage }, { timeoutMs: 0 }), {
+    await assert.rejects(channel.call({ ...openSession, request: garbage }, { timeout_ms: 0 }), {
       code: 'MALFORMED',
     });
-    assert.equal((await channel.call(openSession, { timeoutMs: 0 })).session, 's');
+    assert.equal((await channel.call(openSession, { timeout_ms: 0 })).session, 's');
   });
 
   it('answers an oversized request with the limit', async () => {
     await serve({});
     const { openSession } = coordinationService.methods;
     const long = { ...openSession.request, encode: () => Buffer.alloc((4 << 20) + 1) };
-    await assert.rejects(channel.call({ ...openSession, request: long }, { timeoutMs: 0 }), {
+    await assert.rejects(channel.call({ ...openSession, request: long }, { timeout_ms: 0 }), {
       code: 'TOO_LARGE',
       message: /4194305 bytes is above the limit of 4194304 bytes/,
     });
@@ -125,7 +125,7 @@ describe('a gRPC door', () => {
 
   it('refuses compressed requests, which may unpack to a thousand times their size', async () => {
     await serve({
-      openSession: async () => ({ session: 's' as SessionId, timeoutMs: 0, index: 0 }),
+      openSession: async () => ({ session: 's', timeout_ms: 0, index: 0 }),
     });
     const { path, request } = coordinationService.methods.openSession;
     const same = (bytes: Buffer): Buffer => bytes;
@@ -133,7 +133,7 @@ describe('a gRPC door', () => {
       const options = { 'grpc.default_compression_algorithm': compression };
       const client = new Client(channel.address, credentials.createInsecure(), options);
       return new Promise((resolve) => {
-        client.makeUnaryRequest(path, same, same, request.encode({ timeoutMs: 1 }), (error) => {
+        client.makeUnaryRequest(path, same, same, request.encode({ timeout_ms: 1 }), (error) => {
           client.close();
           resolve(error);
         });
@@ -294,7 +294,7 @@ describe('a gRPC door', () => {
   it('that nobody holds open is unreachable, and surely nothing was done', async () => {
     await serve({});
     const nobody = new GrpcChannel('127.0.0.1:1', { credentials: channelCredentials(null, false) });
-    await assert.rejects(nobody.call(coordinationService.methods.openSession, { timeoutMs: 0 }), {
+    await assert.rejects(nobody.call(coordinationService.methods.openSession, { timeout_ms: 0 }), {
       code: 'UNREACHABLE',
     });
     await assert.rejects(nobody.ready(30), { code: 'UNREACHABLE' });

@@ -3,7 +3,6 @@ import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { SessionId } from '../../lib/base/index.js';
 import {
   GrpcChannel,
   GrpcServer,
@@ -54,7 +53,7 @@ describe('TLS', () => {
     server.add(coordinationService, {
       openSession: async (_, from) => {
         caller = from;
-        return { session: 's' as SessionId, timeoutMs: 0, index: 0 };
+        return { session: 's', timeout_ms: 0, index: 0 };
       },
       closeSession: unexpected,
       write: unexpected,
@@ -69,7 +68,7 @@ describe('TLS', () => {
       channel.close();
     });
     const { openSession } = coordinationService.methods;
-    return (await channel.call(openSession, { timeoutMs: 0 }, { deadlineMs: 5000 })).session;
+    return (await channel.call(openSession, { timeout_ms: 0 }, { deadlineMs: 5000 })).session;
   }
 
   it('lets in who proves to be of our authority, and says who it is', async () => {

@@ -1,5 +1,12 @@
-import { TepuiError } from '../../base/index.js';
-import type { Answer, CoordinationService, Node, Refused, Written } from '../../coordination/index.js';
+import { TepuiError, type SessionId } from '../../base/index.js';
+import type {
+  Answer,
+  CoordinationService,
+  Node,
+  OpenedSession,
+  Refused,
+  Written,
+} from '../../coordination/index.js';
 import type { TreeGuard } from '../../master/access/index.js';
 import type { NodeStat, TreeCommand } from '../../state/index.js';
 import { asTepuiError, type Handlers, type ServerStream } from '../../net/index.js';
@@ -24,8 +31,13 @@ export function coordinationHandlers(
   tree?: TreeGuard,
 ): Handlers<CoordinationMethods> {
   return {
-    openSession: ({ timeoutMs }) => settle((done) => service.openSession(timeoutMs, done)),
-    closeSession: ({ session }) => settle((done) => service.closeSession(session, done)),
+    openSession: async ({ timeout_ms }) => {
+      const { session, timeoutMs, index } = await settle<OpenedSession>((done) =>
+        service.openSession(timeout_ms, done),
+      );
+      return { session, timeout_ms: timeoutMs, index };
+    },
+    closeSession: ({ session }) => settle((done) => service.closeSession(session as SessionId, done)),
     write: (stream) => serveWrites(service, stream, tree),
     read: (stream) => serveReads(service, stream, tree),
   };

@@ -47,7 +47,7 @@ export interface GrpcDoorOptions {
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
   readonly relay: Handlers<RelayMethods>;
-  /** The generated services. */
+  /** The services of other modules. */
   readonly more?: readonly ServedService[];
   readonly backups: Backups;
   /** What an operator should look at here, besides what the group says. */

@@ -12,12 +12,9 @@ import type { Machine } from '../../state/index.js';
 import { EncodedMessage, asTepuiError, type Handlers, type ServerStream } from '../../net/index.js';
 import {
   CLIENT_REPLY_LIMIT_BYTES,
-  type ExplainReply,
-  type ExplainRequest,
   type MesosOperatorMethods,
-  type Quantities,
-  type RoleStatus,
   type master,
+  type api,
 } from '../../wire/index.js';
 import { protobufInSlices } from '../operator-encoding.js';
 
@@ -34,8 +31,8 @@ export function mesosOperatorHandlers(
         response === null ? [] : checked(await protobufInSlices('master.Response', response)),
       );
     },
-    subscribe: ({ afterIndex }, stream) => {
-      sendEvents(operator, afterIndex, stream).catch((error: unknown) => stream.fail(asTepuiError(error)));
+    subscribe: ({ after_index }, stream) => {
+      sendEvents(operator, after_index, stream).catch((error: unknown) => stream.fail(asTepuiError(error)));
     },
     listRoles: async (_, { access }) => {
       const cluster = await operator.cluster(access);
@@ -83,7 +80,7 @@ function checked(parts: Buffer[]): Buffer[] {
 async function checkExplain(
   operator: MesosOperator,
   access: Access,
-  { kind, name }: ExplainRequest,
+  { kind, name }: api.ExplainRequest,
 ): Promise<void> {
   if (kind === 'role') access.check('role.read', { role: name });
   else if (kind === 'agent') access.check('agent.read');
@@ -104,18 +101,20 @@ function checkExplainFramework(machine: Machine, access: Access, frameworkId: st
   }
 }
 
-function explain(source: Pick<Master, 'explain'>, request: ExplainRequest): Promise<ExplainReply> {
+function explain(source: Pick<Master, 'explain'>, request: api.ExplainRequest): Promise<api.ExplainReply> {
   return new Promise((resolve, reject) => {
     const kind = KINDS.find((one) => one === request.kind);
     if (kind === undefined)
       throw new TepuiError('INVALID_ARGUMENT', `kind must be one of ${KINDS.join(', ')}`);
     source.explain({ kind, name: request.name }, (answer) =>
-      'code' in answer ? reject(new TepuiError(answer.code, answer.message)) : resolve(answer),
+      'code' in answer
+        ? reject(new TepuiError(answer.code, answer.message))
+        : resolve({ ...answer, obstacle: answer.obstacle ?? '' }),
     );
   });
 }
 
-function roleStatus(summary: RoleSummary): RoleStatus {
+function roleStatus(summary: RoleSummary): api.ListRolesReplyRole {
   const { role, weight, share, frameworks, quota } = summary;
   return {
     role,
@@ -130,10 +129,10 @@ function roleStatus(summary: RoleSummary): RoleStatus {
   };
 }
 
-function quantitiesOf(resources: Resources): Quantities {
+function quantitiesOf(resources: Resources): api.ListRolesReplyQuantity[] {
   return inUnits(resources.map(({ name }) => [name, quantityOf(resources, name)]));
 }
 
-function inUnits(thousandths: readonly (readonly [string, number])[]): Quantities {
-  return Object.fromEntries(thousandths.map(([name, milli]) => [name, milli / 1000]));
+function inUnits(thousandths: readonly (readonly [string, number])[]): api.ListRolesReplyQuantity[] {
+  return [...new Map(thousandths)].map(([name, milli]) => ({ name, value: milli / 1000 }));
 }

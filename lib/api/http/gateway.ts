@@ -49,7 +49,9 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
 }
 
 async function encodeReply(method: AnyMethod, reply: unknown): Promise<Buffer> {
-  const encoded = method.generated === true ? await encodeInSlices(method, reply) : reply;
+  const encoded = !method.path.startsWith('/tepui.v1.Operator/')
+    ? await encodeInSlices(method, reply)
+    : reply;
   return encoded instanceof EncodedMessage ? Buffer.concat(encoded.parts) : method.response.encode(encoded);
 }
 

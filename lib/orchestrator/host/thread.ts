@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import { FULL_ACCESS } from '../../auth/index.js';
 import { TepuiError, type Logger, type SessionId, type Timers } from '../../base/index.js';
-import type { Answer, CoordinationService } from '../../coordination/index.js';
+import type { Answer, CoordinationService, OpenedSession } from '../../coordination/index.js';
 import type { AgentService } from '../../master/agents/index.js';
 import type { RequestService, Requester, SchedulerConnection, SchedulerService } from '../../master/index.js';
 import { commit, type Replica } from '../../replica/index.js';
@@ -106,7 +106,10 @@ export class Thread {
     },
     rewrite: ({ agentId, call }) =>
       this.callAgent(agentId, { kind: 'rewrite', value: rewriteCall.encode(call) }),
-    openSession: ({ timeoutMs }) => settle((done) => this.parts.sessions.openSession(timeoutMs, done)),
+    openSession: async () => {
+      const { timeoutMs, ...opened } = await settle<OpenedSession>((done) => this.parts.sessions.openSession(0, done));
+      return { ...opened, timeout_ms: timeoutMs };
+    },
     status: () => Promise.resolve({}),
     closeSession: ({ session }) =>
       settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),

@@ -72,7 +72,7 @@ export class MasterLink {
       address,
       ready: (_timeoutMs, done) => queueMicrotask(() => done(null)),
       open: open as Door['open'],
-      call: this.call.bind(this) as Door['call'],
+      call: ({ name }, request) => this.call(name as keyof Calls, request as never) as Promise<never>,
       close: () => {},
     };
   }

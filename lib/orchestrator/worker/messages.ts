@@ -15,7 +15,7 @@ export interface Calls {
     readonly requests: readonly ResourceRequest[];
     readonly kept: ResourceRequest['parts'];
   }): Promise<readonly RequestAnswer[]>;
-  openSession(request: { readonly timeoutMs: number }): Promise<object>;
+  openSession(request: object): Promise<api.OpenSessionReply>;
   /** The SDK asks for it as a sign of life while its calls are slow, and ignores the answer. */
   status(request: object): Promise<object>;
   closeSession(request: { readonly session: string }): Promise<object>;

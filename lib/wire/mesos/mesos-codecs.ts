@@ -9,7 +9,7 @@ import type * as quota from './generated/quota.js';
 import type * as mesos from './index.js';
 import type { MessageLayout } from '../message/layout.js';
 import { messageLayout, type SchemaFile } from '../protos.js';
-import { foreign, type Codec } from '../struct.js';
+import { foreign, type Codec, type WireObject } from '../struct.js';
 
 /**
  * A Mesos union: `type` names the field that must be set, unless the type is in `withoutBody`. The protobuf decoder leaves
@@ -63,14 +63,26 @@ const executorCall: Codec<executor.Call> = {
 const strictMasterCall = typed<master.Call>(['UNKNOWN', 'SUBSCRIBE'], 'refuse');
 
 /** Of the calls that begin with GET_, only GET_METRICS has a body. */
-export const masterCall: Codec<master.Call> = {
+const masterCall: Codec<master.Call> = {
   ...strictMasterCall,
   fromWire: (raw) =>
     /^GET_(?!METRICS)/.test(String(raw['type'])) ? (raw as master.Call) : strictMasterCall.fromWire(raw),
 };
 
-export const masterResponse: Codec<master.Response> = typed<master.Response>(['UNKNOWN'], 'UNKNOWN');
-export const masterEvent: Codec<master.Event> = typed<master.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN');
+const masterResponse: Codec<master.Response> = typed<master.Response>(['UNKNOWN'], 'UNKNOWN');
+const masterEvent: Codec<master.Event> = typed<master.Event>(['UNKNOWN', 'HEARTBEAT'], 'UNKNOWN');
+
+const UNIONS_IN_SERVICES = new Map<string, Codec<object>>([
+  ['mesos.v1.agent.Call', agentCall],
+  ['mesos.v1.master.Call', masterCall],
+  ['mesos.v1.master.Response', masterResponse],
+  ['mesos.v1.master.Event', masterEvent],
+]);
+
+/** Applies `typed` to a decoded message of a generated service, if it is such a union. */
+export function checkedUnion(fullName: string, message: WireObject): object {
+  return UNIONS_IN_SERVICES.get(fullName)?.fromWire(message) ?? message;
+}
 
 /** The Mesos messages that are coded on their own: as HTTP bodies, or as the specs that the state keeps. */
 export interface MesosMessages {

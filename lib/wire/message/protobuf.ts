@@ -76,6 +76,10 @@ function keepUnknown(
   message[UNKNOWN_FIELDS] = Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
 }
 
+export function dropUnknownFields(message: Message): void {
+  delete (message as WithUnknownFields)[UNKNOWN_FIELDS];
+}
+
 /** False if the field was passed over and counts as unknown: it has another wire type, or an unknown enum number. */
 function readNamedField(
   field: FieldLayout,

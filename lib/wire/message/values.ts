@@ -1,5 +1,5 @@
 // Checks of single field values, shared by the protobuf and the JSON codec.
-import { MalformedError } from '../../base/index.js';
+import { MalformedError, TepuiError } from '../../base/index.js';
 import type { EnumLayout } from './layout.js';
 
 /** A message as a plain object: snake_case names, absent when unset, 64-bit integers as decimal strings. */
@@ -38,6 +38,21 @@ export function inField(error: unknown, name: string, position: number | string 
 
 export function missing(name: string): FieldError {
   return new FieldError('is required, but missing').within(name);
+}
+
+/** Released clients look for these words. */
+export function unknownMember(oneof: string): TepuiError {
+  return new TepuiError('UNSUPPORTED', `${oneof}: no field that this release knows is set`);
+}
+
+export function unknownValue(field: string, value: unknown): TepuiError {
+  return new TepuiError('UNSUPPORTED', `${field}: value ${JSON.stringify(value)} is unknown to this release`);
+}
+
+/** A message that proto3 lets a sender leave out, but that must be there. Throws MALFORMED. */
+export function required<T>(field: T | undefined, name: string): T {
+  if (field === undefined) throw new TepuiError('MALFORMED', missing(name).message);
+  return field;
 }
 
 export function checkDepth(depth: number): void {

@@ -5,7 +5,8 @@ import { refusal, type Refusal } from './common.js';
 import { AGENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
 import { taskStatus } from '../mesos/mesos-codecs.js';
 import type { AgentInfo, FrameworkInfo, Resource, TaskInfo, TaskStatus } from '../mesos/index.js';
-import { serviceOf, type Bidi, type Service } from '../methods.js';
+import { agentService as generated } from '../generated/agent-service.js';
+import { withCodecs, type Bidi, type Service } from '../methods.js';
 import {
   bare,
   bool,
@@ -364,9 +365,8 @@ export const agentInfoExtension: MessageCodec<AgentInfoExtension> = messageCodec
   AGENT_MESSAGE_LIMIT_BYTES,
 );
 
-export const agentService: Service<AgentMethods> = serviceOf<AgentMethods>('tepui.v1.Agent', {
+export const agentService: Service<AgentMethods> = withCodecs<AgentMethods>(generated, {
   connect: {
-    shape: 'bidi',
     request: messageCodec('agent', 'tepui.v1.AgentMessage', agentMessage, AGENT_MESSAGE_LIMIT_BYTES),
     response: messageCodec('agent', 'tepui.v1.MasterMessage', masterMessage, AGENT_MESSAGE_LIMIT_BYTES),
   },

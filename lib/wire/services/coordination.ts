@@ -2,7 +2,11 @@ import type { SessionId } from '../../base/index.js';
 import { messageCodec, type MessageCodec } from '../codec.js';
 import { readConsistency, refusal, type ReadConsistency, type Refusal } from './common.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
-import { serviceOf, type Bidi, type Service, type Unary } from '../methods.js';
+import {
+  coordinationService as generated,
+  type CoordinationMethods as GeneratedMethods,
+} from '../generated/coordination-service.js';
+import { withCodecs, type Bidi, type Service } from '../methods.js';
 import {
   bool,
   branded,
@@ -16,25 +20,6 @@ import {
   uint64,
   type Codec,
 } from '../struct.js';
-
-export interface OpenSessionRequest {
-  /** 0: ten minutes. */
-  readonly timeoutMs: number;
-}
-
-export interface OpenSessionReply {
-  readonly session: SessionId;
-  readonly timeoutMs: number;
-  readonly index: number;
-}
-
-export interface CloseSessionRequest {
-  readonly session: SessionId;
-}
-
-export interface CloseSessionReply {
-  readonly index: number;
-}
 
 /** `expectedVersion` -1: any. */
 export type TreeOperation =
@@ -96,9 +81,7 @@ export interface ReadReply {
     | ({ readonly kind: 'refused' } & Refusal);
 }
 
-export interface CoordinationMethods {
-  readonly openSession: Unary<OpenSessionRequest, OpenSessionReply>;
-  readonly closeSession: Unary<CloseSessionRequest, CloseSessionReply>;
+export interface CoordinationMethods extends Omit<GeneratedMethods, 'write' | 'read'> {
   readonly write: Bidi<WriteRequest, WriteReply>;
   readonly read: Bidi<ReadRequest, ReadReply>;
 }
@@ -154,31 +137,13 @@ function message<T>(name: string, codec: Codec<T>): MessageCodec<T> {
   return messageCodec('coordination', `tepui.v1.${name}`, codec, CLIENT_MESSAGE_LIMIT_BYTES);
 }
 
-export const coordinationService: Service<CoordinationMethods> = serviceOf<CoordinationMethods>(
-  'tepui.v1.Coordination',
-  {
-    openSession: {
-      shape: 'unary',
-      request: message('OpenSessionRequest', struct<OpenSessionRequest>({ timeoutMs: uint64 })),
-      response: message(
-        'OpenSessionReply',
-        struct<OpenSessionReply>({ session: branded(), timeoutMs: uint64, index: uint64 }),
-      ),
-    },
-    closeSession: {
-      shape: 'unary',
-      request: message('CloseSessionRequest', struct<CloseSessionRequest>({ session: branded() })),
-      response: message('CloseSessionReply', struct<CloseSessionReply>({ index: uint64 })),
-    },
-    write: {
-      shape: 'bidi',
-      request: message('WriteRequest', writeRequest),
-      response: message('WriteReply', writeReply),
-    },
-    read: {
-      shape: 'bidi',
-      request: message('ReadRequest', readRequest),
-      response: message('ReadReply', readReply),
-    },
+export const coordinationService: Service<CoordinationMethods> = withCodecs<CoordinationMethods>(generated, {
+  write: {
+    request: message('WriteRequest', writeRequest),
+    response: message('WriteReply', writeReply),
   },
-);
+  read: {
+    request: message('ReadRequest', readRequest),
+    response: message('ReadReply', readReply),
+  },
+});

@@ -2,7 +2,8 @@ import type { AgentId, FrameworkId, TaskId } from '../../base/index.js';
 import { messageCodec, type MessageCodec } from '../codec.js';
 import { readConsistency, type ReadConsistency } from './common.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES, CLIENT_REPLY_LIMIT_BYTES } from '../limits.js';
-import { serviceOf, type ServerStreaming, type Service, type Unary } from '../methods.js';
+import { operatorService as generated } from '../generated/operator-service.js';
+import { withCodecs, type ServerStreaming, type Service, type Unary } from '../methods.js';
 import {
   changeMembersReply,
   changeMembersRequest,
@@ -255,24 +256,20 @@ function listing<T>(name: string, item: Codec<T>): MessageCodec<ListReply<T>> {
 const listRequest = message('ListRequest', struct<ListRequest>({ consistency: readConsistency }));
 const changeReply = message('ChangeReply', struct<ChangeReply>({ index: uint64 }));
 
-export const operatorService: Service<OperatorMethods> = serviceOf<OperatorMethods>('tepui.v1.Operator', {
+export const operatorService: Service<OperatorMethods> = withCodecs<OperatorMethods>(generated, {
   status: {
-    shape: 'unary',
     request: message('StatusRequest', struct<object>({})),
     response: message('StatusReply', statusReply),
   },
   listAgents: {
-    shape: 'unary',
     request: listRequest,
     response: listing('ListAgentsReply', agentSummary),
   },
   listFrameworks: {
-    shape: 'unary',
     request: listRequest,
     response: listing('ListFrameworksReply', frameworkSummary),
   },
   listTasks: {
-    shape: 'unary',
     request: message(
       'ListTasksRequest',
       struct<ListTasksRequest>({
@@ -285,7 +282,6 @@ export const operatorService: Service<OperatorMethods> = serviceOf<OperatorMetho
     response: listing('ListTasksReply', taskSummary),
   },
   killTask: {
-    shape: 'unary',
     request: message(
       'KillTaskRequest',
       struct<KillTaskRequest>({ frameworkId: branded(), taskId: branded(), graceMs: uint64 }),
@@ -293,7 +289,6 @@ export const operatorService: Service<OperatorMethods> = serviceOf<OperatorMetho
     response: changeReply,
   },
   teardownFramework: {
-    shape: 'unary',
     request: message(
       'TeardownFrameworkRequest',
       struct<TeardownFrameworkRequest>({ frameworkId: branded() }),
@@ -301,12 +296,10 @@ export const operatorService: Service<OperatorMethods> = serviceOf<OperatorMetho
     response: changeReply,
   },
   removeAgent: {
-    shape: 'unary',
     request: message('RemoveAgentRequest', struct<RemoveAgentRequest>({ agentId: branded() })),
     response: changeReply,
   },
   transferLeadership: {
-    shape: 'unary',
     request: message('TransferLeadershipRequest', struct<TransferLeadershipRequest>({ to: brandedOrNull() })),
     response: message(
       'TransferLeadershipReply',
@@ -314,22 +307,18 @@ export const operatorService: Service<OperatorMethods> = serviceOf<OperatorMetho
     ),
   },
   changeMembers: {
-    shape: 'unary',
     request: message('ChangeMembersRequest', changeMembersRequest),
     response: message('ChangeMembersReply', changeMembersReply),
   },
   restore: {
-    shape: 'unary',
     request: message('RestoreRequest', restoreRequest),
     response: message('RestoreReply', struct<RestoreReply>({ index: uint64, changed: bool })),
   },
   events: {
-    shape: 'server-stream',
     request: message('EventsRequest', struct<EventsRequest>({ afterIndex: uint64 })),
     response: message('OperatorEvent', operatorEvent),
   },
   saveSnapshot: {
-    shape: 'server-stream',
     request: message('SaveSnapshotRequest', struct<SaveSnapshotRequest>({ consistency: readConsistency })),
     response: message('SnapshotData', struct<SnapshotData>({ data: bytes, last: bool })),
   },

@@ -2,7 +2,7 @@ import type { ClusterId, MemberId, NodeId, SnapshotChunk } from '../../base/inde
 import { messageCodec, type MessageCodec } from '../codec.js';
 import { framesFirst } from '../frames/frames-message.js';
 import { PEER_MESSAGE_LIMIT_BYTES } from '../limits.js';
-import { serviceOf, type Bidi, type Service, type Unary } from '../methods.js';
+import type { Bidi, Service, Unary } from '../methods.js';
 import {
   bare,
   bool,
@@ -253,3 +253,11 @@ export const peerKeysService: Service<PeerKeysMethods> = serviceOf<PeerKeysMetho
     exchange: { shape: 'unary', request: keyExchange, response: keyExchange },
   },
 );
+
+function serviceOf<M>(name: string, outline: { readonly [K in keyof M]: Omit<M[K], 'name' | 'path'> }): Service<M> {
+  const methods = Object.entries<object>(outline).map(([key, method]) => [
+    key,
+    { ...method, name: key, path: `/${name}/${key.charAt(0).toUpperCase()}${key.slice(1)}` },
+  ]);
+  return { name, methods: Object.fromEntries(methods) as M };
+}

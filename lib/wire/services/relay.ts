@@ -4,7 +4,8 @@ import type * as api from '../generated/tepui.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
 import { agentCall } from '../mesos/mesos-codecs.js';
 import type * as agent from '../mesos/generated/agent.js';
-import { serviceOf, type Service, type Unary } from '../methods.js';
+import { relayService as generated } from '../generated/relay-service.js';
+import { withCodecs, type Service, type Unary } from '../methods.js';
 import {
   bare,
   bool,
@@ -230,6 +231,6 @@ export const rewriteCall: MessageCodec<api.RewriteCall> = ownCodec('tepui.v1.Rew
 export const volumeCall: MessageCodec<api.VolumeCall> = ownCodec('tepui.v1.VolumeCall');
 export const volumeAnswer: MessageCodec<api.VolumeAnswer> = ownCodec('tepui.v1.VolumeAnswer');
 
-export const relayService: Service<RelayMethods> = serviceOf<RelayMethods>('tepui.v1.Relay', {
-  callAgent: { shape: 'unary', request: agentRequest, response: agentReply },
+export const relayService: Service<RelayMethods> = withCodecs<RelayMethods>(generated, {
+  callAgent: { request: agentRequest, response: agentReply },
 });

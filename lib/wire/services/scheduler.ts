@@ -4,7 +4,8 @@ import { refusal, type Refusal } from './common.js';
 import { CLIENT_MESSAGE_LIMIT_BYTES } from '../limits.js';
 import { call, event } from '../mesos/mesos-codecs.js';
 import type { Call, Event } from '../mesos/index.js';
-import { serviceOf, type Bidi, type Service, type Unary } from '../methods.js';
+import { schedulerService as generated } from '../generated/scheduler-service.js';
+import { withCodecs, type Bidi, type Service, type Unary } from '../methods.js';
 import { branded, int32, nested, struct, uint64, union, type Codec } from '../struct.js';
 
 export interface SchedulerRequest {
@@ -56,7 +57,7 @@ function message<T>(name: string, codec: Codec<T>): MessageCodec<T> {
 const requestMessage = message('SchedulerRequest', request);
 const replyMessage = message('SchedulerReply', reply);
 
-export const schedulerService: Service<SchedulerMethods> = serviceOf<SchedulerMethods>('tepui.v1.Scheduler', {
-  connect: { shape: 'bidi', request: requestMessage, response: replyMessage },
-  call: { shape: 'unary', request: requestMessage, response: replyMessage },
+export const schedulerService: Service<SchedulerMethods> = withCodecs<SchedulerMethods>(generated, {
+  connect: { request: requestMessage, response: replyMessage },
+  call: { request: requestMessage, response: replyMessage },
 });
