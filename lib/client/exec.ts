@@ -45,8 +45,7 @@ export class ExecSession {
       ...(terminal && { container: { type: 'MESOS' as const, tty_info: { window_size: terminal } } }),
     };
     await ask({
-      kind: 'call',
-      value: { type: 'LAUNCH_NESTED_CONTAINER_SESSION', launch_nested_container_session },
+      call: { type: 'LAUNCH_NESTED_CONTAINER_SESSION', launch_nested_container_session },
     });
     return new ExecSession(ask, container);
   }
@@ -55,12 +54,12 @@ export class ExecSession {
   async *output(): AsyncGenerator<ExecOutput, void> {
     const { container } = this;
     for (let position = 0; this.exitCode === null;) {
-      const session = present((await this.ask({ kind: 'readSession', container, position })).session);
+      const session = present((await this.ask({ read_session: { container, position } })).session);
       for (const { type, data } of session.chunks)
         yield { stream: type === 'STDERR' ? 'stderr' : 'stdout', data: present(data) };
       position = session.position;
-      const status = session.waitStatus;
-      if (status !== null) this.exitCode = status % 128 === 0 ? status >> 8 : 128 + (status % 128);
+      const status = session.wait_status;
+      if (status !== undefined) this.exitCode = status % 128 === 0 ? status >> 8 : 128 + (status % 128);
     }
   }
 
@@ -81,7 +80,7 @@ export class ExecSession {
   /** Signals the command's process group; by default with SIGKILL. */
   async kill(signal: number = 9): Promise<void> {
     const kill_container = { container_id: { value: this.container }, signal };
-    await this.ask({ kind: 'call', value: { type: 'KILL_CONTAINER', kill_container } });
+    await this.ask({ call: { type: 'KILL_CONTAINER', kill_container } });
   }
 
   private sendData(data: Uint8Array): Promise<void> {
@@ -89,7 +88,7 @@ export class ExecSession {
   }
 
   private async send(sequence: number, input: agent.ProcessIO): Promise<void> {
-    const request = { kind: 'writeSession', container: this.container, sequence, input } as const;
+    const request = { write_session: { container: this.container, sequence, input } };
     for (let busy = true; busy;) ({ busy } = await this.ask(request));
   }
 }

@@ -1,4 +1,23 @@
-import { mesosOperatorService, operatorService, relayService, type agent, type AgentSummary, type FrameworkSummary, type Given, type ListReply, type ReadConsistency, type RestoreReply, type RestoreStep, type ServerStreaming, type TaskSummary, type Unary, type ChangeMembersReply, type ChangeMembersRequest, type TransferLeadershipReply, type master } from '../wire/index.js';
+import {
+  mesosOperatorService,
+  operatorService,
+  relayService,
+  type agent,
+  type AgentSummary,
+  type FrameworkSummary,
+  type Given,
+  type ListReply,
+  type ReadConsistency,
+  type RestoreReply,
+  type RestoreStep,
+  type ServerStreaming,
+  type TaskSummary,
+  type Unary,
+  type ChangeMembersReply,
+  type ChangeMembersRequest,
+  type TransferLeadershipReply,
+  type master,
+} from '../wire/index.js';
 import { TepuiError, randomHex, type ErrorCode } from '../base/index.js';
 import type { AgentId, FrameworkId, MemberId, TaskId } from '../base/index.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
@@ -256,8 +275,11 @@ export class Operator {
 
   /** A call of Mesos's agent API, through a master. Null if it has no response. A WAIT call rejects with DEADLINE after a second. */
   async callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
-    const request = { agentId, task: null, request: { kind: 'call', value: call } } as const;
-    return (await this.ask(relayService.methods.callAgent, request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type))).response;
+    const request = { agent_id: agentId, call };
+    return (
+      (await this.ask(relayService.methods.callAgent, request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type)))
+        .response ?? null
+    );
   }
 
   /** Without `to`: to the most up-to-date voter. */
@@ -396,12 +418,17 @@ export class Operator {
   /** `endedOn` is the agent of a task that has ended, in case that the masters no longer know the task. */
   private askAgentOf(frameworkId: string, taskId: string, timeoutMs: number, endedOn = ''): AskAgent {
     const { clock } = this.ports.world;
-    const task = { frameworkId, taskId, executorId: '', launchRevision: 0, terminal: endedOn !== '' };
+    const task = { framework_id: frameworkId, task_id: taskId, terminal: endedOn !== '' };
     return async (request) => {
       const deadlineAt = clock.monotonicMs() + timeoutMs;
       for (;;) {
         try {
-          return await this.ask(relayService.methods.callAgent, { agentId: endedOn, task, request }, true, timeoutMs);
+          return await this.ask(
+            relayService.methods.callAgent,
+            { agent_id: endedOn, task, ...request },
+            true,
+            timeoutMs,
+          );
         } catch (error) {
           if (asTepuiError(error).code !== 'AGENT_UNREACHABLE' || clock.monotonicMs() >= deadlineAt)
             throw error;

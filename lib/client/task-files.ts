@@ -1,8 +1,10 @@
 import { TepuiError } from '../base/index.js';
-import type { AgentReply, AgentRequest, agent, mesos } from '../wire/index.js';
+import type { agent, mesos, api } from '../wire/index.js';
 
 /** Sends a request to the task's agent, and repeats it while that is away. Each must be harmless to repeat. */
-export type AskAgent = (request: AgentRequest['request']) => Promise<AgentReply>;
+export type AskAgent = (
+  request: Omit<api.AgentRequest, 'agent_id' | 'task' | 'without_root'>,
+) => Promise<api.AgentReply>;
 
 export interface LogOptions {
   /** Default: stdout. */
@@ -26,9 +28,10 @@ export class TaskFiles {
   /** All output that is kept, oldest first, across rotated files. It is fetched as fast as it is consumed. */
   async *logs(options: LogOptions = {}): AsyncGenerator<Uint8Array, void> {
     const { stderr = false, follow = false, tailLines = null } = options;
+    const tail = tailLines === null ? {} : { tail_lines: tailLines };
     for (let cursor = ''; ;) {
       const output = present(
-        (await this.ask({ kind: 'readOutput', stderr, cursor, tailLines, wait: follow })).output,
+        (await this.ask({ read_output: { stderr, cursor, wait: follow, ...tail } })).output,
       );
       if (output.skipped) options.onSkipped?.();
       if (output.data.length > 0) yield output.data;
@@ -69,8 +72,8 @@ export class TaskFiles {
     }
   }
 
-  private async call(value: agent.Call): Promise<agent.Response | null> {
-    return (await this.ask({ kind: 'call', value })).response;
+  private async call(call: agent.Call): Promise<agent.Response | undefined> {
+    return (await this.ask({ call })).response;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { RELAY_CHUNK_BYTES, type TunnelFrame } from '../wire/index.js';
+import { RELAY_CHUNK_BYTES, type api } from '../wire/index.js';
 
 // relay.proto describes the frames.
 
@@ -24,7 +24,7 @@ interface Connection {
 export class TunnelEnd {
   private readonly connections: Map<number, Connection> = new Map();
   private readonly waiting: Set<() => void> = new Set();
-  private queue: TunnelFrame[] = [];
+  private queue: api.TunnelBatchFrame[] = [];
   private queuedCost = 0;
   private closed = false;
 
@@ -67,7 +67,11 @@ export class TunnelEnd {
     socket.resume();
   }
 
-  send(connection: number, type: TunnelFrame['type'], more: Partial<TunnelFrame> = {}): void {
+  send(
+    connection: number,
+    type: api.TunnelBatchFrame['type'],
+    more: Partial<api.TunnelBatchFrame> = {},
+  ): void {
     if (this.closed) return;
     const frame = { connection, type, data: NO_BYTES, credit: 0, ...more };
     this.queue.push(frame);
@@ -80,7 +84,7 @@ export class TunnelEnd {
   }
 
   /** Ignores frames of connections that it does not have. */
-  receive(frame: TunnelFrame): void {
+  receive(frame: api.TunnelBatchFrame): void {
     const id = frame.connection;
     const connection = this.connections.get(id);
     if (connection === undefined) return;
@@ -116,7 +120,7 @@ export class TunnelEnd {
   }
 
   /** As many frames as fit one relayed call. */
-  take(): TunnelFrame[] {
+  take(): api.TunnelBatchFrame[] {
     let [count, cost] = [0, 0];
     for (; count < this.queue.length && cost < RELAY_CHUNK_BYTES; count++) {
       const frame = this.queue[count]!;
@@ -139,7 +143,7 @@ export class TunnelEnd {
     this.wake();
   }
 
-  private write(connection: Connection, frame: TunnelFrame): void {
+  private write(connection: Connection, frame: api.TunnelBatchFrame): void {
     const { socket } = connection;
     const cost = costOf(frame);
     connection.received += cost;
@@ -158,7 +162,7 @@ export class TunnelEnd {
   }
 }
 
-function costOf({ data }: TunnelFrame): number {
+function costOf({ data }: api.TunnelBatchFrame): number {
   return data.length + FRAME_OVERHEAD;
 }
 

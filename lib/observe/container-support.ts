@@ -17,7 +17,7 @@ export async function containerSupport({
   const ask = (agentId: string): Promise<string> =>
     new Promise<Uint8Array | TepuiError | null>((resolve) => {
       setTimeout(resolve, ANSWER_MS, null).unref();
-      agents.relay.call({ agentId, task: null, request: { kind: 'diagnose', value: IMAGE_PROBE } }, resolve);
+      agents.relay.call({ agent_id: agentId, diagnose: IMAGE_PROBE }, resolve);
     }).then((answer) => {
       if (answer === null || answer instanceof TepuiError) return '';
       // An older agent may answer something else.

@@ -92,11 +92,7 @@ export class Observer {
     if ((master === '') === (agent === ''))
       throw new TepuiError('INVALID_ARGUMENT', 'name either a master or an agent');
     if (agent !== '') {
-      const request = {
-        agentId: agent,
-        task: null,
-        request: { kind: 'diagnose', value: JSON.stringify(question) },
-      } as const;
+      const request = { agent_id: agent, diagnose: JSON.stringify(question) };
       const answer = await new Promise<Uint8Array | TepuiError>((resolve) =>
         agents.relay.call(request, resolve),
       );

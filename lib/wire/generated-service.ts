@@ -1,6 +1,6 @@
 // Services and messages whose codecs come from their schema alone. See bin/generate-services.js.
 import { checkSize, decodeError, type MessageCodec } from './codec.js';
-import { CLIENT_MESSAGE_LIMIT_BYTES, CLIENT_REPLY_LIMIT_BYTES } from './limits.js';
+import { CLIENT_MESSAGE_LIMIT_BYTES, CLIENT_REPLY_LIMIT_BYTES, RELAY_CHUNK_BYTES } from './limits.js';
 import { checkedUnion } from './mesos/mesos-codecs.js';
 import { checkInput } from './message/checks.js';
 import { withDefaults } from './message/defaults.js';
@@ -78,20 +78,26 @@ function schemaCodec<T>(name: string, { limitBytes, isInput }: CodecOptions, fil
 const REQUEST: CodecOptions = { limitBytes: CLIENT_MESSAGE_LIMIT_BYTES, isInput: true };
 const REPLY: CodecOptions = { limitBytes: CLIENT_REPLY_LIMIT_BYTES, isInput: false };
 
+/** The options of a service's requests and replies, where the replies come from an agent or a peer. */
+const OTHER_OPTIONS: Readonly<Record<string, readonly [CodecOptions, CodecOptions]>> = {
+  'tepui.v1.Relay': [{ limitBytes: 2 * RELAY_CHUNK_BYTES, isInput: true }, REQUEST],
+};
+
 /** `file` is the service's schema, below protos. */
 export function generatedService<M>(
   name: string,
   file: string,
   outlines: Readonly<Record<keyof M, Outline>>,
 ): Service<M> {
+  const [request, response] = OTHER_OPTIONS[name] ?? [REQUEST, REPLY];
   const methods = Object.entries<Outline>(outlines).map(([key, outline]) => [
     key,
     {
       ...outline,
       name: key,
       path: `/${name}/${key.charAt(0).toUpperCase()}${key.slice(1)}`,
-      request: schemaCodec(outline.request, REQUEST, file),
-      response: schemaCodec(outline.response, REPLY, file),
+      request: schemaCodec(outline.request, request, file),
+      response: schemaCodec(outline.response, response, file),
     },
   ]);
   return { name, methods: Object.fromEntries(methods) as M };

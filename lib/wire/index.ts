@@ -33,6 +33,7 @@ export {
   FRAME_LIMIT_BYTES,
   PEER_MESSAGE_LIMIT_BYTES,
   PEER_WINDOW_BYTES,
+  RELAY_CHUNK_BYTES,
 } from './limits.js';
 export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos/mesos-codecs.js';
 export {
@@ -139,29 +140,7 @@ export type { FieldKind } from './message/layout.js';
 export { decodeMessages, encodeMessages } from './frames/raft-codec.js';
 export { fileModeText } from './mesos/file-mode.js';
 export type * as agent from './mesos/generated/agent.js';
-export {
-  RELAY_CHUNK_BYTES,
-  agentReply,
-  agentRequest,
-  relayService,
-  volumeAnswer,
-  volumeCall,
-  rewriteCall,
-  PROTOCOL_OF_REWRITES,
-  type AgentReply,
-  type AgentRequest,
-  type ReadOutput,
-  PROTOCOL_OF_TUNNELS,
-  type OutputMark,
-  type TimedRead,
-  type TunnelBatch,
-  type TunnelCall,
-  type TunnelFrame,
-  type RelayMethods,
-  type SessionOutput,
-  type TaskOutput,
-  type TaskTarget,
-} from './services/relay.js';
+export { agentReply, agentRequest, volumeAnswer, volumeCall, rewriteCall, PROTOCOL_OF_REWRITES, PROTOCOL_OF_TUNNELS } from './services/relay.js';
 export { RecordIoReader, recordIo } from './mesos/record-io.js';
 export {
   schedulerService,

@@ -15,6 +15,9 @@ export const REQUEST_ITEM_LIMIT = 100_000;
 /** One answer to a client: listings of a large cluster are long. */
 export const CLIENT_REPLY_LIMIT_BYTES: number = 64 * MIB;
 
+/** The most file data or output in one relayed request or reply. */
+export const RELAY_CHUNK_BYTES: number = 128 * KIB;
+
 /** One message of the agent door: a registration reports every task the agent holds. */
 export const AGENT_MESSAGE_LIMIT_BYTES: number = 16 * MIB;
 

@@ -77,7 +77,7 @@ describe('reading a sandbox', () => {
     for (const run of ['e@5', 'e@20', 'e@100', 'ee@21'])
       fs.mkdirSync(path.join(folder.tasks, 'F', run), { recursive: true });
     const locator = new Locator(folder, emptyModel(), {} as Containers, () => []);
-    const target = { frameworkId: 'F', taskId: 't', executorId: 'e', launchRevision: 30, terminal: true };
+    const target = { framework_id: 'F', task_id: 't', executor_id: 'e', launch_revision: 30, terminal: true };
     assert.equal(path.basename(locator.sandbox(target)!.directory), 'e@20');
     assert.equal(
       path.basename(locator.resolve('/frameworks/F/executors/e/runs/latest', null).sandbox.directory),
@@ -89,9 +89,10 @@ describe('reading a sandbox', () => {
 
   describe('stdout', () => {
     const readOn = (cursor: string, tailLines: number | null = null) => {
+      const tail = tailLines === null ? {} : { tail_lines: tailLines };
       let [text, skipped] = ['', false];
       for (let more = true; more;) {
-        const output = readOutput(sandbox, { stderr: false, cursor, tailLines });
+        const output = readOutput(sandbox, { stderr: false, cursor, ...tail });
         ({ cursor, more } = output);
         text += Buffer.from(output.data).toString();
         skipped ||= output.skipped;

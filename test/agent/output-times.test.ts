@@ -42,7 +42,8 @@ describe('the times of output', () => {
     const splitter = new LineSplitter();
     const lines = [];
     for (let cursor = '', more = true; more;) {
-      const request = { stderr: false, cursor, tailLines, timed: { sinceMs, previous } };
+      const tail = tailLines === null ? {} : { tail_lines: tailLines };
+      const request = { stderr: false, cursor, ...tail, timed: { since_ms: sinceMs, previous } };
       const output = readOutput({ directory, volumes: [] }, request, isDown);
       lines.push(...splitter.push(output.data, output.times!.marks));
       ({ cursor, more } = output);

@@ -12,11 +12,7 @@ describe('calls that a master relays to an agent', () => {
       sent.push(reply);
       return new Promise((resolve) => (leave = resolve));
     });
-    const body = agentRequest.encode({
-      agentId: 'a',
-      task: null,
-      request: { kind: 'call', value: { type: 'GET_HEALTH' } },
-    });
+    const body = agentRequest.encode({ agent_id: 'a', without_root: false, call: { type: 'GET_HEALTH' } });
     for (let id = 0; id < 300; id++)
       void calls.serve({ origin: 'm1', id, agentId: 'a', body, refused: null });
     for (let count = 1; count <= 300; count++) {

@@ -6,17 +6,17 @@ import { SYSTEM } from '../../lib/client/internal/index.js';
 import { LineSplitter } from '../../lib/client/logs/lines.js';
 import { Logs } from '../../lib/client/logs/logs.js';
 import type { Cluster } from '../../lib/client/logs/selection.js';
-import type { AgentReply } from '../../lib/wire/index.js';
+import type { api } from '../../lib/wire/index.js';
 
-type Read = (source: LogSource, cursor: number) => Promise<AgentReply>;
+type Read = (source: LogSource, cursor: number) => Promise<api.AgentReply>;
 
 function source(taskId: string, agentId = 'a1'): LogSource {
   return { frameworkId: 'f', taskId, name: 'web', agentId, ended: false };
 }
 
 /** One line whose text is its time. */
-function reply(timeMs: number, cursor: number, more: boolean): AgentReply {
-  const times = { marks: [{ offset: 0, timeMs, restart: false }] };
+function reply(timeMs: number, cursor: number, more: boolean): api.AgentReply {
+  const times = { marks: [{ offset: 0, time_ms: timeMs, restart: false }] };
   const output = {
     data: Buffer.from(`${timeMs}\n`),
     cursor: String(cursor + 1),
@@ -25,14 +25,14 @@ function reply(timeMs: number, cursor: number, more: boolean): AgentReply {
     skipped: false,
     times,
   };
-  return { response: null, session: null, busy: false, output };
+  return { busy: false, output };
 }
 
 function merged(sources: LogSource[], read: Read): AsyncGenerator<LogEvent, void> {
   const logs = new Logs(
     {} as Cluster,
     () => SYSTEM.timers,
-    (one) => (request) => read(one, 'cursor' in request ? Number(request.cursor) : 0),
+    (one) => (request) => read(one, Number(request.read_output?.cursor)),
   );
   return logs.ofTasks(sources, { streams: ['stdout'] });
 }

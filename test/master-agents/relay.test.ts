@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../lib/base/index.js';
-import { agentRequest, type AgentRequest } from '../../lib/wire/index.js';
+import { agentRequest, type api } from '../../lib/wire/index.js';
 import { AgentWorld, type FakeAgent } from './agent-world.js';
 
 describe('the relay of calls to agents', () => {
@@ -8,13 +8,12 @@ describe('the relay of calls to agents', () => {
   let agent: FakeAgent;
   let answers: string[];
 
-  const call = (target: Partial<AgentRequest>): void => {
+  const call = (target: Partial<api.AgentRequest>): void => {
     const request = {
-      agentId: '',
-      task: null,
-      request: { kind: 'call', value: { type: 'GET_HEALTH' } },
+      agent_id: '',
+      ...(!target.tunnel && { call: { type: 'GET_HEALTH' as const } }),
       ...target,
-    } as const;
+    };
     world.services[2]!.relay.call(request, (answer) =>
       answers.push(answer instanceof TepuiError ? answer.code : Buffer.from(answer).toString()),
     );
@@ -33,11 +32,19 @@ describe('the relay of calls to agents', () => {
   it("brings a call to a task's agent at another master, and takes the reply only from that agent", () => {
     const { frameworkId } = world.launch(agent.id, 't');
     const other = world.join({ protocol: 1, incarnation: '00000000000000b2' });
-    call({ task: { frameworkId, taskId: 't', executorId: 'made up', launchRevision: 0, terminal: true } });
+    call({
+      task: {
+        framework_id: frameworkId,
+        task_id: 't',
+        executor_id: 'made up',
+        launch_revision: 0,
+        terminal: true,
+      },
+    });
     world.settle();
     const { task } = agentRequest.decode(agent.of('relayedCall')[0]!.body);
     assert.deepEqual(
-      [task?.executorId, task?.terminal, task?.launchRevision],
+      [task?.executor_id, task?.terminal, task?.launch_revision],
       ['', false, agent.of('launch')[0]!.revision],
     );
     reply(other, 'not asked');
@@ -49,7 +56,7 @@ describe('the relay of calls to agents', () => {
     const old = world.join({ incarnation: '00000000000000b2' });
     agent.unread = 100;
     for (const agentId of [old.id, agent.id, 'nobody']) {
-      call({ agentId });
+      call({ agent_id: agentId });
       world.settle();
     }
     assert.deepEqual(answers, ['UNSUPPORTED', 'OVERLOADED', 'UNKNOWN_AGENT']);
@@ -59,15 +66,15 @@ describe('the relay of calls to agents', () => {
   it('refuses a tunnel to an agent of release 5dbb4db2', () => {
     const { frameworkId } = world.launch(agent.id, 't');
     call({
-      task: { frameworkId, taskId: 't', executorId: '', launchRevision: 0, terminal: false },
-      request: { kind: 'tunnel', id: 'x', step: { kind: 'open', value: 'http' } },
+      task: { framework_id: frameworkId, task_id: 't', executor_id: '', launch_revision: 0, terminal: false },
+      tunnel: { id: 'x', open: 'http' },
     });
     world.settle();
     assert.deepEqual([answers, agent.of('relayedCall')], [['UNSUPPORTED'], []]);
   });
 
   it('relays at most 2 MiB at once to another master, and small replies always', () => {
-    for (let i = 0; i < 4; i++) call({ agentId: agent.id });
+    for (let i = 0; i < 4; i++) call({ agent_id: agent.id });
     world.settle();
     for (const [i, one] of agent.of('relayedCall').entries())
       agent.send({ ...one, kind: 'relayedReply', body: Buffer.alloc(i < 3 ? 1 << 20 : 1, 'x') });
@@ -79,7 +86,7 @@ describe('the relay of calls to agents', () => {
   });
 
   it('refuses calls beyond its limit, and gives up those without a reply', () => {
-    for (let i = 0; i <= 1024; i++) call({ agentId: agent.id });
+    for (let i = 0; i <= 1024; i++) call({ agent_id: agent.id });
     world.settle();
     assert.deepEqual(answers.splice(0), ['OVERLOADED']);
     world.group.time.advance(10_000);

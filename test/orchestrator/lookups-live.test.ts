@@ -92,9 +92,8 @@ describe('lookups on a real cluster', () => {
   });
 
   it('no client can have an agent rewrite files', async () => {
-    const request = { kind: 'rewrite', value: new Uint8Array(1) } as const;
     await assert.rejects(
-      client.operator.invoke(relayService.methods.callAgent, { agentId: 'any', task: null, request }),
+      client.operator.invoke(relayService.methods.callAgent, { agent_id: 'any', rewrite: new Uint8Array(1) }),
       /only masters send `rewrite`/,
     );
   });

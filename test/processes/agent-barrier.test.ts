@@ -34,7 +34,7 @@ describe('the start barrier of an agent', () => {
   ): void {
     const call = { task_id: task.taskId, revision: 0, files, secrets: false, signal: '' };
     const value = rewriteCall.encode({ ...call, release: { address: '', env: {}, ...given } });
-    const body = agentRequest.encode({ agentId: '', task: null, request: { kind: 'rewrite', value } });
+    const body = agentRequest.encode({ agent_id: '', without_root: false, rewrite: value });
     rig.master.connection!.deliver({
       kind: 'relayed-call',
       call: { id: ++calls, origin: 'm1', agentId: 'A1', body, refused: null },

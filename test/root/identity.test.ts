@@ -8,8 +8,8 @@ import {
   mesosCodecs,
   orchestratorService,
   relayService,
-  type AgentRequest,
   type mesos,
+  type api,
 } from '../../lib/wire/index.js';
 import { PATIENCE_MS, SecuredCluster } from '../auth/support/secured-cluster.js';
 import { TeamFramework } from '../auth/support/team.js';
@@ -296,21 +296,15 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
       const sidecars = [{ name: 'side', user: 'root', command }];
       await apply(cluster.bootstrap.token, { kind: 'service', name: 'pod', user: 'bin', command, sidecars });
       const [main, side] = [await taskOf('pod'), await taskOf('pod.side')];
-      const send = (as: Operator, taskId: string, request: AgentRequest['request']): Promise<unknown> => {
-        const task = {
-          frameworkId: ORCHESTRATOR,
-          taskId,
-          executorId: '',
-          launchRevision: 0,
-          terminal: false,
-        };
-        return as.invoke(relayService.methods.callAgent, { agentId: '', task, request });
+      const send = (as: Operator, taskId: string, request: Partial<api.AgentRequest>): Promise<unknown> => {
+        const task = { framework_id: ORCHESTRATOR, task_id: taskId };
+        return as.invoke(relayService.methods.callAgent, { task, ...request });
       };
       const launch_nested_container_session = { container_id: { value: 's' }, command: { value: 'sh' } };
       const value = { type: 'LAUNCH_NESTED_CONTAINER_SESSION', launch_nested_container_session } as const;
-      await send(cluster.admin, side.id, { kind: 'call', value });
+      await send(cluster.admin, side.id, { call: value });
       const input = { type: 'DATA', data: { type: 'STDIN', data: Buffer.from('id\n') } } as const;
-      const write = { kind: 'writeSession', container: 's', sequence: 1, input } as const;
+      const write = { write_session: { container: 's', sequence: 1, input } };
       await assert.rejects(send(ann, main.id, write), { code: 'UNKNOWN_CONTAINER' });
       await send(cluster.admin, side.id, write);
     });

@@ -119,7 +119,7 @@ async function* nestedOutput({ process }: NestedContainer, signal: AbortSignal, 
   for (let position = 0; !signal.aborted;) {
     const output = await process.read(position, signal);
     yield* output.chunks;
-    if (output.waitStatus !== null) return;
+    if (output.wait_status !== undefined) return;
     position = output.position;
     if (launched) process.acknowledge(position);
   }

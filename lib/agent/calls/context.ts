@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/index.js';
-import type { Subject, TaskTarget, mesos } from '../../wire/index.js';
+import type { Subject, mesos, api } from '../../wire/index.js';
 import type { AdvertisedNames } from '../api/advertised.js';
 import type { AgentModel } from '../checkpoint/model.js';
 import type { Barrier } from '../gangs/barrier.js';
@@ -41,7 +41,7 @@ export interface CallContext {
 /** One call. */
 export interface CallScope {
   /** See `AgentRequest.task` in relay.proto. */
-  readonly task: TaskTarget | null;
+  readonly task: api.TaskTarget | null;
   /** Aborts when nobody waits for the answer. */
   readonly signal: AbortSignal;
 }

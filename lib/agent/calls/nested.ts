@@ -18,7 +18,7 @@ export function launch(
   if (task !== null && id.parent === undefined) {
     const parent = context.locator.container(task);
     if (task.terminal || parent === undefined || parent.pid === null)
-      throw new TepuiError('UNKNOWN_CONTAINER', `task ${task.taskId} is not running`);
+      throw new TepuiError('UNKNOWN_CONTAINER', `task ${task.task_id} is not running`);
     id = { value: id.value, parent: { value: parent.id } };
   }
   context.nested.launch({ ...call, container_id: id }, session);
@@ -34,14 +34,14 @@ export function find(
   if (task === null || id.parent !== undefined) return nested.get(id);
   const isOfTask = ({ parent }: NestedContainer): boolean => {
     const { frameworkId, taskId, executorId } = containerSubject(parent);
-    if (frameworkId !== task.frameworkId || parent.executor?.type === 'DEFAULT') return false;
-    return parent.executor === undefined ? taskId === task.taskId : executorId === task.executorId;
+    if (frameworkId !== task.framework_id || parent.executor?.type === 'DEFAULT') return false;
+    return parent.executor === undefined ? taskId === task.task_id : executorId === task.executor_id;
   };
   const found = nested.all().findLast((one) => one.id.value === id.value && isOfTask(one));
   if (found !== undefined) return found;
   throw new TepuiError(
     'UNKNOWN_CONTAINER',
-    `task ${task.taskId} has no nested container ${id.value}: it was removed, its task has ended, or the agent restarted`,
+    `task ${task.task_id} has no nested container ${id.value}: it was removed, its task has ended, or the agent restarted`,
   );
 }
 

@@ -9,13 +9,10 @@ import {
   rewriteCall,
   volumeAnswer,
   volumeCall,
-  type AgentReply,
-  type AgentRequest,
-  type ReadOutput,
+  required,
   type RelayedCall,
-  type TaskOutput,
-  type TaskTarget,
   type api,
+  type Given,
 } from '../../wire/index.js';
 import { exposeAgent } from '../host/metrics.js';
 import { noSandbox } from '../logs/locator.js';
@@ -32,7 +29,6 @@ const LIMITS = {
   pollMs: 50,
 } as const;
 
-const NO_REPLY: AgentReply = { response: null, output: null, session: null, busy: false };
 const NO_BYTES = new Uint8Array(0);
 
 /** Resolves when the reply has left, or is lost. */
@@ -68,10 +64,9 @@ export class RelayedCalls {
     const abort = new AbortController();
     const timer = setTimeout(() => abort.abort(), LIMITS.waitMs);
     try {
-      return agentReply.encode({
-        ...NO_REPLY,
-        ...(await serve(agentRequest.decode(body), this.context, abort.signal)),
-      });
+      return agentReply.encode(
+        (await serve(agentRequest.decode(body), this.context, abort.signal)) as api.AgentReply,
+      );
     } finally {
       clearTimeout(timer);
     }
@@ -86,40 +81,47 @@ export function codedError(error: unknown): TepuiError {
 }
 
 async function serve(
-  { task, request, withoutRoot }: AgentRequest,
+  request: api.AgentRequest,
   context: CallContext,
   signal: AbortSignal,
-): Promise<Partial<AgentReply>> {
+): Promise<Given<api.AgentReply>> {
+  const { task = null, call, tunnel, read_output, read_session, write_session } = request;
   const scope = { task, signal };
-  const parent = withoutRoot && task !== null ? context.locator.container(task) : undefined;
+  const parent = request.without_root && task !== null ? context.locator.container(task) : undefined;
   if (parent !== undefined) context.containers.checkNotRoot(parent);
-  if (request.kind === 'call')
-    return { response: await rowOf(request.value).serve(request.value, context, scope) };
-  if (request.kind === 'diagnose') return { output: await diagnose(request.value, context) };
-  if (request.kind === 'volume') {
-    const answer = await context.transfers.serve(volumeCall.decode(request.value), signal);
+  if (call) return { response: (await rowOf(call).serve(call, context, scope)) ?? undefined };
+  if (request.diagnose !== undefined) return { output: await diagnose(request.diagnose, context) };
+  if (request.volume) {
+    const answer = await context.transfers.serve(volumeCall.decode(request.volume), signal);
     return { output: wholeOutput(volumeAnswer.encode(answer as api.VolumeAnswer)) };
   }
-  if (request.kind === 'rewrite') {
-    const call = rewriteCall.decode(request.value);
-    const ids = { frameworkId: ORCHESTRATOR_ID, taskId: call.task_id, executorId: '' };
-    const container = context.locator.container({ ...ids, launchRevision: 0, terminal: false });
-    if (call.release) context.barrier.release(container, call);
-    else await context.rewrites.serve(container, call);
+  if (request.rewrite) {
+    const rewrite = rewriteCall.decode(request.rewrite);
+    const ids = { framework_id: ORCHESTRATOR_ID, task_id: rewrite.task_id, executor_id: '' };
+    const container = context.locator.container({ ...ids, launch_revision: 0, terminal: false });
+    if (rewrite.release) context.barrier.release(container, rewrite);
+    else await context.rewrites.serve(container, rewrite);
     return {};
   }
   if (task === null) throw new TepuiError('INVALID_ARGUMENT', "this request needs 'task'");
-  if (request.kind === 'tunnel') return { tunnel: await context.tunnels.serve(task, request, signal) };
-  if (request.kind === 'readOutput') return { output: await awaitOutput(task, request, context, signal) };
-  const container = find({ container_id: { value: request.container } }, context, scope);
+  if (tunnel) return { tunnel: await context.tunnels.serve(task, tunnel, signal) };
+  if (read_output) return { output: await awaitOutput(task, read_output, context, signal) };
+  const container = find(
+    { container_id: { value: (write_session ?? read_session!).container } },
+    context,
+    scope,
+  );
   context.nested.renew(container);
-  if (request.kind === 'writeSession')
-    return { busy: !(await container.process.write(request.input, signal, request.sequence)) };
-  container.process.acknowledge(request.position);
-  return { session: await container.process.read(request.position, signal) };
+  if (write_session) {
+    const input = required(write_session.input, 'input');
+    return { busy: !(await container.process.write(input, signal, write_session.sequence)) };
+  }
+  const { position } = read_session!;
+  container.process.acknowledge(position);
+  return { session: await container.process.read(position, signal) };
 }
 
-async function diagnose(question: string, context: CallContext): Promise<TaskOutput> {
+async function diagnose(question: string, context: CallContext): Promise<api.AgentReplyOutput> {
   if (question === IMAGE_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify(context.containers.imageObstacle() ?? '')));
   if (question === NETWORK_PROBE)
@@ -130,16 +132,16 @@ async function diagnose(question: string, context: CallContext): Promise<TaskOut
   return wholeOutput(Buffer.from(answer));
 }
 
-function wholeOutput(data: Uint8Array): TaskOutput {
+function wholeOutput(data: Uint8Array): api.AgentReplyOutput {
   return { data, cursor: '', more: false, ended: true, skipped: false };
 }
 
 async function awaitOutput(
-  task: TaskTarget,
-  request: ReadOutput,
+  task: api.TaskTarget,
+  request: api.AgentRequestReadOutput,
   { locator }: CallContext,
   signal: AbortSignal,
-): Promise<TaskOutput> {
+): Promise<api.AgentReplyOutput> {
   // Stays the same object when the agent drops it after the task's end.
   let record = locator.record(task);
   for (;;) {

@@ -16,14 +16,14 @@ export function followOutput(
 ): AsyncIterable<Required<agent.ProcessIOData>> {
   const streams = (['STDOUT', 'STDERR'] as const).map((type) => {
     const stderr = type === 'STDERR';
-    return { type, stderr, cursor: readOutput(sandbox, { stderr, cursor: '', tailLines: 0 }).cursor };
+    return { type, stderr, cursor: readOutput(sandbox, { stderr, cursor: '', tail_lines: 0 }).cursor };
   });
   async function* follow(): AsyncGenerator<Required<agent.ProcessIOData>> {
     while (!signal.aborted) {
       const ran = isRunning();
       let more = false;
       for (const stream of streams) {
-        const piece = readOutput(sandbox, { stderr: stream.stderr, cursor: stream.cursor, tailLines: null });
+        const piece = readOutput(sandbox, { stderr: stream.stderr, cursor: stream.cursor });
         stream.cursor = piece.cursor;
         more ||= piece.more;
         if (piece.data.length > 0) yield { type: stream.type, data: piece.data };

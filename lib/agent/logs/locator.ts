@@ -1,7 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { TepuiError, type FrameworkId, type TaskId } from '../../base/index.js';
-import type { TaskTarget } from '../../wire/index.js';
 import type { AgentModel, TaskRecord } from '../checkpoint/model.js';
 import type { Sandbox } from '../confined/index.js';
 import type { Containers } from '../isolation/containers.js';
@@ -9,6 +8,7 @@ import type { Container } from '../isolation/types.js';
 import { fileName, foldersIn, sandboxOf, type AgentFolder } from '../names.js';
 import { executorProcess, taskProcess } from '../processes/names.js';
 import { taskKey, type TaskRef } from '../types.js';
+import type { api } from '../../wire/index.js';
 import type { SandboxPath } from './files.js';
 
 /** The name that Mesos gives the newest sandbox of an executor or command task. */
@@ -35,13 +35,13 @@ export class Locator {
   }
 
   /** Not that of an earlier task with the same id. */
-  record(target: TaskTarget): TaskRecord | undefined {
+  record(target: api.TaskTarget): TaskRecord | undefined {
     const record = this.model.tasks.get(taskKey(refOf(target)));
-    return (record?.task.launchRevision ?? Infinity) >= target.launchRevision ? record : undefined;
+    return (record?.task.launchRevision ?? Infinity) >= target.launch_revision ? record : undefined;
   }
 
   /** The task's own, or else its executor's. */
-  container(target: TaskTarget): Container | undefined {
+  container(target: api.TaskTarget): Container | undefined {
     const task = this.record(target)?.task;
     if (task === undefined) return undefined;
     return (
@@ -51,21 +51,21 @@ export class Locator {
   }
 
   /** Null before the task has one, and after it is deleted. */
-  sandbox(target: TaskTarget): Sandbox | null {
+  sandbox(target: api.TaskTarget): Sandbox | null {
     const container = this.container(target);
     if (container !== undefined) return this.at(container.sandbox);
     if (!target.terminal && this.record(target)?.terminal !== true) return null;
     const own = this.at(sandboxOf(this.folder, refOf(target)));
     return (
       own ??
-      (target.executorId === ''
+      (target.executor_id === ''
         ? null
-        : this.ofExecutor(target.frameworkId, target.executorId, target.launchRevision))
+        : this.ofExecutor(target.framework_id, target.executor_id, target.launch_revision))
     );
   }
 
   /** With a task, the path is relative to its sandbox. Throws NO_FILE. */
-  resolve(given: string, target: TaskTarget | null): SandboxPath {
+  resolve(given: string, target: api.TaskTarget | null): SandboxPath {
     if (target !== null) return { sandbox: this.sandbox(target) ?? noSandbox(target), relative: given };
     const found = this.byVirtualPath(given) ?? this.byHostPath(path.resolve('/', given));
     if (found !== null) return found;
@@ -80,7 +80,7 @@ export class Locator {
     if (frameworkId === undefined || id === undefined) return null;
     const sandbox =
       this.ofExecutor(frameworkId, id, Infinity) ??
-      this.at(sandboxOf(this.folder, refOf({ frameworkId, taskId: id })));
+      this.at(sandboxOf(this.folder, refOf({ framework_id: frameworkId, task_id: id })));
     return sandbox && { sandbox, relative };
   }
 
@@ -113,13 +113,13 @@ export class Locator {
   }
 }
 
-export function noSandbox({ taskId, terminal }: TaskTarget): never {
+export function noSandbox({ task_id, terminal }: api.TaskTarget): never {
   const why = terminal
     ? 'it was deleted some time after the task exited, or the task never started'
     : 'the task has not started yet';
-  throw new TepuiError('NO_FILE', `task ${taskId} has no sandbox: ${why}`);
+  throw new TepuiError('NO_FILE', `task ${task_id} has no sandbox: ${why}`);
 }
 
-function refOf({ frameworkId, taskId }: Pick<TaskTarget, 'frameworkId' | 'taskId'>): TaskRef {
-  return { frameworkId: frameworkId as FrameworkId, taskId: taskId as TaskId };
+function refOf({ framework_id, task_id }: Pick<api.TaskTarget, 'framework_id' | 'task_id'>): TaskRef {
+  return { frameworkId: framework_id as FrameworkId, taskId: task_id as TaskId };
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { TepuiError } from '../../base/index.js';
-import { RELAY_CHUNK_BYTES, type ReadOutput, type TaskOutput } from '../../wire/index.js';
+import { RELAY_CHUNK_BYTES, type api } from '../../wire/index.js';
 import { openConfined, readAt, statEntry, type OpenFile, type Sandbox } from '../confined/index.js';
 import { MAX_LOG_FILES } from './settings.js';
 import { OutputTimes } from './times.js';
@@ -17,12 +17,12 @@ interface Position {
   readonly skipped: boolean;
 }
 
-type Request = Omit<ReadOutput, 'wait'>;
-type Piece = Omit<TaskOutput, 'ended'>;
+type Request = Omit<api.AgentRequestReadOutput, 'wait'>;
+type Piece = Omit<api.AgentReplyOutput, 'ended'>;
 
 /** The next piece of a task's stdout or stderr. `isDown`: the last process that wrote to it has exited. */
 export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean = false): Piece {
-  const { cursor, tailLines, timed } = request;
+  const { cursor, tail_lines: tailLines = null, timed } = request;
   const parsed = /^\d{1,20}:(\d{1,15}):\w{8}$/.exec(cursor);
   if (cursor !== '' && parsed === null)
     throw new TepuiError('INVALID_ARGUMENT', 'the cursor is not from an earlier reply');
@@ -48,7 +48,7 @@ export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean =
       latest(
         range.from,
         startOf(visible, tailLines, newest),
-        firstSince(visible, times, timed.sinceMs, newest),
+        firstSince(visible, times, timed.since_ms, newest),
       );
     return pieceAt(visible, start, times, newest);
   } finally {

@@ -1,7 +1,6 @@
 // When a task's output was written. Each output file has an index beside it, named after its inode, which survives a rotation.
 // A mark has 16 bytes: the offset and the Unix time in ms (6 bytes each, little-endian), the type, and 3 zeros.
 import fs from 'node:fs';
-import type { OutputMark } from '../../wire/index.js';
 import {
   continueFile,
   openConfined,
@@ -12,6 +11,7 @@ import {
   type Sandbox,
 } from '../confined/index.js';
 import type { Owner } from '../holder/port.js';
+import type { api } from '../../wire/index.js';
 
 const MARK_BYTES = 16;
 const TYPES = { write: 0, restart: 1 } as const;
@@ -102,7 +102,11 @@ export class OutputTimes {
   }
 
   /** The marks of up to `maxBytes` of output, counted from `offset`, and how many bytes they cover. */
-  span(file: OpenFile, offset: number, maxBytes: number): { length: number; marks: OutputMark[] } {
+  span(
+    file: OpenFile,
+    offset: number,
+    maxBytes: number,
+  ): { length: number; marks: api.AgentReplyOutputMark[] } {
     const first = this.search(file, (mark) => mark.offset >= offset);
     const from = Math.max(0, first - 1);
     const found = this.marks(file, from, MARKS_PER_READ);
@@ -118,7 +122,7 @@ export class OutputTimes {
       .map((mark) => ({
         offset: (last = Math.max(last, mark.offset - offset)),
         // Output that goes straight to its file has only the marks of restarts, which do not say when it was written.
-        timeMs: mark.restart ? 0 : mark.timeMs,
+        time_ms: mark.restart ? 0 : mark.time_ms,
         restart: mark.restart && mark.offset >= offset,
       }));
     return { length, marks };
@@ -128,7 +132,7 @@ export class OutputTimes {
   offsetSince(file: OpenFile, sinceMs: number): number {
     // A file's time is that of the kernel's last tick.
     if (file.stats.mtimeMs + LONGEST_GAP_MS < sinceMs) return file.stats.size;
-    const at = this.search(file, ({ timeMs }) => timeMs >= sinceMs);
+    const at = this.search(file, ({ time_ms }) => time_ms >= sinceMs);
     const [before] = at === 0 ? [] : this.marks(file, at - 1, 1);
     if (before === undefined) return 0;
     if (before.restart) return before.offset;
@@ -154,7 +158,7 @@ export class OutputTimes {
   }
 
   /** The number of the first mark for which `holds` is true, as it is for all later ones. */
-  private search(file: OpenFile, holds: (mark: OutputMark) => boolean): number {
+  private search(file: OpenFile, holds: (mark: api.AgentReplyOutputMark) => boolean): number {
     let [low, high] = [0, this.count(file)];
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
@@ -164,12 +168,12 @@ export class OutputTimes {
     return low;
   }
 
-  private marks(file: OpenFile, first: number, most: number): OutputMark[] {
+  private marks(file: OpenFile, first: number, most: number): api.AgentReplyOutputMark[] {
     const index = this.indexOf(file);
     const bytes = index === null ? Buffer.alloc(0) : readAt(index, first * MARK_BYTES, most * MARK_BYTES);
     return Array.from({ length: Math.floor(bytes.length / MARK_BYTES) }, (_, i) => ({
       offset: bytes.readUIntLE(i * MARK_BYTES, 6),
-      timeMs: bytes.readUIntLE(i * MARK_BYTES + 6, 6),
+      time_ms: bytes.readUIntLE(i * MARK_BYTES + 6, 6),
       restart: bytes[i * MARK_BYTES + 12] === TYPES.restart,
     }));
   }

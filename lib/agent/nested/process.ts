@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { constants } from 'node:os';
 import { TepuiError } from '../../base/index.js';
-import { RELAY_CHUNK_BYTES, type SessionOutput, type agent } from '../../wire/index.js';
+import { RELAY_CHUNK_BYTES, type agent, type api } from '../../wire/index.js';
 import type { Command } from '../holder/port.js';
 import { reap } from '../holder/reaper.js';
 import { signalNumber } from '../platform/signal-names.js';
@@ -78,7 +78,7 @@ export class NestedProcess {
   }
 
   /** Waits for output or the exit, until `signal` aborts. */
-  async read(position: number, signal: AbortSignal): Promise<SessionOutput> {
+  async read(position: number, signal: AbortSignal): Promise<api.AgentReplySessionOutput> {
     await this.until(
       () => this.waitStatus !== null || position < this.firstPosition + this.chunks.length,
       signal,
@@ -87,8 +87,10 @@ export class NestedProcess {
     let end = from;
     for (let bytes = 0; end < this.chunks.length && bytes < RELAY_CHUNK_BYTES; end++)
       bytes += sizeOf(this.chunks[end]!);
-    const waitStatus = end >= this.chunks.length ? this.waitStatus : null;
-    return { chunks: this.chunks.slice(from, end), position: this.firstPosition + end, waitStatus };
+    const output = { chunks: this.chunks.slice(from, end), position: this.firstPosition + end };
+    return end >= this.chunks.length && this.waitStatus !== null
+      ? { ...output, wait_status: this.waitStatus }
+      : output;
   }
 
   acknowledge(position: number): void {

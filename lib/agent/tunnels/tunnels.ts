@@ -1,7 +1,7 @@
 import net from 'node:net';
 import { TepuiError, type TimerHandle, type Timers } from '../../base/index.js';
 import { TunnelEnd } from '../../net/index.js';
-import type { TaskTarget, TunnelBatch, TunnelCall } from '../../wire/index.js';
+import type { api } from '../../wire/index.js';
 import type { Endpoint } from './endpoint.js';
 
 const LIMITS = {
@@ -22,12 +22,12 @@ interface Tunnel {
   /** The number of the client's last batch. */
   written: number;
   /** Kept until the next is asked for, since its reply may be lost. */
-  lastRead: TunnelBatch;
+  lastRead: api.TunnelBatch;
 }
 
 /** The agent's side of `tepui port-forward`. It keeps nothing on disk. */
 export class Tunnels {
-  private readonly endpointOf: (task: TaskTarget, port: string) => Endpoint;
+  private readonly endpointOf: (task: api.TaskTarget, port: string) => Endpoint;
   private readonly timers: Timers;
   private readonly byKey: Map<string, Tunnel> = new Map();
 
@@ -37,18 +37,18 @@ export class Tunnels {
   }
 
   async serve(
-    task: TaskTarget,
-    { id, step }: TunnelCall,
+    task: api.TaskTarget,
+    { id, open, read, write }: api.TunnelCall,
     signal: AbortSignal,
-  ): Promise<TunnelBatch | undefined> {
+  ): Promise<api.TunnelBatch | undefined> {
     if (!ID.test(id))
       throw new TepuiError('INVALID_ARGUMENT', "a tunnel's id must be 16 to 64 letters or digits");
     // The masters have checked the caller's right to this task, so the id alone must not find a tunnel.
-    const key = [id, task.frameworkId, task.taskId, task.launchRevision].join('\0');
-    if (step.kind === 'open') this.open(key, task, step.value);
-    else if (step.kind === 'close') this.remove(key);
-    else if (step.kind === 'write') this.write(this.get(key), task, step);
-    else return this.read(key, step.value, signal);
+    const key = [id, task.framework_id, task.task_id, task.launch_revision].join('\0');
+    if (read !== undefined) return this.read(key, read, signal);
+    if (open !== undefined) this.open(key, task, open);
+    else if (write !== undefined) this.write(this.get(key), task, write);
+    else this.remove(key);
     return undefined;
   }
 
@@ -56,7 +56,7 @@ export class Tunnels {
     for (const key of this.byKey.keys()) this.remove(key);
   }
 
-  private open(key: string, task: TaskTarget, port: string): void {
+  private open(key: string, task: api.TaskTarget, port: string): void {
     if (this.byKey.has(key)) return;
     this.endpointOf(task, port);
     if (this.byKey.size >= LIMITS.tunnels)
@@ -68,7 +68,7 @@ export class Tunnels {
     this.byKey.set(key, { end: new TunnelEnd(), port, lease: this.lease(key), written: 0, lastRead });
   }
 
-  private async read(key: string, sequence: number, signal: AbortSignal): Promise<TunnelBatch> {
+  private async read(key: string, sequence: number, signal: AbortSignal): Promise<api.TunnelBatch> {
     const tunnel = this.get(key);
     tunnel.lease.cancel();
     tunnel.lease = this.lease(key);
@@ -80,7 +80,7 @@ export class Tunnels {
     return tunnel.lastRead;
   }
 
-  private write(tunnel: Tunnel, task: TaskTarget, { sequence, frames }: TunnelBatch): void {
+  private write(tunnel: Tunnel, task: api.TaskTarget, { sequence, frames }: api.TunnelBatch): void {
     if (sequence <= tunnel.written) return;
     if (sequence > tunnel.written + 1) throw outOfOrder(sequence);
     if (
@@ -95,7 +95,7 @@ export class Tunnels {
   }
 
   /** The endpoint is found anew each time: the address and port of a task that has ended may be another's by now. */
-  private connect({ end, port }: Tunnel, task: TaskTarget, id: number): void {
+  private connect({ end, port }: Tunnel, task: api.TaskTarget, id: number): void {
     if (this.sum(({ size }) => size) >= LIMITS.connections)
       return end.reset(id, `the agent already forwards ${LIMITS.connections} connections`);
     try {

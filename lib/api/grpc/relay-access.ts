@@ -10,42 +10,35 @@ import {
 import { checkTask, executorFilter, mayExecAsRoot, seesTask, taskTarget } from '../../master/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine } from '../../state/index.js';
-import {
-  agentCallAction,
-  agentReply,
-  type AgentReply,
-  type AgentRequest,
-  type agent,
-  type mesos,
-} from '../../wire/index.js';
+import { agentCallAction, agentReply, type agent, type mesos, type api } from '../../wire/index.js';
 
 const TASK_ACTIONS: ReadonlySet<Action> = new Set(['sandbox.read', 'task.exec', 'task.forward']);
 
 export async function checkAgentRequest(
   replica: Replica,
   access: Access,
-  { agentId, task, request }: AgentRequest,
+  request: api.AgentRequest,
 ): Promise<void> {
-  if (request.kind === 'diagnose')
+  const { agent_id: agentId, task, call, tunnel } = request;
+  if (request.diagnose !== undefined)
     throw new TepuiError('INVALID_ARGUMENT', 'use the Diagnostics service instead of `diagnose`');
-  if (request.kind === 'volume')
+  if (request.volume !== undefined)
     throw new TepuiError('INVALID_ARGUMENT', 'use the Volumes service instead of `volume`');
-  if (request.kind === 'rewrite')
+  if (request.rewrite !== undefined)
     throw new TepuiError(
       'INVALID_ARGUMENT',
       "only masters send `rewrite`; use `onChange` in the service's spec",
     );
-  const call = request.kind === 'call' ? request.value : null;
   const action = actionOf(request);
   if (call?.type === 'GET_CONTAINERS') return access.check(action);
   const confined = TASK_ACTIONS.has(action) && !namesParent(call);
-  if (task !== null && confined) {
+  if (task !== undefined && confined) {
+    const ids = idsOf(task);
     // A session or tunnel is polled every second, and only its start belongs in the audit log.
-    const found = replica.machine.tasks.get(task.frameworkId as FrameworkId, task.taskId as TaskId);
-    const launches =
-      request.kind === 'tunnel' ? request.step.kind === 'open' : call?.type.startsWith('LAUNCH_') === true;
+    const found = replica.machine.tasks.get(ids.frameworkId, ids.taskId);
+    const launches = tunnel ? tunnel.open !== undefined : call?.type.startsWith('LAUNCH_') === true;
     if (!launches && found !== null && access.allows(action, taskTarget(replica.machine, found))) return;
-    return checkTask(replica, access, action, task);
+    return checkTask(replica, access, action, ids);
   }
   // It may reach any task of the agent.
   access.check(action, { id: agentId, ...(action === 'task.exec' && { privileged: true }) });
@@ -53,29 +46,37 @@ export async function checkAgentRequest(
 }
 
 /** A request that was allowed, as it goes to the agent. */
-export function withCallersLimits(machine: Machine, access: Access, given: AgentRequest): AgentRequest {
-  const { withoutRoot: _, ...request } = given;
-  if (given.task === null || actionOf(given.request) !== 'task.exec') return request;
-  const task = machine.tasks.get(given.task.frameworkId as FrameworkId, given.task.taskId as TaskId);
+export function withCallersLimits(
+  machine: Machine,
+  access: Access,
+  request: api.AgentRequest,
+): api.AgentRequest {
+  if (request.task === undefined || actionOf(request) !== 'task.exec')
+    return { ...request, without_root: false };
+  const { frameworkId, taskId } = idsOf(request.task);
+  const task = machine.tasks.get(frameworkId, taskId);
   const target = task === null ? {} : taskTarget(machine, task);
-  return mayExecAsRoot(access, target) ? request : { ...request, withoutRoot: true };
+  return { ...request, without_root: !mayExecAsRoot(access, target) };
 }
 
-function actionOf(request: AgentRequest['request']): Action {
-  if (request.kind === 'call') return agentCallAction(request.value.type);
-  if (request.kind === 'tunnel') return 'task.forward';
-  return request.kind === 'readOutput' ? 'sandbox.read' : 'task.exec';
+function idsOf({ framework_id, task_id }: api.TaskTarget): { frameworkId: FrameworkId; taskId: TaskId } {
+  return { frameworkId: framework_id as FrameworkId, taskId: task_id as TaskId };
+}
+
+function actionOf({ call, tunnel, read_output }: api.AgentRequest): Action {
+  if (call) return agentCallAction(call.type);
+  if (tunnel) return 'task.forward';
+  return read_output ? 'sandbox.read' : 'task.exec';
 }
 
 /** Null if the reply needs no filter. */
 export function filteredReply(
   machine: Machine,
   access: Access,
-  { agentId, request }: AgentRequest,
+  { agent_id: agentId, call }: api.AgentRequest,
   bytes: Uint8Array,
-): AgentReply | null {
-  if (request.kind !== 'call' || request.value.type !== 'GET_CONTAINERS' || access.allowsAll('task.read'))
-    return null;
+): api.AgentReply | null {
+  if (call?.type !== 'GET_CONTAINERS' || access.allowsAll('task.read')) return null;
   const reply = agentReply.decode(bytes);
   const all =
     reply.response?.type === 'GET_CONTAINERS' ? (reply.response.get_containers?.containers ?? []) : [];
@@ -96,7 +97,7 @@ export function filteredReply(
 }
 
 /** A container id with a parent is absolute: the request's task does not confine it. */
-function namesParent(call: agent.Call | null): boolean {
+function namesParent(call: agent.Call | undefined): boolean {
   const parts = Object.values(call ?? {}) as { readonly container_id?: mesos.ContainerID }[];
   return parts.some((part) => part.container_id?.parent !== undefined);
 }

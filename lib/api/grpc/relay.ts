@@ -2,12 +2,13 @@ import { TepuiError } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
 import type { Replica } from '../../replica/index.js';
 import { EncodedMessage, type Handlers } from '../../net/index.js';
-import type { RelayMethods } from '../../wire/index.js';
+import { required, type RelayMethods } from '../../wire/index.js';
 import { checkAgentRequest, filteredReply, withCallersLimits } from './relay-access.js';
 
 export function relayHandlers({ relay }: AgentService, replica: Replica): Handlers<RelayMethods> {
   return {
     callAgent: async (request, { access }) => {
+      if (request.write_session) required(request.write_session.input, 'input');
       await checkAgentRequest(replica, access, request);
       const relayed = withCallersLimits(replica.machine, access, request);
       const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(relayed, resolve));

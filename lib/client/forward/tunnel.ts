@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { TepuiError } from '../../base/index.js';
 import { TunnelEnd } from '../../net/index.js';
-import type { AgentReply, TunnelCall, TunnelFrame } from '../../wire/index.js';
 import { present, type AskAgent } from '../task-files.js';
+import type { api } from '../../wire/index.js';
 
 /** The client's side of a tunnel to one port of one task. It survives the loss of a master. */
 export class Tunnel {
@@ -28,7 +28,7 @@ export class Tunnel {
   }
 
   async open(port: string): Promise<void> {
-    await this.ask({ kind: 'open', value: port }).catch((error: unknown) => {
+    await this.ask({ open: port }).catch((error: unknown) => {
       // That is how a release without tunnels refuses the request.
       if (error instanceof TepuiError && error.message.includes('no field that this release knows'))
         throw new TepuiError(
@@ -71,13 +71,12 @@ export class Tunnel {
   async close(): Promise<void> {
     if (this.state === 'closed') return;
     this.stop(closed());
-    await this.ask({ kind: 'close', value: true }).catch(() => {});
+    await this.ask({ close: true }).catch(() => {});
   }
 
   private async read(): Promise<void> {
     for (let sequence = 1; this.state !== 'closed'; sequence++) {
-      for (const frame of present((await this.ask({ kind: 'read', value: sequence })).tunnel).frames)
-        this.receive(frame);
+      for (const frame of present((await this.ask({ read: sequence })).tunnel).frames) this.receive(frame);
       const isIdle = this.end.size + this.end.backlog + this.connecting.size === 0 && !this.isWriting;
       if (this.state === 'retired' && isIdle) await this.close();
     }
@@ -88,12 +87,12 @@ export class Tunnel {
       await this.end.pending();
       const frames = this.end.take();
       this.isWriting = true;
-      if (frames.length > 0) await this.ask({ kind: 'write', sequence: sequence++, frames });
+      if (frames.length > 0) await this.ask({ write: { sequence: sequence++, frames } });
       this.isWriting = false;
     }
   }
 
-  private receive(frame: TunnelFrame): void {
+  private receive(frame: api.TunnelBatchFrame): void {
     const settle = this.connecting.get(frame.connection);
     if (settle === undefined) return this.end.receive(frame);
     settle(
@@ -113,8 +112,8 @@ export class Tunnel {
     for (const settle of this.connecting.values()) settle(error);
   }
 
-  private ask(step: TunnelCall['step']): Promise<AgentReply> {
-    return this.askAgent({ kind: 'tunnel', id: this.id, step });
+  private ask(step: Omit<api.TunnelCall, 'id'>): Promise<api.AgentReply> {
+    return this.askAgent({ tunnel: { id: this.id, ...step } });
   }
 }
 

@@ -1,4 +1,4 @@
-import type { OutputMark } from '../../wire/index.js';
+import type { api } from '../../wire/index.js';
 
 const LONGEST_LINE_BYTES = 64 << 10;
 const LINE_FEED = 0x0a;
@@ -14,10 +14,10 @@ export class LineSplitter {
   private rest: Buffer = NO_BYTES;
   private restMs = 0;
 
-  push(data: Uint8Array, marks: readonly OutputMark[]): TimedLine[] {
+  push(data: Uint8Array, marks: readonly api.AgentReplyOutputMark[]): TimedLine[] {
     const lines: TimedLine[] = [];
-    const spans = [{ offset: 0, timeMs: 0, restart: false }, ...marks];
-    for (const [i, { offset, timeMs, restart }] of spans.entries()) {
+    const spans = [{ offset: 0, time_ms: 0, restart: false }, ...marks];
+    for (const [i, { offset, time_ms: timeMs, restart }] of spans.entries()) {
       // A process that crashed in the middle of a line does not share it with the next.
       if (restart) lines.push(...this.flush());
       this.add(data.subarray(offset, spans[i + 1]?.offset), timeMs, lines);

@@ -1,6 +1,6 @@
 import { TepuiError, type Timers } from '../../base/index.js';
-import type { AgentReply } from '../../wire/index.js';
 import { present, type AskAgent } from '../task-files.js';
+import type { api } from '../../wire/index.js';
 import { AgentTurns } from './agent-turns.js';
 import { Merge } from './merge.js';
 import { isTemporary, readStream, type Batch, type ReaderParts } from './reader.js';
@@ -106,10 +106,10 @@ export class Logs {
     const turns = new AgentTurns();
     return {
       read: async (source, request) => {
-        const ask = (): Promise<AgentReply> =>
+        const ask = (): Promise<api.AgentReply> =>
           merge.isStopped
             ? Promise.reject(new TepuiError('SHUTTING_DOWN', 'the logs are no longer read'))
-            : this.askAgentOf(source)({ kind: 'readOutput', ...request });
+            : this.askAgentOf(source)({ read_output: request });
         return present((await turns.run(source.agentId, ask)).output);
       },
       idleMs: () =>

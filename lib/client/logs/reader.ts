@@ -1,6 +1,6 @@
 import { TepuiError, type ErrorCode } from '../../base/index.js';
-import type { ReadOutput, TaskOutput } from '../../wire/index.js';
 import { isRepeatable } from '../refusals.js';
+import type { api } from '../../wire/index.js';
 import { LineSplitter } from './lines.js';
 import type { LogEvent, LogSource, MergeOptions, Stream } from './types.js';
 
@@ -11,7 +11,7 @@ export interface Batch {
 }
 
 export interface ReaderParts {
-  readonly read: (source: LogSource, request: ReadOutput) => Promise<TaskOutput>;
+  readonly read: (source: LogSource, request: api.AgentRequestReadOutput) => Promise<api.AgentReplyOutput>;
   /** How long to pause after a read without news. 0: the agent is to wait instead. */
   readonly idleMs: () => number;
   readonly pause: (ms: number) => Promise<void>;
@@ -30,17 +30,17 @@ export async function* readStream(
   const splitter = new LineSplitter();
   const lines = (found: ReturnType<LineSplitter['flush']>): LogEvent[] =>
     found.map(({ timeMs, data }) => ({ kind: 'line', source, stream, timeMs, data }));
-  const timed = { sinceMs, previous: previous && !source.ended };
+  const timed = { since_ms: sinceMs, previous: previous && !source.ended };
   let [cursor, isCaughtUp, isAway, isTimed] = ['', false, false, true];
   for (;;) {
     const pauseMs = isCaughtUp ? idleMs() : 0;
     await pause(isAway ? RETRY_MS : pauseMs);
     const wait = isCaughtUp && pauseMs === 0;
     // A task that had no output file at the first read has only new lines.
-    const tail = isCaughtUp ? null : (tailLines ?? null);
-    let output: TaskOutput;
+    const tail = isCaughtUp || tailLines === undefined ? {} : { tail_lines: tailLines };
+    let output: api.AgentReplyOutput;
     try {
-      output = await read(source, { stderr: stream === 'stderr', cursor, tailLines: tail, wait, timed });
+      output = await read(source, { stderr: stream === 'stderr', cursor, wait, timed, ...tail });
       if (timed.previous && output.times === undefined)
         throw new TepuiError('UNSUPPORTED', 'its agent or the master is too old to tell its processes apart');
     } catch (cause) {

@@ -13,8 +13,8 @@ import {
   errorOf,
   refusalOf,
   relayedCall,
-  type AgentRequest,
   type RelayedCall,
+  type api,
 } from '../../wire/index.js';
 import type { MasterContext } from '../context.js';
 import { PUSH_TOPICS } from '../numbers.js';
@@ -57,7 +57,8 @@ export class AgentRelay {
     this.attached = attached;
   }
 
-  call(request: AgentRequest, done: (answer: Answer) => void): void {
+  call(given: Omit<api.AgentRequest, 'without_root'>, done: (answer: Answer) => void): void {
+    const request = { without_root: false, ...given };
     if (this.attempt(request, done) === null) return;
     // This master may lag behind the one from which the client learned of the task or agent.
     this.context.replica.read((refusal) => {
@@ -94,7 +95,7 @@ export class AgentRelay {
       settle(new TepuiError('OUTCOME_UNKNOWN', 'this master is stopping'));
   }
 
-  private attempt(request: AgentRequest, done: (answer: Answer) => void): TepuiError | null {
+  private attempt(request: api.AgentRequest, done: (answer: Answer) => void): TepuiError | null {
     try {
       this.send(this.completed(request), done);
       return null;
@@ -104,28 +105,28 @@ export class AgentRelay {
     }
   }
 
-  private completed(request: AgentRequest): AgentRequest {
-    if (request.task === null) return request;
-    const { frameworkId, taskId } = request.task;
+  private completed(request: api.AgentRequest): api.AgentRequest {
+    if (request.task === undefined) return request;
+    const { framework_id: frameworkId, task_id: taskId } = request.task;
     const task = this.context.replica.machine.tasks.get(frameworkId as FrameworkId, taskId as TaskId);
     // A sandbox may outlive the masters' record of its task. No running task has so late a revision.
-    if (task === null && request.agentId !== '' && request.task.terminal)
+    if (task === null && request.agent_id !== '' && request.task.terminal)
       return {
         ...request,
-        task: { ...request.task, executorId: '', launchRevision: Number.MAX_SAFE_INTEGER },
+        task: { ...request.task, executor_id: '', launch_revision: Number.MAX_SAFE_INTEGER },
       };
     if (task === null) throw new TepuiError('UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
     const facts = {
-      executorId: task.executorId ?? '',
-      launchRevision: task.launchedRevision,
+      executor_id: task.executorId ?? '',
+      launch_revision: task.launchedRevision,
       terminal: isTerminal(task.state),
     };
-    return { ...request, agentId: task.agentId, task: { frameworkId, taskId, ...facts } };
+    return { ...request, agent_id: task.agentId, task: { ...request.task, ...facts } };
   }
 
-  private send(request: AgentRequest, done: (answer: Answer) => void): void {
+  private send(request: api.AgentRequest, done: (answer: Answer) => void): void {
     const { replica, timers, random } = this.context;
-    const { agentId } = request;
+    const { agent_id: agentId } = request;
     const member = this.masterOf(request);
     if (this.pending.size >= LIMITS.calls)
       throw new TepuiError('OVERLOADED', `${LIMITS.calls} calls to agents wait at this master`);
@@ -160,7 +161,7 @@ export class AgentRelay {
     return true;
   }
 
-  private masterOf({ agentId, request }: AgentRequest): MemberId {
+  private masterOf({ agent_id: agentId, tunnel }: api.AgentRequest): MemberId {
     const agent = this.context.replica.machine.agents.get(agentId as AgentId);
     if (agent === null)
       throw new TepuiError('UNKNOWN_AGENT', `no agent has the id ${JSON.stringify(agentId)}`);
@@ -168,7 +169,7 @@ export class AgentRelay {
     if (status.kind === 'removed')
       throw new TepuiError('UNKNOWN_AGENT', `agent ${agentId} was removed from the cluster`);
     if (status.kind !== 'connected') throw notConnected(agentId);
-    if (request.kind === 'tunnel' && protocol < PROTOCOL_OF_TUNNELS)
+    if (tunnel !== undefined && protocol < PROTOCOL_OF_TUNNELS)
       throw new TepuiError(
         'UNSUPPORTED',
         `agent ${agentId} on ${agent.hostname} is too old to forward ports: upgrade it and all masters`,

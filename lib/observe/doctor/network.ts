@@ -129,7 +129,7 @@ function trafficFindings(machine: Machine, state: NetworkState, id: string, prob
 function probeOf(relay: AgentService['relay'], agentId: string): Promise<NetworkProbe | null> {
   return new Promise<Uint8Array | TepuiError | null>((resolve) => {
     setTimeout(resolve, PROBE_MS, null).unref();
-    relay.call({ agentId, task: null, request: { kind: 'diagnose', value: NETWORK_PROBE } }, resolve);
+    relay.call({ agent_id: agentId, diagnose: NETWORK_PROBE }, resolve);
   }).then((answer) =>
     answer === null || answer instanceof TepuiError
       ? null

@@ -7,7 +7,7 @@ import type { RequestService, Requester, SchedulerConnection, SchedulerService }
 import { commit, type Replica } from '../../replica/index.js';
 import { ORCHESTRATOR_ID, type StateEvent } from '../../state/index.js';
 import { asTepuiError } from '../../net/index.js';
-import { agentReply, rewriteCall, type AgentRequest } from '../../wire/index.js';
+import { agentReply, rewriteCall, type api } from '../../wire/index.js';
 import { NAMESPACE } from '../engine/records.js';
 import type { Batch, Calls, Fault, Port, ToMaster, ToWorker } from '../worker/messages.js';
 import { Feed, SLICE } from './feed.js';
@@ -99,15 +99,16 @@ export class Thread {
         writes: writes.map((write) => ({ namespace: NAMESPACE, ...write })),
       }),
     containers: async (agentId) => {
-      const answer = await this.callAgent(agentId, { kind: 'call', value: { type: 'GET_CONTAINERS' } });
+      const answer = await this.callAgent(agentId, { call: { type: 'GET_CONTAINERS' } });
       const { response } = agentReply.decode(answer);
       const all = response?.type === 'GET_CONTAINERS' ? (response.get_containers?.containers ?? []) : [];
       return all.filter(({ framework_id }) => framework_id?.value === ORCHESTRATOR_ID);
     },
-    rewrite: ({ agentId, call }) =>
-      this.callAgent(agentId, { kind: 'rewrite', value: rewriteCall.encode(call) }),
+    rewrite: ({ agentId, call }) => this.callAgent(agentId, { rewrite: rewriteCall.encode(call) }),
     openSession: async () => {
-      const { timeoutMs, ...opened } = await settle<OpenedSession>((done) => this.parts.sessions.openSession(0, done));
+      const { timeoutMs, ...opened } = await settle<OpenedSession>((done) =>
+        this.parts.sessions.openSession(0, done),
+      );
       return { ...opened, timeout_ms: timeoutMs };
     },
     status: () => Promise.resolve({}),
@@ -115,9 +116,12 @@ export class Thread {
       settle((done) => this.parts.sessions.closeSession(session as SessionId, done)),
   };
 
-  private async callAgent(agentId: string, request: AgentRequest['request']): Promise<Uint8Array> {
+  private async callAgent(
+    agentId: string,
+    request: Pick<api.AgentRequest, 'call' | 'rewrite'>,
+  ): Promise<Uint8Array> {
     const answer = await new Promise<Uint8Array | TepuiError>((resolve) =>
-      this.parts.relay.call({ agentId, task: null, request }, resolve),
+      this.parts.relay.call({ agent_id: agentId, ...request }, resolve),
     );
     if (answer instanceof TepuiError) throw answer;
     return answer;

@@ -24,10 +24,8 @@ export async function callVolumes(
   call: Given<api.VolumeCall>,
 ): Promise<api.VolumeAnswer> {
   checkCopies(agent);
-  const request = { kind: 'volume', value: volumeCall.encode(call as api.VolumeCall) } as const;
-  const answer = await new Promise<Uint8Array | TepuiError>((resolve) =>
-    relay.call({ agentId: agent.agentId, task: null, request }, resolve),
-  );
+  const request = { agent_id: agent.agentId, volume: volumeCall.encode(call as api.VolumeCall) };
+  const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(request, resolve));
   if (answer instanceof TepuiError) throw answer;
   return volumeAnswer.decode(agentReply.decode(answer).output?.data ?? new Uint8Array(0));
 }

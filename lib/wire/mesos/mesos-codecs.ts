@@ -45,7 +45,7 @@ export const taskStatus: Codec<mesos.TaskStatus> = foreign();
 const strictAgentCall = typed<agent.Call>(['UNKNOWN'], 'refuse');
 
 /** No call that begins with GET_ needs a body. */
-export const agentCall: Codec<agent.Call> = {
+const agentCall: Codec<agent.Call> = {
   ...strictAgentCall,
   fromWire: (raw) =>
     String(raw['type']).startsWith('GET_') ? (raw as agent.Call) : strictAgentCall.fromWire(raw),

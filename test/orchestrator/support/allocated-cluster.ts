@@ -23,7 +23,7 @@ import {
   mesosCodecs,
   preparedLabel,
   rewriteCall,
-  type AgentRequest,
+  type api,
 } from '../../../lib/wire/index.js';
 import { addAgent } from '../../master/allocation/teams.js';
 import { World } from '../../master/world.js';
@@ -64,9 +64,9 @@ export class AllocatedCluster {
       requests: master.requests,
       sessions: new CoordinationService(replica, this.random, master.liveness),
       relay: {
-        call: ({ request }: AgentRequest, done: (answer: Uint8Array) => void) => {
-          assert.ok(request?.kind === 'rewrite', 'nothing here measures usage');
-          const { task_id: id } = rewriteCall.decode(request.value);
+        call: ({ rewrite }: api.AgentRequest, done: (answer: Uint8Array) => void) => {
+          assert.ok(rewrite, 'nothing here measures usage');
+          const { task_id: id } = rewriteCall.decode(rewrite);
           this.held.get(id)?.();
           this.held.delete(id);
           done(new Uint8Array(0));

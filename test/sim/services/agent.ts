@@ -209,14 +209,14 @@ export class Agent extends HostState {
 
   /** Only the release of a held task is answered. */
   private serve(call: RelayedCall): void {
-    const { request } = agentRequest.decode(call.body);
-    const rewrite = request.kind === 'rewrite' ? rewriteCall.decode(request.value) : null;
+    const request = agentRequest.decode(call.body);
+    const rewrite = request.rewrite && rewriteCall.decode(request.rewrite);
     if (!rewrite?.release) return;
     const isReleased = this.tasks.get(rewrite.task_id)?.letStart() === true;
     this.link?.send({
       ...call,
       kind: 'relayedReply',
-      body: agentReply.encode({ response: null, output: null, session: null, busy: false }),
+      body: agentReply.encode({ busy: false }),
       refused: isReleased
         ? null
         : { code: 'UNKNOWN_TASK', message: 'it is not prepared', outcomeUnknown: false },
