@@ -1,6 +1,6 @@
 'use strict';
 // Writes the TypeScript types and enum tables of protos/mesos into lib/wire/mesos/generated, and the types and services of
-// protos/tepui/v1 into lib/wire/generated. The build runs this first.
+// protos/tepui into lib/wire/generated. The build runs this first.
 const { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } = require('node:fs');
 const path = require('node:path');
 const { Enum, Root, Type } = require('protobufjs');
@@ -12,7 +12,11 @@ const { callsOf, serviceFile, serviceModule, servicesIndex } = require('./genera
 const PROTOS = path.join(__dirname, '..', 'protos');
 const WIRE = path.join(__dirname, '..', 'lib', 'wire');
 const ENTRY_FILES = ['scheduler', 'executor', 'master', 'agent'].map((api) => `mesos/v1/${api}/${api}.proto`);
-const OWN_FILES = readdirSync(path.join(PROTOS, 'tepui', 'v1')).map((file) => `tepui/v1/${file}`);
+const OWN_FILES = ['tepui/v1', 'tepui/peer/v1'].flatMap((directory) =>
+  readdirSync(path.join(PROTOS, directory)).map((file) => `${directory}/${file}`),
+);
+/** The package of each module of our own types. */
+const OWN_MODULES = { tepui: 'tepui.v1', peer: 'tepui.peer.v1' };
 const HEADER = '// Generated from protos by bin/generate-types.js. Do not edit.\n';
 
 /** Messages whose `type` names the field that is set. They become discriminated unions. */
@@ -57,7 +61,8 @@ function comment(node, indent = '') {
 
 /** @param {Field} field */
 function typeOf({ resolvedType, type, parent, map, repeated }) {
-  let name = moduleOf(parent) === 'tepui' && type.endsWith('int64') ? 'number' : (SCALARS[type] ?? 'number');
+  let name =
+    moduleOf(parent) in OWN_MODULES && type.endsWith('int64') ? 'number' : (SCALARS[type] ?? 'number');
   if (resolvedType !== null) {
     const prefix = moduleOf(resolvedType) === moduleOf(parent) ? '' : `${moduleOf(resolvedType)}.`;
     name = prefix + nameOf(resolvedType);
@@ -67,7 +72,7 @@ function typeOf({ resolvedType, type, parent, map, repeated }) {
 
 /** In our own messages, decoding gives every field its default, except those for which proto3 keeps presence. @param {Field} field */
 function isAlwaysSet(field) {
-  if (moduleOf(field.parent) !== 'tepui') return field.required;
+  if (!(moduleOf(field.parent) in OWN_MODULES)) return field.required;
   return field.repeated || field.map || (field.partOf === null && !(field.resolvedType instanceof Type));
 }
 
@@ -103,7 +108,7 @@ function declaration(definition) {
       .map((value) => `'${value}'`)
       .join(' | ')};`;
   }
-  if (UNIONS.has(name) && moduleOf(definition) !== 'tepui')
+  if (UNIONS.has(name) && !(moduleOf(definition) in OWN_MODULES))
     return `export type ${name} = ${union(definition)};`;
   if (definition.fieldsArray.length === 0) return `export type ${name} = object;`;
   return `export interface ${name} ${members(definition.fieldsArray)}`;
@@ -121,7 +126,7 @@ function typesModule(name, definitions, alsoUsed = []) {
     .filter((other) => other !== name)
     .map(
       (other) =>
-        `import type * as ${other} from '${name === 'tepui' ? '../mesos/generated' : '.'}/${other}.js';\n`,
+        `import type * as ${other} from '${name in OWN_MODULES ? '../mesos/generated' : '.'}/${other}.js';\n`,
     );
   return imports.join('') + definitions.map((each) => `\n${comment(each)}${declaration(each)}\n`).join('');
 }
@@ -141,25 +146,31 @@ function write(name, body) {
   if (!existsSync(file) || readFileSync(file, 'utf8') !== HEADER + body) writeFileSync(file, HEADER + body);
 }
 
+/** Writes a module of our own types, and its services. @param {string} name @param {(Type | Enum)[]} definitions @param {import('protobufjs').Service[]} services */
+function writeOwn(name, definitions, services) {
+  const exchanged = services.flatMap(({ methodsArray }) =>
+    methodsArray.flatMap((method) => [method.resolvedRequestType, method.resolvedResponseType]),
+  );
+  const qualified = (type) => (moduleOf(type) === name ? '' : `${moduleOf(type)}.`) + nameOf(type);
+  const calls = services.map((service) => callsOf(service, qualified)).join('');
+  write(`generated/${name}`, typesModule(name, definitions, exchanged) + calls);
+  for (const service of services)
+    write(`generated/${serviceFile(service)}`, serviceModule(service, PROTOS, name));
+}
+
 function generate() {
   const root = new Root();
   root.resolvePath = (_importer, file) => path.join(PROTOS, file);
   root.loadSync([...ENTRY_FILES, ...OWN_FILES], { keepCase: true, alternateCommentMode: true }).resolveAll();
   const definitions = definitionsIn(root);
   const of = (name) => definitions.filter((each) => moduleOf(each) === name);
+  const servicesOf = (name) =>
+    root.lookup(OWN_MODULES[name]).nestedArray.filter(({ methods }) => methods !== undefined);
   for (const name of new Set(definitions.map(moduleOf))) {
-    if (name !== 'tepui') write(`mesos/generated/${name}`, typesModule(name, of(name)));
+    if (name in OWN_MODULES) writeOwn(name, of(name), servicesOf(name));
+    else write(`mesos/generated/${name}`, typesModule(name, of(name)));
   }
-  const services = root.lookup('tepui.v1').nestedArray.filter(({ methods }) => methods !== undefined);
-  const exchanged = services.flatMap(({ methodsArray }) =>
-    methodsArray.flatMap((method) => [method.resolvedRequestType, method.resolvedResponseType]),
-  );
-  const qualified = (type) => (moduleOf(type) === 'tepui' ? '' : `${moduleOf(type)}.`) + nameOf(type);
-  const calls = services.map((service) => callsOf(service, qualified)).join('');
-  write('generated/tepui', typesModule('tepui', of('tepui'), exchanged) + calls);
-  for (const service of services)
-    write(`generated/${serviceFile(service)}`, serviceModule(service, PROTOS, 'tepui'));
-  write('generated/services', servicesIndex(services));
+  write('generated/services', servicesIndex(Object.keys(OWN_MODULES).flatMap(servicesOf)));
   const enums = definitions.filter((each) => each instanceof Enum && moduleOf(each) === 'mesos');
   write('mesos/generated/numbers', enums.map(numbersTable).join(''));
 }

@@ -71,7 +71,7 @@ export class Acceptor {
       this.noteProgress(accepted, nowMs);
       const { stream, heardMs } = accepted;
       if (nowMs - heardMs > this.env.timings.idleMs) stream.end();
-      else if (signs && stream.queued < MAX_QUEUED) stream.write({ kind: 'alive', value: true });
+      else if (signs && stream.queued < MAX_QUEUED) stream.write({ alive: true });
     }
   }
 
@@ -94,15 +94,15 @@ export class Acceptor {
   }
 
   private greet(stream: PeerStream, message: Outbound): Accepted | null {
-    if (message.kind !== 'hello')
+    if (message.hello === undefined)
       throw new TepuiError('MALFORMED', 'a peer stream must begin with a handshake');
-    const rejection = judge(this.env.handlers, message);
+    const rejection = judge(this.env.handlers, message.hello);
     if (rejection !== null) {
-      stream.write({ kind: 'refused', ...rejection });
+      stream.write({ refused: rejection });
       stream.end();
       return null;
     }
-    const hello = fromWire(message);
+    const hello = fromWire(message.hello);
     const accepted = {
       stream,
       hello,
@@ -113,18 +113,18 @@ export class Acceptor {
     const older = this.accepted.get(hello.memberId);
     this.accepted.set(hello.memberId, accepted);
     older?.stream.end();
-    stream.write({ kind: 'hello', ...toWire(this.env.handlers.hello(hello.memberId, hello.nodeId)) });
+    stream.write({ hello: toWire(this.env.handlers.hello(hello.memberId, hello.nodeId)) });
     return accepted;
   }
 
   private receive(accepted: Accepted, message: Outbound): void {
     accepted.heardMs = this.env.clock.monotonicMs();
-    if (message.kind !== 'frames')
+    if (message.frames === undefined)
       throw new TepuiError('MALFORMED', 'the peer sent a second handshake on one stream');
-    if (message.value.length === 0) return;
+    if (message.frames.length === 0) return;
     this.env.handlers.frames(
       accepted.hello,
-      framesOf(message.value, (kind) => this.refuse(accepted, kind)),
+      framesOf(message.frames, (kind) => this.refuse(accepted, kind)),
     );
   }
 
@@ -135,7 +135,7 @@ export class Acceptor {
     const { memberId, release } = this.env.handlers.hello(hello.memberId);
     const sender = `${hello.memberId} (release ${hello.release})`;
     const message = `frames of kind ${kind} from ${sender} are unknown to ${memberId} (release ${release})`;
-    stream.write({ kind: 'refused', code: 'UNSUPPORTED', message });
+    stream.write({ refused: { code: 'UNSUPPORTED', message } });
     this.env.handlers.dropped(hello.memberId, message);
   }
 

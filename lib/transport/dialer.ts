@@ -133,7 +133,7 @@ export class Dialer {
 
   private write(state: OpenState, batch: Uint8Array, gone: () => void): void {
     state.sentMs = this.env.clock.monotonicMs();
-    state.stream.writeThen({ kind: 'frames', value: batch }, gone);
+    state.stream.writeThen({ frames: batch }, gone);
   }
 
   /** The stream or the attempt is over: waits, then dials again. */

@@ -82,14 +82,14 @@ export class Greeting {
       message: (message) => {
         if (!this.over) return this.answered(stream, message);
         this.watch?.alive();
-        if (message.kind === 'refused') this.watch?.refused(message.message);
+        if (message.refused) this.watch?.refused(message.refused.message);
       },
       closed: (error) => {
         if (this.over) this.watch?.ended();
         else this.closed(error);
       },
     });
-    stream.write({ kind: 'hello', ...toWire(this.env.handlers.hello(this.to)) });
+    stream.write({ hello: toWire(this.env.handlers.hello(this.to)) });
   }
 
   /** When this process itself was held up, what arrived meanwhile is read before the attempt is given up. */
@@ -109,11 +109,9 @@ export class Greeting {
     this.fail({ kind: 'unreachable', why });
   }
 
-  private answered(stream: PeerStream, message: Inbound): void {
-    if (message.kind === 'hello') this.greet(stream, message);
-    else if (message.kind === 'refused') {
-      this.fail({ kind: 'rejected', ...rejectionOf(message.code, message.message) });
-    }
+  private answered(stream: PeerStream, { hello, refused }: Inbound): void {
+    if (hello) this.greet(stream, hello);
+    else if (refused) this.fail({ kind: 'rejected', ...rejectionOf(refused.code, refused.message) });
   }
 
   private greet(stream: PeerStream, hello: Hello): void {

@@ -1,4 +1,11 @@
-import { TepuiError, isErrorCode, type ErrorCode, type MemberId } from '../base/index.js';
+import {
+  TepuiError,
+  isErrorCode,
+  type ErrorCode,
+  type MemberId,
+  type ClusterId,
+  type NodeId,
+} from '../base/index.js';
 import { PEER_PROTOCOL, type Hello } from '../wire/index.js';
 import type { PeerHello, TransportHandlers } from './types.js';
 
@@ -9,48 +16,58 @@ export interface Rejection {
 }
 
 export function toWire({ doors, acknowledged, holds, ...hello }: PeerHello): Hello {
-  // Copies come last: an object that begins as one takes microseconds for each field that is added.
   return {
     protocol: PEER_PROTOCOL,
-    acknowledgedTerm: acknowledged.term,
-    acknowledgedIndex: acknowledged.index,
-    acknowledgedNode: acknowledged.node,
-    holdsTerm: holds.term,
-    holdsIndex: holds.index,
+    member_id: hello.memberId,
+    node_id: hello.nodeId,
+    boot: hello.boot,
+    start: hello.start,
+    cluster_id: hello.clusterId ?? '',
+    generation: hello.generation,
+    unbound: hello.unbound,
+    release: hello.release,
+    pid: hello.pid,
+    memory_budget_bytes: hello.memoryBudgetBytes,
+    http: doors.http ?? '',
+    grpc: doors.grpc ?? '',
+    zk: doors.zk ?? '',
+    peer: doors.peer ?? '',
+    acknowledged_term: acknowledged.term,
+    acknowledged_index: acknowledged.index,
+    acknowledged_node: acknowledged.node ?? '',
+    holds_term: holds.term,
+    holds_index: holds.index,
     damaged: holds.damaged,
     voters: holds.voters,
     outgoing: holds.outgoing,
-    ...doors,
-    ...hello,
   };
 }
 
 export function fromWire(hello: Hello): PeerHello {
-  const { memberId, nodeId, boot, start, clusterId, generation, unbound, release, pid, memoryBudgetBytes } =
-    hello;
+  const { boot, start, generation, unbound, release, pid, http, grpc, zk, peer } = hello;
   return {
-    memberId,
-    nodeId,
+    memberId: hello.member_id as MemberId,
+    nodeId: hello.node_id as NodeId,
     boot,
     start,
-    clusterId,
+    clusterId: (hello.cluster_id as ClusterId) || null,
     generation,
     unbound,
     release,
     pid,
-    memoryBudgetBytes,
-    doors: { http: hello.http, grpc: hello.grpc, zk: hello.zk, peer: hello.peer },
+    memoryBudgetBytes: hello.memory_budget_bytes,
+    doors: { http: http || null, grpc: grpc || null, zk: zk || null, peer: peer || null },
     acknowledged: {
-      term: hello.acknowledgedTerm,
-      index: hello.acknowledgedIndex,
-      node: hello.acknowledgedNode,
+      term: hello.acknowledged_term,
+      index: hello.acknowledged_index,
+      node: (hello.acknowledged_node as NodeId) || null,
     },
     holds: {
-      term: hello.holdsTerm,
-      index: hello.holdsIndex,
+      term: hello.holds_term,
+      index: hello.holds_index,
       damaged: hello.damaged,
-      voters: hello.voters,
-      outgoing: hello.outgoing,
+      voters: hello.voters as readonly NodeId[],
+      outgoing: hello.outgoing as readonly NodeId[],
     },
   };
 }
@@ -58,13 +75,13 @@ export function fromWire(hello: Hello): PeerHello {
 /** Whether the hello can be understood at all. Null accepts. */
 export function judgeForm(hello: Hello): Rejection | null {
   if (hello.protocol !== PEER_PROTOCOL) {
-    const message = `${hello.memberId} (${hello.release}) speaks peer protocol ${hello.protocol}, this member ${PEER_PROTOCOL}`;
+    const message = `${hello.member_id} (${hello.release}) speaks peer protocol ${hello.protocol}, this member ${PEER_PROTOCOL}`;
     return { code: 'UNSUPPORTED', message };
   }
-  if (hello.memberId === '' || !hello.nodeId.startsWith(`${hello.memberId}@`)) {
+  if (hello.member_id === '' || !hello.node_id.startsWith(`${hello.member_id}@`)) {
     return {
       code: 'MALFORMED',
-      message: `node '${hello.nodeId}' does not belong to member '${hello.memberId}'`,
+      message: `node '${hello.node_id}' does not belong to member '${hello.member_id}'`,
     };
   }
   return null;
@@ -84,8 +101,8 @@ export function judge(handlers: TransportHandlers, hello: Hello): Rejection | nu
 
 /** Whether the member that answered at an address is the one that was dialled. */
 export function wrongMember(expected: MemberId, address: string, hello: Hello): Rejection | null {
-  if (hello.memberId === expected) return null;
-  return { code: 'FOREIGN_MEMBER', message: `${address} is member ${hello.memberId}, not ${expected}` };
+  if (hello.member_id === expected) return null;
+  return { code: 'FOREIGN_MEMBER', message: `${address} is member ${hello.member_id}, not ${expected}` };
 }
 
 /** What a peer said when it refused us; codes of a newer release count as unsupported. */

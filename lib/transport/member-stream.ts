@@ -113,7 +113,7 @@ export class AcceptedStream implements IncomingStream<Outbound, Inbound> {
         if (this.open) listener.message(outboundMessage.decode(body));
       },
       ({ code, message }) => {
-        this.write({ kind: 'refused', code, message });
+        this.write({ refused: { code, message } });
         this.end();
       },
     );
@@ -150,7 +150,7 @@ export class AcceptedStream implements IncomingStream<Outbound, Inbound> {
 }
 
 function encode(message: Outbound): Buffer {
-  return message.kind === 'frames' ? framesWithLength(message.value) : withLength(outboundMessage, message);
+  return message.frames ? framesWithLength(message.frames) : withLength(outboundMessage, message);
 }
 
 /** Calls `take` for each message, in order. `broken` is told of bytes that are none, and of what `take` throws. */

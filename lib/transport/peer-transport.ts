@@ -4,8 +4,11 @@ import {
   type MemberId,
   type SnapshotChunk,
   type TimerHandle,
+  type ClusterId,
+  type NodeId,
 } from '../base/index.js';
 import { parseAddress } from '../net/index.js';
+import { required } from '../wire/index.js';
 import { Acceptor } from './acceptor.js';
 import { Dialer } from './dialer.js';
 import type { Environment } from './environment.js';
@@ -108,18 +111,22 @@ export class PeerTransport implements Transport {
     return fromCall(await this.once(address, (channel) => channel.introduce(hello, callDeadlineMs)));
   }
 
-  async formWith(address: string, request: FormRequest): Promise<FormReply> {
+  async formWith(address: string, { clusterId, voters }: FormRequest): Promise<FormReply> {
     const { callDeadlineMs } = this.env.timings;
-    return this.once(address, (channel) => channel.form(request, callDeadlineMs));
+    return this.once(address, (channel) => channel.form({ cluster_id: clusterId, voters }, callDeadlineMs));
   }
 
   async joinVia(address: string, token: string, commandLevel: number): Promise<JoinReply> {
     const hello = toWire(this.env.handlers.hello(null));
     const { callDeadlineMs } = this.env.timings;
-    const { clusterId, generation, members } = await this.once(address, (channel) =>
-      channel.join({ hello, token, commandLevel }, callDeadlineMs),
+    const { cluster_id, generation, members } = await this.once(address, (channel) =>
+      channel.join({ hello, token, command_level: commandLevel }, callDeadlineMs),
     );
-    return { clusterId, generation, members: new Map(members.map(({ id, peer }) => [id, peer])) };
+    return {
+      clusterId: cluster_id as ClusterId,
+      generation,
+      members: new Map(members.map(({ id, peer }) => [id as MemberId, peer])),
+    };
   }
 
   async sendSnapshot(
@@ -145,11 +152,16 @@ export class PeerTransport implements Transport {
         this.acceptor.take(stream);
       },
       introduce: async (hello) => toWire(handlers.introduce(fromCall(hello))),
-      form: async (request) => handlers.form(request),
-      join: async ({ hello, token, commandLevel }) => {
-        const request = { hello: fromCall(hello), token, commandLevel };
+      form: async ({ cluster_id, voters }) =>
+        handlers.form({ clusterId: cluster_id as ClusterId, voters: voters as readonly NodeId[] }),
+      join: async ({ hello, token, command_level }) => {
+        const request = { hello: fromCall(required(hello, 'hello')), token, commandLevel: command_level };
         const { clusterId, generation, members } = await handlers.join(request);
-        return { clusterId, generation, members: [...members].map(([id, peer]) => ({ id, peer })) };
+        return {
+          cluster_id: clusterId,
+          generation,
+          members: [...members].map(([id, peer]) => ({ id, peer })),
+        };
       },
       sendSnapshot: (stream) => {
         new SnapshotArrival(this.env, stream).listen();

@@ -1,6 +1,6 @@
-import { TepuiError, type SnapshotChunk, type TimerHandle } from '../base/index.js';
+import { TepuiError, type NodeId, type TimerHandle } from '../base/index.js';
 import { asTepuiError } from '../net/index.js';
-import type { SnapshotPart, SnapshotProgress } from '../wire/index.js';
+import type { SnapshotPart, SnapshotProgress, peer } from '../wire/index.js';
 import type { Environment } from './environment.js';
 import type { SnapshotSink } from './types.js';
 import type { IncomingStream } from './wire.js';
@@ -59,13 +59,13 @@ export class SnapshotArrival {
   }
 
   private async take(part: SnapshotPart): Promise<void> {
-    if (part.kind === 'start') await this.begin(part);
-    else await this.add(part);
+    if (part.start) await this.begin(part.start);
+    else await this.add(part.chunk!);
   }
 
-  private async begin(start: Extract<SnapshotPart, { readonly kind: 'start' }>): Promise<void> {
+  private async begin({ snapshot_id, from, ...rest }: peer.SnapshotStart): Promise<void> {
     if (this.sink !== null) throw new TepuiError('MALFORMED', 'a second snapshot on one stream');
-    const { kind: _, ...offer } = start;
+    const offer = { snapshotId: snapshot_id, from: from as NodeId, ...rest };
     const sink = await this.env.handlers.snapshotOffered(offer);
     if (sink === null) throw new TepuiError('UNSUPPORTED', 'the snapshot is not wanted');
     this.sink = sink;
@@ -73,7 +73,7 @@ export class SnapshotArrival {
     this.tell(false);
   }
 
-  private async add(chunk: SnapshotChunk): Promise<void> {
+  private async add(chunk: peer.SnapshotChunk): Promise<void> {
     const { sink } = this;
     if (sink === null || chunk.number !== this.next) {
       throw new TepuiError(
@@ -81,7 +81,8 @@ export class SnapshotArrival {
         `chunk ${chunk.number} of a snapshot arrived, but chunk ${this.next} was expected`,
       );
     }
-    const { number, bytes, crc, last } = chunk;
+    const { number, bytes, crc, digest, records } = chunk;
+    const last = chunk.last ? { digest, records } : null;
     await sink.add({ number, bytes, crc, last });
     this.next++;
     if (last === null) {

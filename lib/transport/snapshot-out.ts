@@ -62,7 +62,8 @@ export class SnapshotTransfer {
 
   private async whole(stream: PartStream): Promise<void> {
     this.listen(stream);
-    stream.write({ kind: 'start', ...this.start });
+    const { snapshotId, ...rest } = this.start;
+    stream.write({ start: { snapshot_id: snapshotId, ...rest } });
     await this.send(stream, await this.firstWanted());
     await this.until(() => this.progress?.installed === true);
   }
@@ -91,7 +92,7 @@ export class SnapshotTransfer {
   private async send(stream: PartStream, from: number): Promise<void> {
     for await (const chunk of this.chunks(from)) {
       await this.until(() => chunk.number < (this.progress?.next ?? 0) + CHUNKS_IN_FLIGHT);
-      stream.write({ kind: 'chunk', ...chunk });
+      stream.write({ chunk: { ...chunk, last: chunk.last !== null, digest: '', records: 0, ...chunk.last } });
     }
   }
 

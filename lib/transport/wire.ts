@@ -1,15 +1,5 @@
 import type { ClientStream, ServerStream } from '../net/index.js';
-import type {
-  Hello,
-  Inbound,
-  Outbound,
-  PeerFormReply,
-  PeerFormRequest,
-  PeerJoinReply,
-  PeerJoinRequest,
-  SnapshotPart,
-  SnapshotProgress,
-} from '../wire/index.js';
+import type { Hello, Inbound, Outbound, SnapshotPart, SnapshotProgress, peer } from '../wire/index.js';
 
 // What the transport needs of a wire. Real: the network (`network-wire.ts`). Twin: in memory (`memory-wire.ts`). All that
 // is hard about the transport (dialling, silence, back-pressure, resuming) lies above this port and runs on both.
@@ -33,8 +23,8 @@ export type IncomingStream<Request, Response> = Pick<
 export interface PeerDoor {
   stream(stream: IncomingStream<Outbound, Inbound>): void;
   introduce(hello: Hello): Promise<Hello>;
-  form(request: PeerFormRequest): Promise<PeerFormReply>;
-  join(request: PeerJoinRequest): Promise<PeerJoinReply>;
+  form(request: peer.FormRequest): Promise<peer.FormReply>;
+  join(request: peer.JoinRequest): Promise<peer.JoinReply>;
   sendSnapshot(stream: IncomingStream<SnapshotPart, SnapshotProgress>): void;
 }
 
@@ -43,8 +33,8 @@ export interface PeerChannel {
   stream(): OutgoingStream<Outbound, Inbound>;
   sendSnapshot(): OutgoingStream<SnapshotPart, SnapshotProgress>;
   introduce(hello: Hello, deadlineMs: number): Promise<Hello>;
-  form(request: PeerFormRequest, deadlineMs: number): Promise<PeerFormReply>;
-  join(request: PeerJoinRequest, deadlineMs: number): Promise<PeerJoinReply>;
+  form(request: peer.FormRequest, deadlineMs: number): Promise<peer.FormReply>;
+  join(request: peer.JoinRequest, deadlineMs: number): Promise<peer.JoinReply>;
   /** Cuts the connection, whatever its state. */
   close(): void;
 }

@@ -1,6 +1,11 @@
 // Services and messages whose codecs come from their schema alone. See bin/generate-services.js.
 import { checkSize, decodeError, type MessageCodec } from './codec.js';
-import { CLIENT_MESSAGE_LIMIT_BYTES, CLIENT_REPLY_LIMIT_BYTES, RELAY_CHUNK_BYTES } from './limits.js';
+import {
+  CLIENT_MESSAGE_LIMIT_BYTES,
+  CLIENT_REPLY_LIMIT_BYTES,
+  RELAY_CHUNK_BYTES,
+  PEER_MESSAGE_LIMIT_BYTES,
+} from './limits.js';
 import { checkedUnion } from './mesos/mesos-codecs.js';
 import { checkInput } from './message/checks.js';
 import { withDefaults } from './message/defaults.js';
@@ -77,10 +82,13 @@ function schemaCodec<T>(name: string, { limitBytes, isInput }: CodecOptions, fil
 
 const REQUEST: CodecOptions = { limitBytes: CLIENT_MESSAGE_LIMIT_BYTES, isInput: true };
 const REPLY: CodecOptions = { limitBytes: CLIENT_REPLY_LIMIT_BYTES, isInput: false };
+const PEER: CodecOptions = { limitBytes: PEER_MESSAGE_LIMIT_BYTES, isInput: true };
 
 /** The options of a service's requests and replies, where the replies come from an agent or a peer. */
 const OTHER_OPTIONS: Readonly<Record<string, readonly [CodecOptions, CodecOptions]>> = {
   'tepui.v1.Relay': [{ limitBytes: 2 * RELAY_CHUNK_BYTES, isInput: true }, REQUEST],
+  'tepui.peer.v1.Peer': [PEER, PEER],
+  'tepui.peer.v1.PeerKeys': [PEER, PEER],
 };
 
 /** `file` is the service's schema, below protos. */

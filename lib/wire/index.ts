@@ -22,7 +22,16 @@ export {
 } from './services/agent.js';
 export type { MessageCodec } from './codec.js';
 export { errorOf, refusalOf, type ReadConsistency, type Refusal } from './services/common.js';
-export { coordinationService, type CoordinationMethods, type ReadReply, type ReadRequest, type Stat, type TreeOperation, type WriteReply, type WriteRequest } from './services/coordination.js';
+export {
+  coordinationService,
+  type CoordinationMethods,
+  type ReadReply,
+  type ReadRequest,
+  type Stat,
+  type TreeOperation,
+  type WriteReply,
+  type WriteRequest,
+} from './services/coordination.js';
 export { FrameSplitter, type FrameVisitor } from './frames/frame-splitter.js';
 export { FrameBatch, decodeFrames, type NumberedFrame } from './frames/frames.js';
 export { framesWithLength, withLength } from './frames/frames-message.js';
@@ -119,28 +128,27 @@ export type {
 } from './services/operator-members.js';
 export {
   PEER_PROTOCOL,
+  SNAPSHOT_VERSION,
   inboundMessage,
   outboundMessage,
-  peerKeysService,
   peerService,
-  type PeerKeysMethods,
-  type Hello,
-  type Inbound,
-  type Outbound,
-  type PeerFormReply,
-  type PeerFormRequest,
-  type PeerJoinReply,
-  type PeerJoinRequest,
-  type PeerMethods,
-  type SnapshotPart,
-  type SnapshotProgress,
 } from './services/peer.js';
+export type { Hello, Inbound, Outbound, SnapshotPart, SnapshotProgress } from './generated/peer.js';
+export type * as peer from './generated/peer.js';
 export { clientDescriptors, commentedSchemas } from './protos.js';
 export type { FieldKind } from './message/layout.js';
 export { decodeMessages, encodeMessages } from './frames/raft-codec.js';
 export { fileModeText } from './mesos/file-mode.js';
 export type * as agent from './mesos/generated/agent.js';
-export { agentReply, agentRequest, volumeAnswer, volumeCall, rewriteCall, PROTOCOL_OF_REWRITES, PROTOCOL_OF_TUNNELS } from './services/relay.js';
+export {
+  agentReply,
+  agentRequest,
+  volumeAnswer,
+  volumeCall,
+  rewriteCall,
+  PROTOCOL_OF_REWRITES,
+  PROTOCOL_OF_TUNNELS,
+} from './services/relay.js';
 export { RecordIoReader, recordIo } from './mesos/record-io.js';
 export {
   schedulerService,
@@ -222,7 +230,6 @@ export { checkPassed } from './mesos/check-status.js';
 export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
 export { JOB_LABEL, SERVICE_LABEL, ownerIn } from './mesos/service-label.js';
-export { SNAPSHOT_VERSION } from './services/peer.js';
 export { required } from './message/values.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';

@@ -19,22 +19,12 @@ const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
 export type SchemaFile =
-  | 'coordination'
-  | 'operator'
-  | 'peer'
-  | 'scheduler'
-  | 'agent'
-  | 'mesos'
-  | 'executor'
-  | 'relay'
-  | 'quota'
-  | 'master';
+  'coordination' | 'operator' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
   coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
   operator: { path: 'tepui/v1/operator.proto', reading: NUMBERS },
   relay: { path: 'tepui/v1/relay.proto', reading: MESOS },
-  peer: { path: 'tepui/peer/v1/peer.proto', reading: NUMBERS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },
   master: { path: 'mesos/v1/master/master.proto', reading: MESOS },
@@ -70,7 +60,8 @@ export function messageLayout(file: SchemaFile, name: string): MessageLayout {
 /** A message of protos/tepui, or one that a file there imports. Without `file`, all of protos/tepui/v1 may be read. */
 export function ownLayout(name: string, file?: string): MessageLayout {
   const known =
-    root.lookup(name, [protobuf.Type]) ?? root.loadSync(file ?? ownFiles(), { keepCase: true }).lookupType(name);
+    root.lookup(name, [protobuf.Type]) ??
+    root.loadSync(file ?? ownFiles(), { keepCase: true }).lookupType(name);
   return layoutOf(known as Type);
 }
 

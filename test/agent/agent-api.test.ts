@@ -291,7 +291,7 @@ describe('the HTTP API of an agent with http.open', () => {
     const sandbox = { directory: fs.realpathSync(rig.sandbox('t')), volumes: [] };
     let all = '';
     for (let cursor = '', more = true; more;) {
-      const output = readOutput(sandbox, { stderr: false, cursor, tailLines: null });
+      const output = readOutput(sandbox, { stderr: false, cursor });
       ({ cursor, more } = output);
       all += Buffer.from(output.data).toString();
     }

@@ -75,7 +75,7 @@ describe('lookups of names', () => {
     const call = async (): Promise<unknown> => {
       const credentials = channelCredentials(null, false);
       const channel = new GrpcChannel(`host1.example.org:${door.port}`, { credentials });
-      const request = { clusterId: 'c' as never, voters: [] };
+      const request = { cluster_id: 'c', voters: [] };
       return channel.call(peerService.methods.form, request).finally(() => channel.close());
     };
     await Promise.all([call(), call(), call()]);

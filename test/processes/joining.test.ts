@@ -153,7 +153,7 @@ describe('a cluster of `tepui init`', function () {
       const exchange = (channel: GrpcChannel) =>
         channel.call(
           peerKeysService.methods.exchange,
-          { clusterId: '', memberId: 'm1', keys: '' },
+          { cluster_id: '', member_id: 'm1', keys: '' },
           { deadlineMs: 30_000 },
         );
       await assert.rejects(callAs(cluster.material('master', 'm1'), 5070, exchange), {

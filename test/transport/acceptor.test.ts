@@ -35,8 +35,8 @@ describe('a long message on a stream that another member dialled', () => {
     stream = new AcceptedStream(socket);
     acceptor.take(stream);
     const hello = toWire(new TestMember('m2').hello(handlers.id));
-    socket.emit('data', withLength(outboundMessage, { kind: 'hello', ...hello }));
-    let rest = withLength(outboundMessage, { kind: 'frames', value: new Uint8Array(900_000) });
+    socket.emit('data', withLength(outboundMessage, { hello }));
+    let rest = withLength(outboundMessage, { frames: new Uint8Array(900_000) });
     pulseAfter = (bytes) => {
       if (bytes > 0) socket.emit('data', rest.subarray(0, bytes));
       rest = rest.subarray(bytes);

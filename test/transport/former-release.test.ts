@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { SeededRandom } from '../../lib/base/index.js';
+import { SeededRandom, type MemberId } from '../../lib/base/index.js';
 import { toWire } from '../../lib/transport/hello.js';
 import { NetworkTransport } from '../../lib/transport/index.js';
 import { GrpcServer, serverCredentials, type TlsMaterial } from '../../lib/net/index.js';
@@ -31,11 +31,9 @@ async function formerDoor(
   server.add(peerService, {
     stream: (stream) =>
       stream.listen({
-        message: (message) => {
-          if (message.kind === 'hello')
-            stream.write({ kind: 'hello', ...toWire(member.hello(message.memberId)) });
-          else if (message.value.length > 0)
-            heard.push(...decodeFrames(message.value).map(({ kind }) => kind));
+        message: ({ hello, frames }) => {
+          if (hello) stream.write({ hello: toWire(member.hello(hello.member_id as MemberId)) });
+          else if (frames!.length > 0) heard.push(...decodeFrames(frames!).map(({ kind }) => kind));
         },
       }),
     introduce: unused,

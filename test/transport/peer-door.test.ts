@@ -10,6 +10,7 @@ import { authority, certificate } from '../support/certificates.js';
 import { resumedVersions } from '../support/resumption.js';
 import { watchSocketOptions } from '../support/socket-options.js';
 import { systemClock, systemTimers, until } from '../support/system-ports.js';
+import { toWire } from '../../lib/transport/hello.js';
 
 const QUICK = {
   ...TRANSPORT_TIMINGS,
@@ -92,7 +93,7 @@ describe('the peer door', () => {
       anonymous.close();
     });
     const { form } = peerService.methods;
-    await assert.rejects(anonymous.call(form, { clusterId: 'c' as never, voters: [] }, { deadlineMs: 2000 }));
+    await assert.rejects(anonymous.call(form, { cluster_id: 'c', voters: [] }, { deadlineMs: 2000 }));
     assert.equal(heard, 0);
   });
 
@@ -260,27 +261,8 @@ describe('the peer door', () => {
           },
         });
       });
-      const { doors, acknowledged, holds, ...hello } = new TestMember('m2').hello(null);
-      if (greet) {
-        stream.write({
-          kind: 'hello',
-          ...hello,
-          ...doors,
-          protocol: 1,
-          acknowledgedTerm: acknowledged.term,
-          acknowledgedIndex: 0,
-          generation: 0,
-          unbound: false,
-          start: '00000000',
-          acknowledgedNode: null,
-          holdsTerm: holds.term,
-          holdsIndex: holds.index,
-          damaged: holds.damaged,
-          voters: holds.voters,
-          outgoing: holds.outgoing,
-        });
-      }
-      stream.write({ kind: 'frames', value: Uint8Array.of(1, 1, 9) });
+      if (greet) stream.write({ hello: toWire(new TestMember('m2').hello(null)) });
+      stream.write({ frames: Uint8Array.of(1, 1, 9) });
       codes.push(await closed);
     }
     assert.deepEqual(codes, ['MALFORMED', 'MALFORMED']);
@@ -298,22 +280,10 @@ describe('the peer door', () => {
     const answer = new Promise((resolve) => {
       stream.listen({ message: resolve, closed: resolve });
     });
-    const { doors, acknowledged, holds, ...hello } = new TestMember('m2').hello(null);
-    const positions = {
-      acknowledgedTerm: acknowledged.term,
-      acknowledgedIndex: acknowledged.index,
-      acknowledgedNode: acknowledged.node,
-      holdsTerm: holds.term,
-      holdsIndex: holds.index,
-      damaged: holds.damaged,
-      voters: holds.voters,
-      outgoing: holds.outgoing,
-    };
-    stream.write({ kind: 'hello', ...hello, ...doors, ...positions, protocol: 2 });
+    const hello = { ...toWire(new TestMember('m2').hello(null)), protocol: 2 };
+    stream.write({ hello });
     assert.deepEqual(await answer, {
-      kind: 'refused',
-      code: 'UNSUPPORTED',
-      message: 'm2 (0.1.0) speaks peer protocol 2, this member 1',
+      refused: { code: 'UNSUPPORTED', message: 'm2 (0.1.0) speaks peer protocol 2, this member 1' },
     });
   });
 
@@ -323,23 +293,8 @@ describe('the peer door', () => {
     cleanUp.push(() => {
       channel.close();
     });
-    const { doors, acknowledged, holds, ...hello } = new TestMember('m2').hello(null);
-    const positions = {
-      acknowledgedTerm: acknowledged.term,
-      acknowledgedIndex: acknowledged.index,
-      acknowledgedNode: acknowledged.node,
-      holdsTerm: holds.term,
-      holdsIndex: holds.index,
-      damaged: holds.damaged,
-      voters: holds.voters,
-      outgoing: holds.outgoing,
-    };
-    const call = channel.call(peerService.methods.introduce, {
-      ...hello,
-      ...doors,
-      ...positions,
-      protocol: 2,
-    });
+    const hello = { ...toWire(new TestMember('m2').hello(null)), protocol: 2 };
+    const call = channel.call(peerService.methods.introduce, hello);
     await assert.rejects(call, (error: unknown) => {
       assert.ok(error instanceof TepuiError);
       assert.deepEqual(

@@ -18,6 +18,7 @@ import {
   type WriteRequest,
   type mesos,
 } from '../../lib/wire/index.js';
+import { peerService as generatedPeer } from '../../lib/wire/generated/peer-service.js';
 import { messageType } from '../../lib/wire/protos.js';
 
 const session = '00000000000000ab' as SessionId;
@@ -262,67 +263,59 @@ describe('messages that carry Mesos', () => {
 describe('messages between members', () => {
   const hello: Hello = {
     protocol: 1,
-    memberId: 'm1' as never,
-    nodeId: 'm1@0123456789abcdef' as never,
+    member_id: 'm1',
+    node_id: 'm1@0123456789abcdef',
     boot: 3,
-    clusterId: null,
+    cluster_id: '',
     release: '0.1.0',
     pid: 77,
-    http: null,
+    http: '',
     grpc: '127.0.0.1:5060',
-    zk: null,
+    zk: '',
     peer: '127.0.0.1:5070',
-    memoryBudgetBytes: 2 ** 40,
-    acknowledgedTerm: 2,
-    acknowledgedIndex: 2 ** 33,
+    memory_budget_bytes: 2 ** 40,
+    acknowledged_term: 2,
+    acknowledged_index: 2 ** 33,
     generation: 2 ** 41,
     unbound: true,
     start: '89abcdef',
-    acknowledgedNode: 'm2@0123456789abcdef' as never,
-    holdsTerm: 4,
-    holdsIndex: 2 ** 34,
+    acknowledged_node: 'm2@0123456789abcdef',
+    holds_term: 4,
+    holds_index: 2 ** 34,
     damaged: true,
-    voters: ['m1@0123456789abcdef', 'm2@0123456789abcdef'] as never,
-    outgoing: ['m3@0123456789abcdef'] as never,
+    voters: ['m1@0123456789abcdef', 'm2@0123456789abcdef'],
+    outgoing: ['m3@0123456789abcdef'],
   };
 
   it('begin with a hello', () => {
     const { request, response } = peerService.methods.stream;
-    assert.deepEqual(request.decode(request.encode({ kind: 'hello', ...hello })), {
-      kind: 'hello',
-      ...hello,
-    });
-    assert.deepEqual(response.decode(response.encode({ kind: 'hello', ...hello })), {
-      kind: 'hello',
-      ...hello,
-    });
+    assert.deepEqual(request.decode(request.encode({ hello })), { hello });
+    assert.deepEqual(response.decode(response.encode({ hello })), { hello });
   });
 
   it('carry frames in the same bytes as the schema would', () => {
-    const general = messageType('peer', 'tepui.peer.v1.Outbound');
+    const general = generatedPeer.methods.stream.request;
     const { request } = peerService.methods.stream;
     for (const size of [0, 1, 127, 128, 16_383, 16_384, 3 << 20]) {
       const value = new Uint8Array(size).fill(7);
-      const bytes = request.encode({ kind: 'frames', value });
-      assert.ok(bytes.equals(general.serialize({ frames: value })), `${size} bytes`);
+      const bytes = request.encode({ frames: value });
+      assert.ok(bytes.equals(general.encode({ frames: value })), `${size} bytes`);
       const read = request.decode(bytes);
-      assert.ok(read.kind === 'frames' && Buffer.compare(read.value, value) === 0, `${size} bytes`);
+      assert.ok(read.frames && Buffer.compare(read.frames, value) === 0, `${size} bytes`);
     }
   });
 
   it('are read by the schema when a member writes frames in another way', () => {
     const twice = Buffer.from('120101120102', 'hex');
     const read = peerService.methods.stream.request.decode(twice);
-    assert.ok(read.kind === 'frames' && read.value.length === 1 && read.value[0] === 2);
+    assert.ok(read.frames?.length === 1 && read.frames[0] === 2);
   });
 
-  it('tell the last chunk of a snapshot from the others', () => {
+  it('carry a chunk of a snapshot with a checksum of four bytes', () => {
     const codec = peerService.methods.sendSnapshot.request;
-    for (const last of [null, { digest: '00000000000000ff', records: 3 }]) {
-      const part = { kind: 'chunk', number: 4, bytes: Uint8Array.of(9), crc: 0xfffffffe, last } as const;
-      const read = codec.decode(codec.encode(part));
-      assert.ok(read.kind === 'chunk');
-      assert.deepEqual({ ...read, bytes: [...read.bytes] }, { ...part, bytes: [9] });
-    }
+    const chunk = { number: 4, bytes: Buffer.of(9), crc: 0xfffffffe, last: true, digest: 'f', records: 3 };
+    const bytes = codec.encode({ chunk });
+    assert.equal(bytes.toString('hex'), '121108041201091dfeffffff20012a01663003');
+    assert.deepEqual(codec.decode(bytes), { chunk });
   });
 });

@@ -36,7 +36,7 @@ export class KeyExchange implements KeyPeers {
     if (peer?.connected !== true || address === null) throw new TepuiError('UNREACHABLE', 'not connected');
     const channel = new GrpcChannel(address, { credentials: security });
     try {
-      const request = { clusterId: clusterId ?? '', memberId: self.memberId, keys: formatKeySet(keys) };
+      const request = { cluster_id: clusterId ?? '', member_id: self.memberId, keys: formatKeySet(keys) };
       const reply = await channel.call(peerKeysService.methods.exchange, request, {
         deadlineMs: EXCHANGE_MS,
       });
@@ -48,14 +48,14 @@ export class KeyExchange implements KeyPeers {
 
   handlers(ring: KeyRing): Handlers<PeerKeysMethods> {
     return {
-      exchange: async ({ clusterId, memberId, keys }, { certificate }) => {
+      exchange: async ({ cluster_id, member_id, keys }, { certificate }) => {
         const own = this.options.replica().status();
-        const caller = (identityOf(certificate)?.name ?? memberId) as MemberId;
-        if (clusterId !== own.clusterId || !this.members().others.includes(caller)) {
+        const caller = (identityOf(certificate)?.name ?? member_id) as MemberId;
+        if (cluster_id !== own.clusterId || !this.members().others.includes(caller)) {
           throw new TepuiError('FOREIGN_MEMBER', `${caller} is not a master of this cluster`);
         }
         const all = ring.add(parseKeySet(keys, `the keys of ${caller}`));
-        return { clusterId, memberId: own.self.memberId, keys: formatKeySet(all) };
+        return { cluster_id, member_id: own.self.memberId, keys: formatKeySet(all) };
       },
     };
   }

@@ -1,7 +1,7 @@
 import { takeFront } from '../../base/index.js';
 import { checkSize, type MessageCodec } from '../codec.js';
 import { PEER_MESSAGE_LIMIT_BYTES } from '../limits.js';
-import type { Outbound } from '../services/peer.js';
+import type { Outbound } from '../generated/peer.js';
 
 /** Field 2 with a length: how `Outbound.frames` begins, whatever its content. */
 const FRAMES_TAG = (2 << 3) | 2;
@@ -14,12 +14,12 @@ const LENGTH_BYTES = 4;
  */
 export function framesFirst(general: MessageCodec<Outbound>): MessageCodec<Outbound> {
   return {
-    encode: (value) => (value.kind === 'frames' ? encodeFrames(value.value, 0) : general.encode(value)),
+    encode: (value) => (value.frames ? encodeFrames(value.frames, 0) : general.encode(value)),
     decode(bytes) {
       if (bytes[0] !== FRAMES_TAG) return general.decode(bytes);
       checkSize('tepui.peer.v1.Outbound', bytes.length, PEER_MESSAGE_LIMIT_BYTES);
-      const value = framesOf(bytes);
-      return value === null ? general.decode(bytes) : { kind: 'frames', value };
+      const frames = framesOf(bytes);
+      return frames === null ? general.decode(bytes) : { frames };
     },
   };
 }

@@ -121,6 +121,7 @@ class JsonReader {
         return asDouble(json);
       case 'int32':
       case 'sint32':
+      case 'fixed32':
       case 'uint32':
         return asInteger(field.kind, json);
       case 'int64':

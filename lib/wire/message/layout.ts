@@ -14,6 +14,7 @@ const WIRE_TYPES = {
   bytes: 2,
   message: 2,
   float: 5,
+  fixed32: 5,
 } as const;
 
 /** The protobuf types that our schemas use. */

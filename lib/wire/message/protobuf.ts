@@ -279,6 +279,8 @@ function writeValue(field: FieldLayout, value: unknown, writer: Writer, depth: n
     case 'double':
     case 'float':
       return writer[field.kind](asDouble(value));
+    case 'fixed32':
+      return writer.fixed32(asInteger(field.kind, value) as number);
     case 'sint32':
       return writer.sint32(asInteger(field.kind, value) as number);
     case 'int32':

@@ -95,11 +95,12 @@ export function asDouble(value: unknown): number {
   throw expected('a number', value);
 }
 
-type IntegerKind = 'int32' | 'sint32' | 'uint32' | 'int64' | 'uint64';
+type IntegerKind = 'int32' | 'sint32' | 'fixed32' | 'uint32' | 'int64' | 'uint64';
 
 const RANGES = {
   int32: [-(2n ** 31n), 2n ** 31n - 1n],
   sint32: [-(2n ** 31n), 2n ** 31n - 1n],
+  fixed32: [0n, 2n ** 32n - 1n],
   uint32: [0n, 2n ** 32n - 1n],
   int64: [-(2n ** 63n), 2n ** 63n - 1n],
   uint64: [0n, 2n ** 64n - 1n],

@@ -65,6 +65,12 @@ export class Writer {
     return this;
   }
 
+  fixed32(value: number): this {
+    this.reserve(4);
+    this.at = this.buffer.writeUInt32LE(value, this.at);
+    return this;
+  }
+
   string(text: string): this {
     if (text.length < SHORT && this.shortAscii(text)) return this;
     const size = Buffer.byteLength(text);

@@ -5,7 +5,7 @@ import type { FieldKind } from '../../../wire/index.js';
 
 export type Schema = Readonly<Record<string, unknown>>;
 
-const SCALARS: Readonly<Record<Exclude<FieldKind, 'enum' | 'message'>, Schema>> = {
+const SCALARS: Readonly<Record<Exclude<FieldKind, 'enum' | 'message' | 'fixed32'>, Schema>> = {
   int32: { type: 'integer', format: 'int32' },
   sint32: { type: 'integer', format: 'int32' },
   uint32: { type: 'integer', format: 'int64', minimum: 0, maximum: 2 ** 32 - 1 },
