@@ -29,7 +29,7 @@ export async function encodeInSlices({ path, response }: AnyMethod, reply: unkno
 export function withSlicedReplies(served: ServedService): ServedService {
   const handlers = Object.entries(served.service.methods).map(([key, method]) => {
     const handler = served.handlers[key] as (request: unknown, caller: Caller) => Promise<unknown>;
-    if (method.shape !== 'unary' || served.service.name === 'tepui.v1.Operator') return [key, handler];
+    if (method.shape !== 'unary') return [key, handler];
     const encoding = async (request: unknown, caller: Caller): Promise<EncodedMessage> =>
       encodeInSlices(method, await handler(request, caller));
     return [key, takingSameAs(handler, encoding)];

@@ -24,25 +24,17 @@ import {
   type Machine,
   type TaskView,
 } from '../state/index.js';
-import { agentInfoExtension } from '../wire/index.js';
-import type {
-  AgentSummary,
-  FrameworkSummary,
-  Listing,
-  NamedAmount,
-  NonScalarResource,
-  TaskSummary,
-} from '../wire/index.js';
+import { agentInfoExtension, type Listing, type api } from '../wire/index.js';
 
 const ALWAYS_LISTED = ['cpus', 'mem', 'disk'];
 
 /** Resources in the units of people: processors, and megabytes of memory and disk. */
-export function amounts(resources: Resources): NamedAmount[] {
+export function amounts(resources: Resources): api.Resource[] {
   const names = new Set([...ALWAYS_LISTED, ...quantities(resources).map(({ name }) => name)]);
   return [...names].map((name) => ({ name, value: quantityOf(resources, name) / 1000 }));
 }
 
-function nonScalar(resources: Resources): NonScalarResource[] {
+function nonScalar(resources: Resources): api.NonScalarResource[] {
   // One entry for each name, whatever is reserved.
   const merged = normalize(resources.map(({ name, amount }) => makeResource(name, amount)));
   return merged.flatMap(({ name, amount }) =>
@@ -69,7 +61,7 @@ function isHeld({ member, stream }: Connection, boots: MemberBoots): boolean {
 /** Agents below this protocol all call themselves 0.1.0. */
 const PROTOCOL_OF_RELEASES = 2;
 
-type Build = Pick<AgentSummary, 'release' | 'protocol'>;
+type Build = Pick<api.AgentSummary, 'release' | 'protocol'>;
 
 /** An earlier master records no release, and the protocol only from command level 12, which has no `amounts`. */
 function inferBuild({ protocol, amounts: scalars }: AgentView): Build {
@@ -92,7 +84,7 @@ function modeOf(machine: Machine, { agentId, mode }: AgentView): string {
   return mode.kind === 'active' && isUnhealthy(machine, agentId) ? 'unhealthy' : mode.kind;
 }
 
-export function summarizeAgent(machine: Machine, agent: AgentView, boots: MemberBoots): AgentSummary {
+export function summarizeAgent(machine: Machine, agent: AgentView, boots: MemberBoots): api.AgentSummary {
   const { agentId, hostname, status, resources } = agent;
   const held = status.kind === 'connected' && isHeld(status.connection, boots);
   const state = held ? 'registered' : status.kind === 'connected' ? 'disconnected' : status.kind;
@@ -107,13 +99,13 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
     mode: modeOf(machine, agent),
     total: amounts(resources),
     used: amounts(used),
-    totalNonScalar: nonScalar(resources),
-    usedNonScalar: nonScalar(used),
-    notEnforced: notEnforcedOn(agent, recorded.enforced),
+    total_non_scalar: nonScalar(resources),
+    used_non_scalar: nonScalar(used),
+    not_enforced: notEnforcedOn(agent, recorded.enforced),
     warnings:
       status.kind === 'removed' ? [] : [...shortages(used, resources), ...healthWarnings(machine, agentId)],
     tasks: machine.tasks.countOfAgent(agentId),
-    http: null,
+    http: '',
     master: held ? memberOf(status.connection.member) : '',
     release,
     protocol,
@@ -123,7 +115,7 @@ export function summarizeAgent(machine: Machine, agent: AgentView, boots: Member
 /** Converts each agent as it is when it is read, unless it is removed. */
 export function summarizeAgents<Item>(
   replica: Replica,
-  convert: (summary: AgentSummary, agent: AgentView) => Item,
+  convert: (summary: api.AgentSummary, agent: AgentView) => Item,
   ids: readonly AgentId[] = replica.machine.agents.list().map(({ agentId }) => agentId),
 ): Listing<Item> {
   const boots = bootsOf(replica.status());
@@ -145,7 +137,7 @@ export function summarizeFramework(
   machine: Machine,
   framework: FrameworkView,
   access: Access,
-): FrameworkSummary {
+): api.FrameworkSummary {
   const { frameworkId, name, status, failoverTimeoutMs } = framework;
   const { roles, allocated, tasks } = visibleShare(access, machine, framework);
   const used = allocated.reduce((sum, one) => add(sum, one), NO_RESOURCES);
@@ -155,25 +147,25 @@ export function summarizeFramework(
     state: FRAMEWORK_STATES[status.kind],
     roles,
     used: amounts(used),
-    activeTasks: tasks,
-    failoverTimeoutMs,
+    active_tasks: tasks,
+    failover_timeout_ms: failoverTimeoutMs,
     master: status.kind === 'connected' ? memberOf(status.connection.member) : '',
   };
 }
 
-export function summarizeTask(task: TaskView): TaskSummary {
+export function summarizeTask(task: TaskView): api.TaskSummary {
   return {
     id: task.taskId,
     name: task.name,
-    frameworkId: task.frameworkId,
-    agentId: task.agentId,
+    framework_id: task.frameworkId,
+    agent_id: task.agentId,
     state: taskStateName(task.state),
     reason: task.reason < 0 ? '' : String(task.reason),
     message: task.message,
     resources: amounts(task.resources),
-    nonScalar: nonScalar(task.resources),
-    unacknowledgedUpdates: task.pendingUpdates,
-    launchedIndex: task.launchedRevision,
-    launchedAtMs: task.launchedMs,
+    non_scalar: nonScalar(task.resources),
+    unacknowledged_updates: task.pendingUpdates,
+    launched_index: task.launchedRevision,
+    launched_at_ms: task.launchedMs,
   };
 }

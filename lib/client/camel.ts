@@ -6,11 +6,21 @@ export type Camel<T> = T extends readonly (infer Item)[]
     ? { readonly [K in keyof T as CamelKey<K>]: Camel<T[K]> }
     : T;
 
+/** A list of 100,000 tasks has few different keys. */
+const spellings = new Map<string, string>();
+
+function rename(key: string): string {
+  let spelling = spellings.get(key);
+  if (spelling === undefined)
+    spellings.set(key, (spelling = key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase())));
+  return spelling;
+}
+
 /** A generated message with the SDK's spelling of its keys. */
 export function camel<T>(value: T): Camel<T> {
   if (Array.isArray(value)) return value.map(camel) as Camel<T>;
   if (typeof value !== 'object' || value === null) return value as Camel<T>;
-  const rename = (key: string): string =>
-    key.replaceAll(/_(.)/g, (_, letter: string) => letter.toUpperCase());
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [rename(key), camel(one)])) as Camel<T>;
+  const renamed: Record<string, unknown> = {};
+  for (const key of Object.keys(value)) renamed[rename(key)] = camel(value[key as keyof T]);
+  return renamed as Camel<T>;
 }

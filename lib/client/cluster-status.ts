@@ -1,7 +1,7 @@
 import { TepuiError, type Clock } from '../base/index.js';
 import { asTepuiError } from '../net/index.js';
-import type { Alarm, MemberStatus, Restored, StatusReply } from '../wire/index.js';
 import type { MemberDoors } from './member-doors.js';
+import type { Alarm, MemberStatus, Restored, StatusReply } from './operator-replies.js';
 import { isDenial } from './refusals.js';
 
 /** The whole group as its members tell, each for itself. */

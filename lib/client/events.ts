@@ -1,7 +1,8 @@
 import { TepuiError } from '../base/index.js';
-import type { OperatorEvent } from '../wire/index.js';
+import { operatorService, unknownMember, type api } from '../wire/index.js';
 import type { Endpoints } from './endpoints.js';
 import { Link } from './link.js';
+import { toOperatorEvent, type OperatorEvent } from './operator-replies.js';
 import { isDenial } from './refusals.js';
 import type { World } from './system/index.js';
 
@@ -22,7 +23,7 @@ const SILENCE_MS = 15_000;
  * between them: so the stream resumes before the last index, and leaves out what has come of it.
  */
 export class EventFeed {
-  private readonly link: Link<'events'>;
+  private readonly link: Link<'generated'>;
   private readonly handlers: EventHandlers;
   private readonly members: number;
   private lastIndex: number;
@@ -37,11 +38,14 @@ export class EventFeed {
     this.handlers = handlers;
     this.members = endpoints.addresses.length;
     this.lastIndex = afterIndex;
-    this.link = new Link('events', endpoints, world, {
+    this.link = new Link('generated', endpoints, world, {
       opened: (stream) => {
-        stream.write({ afterIndex: this.resumeAfter() });
+        stream.write({
+          method: operatorService.methods.events,
+          request: { after_index: this.resumeAfter() },
+        });
       },
-      message: (event) => this.receive(event),
+      message: (reply) => this.receive(toOperatorEvent(reply as api.OperatorEvent)),
       drained: () => undefined,
       lost: (error) => this.lost(error),
       silenceMs: () => SILENCE_MS,
@@ -62,7 +66,8 @@ export class EventFeed {
     return this.subjects === null || this.lastIndex <= 1 ? this.lastIndex : this.lastIndex - 1;
   }
 
-  private receive(event: OperatorEvent): void {
+  private receive(event: OperatorEvent | null): void {
+    if (event === null) return this.lost(unknownMember('event'));
     this.link.serving();
     this.without = 0;
     if (event.event.kind === 'heartbeat') this.passed(event.index);

@@ -1,13 +1,6 @@
 import { TepuiError } from '../base/index.js';
 import { BATCH_HEADER, type ClientStream, type GrpcChannel } from '../net/index.js';
-import {
-  agentService,
-  coordinationService,
-  operatorService,
-  schedulerService,
-  type Bidi,
-  type ServerStreaming,
-} from '../wire/index.js';
+import { agentService, coordinationService, schedulerService, type Bidi } from '../wire/index.js';
 import type { DoorStream, StreamHandlers } from './door.js';
 import type { StreamTypes } from './messages.js';
 
@@ -32,11 +25,6 @@ export function openGrpcStream<M extends keyof StreamTypes>(
       const addressed = first as StreamTypes['generated']['request'];
       return channel.subscribe(addressed.method, addressed.request);
     });
-  } else if (method in SERVER_STREAMS) {
-    const exchange = SERVER_STREAMS[method as ServerStreamName];
-    stream.beginAtFirstWrite((request) =>
-      channel.subscribe(exchange as ServerStreaming<Request, Reply>, request),
-    );
   } else {
     const bidi: unknown = BIDI_METHODS[method as BidiName];
     const metadata = method === 'scheduler' ? { [BATCH_HEADER]: '1' } : {};
@@ -45,13 +33,7 @@ export function openGrpcStream<M extends keyof StreamTypes>(
   return stream;
 }
 
-type ServerStreamName = 'events' | 'saveSnapshot';
-type BidiName = Exclude<keyof StreamTypes, ServerStreamName | 'generated'>;
-
-const SERVER_STREAMS: Record<ServerStreamName, unknown> = {
-  events: operatorService.methods.events,
-  saveSnapshot: operatorService.methods.saveSnapshot,
-};
+type BidiName = Exclude<keyof StreamTypes, 'generated'>;
 
 const BIDI_METHODS: Record<BidiName, unknown> = {
   scheduler: schedulerService.methods.connect,

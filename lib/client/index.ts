@@ -1,29 +1,6 @@
 /** The SDK: what `import … from 'tepui'` offers. */
 export { CATALOGUE, TepuiError, isErrorCode, type Certainty, type ErrorCode } from '../base/index.js';
-export type {
-  AgentSummary,
-  Alarm,
-  Restored,
-  RestoreReply,
-  RestoreStep,
-  WireSnapshotFacts,
-  FrameworkSummary,
-  ListReply,
-  MemberRole,
-  Interruptions,
-  MemberStatus,
-  NamedAmount,
-  NonScalarResource,
-  OperatorEvent,
-  Quantities,
-  ReadConsistency,
-  Stat,
-  TaskSummary,
-  ChangeMembersReply,
-  ChangeMembersRequest,
-  TransferLeadershipReply,
-  master,
-} from '../wire/index.js';
+export type { Quantities, ReadConsistency, Stat, master } from '../wire/index.js';
 export type {
   EstimatedContainer,
   Estimator,
@@ -59,6 +36,25 @@ export type {
   TaskStatus,
 } from './mesos.js';
 export { Operator, type ListOptions, type ListTasksOptions, type OperatorOptions } from './operator.js';
+export type {
+  AgentSummary,
+  Alarm,
+  ChangeMembersReply,
+  FrameworkSummary,
+  Interruptions,
+  ListReply,
+  MemberRole,
+  MemberStatus,
+  NamedAmount,
+  NonScalarResource,
+  OperatorEvent,
+  Restored,
+  RestoreReply,
+  TaskSummary,
+  TransferLeadershipReply,
+  WireSnapshotFacts,
+} from './operator-replies.js';
+export type { ChangeMembersRequest, RestoreStep } from './operator-requests.js';
 export type { SubscriptionHandlers } from './operator-subscription.js';
 export type { JobInput, JobSpec, ServiceInput, ServiceSpec, Spec } from '../spec/index.js';
 export type {

@@ -1,6 +1,7 @@
 import { asTepuiError } from '../net/index.js';
-import { operatorService, type StatusReply } from '../wire/index.js';
+import { operatorService } from '../wire/index.js';
 import type { Dial, Door } from './door.js';
+import { toStatusReply, type StatusReply } from './operator-replies.js';
 
 /**
  * Connections over which members are asked about themselves. Whoever watches a group asks several times a second, so one
@@ -49,7 +50,7 @@ export class MemberDoors {
 
   private async ask(door: Door, timeoutMs: number): Promise<StatusReply> {
     try {
-      const reply = await door.call(operatorService.methods.status, {}, timeoutMs);
+      const reply = toStatusReply(await door.call(operatorService.methods.status, {}, timeoutMs));
       this.keep(door);
       return reply;
     } catch (error) {

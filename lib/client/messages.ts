@@ -1,15 +1,11 @@
 import type {
   AgentMessage,
-  EventsRequest,
   MasterMessage,
-  OperatorEvent,
   ReadReply,
   ReadRequest,
-  SaveSnapshotRequest,
   SchedulerReply,
   SchedulerRequest,
   ServerStreaming,
-  SnapshotData,
   WriteReply,
   WriteRequest,
 } from '../wire/index.js';
@@ -25,13 +21,11 @@ interface Addressed {
   readonly request: unknown;
 }
 
-/** Streams. Those of `generated`, `events`, and `saveSnapshot` take one request, their first. */
+/** Streams in both directions by their names, and any server stream as `generated`. */
 export interface StreamTypes {
   readonly generated: Exchange<Addressed, unknown>;
   readonly scheduler: Exchange<SchedulerRequest, SchedulerReply>;
   readonly agent: Exchange<AgentMessage, MasterMessage>;
   readonly write: Exchange<WriteRequest, WriteReply>;
   readonly read: Exchange<ReadRequest, ReadReply>;
-  readonly events: Exchange<EventsRequest, OperatorEvent>;
-  readonly saveSnapshot: Exchange<SaveSnapshotRequest, SnapshotData>;
 }

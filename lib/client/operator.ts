@@ -3,23 +3,13 @@ import {
   operatorService,
   relayService,
   type agent,
-  type AgentSummary,
-  type FrameworkSummary,
   type Given,
-  type ListReply,
   type ReadConsistency,
-  type RestoreReply,
-  type RestoreStep,
   type ServerStreaming,
-  type TaskSummary,
   type Unary,
-  type ChangeMembersReply,
-  type ChangeMembersRequest,
-  type TransferLeadershipReply,
   type master,
 } from '../wire/index.js';
-import { TepuiError, randomHex, type ErrorCode } from '../base/index.js';
-import type { AgentId, FrameworkId, MemberId, TaskId } from '../base/index.js';
+import { TepuiError, randomHex, type ErrorCode, type MemberId } from '../base/index.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
 import { checkAddresses, systemPorts, type ConnectionOptions, type Ports } from './connection.js';
 import type { Door } from './door.js';
@@ -33,6 +23,25 @@ import { Jobs } from './jobs.js';
 import { Logs } from './logs/logs.js';
 import { MemberDoors } from './member-doors.js';
 import { asTepuiError } from '../net/index.js';
+import {
+  toAgentSummary,
+  toChangeMembersReply,
+  released,
+  type AgentSummary,
+  type ChangeMembersReply,
+  type FrameworkSummary,
+  type ListReply,
+  type RestoreReply,
+  type TaskSummary,
+  type TransferLeadershipReply,
+} from './operator-replies.js';
+import {
+  changeMembersRequest,
+  restoreRequest,
+  wholeMs,
+  type ChangeMembersRequest,
+  type RestoreStep,
+} from './operator-requests.js';
 import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
 import { isRepeatable, memberAnswered } from './refusals.js';
 import { Services } from './services.js';
@@ -128,37 +137,39 @@ export class Operator {
     }
   }
 
-  agents({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<AgentSummary>> {
-    return this.ask(methods.listAgents, { consistency }, true);
+  async agents({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<AgentSummary>> {
+    const { index, items } = await this.ask(methods.listAgents, { consistency }, true);
+    return { index, items: items.map(toAgentSummary) };
   }
 
-  frameworks({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<FrameworkSummary>> {
-    return this.ask(methods.listFrameworks, { consistency }, true);
+  async frameworks({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<FrameworkSummary>> {
+    return released(await this.ask(methods.listFrameworks, { consistency }, true));
   }
 
-  tasks(options: ListTasksOptions = {}): Promise<ListReply<TaskSummary>> {
-    const request = {
-      consistency: options.consistency ?? 'LINEARIZABLE',
-      frameworkId: (options.frameworkId ?? null) as FrameworkId | null,
-      agentId: (options.agentId ?? null) as AgentId | null,
-      completed: options.completed ?? false,
-    };
-    return this.ask(methods.listTasks, request, true);
+  async tasks({ consistency, frameworkId, agentId, completed }: ListTasksOptions = {}): Promise<
+    ListReply<TaskSummary>
+  > {
+    const request = { consistency, framework_id: frameworkId, agent_id: agentId, completed };
+    return released(await this.ask(methods.listTasks, request, true));
   }
 
   /** `graceMs`: time between SIGTERM and SIGKILL; default: the task's own. */
-  killTask(frameworkId: string, taskId: string, graceMs?: number): Promise<{ readonly index: number }> {
-    const ids = { frameworkId: frameworkId as FrameworkId, taskId: taskId as TaskId };
-    return this.ask(methods.killTask, { ...ids, graceMs: graceMs ?? 0 }, false);
+  async killTask(frameworkId: string, taskId: string, graceMs?: number): Promise<{ readonly index: number }> {
+    const request = {
+      framework_id: frameworkId,
+      task_id: taskId,
+      grace_ms: wholeMs('graceMs', graceMs ?? 0),
+    };
+    return await this.ask(methods.killTask, request, false);
   }
 
   teardownFramework(frameworkId: string): Promise<{ readonly index: number }> {
-    return this.ask(methods.teardownFramework, { frameworkId: frameworkId as FrameworkId }, false);
+    return this.ask(methods.teardownFramework, { framework_id: frameworkId }, false);
   }
 
   /** The agent is gone for good: its tasks end, and what it had is forgotten. */
   removeAgent(agentId: string): Promise<{ readonly index: number }> {
-    return this.ask(methods.removeAgent, { agentId: agentId as AgentId }, false);
+    return this.ask(methods.removeAgent, { agent_id: agentId }, false);
   }
 
   /** Any call of Mesos's operator API but SUBSCRIBE. A change resolves with null once it is committed. */
@@ -200,14 +211,18 @@ export class Operator {
 
   /** Who is in the group, and what it does about that by itself. Resolves when the change is committed. */
   async changeMembers(change: ChangeMembersRequest): Promise<ChangeMembersReply> {
-    if (change.kind === 'show') return this.ask(methods.changeMembers, change, true);
+    const request = changeMembersRequest(change);
+    if (change.kind === 'show')
+      return toChangeMembersReply(await this.ask(methods.changeMembers, request, true));
     const { clock } = this.ports.world;
     const deadlineAt = clock.monotonicMs() + this.timeoutMs;
     // Each is harmless to repeat. A member that was removed cannot tell that it was: another one can.
     for (let lost = false; ;) {
       try {
         const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
-        return await this.ask(methods.changeMembers, change, false, Math.min(leftMs, CHANGE_TIMEOUT_MS));
+        return toChangeMembersReply(
+          await this.ask(methods.changeMembers, request, false, Math.min(leftMs, CHANGE_TIMEOUT_MS)),
+        );
       } catch (cause) {
         const error = asTepuiError(cause);
         lost ||= error.certainty === 'unknown';
@@ -219,7 +234,7 @@ export class Operator {
         await this.pause(CHANGE_RETRY_MS);
       }
     }
-    const now = await this.ask(methods.changeMembers, { kind: 'show', value: true }, true);
+    const now = await this.changeMembers({ kind: 'show', value: true });
     // It may as well be the successor that nobody knows.
     if (
       change.kind === 'replace' &&
@@ -237,7 +252,7 @@ export class Operator {
    */
   async restoreStep(restore: string, step: RestoreStep): Promise<RestoreReply> {
     try {
-      return await this.ask(methods.restore, { restore, step }, true);
+      return await this.ask(methods.restore, restoreRequest(restore, step), true);
     } catch (cause) {
       const error = asTepuiError(cause);
       if (step.kind !== 'commit' || REFUSED_RESTORE.has(error.code)) throw error;
@@ -283,8 +298,9 @@ export class Operator {
   }
 
   /** Without `to`: to the most up-to-date voter. */
-  transferLeadership(to?: string): Promise<TransferLeadershipReply> {
-    return this.ask(methods.transferLeadership, { to: (to ?? null) as MemberId | null }, false);
+  async transferLeadership(to?: string): Promise<TransferLeadershipReply> {
+    const { leader, term } = await this.ask(methods.transferLeadership, { to }, false);
+    return { leader: (leader as MemberId) || null, term };
   }
 
   /**

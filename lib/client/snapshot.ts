@@ -1,5 +1,5 @@
 import { TepuiError, formatDuration, type TimerHandle } from '../base/index.js';
-import type { SaveSnapshotRequest } from '../wire/index.js';
+import { operatorService, type api } from '../wire/index.js';
 import type { Door } from './door.js';
 import type { World } from './system/index.js';
 
@@ -17,7 +17,7 @@ const SILENCE_MS = 45_000;
 export function receiveSnapshot(
   door: Door,
   { timers }: World,
-  request: SaveSnapshotRequest,
+  request: api.SaveSnapshotRequest,
   sink: SnapshotSink,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -29,8 +29,9 @@ export function receiveSnapshot(
         fail(new TepuiError('UNREACHABLE', `${door.address}: ${reason}`, { fields: { reason } }));
       });
     };
-    const stream = door.open('saveSnapshot', {
-      message: ({ data, last }) => {
+    const stream = door.open('generated', {
+      message: (reply) => {
+        const { data, last } = reply as api.SnapshotData;
         watch();
         try {
           sink.data(data);
@@ -51,6 +52,6 @@ export function receiveSnapshot(
       reject(error instanceof Error ? error : new Error(String(error)));
     };
     watch();
-    stream.write(request);
+    stream.write({ method: operatorService.methods.saveSnapshot, request });
   });
 }

@@ -86,47 +86,6 @@ export type {
 } from './module-types.js';
 export type { Bidi, Method, ServerStreaming, Service, Shape, Unary } from './methods.js';
 export {
-  operatorService,
-  type AgentSummary,
-  type ChangeReply,
-  type EventsRequest,
-  type FrameworkSummary,
-  type KillTaskRequest,
-  type ListReply,
-  type ListRequest,
-  type ListTasksRequest,
-  type NamedAmount,
-  type NonScalarResource,
-  type OperatorEvent,
-  type OperatorMethods,
-  type RemoveAgentRequest,
-  type SaveSnapshotRequest,
-  type SnapshotData,
-  type TaskSummary,
-  type TeardownFrameworkRequest,
-} from './services/operator.js';
-export type {
-  MemberRole,
-  Alarm,
-  Interruptions,
-  MemberStatus,
-  StatusReply,
-} from './services/operator-status.js';
-export type {
-  Restored,
-  RestoreReply,
-  RestoreRequest,
-  RestoreStep,
-  SnapshotRecord,
-  WireSnapshotFacts,
-} from './services/operator-restores.js';
-export type {
-  ChangeMembersReply,
-  ChangeMembersRequest,
-  TransferLeadershipReply,
-  TransferLeadershipRequest,
-} from './services/operator-members.js';
-export {
   PEER_PROTOCOL,
   SNAPSHOT_VERSION,
   inboundMessage,
@@ -230,7 +189,7 @@ export { checkPassed } from './mesos/check-status.js';
 export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
 export { JOB_LABEL, SERVICE_LABEL, ownerIn } from './mesos/service-label.js';
-export { required } from './message/values.js';
+export { required, unknownMember } from './message/values.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';
 export {

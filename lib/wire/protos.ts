@@ -19,11 +19,10 @@ const NUMBERS: IConversionOptions = { longs: Number, enums: String, oneofs: true
 const MESOS: IConversionOptions = { ...NUMBERS, longs: String };
 
 export type SchemaFile =
-  'coordination' | 'operator' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
+  'coordination' | 'scheduler' | 'agent' | 'mesos' | 'executor' | 'relay' | 'quota' | 'master';
 
 const FILES: Readonly<Record<SchemaFile, { readonly path: string; readonly reading: IConversionOptions }>> = {
   coordination: { path: 'tepui/v1/coordination.proto', reading: NUMBERS },
-  operator: { path: 'tepui/v1/operator.proto', reading: NUMBERS },
   relay: { path: 'tepui/v1/relay.proto', reading: MESOS },
   scheduler: { path: 'tepui/v1/scheduler.proto', reading: MESOS },
   agent: { path: 'tepui/v1/agent.proto', reading: MESOS },

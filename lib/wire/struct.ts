@@ -1,3 +1,4 @@
+// The parts of the hand-written codecs, which only hot methods have. See CONTRIBUTING.md.
 import { MalformedError, assert } from '../base/index.js';
 import { unknownMember, unknownValue } from './message/values.js';
 
@@ -87,12 +88,11 @@ export const uint64OrNull: FieldCodec<number | null> = {
 
 /** 32-bit integers of every kind. */
 export const int32: FieldCodec<number> = scalar(0, (value) => value as number);
-export const double: FieldCodec<number> = scalar(0, (value) => value as number);
 export const bool: FieldCodec<boolean> = scalar(false, (value) => value as boolean);
 export const text: FieldCodec<string> = scalar('', (value) => value as string);
 
 /** The empty string on the wire means null here. */
-export const textOrNull: FieldCodec<string | null> = {
+const textOrNull: FieldCodec<string | null> = {
   read: (raw, name) => text.read(raw, name) || null,
   write: (raw, name, value) => text.write(raw, name, value ?? ''),
 };

@@ -1,22 +1,15 @@
 import assert from 'node:assert/strict';
-import {
-  TepuiError,
-  type AgentId,
-  type FrameworkId,
-  type MemberId,
-  type NodeId,
-  type TaskId,
-} from '../../lib/base/index.js';
+import { TepuiError, type AgentId, type MemberId, type NodeId } from '../../lib/base/index.js';
 import { TASK_STATE } from '../../lib/state/index.js';
-import { operatorService, type OperatorEvent, type SnapshotData } from '../../lib/wire/index.js';
+import { operatorService, type api } from '../../lib/wire/index.js';
 import type { ReplicaStatus } from '../../lib/replica/index.js';
 import { DoorWorld, Received } from './door-world.js';
 
 const { methods } = operatorService;
 const EVERYTHING = {
   consistency: 'LINEARIZABLE',
-  frameworkId: null,
-  agentId: null,
+  framework_id: '',
+  agent_id: '',
   completed: false,
 } as const;
 
@@ -34,23 +27,16 @@ describe('the operator door', () => {
   afterEach(() => world.close());
 
   function follow(afterIndex: number) {
-    const stream = world.client.subscribe(methods.events, { afterIndex });
-    return { stream, received: new Received<OperatorEvent>(stream) };
+    const stream = world.client.subscribe(methods.events, { after_index: afterIndex });
+    return { stream, received: new Received<api.OperatorEvent>(stream) };
   }
 
   /** Events that say something, in words. */
-  function told(events: readonly OperatorEvent[]): string[] {
-    return events.flatMap(({ event }) => {
-      switch (event.kind) {
-        case 'heartbeat':
-          return [];
-        case 'agentChanged':
-          return `${event.kind} ${event.name} ${event.state}`;
-        case 'taskChanged':
-          return `${event.kind} ${event.id}`;
-        default:
-          return event.kind;
-      }
+  function told(events: readonly api.OperatorEvent[]): string[] {
+    return events.flatMap(({ index: _, ...event }) => {
+      if (event.agent_changed) return `agentChanged ${event.agent_changed.name} ${event.agent_changed.state}`;
+      if (event.task_changed) return `taskChanged ${event.task_changed.id}`;
+      return event.heartbeat ? [] : Object.keys(event);
     });
   }
 
@@ -69,8 +55,8 @@ describe('the operator door', () => {
     assert.deepEqual(
       status.members.map(({ id, role, voter, zk, grpc }) => [id, role, voter, zk, grpc]),
       [
-        ['m1', 'leader', true, null, '127.0.0.1:5060'],
-        ['m2', 'follower', true, null, '127.0.0.1:5060'],
+        ['m1', 'leader', true, '', '127.0.0.1:5060'],
+        ['m2', 'follower', true, '', '127.0.0.1:5060'],
       ],
     );
   });
@@ -103,7 +89,7 @@ describe('the operator door', () => {
       });
     };
     const stream = world.client.subscribe(methods.saveSnapshot, { consistency: 'LINEARIZABLE' });
-    const received = new Received<SnapshotData>(stream);
+    const received = new Received<api.SnapshotData>(stream);
     await received.end();
     const parts = received.messages.map(({ data }) => data);
     assert(Buffer.concat(parts).equals(Buffer.concat(pieces)));
@@ -111,7 +97,7 @@ describe('the operator door', () => {
   });
 
   it('a backup that is refused, or breaks, ends the stream with its code, and never says that it was the last piece', async () => {
-    const refused = new Received<SnapshotData>(
+    const refused = new Received<api.SnapshotData>(
       world.client.subscribe(methods.saveSnapshot, { consistency: 'LOCAL' }),
     );
     assert.equal(await refused.end(), 'NO_LEADER');
@@ -125,7 +111,7 @@ describe('the operator door', () => {
         },
         close: () => Promise.resolve(void closed++),
       });
-    const broken = new Received<SnapshotData>(
+    const broken = new Received<api.SnapshotData>(
       world.client.subscribe(methods.saveSnapshot, { consistency: 'LOCAL' }),
     );
     assert.equal(await broken.end(), 'DAMAGED');
@@ -153,7 +139,7 @@ describe('the operator door', () => {
     assert.equal((await world.client.call(methods.status, {})).members[1]?.role, 'learner');
     say({ members: [members[0]!, { ...members[1]!, connected: false, hello: null }] });
     const other = (await world.client.call(methods.status, {})).members[1];
-    assert.deepEqual([other?.role, other?.healthy, other?.grpc], ['unreachable', false, null]);
+    assert.deepEqual([other?.role, other?.healthy, other?.grpc], ['unreachable', false, '']);
   });
 
   it('lists agents, frameworks and tasks, as they are in the whole group', async () => {
@@ -211,10 +197,13 @@ describe('the operator door', () => {
     scheduler.acknowledge(scheduler.updates()[0]!);
     const ids = async (selection: object): Promise<string[]> =>
       (await world.client.call(methods.listTasks, { ...EVERYTHING, ...selection })).items.map(({ id }) => id);
-    assert.deepEqual(await ids({ agentId: near.id }), ['near', 'other']);
-    assert.deepEqual(await ids({ agentId: near.id, frameworkId, completed: true }), ['near', 'ended']);
-    assert.deepEqual(await ids({ agentId: far.id, completed: true }), ['far']);
-    assert.deepEqual(await ids({ frameworkId, completed: true }), ['near', 'far', 'ended']);
+    assert.deepEqual(await ids({ agent_id: near.id }), ['near', 'other']);
+    assert.deepEqual(await ids({ agent_id: near.id, framework_id: frameworkId, completed: true }), [
+      'near',
+      'ended',
+    ]);
+    assert.deepEqual(await ids({ agent_id: far.id, completed: true }), ['far']);
+    assert.deepEqual(await ids({ framework_id: frameworkId, completed: true }), ['near', 'far', 'ended']);
   });
 
   it('does not call an agent registered whose stream belonged to an earlier life of its master', async () => {
@@ -242,8 +231,11 @@ describe('the operator door', () => {
   it('kills a task, and answers with the index of that', async () => {
     const agent = world.join();
     const { frameworkId } = world.launch(agent.id, 't1');
-    const taskId = 't1' as TaskId;
-    const { index } = await world.client.call(methods.killTask, { frameworkId, taskId, graceMs: 70 });
+    const { index } = await world.client.call(methods.killTask, {
+      framework_id: frameworkId,
+      task_id: 't1',
+      grace_ms: 70,
+    });
     assert.deepEqual([agent.of('kill')[0]?.graceMs, agent.of('kill')[0]?.revision], [70, index]);
   });
 
@@ -253,24 +245,20 @@ describe('the operator door', () => {
   ] as const) {
     it(`refuses to kill a task that ${what}`, async () => {
       const { revision } = world.machine;
-      const ids = { frameworkId: 'F' as FrameworkId, taskId: 't' as TaskId };
-      await assert.rejects(world.client.call(methods.killTask, { ...ids, graceMs }), { code });
+      const ids = { framework_id: 'F', task_id: 't' };
+      await assert.rejects(world.client.call(methods.killTask, { ...ids, grace_ms: graceMs }), { code });
       if (code === 'INVALID_ARGUMENT') assert.equal(world.machine.revision, revision);
     });
   }
 
   it('refuses changes without a leader at once: surely not done, where waiting would end as unknown', async () => {
     world.group.lose();
-    const ids = { frameworkId: 'f' as FrameworkId, taskId: 't' as TaskId };
+    const ids = { framework_id: 'f', task_id: 't' };
     const calls = [
-      world.client.call(methods.killTask, { ...ids, graceMs: 0 }, { deadlineMs: 5000 }),
+      world.client.call(methods.killTask, { ...ids, grace_ms: 0 }, { deadlineMs: 5000 }),
       world.client.call(methods.teardownFramework, ids, { deadlineMs: 5000 }),
-      world.client.call(methods.removeAgent, { agentId: 'a' as AgentId }, { deadlineMs: 5000 }),
-      world.client.call(
-        methods.changeMembers,
-        { kind: 'remove', value: 'm2' as MemberId },
-        { deadlineMs: 5000 },
-      ),
+      world.client.call(methods.removeAgent, { agent_id: 'a' }, { deadlineMs: 5000 }),
+      world.client.call(methods.changeMembers, { remove: 'm2' }, { deadlineMs: 5000 }),
     ];
     const codes = calls.map((call) => call.then(String, (error: unknown) => (error as TepuiError).code));
     assert.deepEqual(await Promise.all(codes), Array(4).fill('NO_LEADER'));
@@ -279,9 +267,9 @@ describe('the operator door', () => {
   it('removes a framework, and refuses to remove one that nobody knows', async () => {
     const agent = world.join();
     const { frameworkId } = world.launch(agent.id, 't1');
-    await world.client.call(methods.teardownFramework, { frameworkId });
+    await world.client.call(methods.teardownFramework, { framework_id: frameworkId });
     assert.deepEqual(agent.orders(), ['launch t1', 'kill t1']);
-    const unknown = world.client.call(methods.teardownFramework, { frameworkId: 'nobody' as FrameworkId });
+    const unknown = world.client.call(methods.teardownFramework, { framework_id: 'nobody' });
     await assert.rejects(unknown, { code: 'UNKNOWN_FRAMEWORK' });
   });
 
@@ -295,11 +283,22 @@ describe('the operator door', () => {
       ['unreachable', 'TASK_UNREACHABLE'],
     );
     scheduler.acknowledge(scheduler.updates().at(-1)!);
-    await world.client.call(methods.removeAgent, { agentId: agent.id });
+    await world.client.call(methods.removeAgent, { agent_id: agent.id });
     world.settle();
     assert.equal(scheduler.updates().at(-1)?.state, 'TASK_GONE_BY_OPERATOR');
-    const unknown = world.client.call(methods.removeAgent, { agentId: 'nobody' as AgentId });
+    const unknown = world.client.call(methods.removeAgent, { agent_id: 'nobody' });
     await assert.rejects(unknown, { code: 'UNKNOWN_AGENT' });
+  });
+
+  it('refuses a request that lacks what it is about, and changes nothing', async () => {
+    const { revision } = world.machine;
+    const restore = 'a'.repeat(32);
+    await assert.rejects(world.client.call(methods.changeMembers, {}), { code: 'UNSUPPORTED' });
+    await assert.rejects(world.client.call(methods.restore, { restore }), { code: 'UNSUPPORTED' });
+    await assert.rejects(world.client.call(methods.restore, { restore, begin: { any_cluster: true } }), {
+      code: 'MALFORMED',
+    });
+    assert.equal(world.machine.revision, revision);
   });
 
   it('passes on why leadership cannot be handed over', async () => {
@@ -345,7 +344,7 @@ describe('the operator door', () => {
     it('from now on, beginning with a heartbeat that says where that is', async () => {
       const { received } = follow(0);
       const [first] = await received.count(1);
-      assert.deepEqual([first?.event.kind, first?.index], ['heartbeat', world.machine.revision]);
+      assert.deepEqual([first?.heartbeat, first?.index], [true, world.machine.revision]);
       world.join();
       await received.until(() => told(received.messages).length > 0);
       assert.deepEqual(told(received.messages), ['agentChanged a1.test registered']);
@@ -357,7 +356,7 @@ describe('the operator door', () => {
       world.launch(agent.id, 't1', 't2', 't3');
       const { received } = follow(before);
       await received.until(() => told(received.messages).length === 4);
-      const events = received.messages.filter(({ event }) => event.kind === 'taskChanged');
+      const events = received.messages.filter(({ task_changed }) => task_changed);
       assert.deepEqual(told(events), ['taskChanged t1', 'taskChanged t2', 'taskChanged t3']);
       const [index] = events.map((event) => event.index);
       assert.ok(events.every((event) => event.index === index));
@@ -365,7 +364,7 @@ describe('the operator door', () => {
       await rest.until(() => told(rest.messages).length === 3);
       const { received: none } = follow(index!);
       const [beat] = await none.count(1);
-      assert.equal(beat?.event.kind, 'heartbeat', 'what the client has seen came again');
+      assert.equal(beat?.heartbeat, true, 'what the client has seen came again');
     });
 
     it('and the heartbeat after all of them', async () => {
@@ -373,8 +372,8 @@ describe('the operator door', () => {
       const before = world.machine.revision;
       world.launch(agent.id, 't1');
       const { received } = follow(before);
-      await received.until(() => received.messages.some(({ event }) => event.kind === 'heartbeat'));
-      const beat = received.messages.find(({ event }) => event.kind === 'heartbeat');
+      await received.until(() => received.messages.some(({ heartbeat }) => heartbeat));
+      const beat = received.messages.find(({ heartbeat }) => heartbeat);
       assert.equal(told(received.messages).at(-1), 'taskChanged t1');
       assert.equal(received.messages.at(-1), beat);
       assert.ok(beat!.index >= received.messages.at(-2)!.index);
@@ -387,7 +386,7 @@ describe('the operator door', () => {
       world.join();
       world.subscribe('f');
       await received.until(() => told(received.messages).length > 0);
-      assert.deepEqual(told(received.messages), ['frameworkChanged']);
+      assert.deepEqual(told(received.messages), ['framework_changed']);
     });
 
     it('with heartbeats only while the member hears a leader: one that is cut off would keep its clients', async () => {

@@ -503,7 +503,7 @@ describe('two teams on three masters', () => {
       const { id } = (await asA.frameworks()).items.find(({ name }) => name === 'orchestrator')!;
       const withoutB = { ...DENIED, message: /^(?!.*\bb").*no policy/ };
       await assert.rejects(
-        asA.invoke(operatorService.methods.teardownFramework, { frameworkId: id }),
+        asA.invoke(operatorService.methods.teardownFramework, { framework_id: id }),
         withoutB,
       );
       await assert.rejects(asA.explain('framework', idB), withoutB);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { TepuiError } from '../../lib/base/index.js';
 import type { mesos } from '../../lib/wire/index.js';
-import type { ServerEnd } from '../client/fake-door.js';
 import { FakeServer } from '../client/zookeeper/fake-server.js';
+import { snakeCase } from '../client/fake-group.js';
 import { Harness, documentedCluster } from './harness.js';
 import { documentedTree } from './zk-harness.js';
 
@@ -58,8 +58,7 @@ function prepare(harness: Harness): void {
   const { group } = harness;
   documentedCluster(harness);
   group.answers.set('changeMembers', (_, request) => {
-    const { value } = request as { value: string };
-    if (value === 'm2') {
+    if (Object.values(request as object).includes('m2')) {
       const arithmetic = '2 voters, 1 reachable after removal of m2, 2 needed (reachable: m1; not: m3)';
       throw new TepuiError('QUORUM_AT_RISK', arithmetic);
     }
@@ -67,26 +66,28 @@ function prepare(harness: Harness): void {
     return { index: 190, voters: ['m1', 'm2'], learners: [], upkeep, token: null, tokenExpiresMs: 0 };
   });
   group.answers.set('killTask', (_, request) => {
-    const { frameworkId, taskId } = request as { frameworkId: string; taskId: string };
+    const { framework_id: frameworkId, task_id: taskId } = request as {
+      framework_id: string;
+      task_id: string;
+    };
     if (taskId !== 'web-7') return { index: 195 };
     throw new TepuiError('UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
   });
   group.answers.set('teardownFramework', () => ({ index: 195 }));
   group.answers.set('removeAgent', () => ({ index: 195 }));
-  // The only generated method that the guide calls is the listing of volumes.
   group.answers.set('listVolumes', () => ({ volumes: [] }));
   group.answers.set('transferLeadership', () => ({ leader: 'm1', term: 8 }));
   group.onSubscribed = () => offer(harness);
   group.onCall = (call) => {
     if (call.type === 'ACCEPT') play(harness, call.accept.operations?.[0]?.launch?.task_infos ?? []);
   };
-  group.onEvents = (stream: ServerEnd<'events'>, { afterIndex }) => {
+  group.onEvents = (stream, { after_index }) => {
     const [task] = harness.documentedTasks.slice(1);
     const [framework] = harness.documentedFrameworks;
     if (task === undefined || framework === undefined) return;
     const changed = { ...framework, state: 'disconnected' };
-    stream.reply({ index: afterIndex + 1, event: { kind: 'taskChanged', ...task, state: 'TASK_KILLED' } });
-    stream.reply({ index: afterIndex + 2, event: { kind: 'frameworkChanged', ...changed } });
+    stream.reply({ index: after_index + 1, task_changed: snakeCase({ ...task, state: 'TASK_KILLED' }) });
+    stream.reply({ index: after_index + 2, framework_changed: snakeCase(changed) });
     setImmediate(() => harness.interrupt());
   };
 }

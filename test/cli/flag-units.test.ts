@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { quantitiesArgument } from '../../lib/cli/quantities.js';
 import { resourcesFlag } from '../../lib/node/config/index.js';
+import type { api } from '../../lib/wire/index.js';
 import { Harness } from './harness.js';
 
+type Sent = api.KillTaskRequest & api.ChangeMembersRequest;
+
 /** The request that a command line sends with this method. */
-async function sent(method: 'killTask' | 'changeMembers', line: string): Promise<Record<string, unknown>> {
+async function sent(method: 'killTask' | 'changeMembers', line: string): Promise<Sent> {
   const harness = new Harness();
   const upkeep = { promoteAfterMs: 0, removeDeadAfterMs: 0, unstableLosses: 0, unstableWindowMs: 0 };
   let last: unknown;
@@ -13,18 +16,18 @@ async function sent(method: 'killTask' | 'changeMembers', line: string): Promise
     return { index: 1, voters: [], learners: [], upkeep, token: null, tokenExpiresMs: 0 };
   });
   assert.equal((await harness.run(...line.split(' '))).exitCode, 0, harness.err);
-  return last as Record<string, unknown>;
+  return last as Sent;
 }
 
 describe('flags of durations and sizes', () => {
   it('take the forms of a spec, and a bare number keeps its unit', async () => {
     for (const value of ['90', '1m30s', '1.5min', '90000ms', '9e1']) {
       assert.equal(
-        (await sent('killTask', `tasks kill f t --grace ${value} --timeout ${value}`))['graceMs'],
+        (await sent('killTask', `tasks kill f t --grace ${value} --timeout ${value}`)).grace_ms,
         90_000,
       );
       assert.equal(
-        (await sent('changeMembers', `members policy --promote-after ${value}`))['promoteAfterMs'],
+        (await sent('changeMembers', `members policy --promote-after ${value}`)).set_upkeep?.promote_after_ms,
         90_000,
       );
     }

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import type { CliIo } from '../../lib/cli/index.js';
 import { CLIENT_SET, buildProgram, main } from '../../lib/cli/program/index.js';
-import { SYSTEM } from '../../lib/client/internal/index.js';
+import { SYSTEM, type StatusReply } from '../../lib/client/internal/index.js';
 import { socketWires } from '../../lib/client/zookeeper/index.js';
-import type { FrameworkSummary, MemberStatus, StatusReply, TaskSummary } from '../../lib/wire/index.js';
 import { ADDRESSES, FakeGroup } from '../client/fake-group.js';
 import { VirtualWorld } from '../client/world.js';
+import type { FrameworkSummary, MemberStatus, TaskSummary } from '../../lib/client/index.js';
 
 // Loading a command takes real time, in which a test's virtual time would run out.
 await buildProgram({} as CliIo, CLIENT_SET.rows);

@@ -229,7 +229,7 @@ describe('tepui agents, frameworks, tasks, members', () => {
       return { index: 9, items: [] };
     });
     await harness.run('tasks', '--framework', 'f', '--agent', 'a', '--all', '--local');
-    assert.deepEqual(asked, { consistency: 'LOCAL', frameworkId: 'f', agentId: 'a', completed: true });
+    assert.deepEqual(asked, { consistency: 'LOCAL', framework_id: 'f', agent_id: 'a', completed: true });
   });
 
   it('list members with the index that they have reached', async () => {
@@ -285,7 +285,7 @@ describe('tepui tasks kill, frameworks teardown, members transfer', () => {
     const flags = ['--grace', '1.5', '--json', '--masters', 'm1:1'];
     const { exitCode } = await harness.run('tasks', 'kill', 'f', 't', ...flags);
     assert.equal(exitCode, 0);
-    assert.deepEqual(asked, { frameworkId: 'f', taskId: 't', graceMs: 1500 });
+    assert.deepEqual(asked, { framework_id: 'f', task_id: 't', grace_ms: 1500 });
     assert.deepEqual(harness.lines(), [{ index: 12 }]);
   });
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../lib/base/index.js';
-import type { ChangeMembersReply, ChangeMembersRequest } from '../../lib/wire/index.js';
+import type { api } from '../../lib/wire/index.js';
+import type { ChangeMembersReply } from '../../lib/client/index.js';
+import { camel } from '../../lib/client/camel.js';
 import { Harness, answerStatus } from './harness.js';
 
 const UPKEEP = { promoteAfterMs: 2000, removeDeadAfterMs: 0, unstableLosses: 6, unstableWindowMs: 600_000 };
@@ -13,9 +15,9 @@ function answer(change: object = {}): ChangeMembersReply {
 
 describe('tepui members', () => {
   let harness: Harness;
-  let asked: ChangeMembersRequest[];
+  let asked: api.ChangeMembersRequest[];
   let addresses: string[];
-  let reply: (request: ChangeMembersRequest, address: string) => ChangeMembersReply;
+  let reply: (request: api.ChangeMembersRequest, address: string) => ChangeMembersReply;
 
   beforeEach(() => {
     harness = new Harness();
@@ -23,9 +25,9 @@ describe('tepui members', () => {
     addresses = [];
     reply = () => answer();
     harness.group.answers.set('changeMembers', (address, request) => {
-      asked.push(request as ChangeMembersRequest);
+      asked.push(request as api.ChangeMembersRequest);
       addresses.push(address);
-      return reply(request as ChangeMembersRequest, address);
+      return reply(request as api.ChangeMembersRequest, address);
     });
   });
 
@@ -34,7 +36,7 @@ describe('tepui members', () => {
     reply = () => answer({ token: TOKEN, tokenExpiresMs: 5 });
     const { out, exitCode } = await harness.run('members', 'add', 'm4', '--replaces', 'm2');
     assert.equal(exitCode, 0);
-    assert.deepEqual(asked, [{ kind: 'add', id: 'm4', replaces: 'm2' }]);
+    assert.deepEqual(asked, [{ add: { id: 'm4', replaces: 'm2' } }]);
     assert(
       out.includes(`tepui master --join ${TOKEN} --id m4 --data-dir DIR --masters 10.0.0.1:5070\n`),
       out,
@@ -53,7 +55,7 @@ describe('tepui members', () => {
     it(`${verb} takes a member and says who is in the group then`, async () => {
       reply = () => answer({ voters: ['m1'], learners: ['m2', 'm3'] });
       const { out } = await harness.run('members', verb, 'm3');
-      assert.deepEqual(asked, [{ kind: verb, value: 'm3' }]);
+      assert.deepEqual(asked, [{ [verb]: 'm3' }]);
       assert.equal(out, 'm1 votes; m2, m3 learn\n');
     });
   }
@@ -63,10 +65,7 @@ describe('tepui members', () => {
     answerStatus(harness.group, 'm1');
     reply = () => answer({ token: TOKEN });
     await harness.run('members', 'replace', 'm2');
-    assert.deepEqual(asked, [
-      { kind: 'replace', member: 'm2', by: 'm4' },
-      { kind: 'add', id: null, replaces: 'm2' },
-    ]);
+    assert.deepEqual(asked, [{ replace: { member: 'm2', by: 'm4' } }, { add: { id: '', replaces: 'm2' } }]);
   });
 
   it('--json is the same for every change', async () => {
@@ -86,17 +85,14 @@ describe('tepui members', () => {
 
   it('a removal that the removed member cannot tell the end of is confirmed by another one', async () => {
     reply = (request, address) => {
-      if (request.kind === 'show') return answer();
+      if (request.show) return answer();
       if (address === addresses[0]) throw new TepuiError('OUTCOME_UNKNOWN', 'the leader was lost');
       throw new TepuiError('UNKNOWN_MEMBER', 'm1 is not one of m2, m3');
     };
     const { exitCode, out } = await harness.run('members', 'remove', 'm1');
     assert.equal(exitCode, 0);
     assert.equal(out, 'm1, m2 vote\n');
-    assert.deepEqual(
-      asked.map(({ kind }) => kind),
-      ['remove', 'remove', 'show'],
-    );
+    assert.deepEqual(asked.flatMap(Object.keys), ['remove', 'remove', 'show']);
     assert.notEqual(addresses[1], addresses[0]);
   });
 
@@ -116,7 +112,7 @@ describe('tepui members', () => {
 
   it('policy without flags changes nothing', async () => {
     const { out } = await harness.run('members', 'policy');
-    assert.deepEqual(asked, [{ kind: 'show', value: true }]);
+    assert.deepEqual(asked, [{ show: true }]);
     assert.equal(
       out,
       'promote-after        2 s\nremove-dead-after    off\ndemote-after-losses  6 within 600 s\n',
@@ -125,7 +121,9 @@ describe('tepui members', () => {
 
   it('policy changes what its flags name and leaves the rest', async () => {
     await harness.run('members', 'policy', '--promote-after', 'off', '--loss-window', '60');
-    assert.deepEqual(asked[1], { kind: 'setUpkeep', ...UPKEEP, promoteAfterMs: 0, unstableWindowMs: 60_000 });
+    assert.deepEqual(camel(asked[1]), {
+      setUpkeep: { ...UPKEEP, promoteAfterMs: 0, unstableWindowMs: 60_000 },
+    });
   });
 
   it('policy refuses what is no number', async () => {

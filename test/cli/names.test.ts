@@ -21,9 +21,9 @@ const TASKS = [
 ].map((task) => ({ ...task, resources: [], nonScalar: [] }));
 
 interface Ids {
-  readonly frameworkId?: string | null;
-  readonly agentId?: string | null;
-  readonly taskId?: string;
+  readonly framework_id: string;
+  readonly agent_id: string;
+  readonly task_id: string;
 }
 
 describe('names in place of ids', () => {
@@ -38,21 +38,21 @@ describe('names in place of ids', () => {
       if (!among.some((one) => one.id === id)) throw new TepuiError(code, `no ${String(id)}`);
       return { index: changed.push(String(id)) };
     };
-    const tasksOf = ({ frameworkId, agentId }: Ids) =>
+    const tasksOf = ({ framework_id, agent_id }: Ids) =>
       TASKS.filter(
         (task) =>
-          task.frameworkId === (frameworkId ?? task.frameworkId) &&
-          task.agentId === (agentId ?? task.agentId),
+          task.frameworkId === (framework_id || task.frameworkId) &&
+          task.agentId === (agent_id || task.agentId),
       );
     answers.set('listAgents', () => ({ index: 9, items: AGENTS }));
     answers.set('listFrameworks', () => ({ index: 9, items: FRAMEWORKS }));
     answers.set('listTasks', (_, ids) => ({ index: 9, items: tasksOf(ids as Ids) }));
     answers.set('listVolumes', () => ({ volumes: [] }));
-    answers.set('removeAgent', (_, ids) => change(AGENTS, (ids as Ids).agentId, 'UNKNOWN_AGENT'));
+    answers.set('removeAgent', (_, ids) => change(AGENTS, (ids as Ids).agent_id, 'UNKNOWN_AGENT'));
     answers.set('teardownFramework', (_, ids) =>
-      change(FRAMEWORKS, (ids as Ids).frameworkId, 'UNKNOWN_FRAMEWORK'),
+      change(FRAMEWORKS, (ids as Ids).framework_id, 'UNKNOWN_FRAMEWORK'),
     );
-    answers.set('killTask', (_, ids) => change(tasksOf(ids as Ids), (ids as Ids).taskId, 'UNKNOWN_TASK'));
+    answers.set('killTask', (_, ids) => change(tasksOf(ids as Ids), (ids as Ids).task_id, 'UNKNOWN_TASK'));
   });
 
   for (const [flags, tasks] of [

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { TepuiError, type MemberId } from '../../lib/base/index.js';
-import type { StatusReply } from '../../lib/wire/index.js';
+import type { StatusReply } from '../../lib/client/internal/index.js';
 import { Harness, answerStatus, NO_INTERRUPTIONS } from './harness.js';
 
 describe('tepui status', () => {

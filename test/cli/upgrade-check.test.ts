@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../lib/base/index.js';
 import type { UpgradePlan } from '../../lib/cli/upgrade-plan.js';
-import type { MemberStatus } from '../../lib/wire/index.js';
 import { ADDRESSES } from '../client/fake-group.js';
+import type { MemberStatus } from '../../lib/client/index.js';
 import { Harness, answerStatus, member } from './harness.js';
 
 describe('tepui upgrade-check', () => {

@@ -1,6 +1,13 @@
 import { TepuiError, type ErrorCode } from '../../lib/base/index.js';
 import type { StreamTypes } from '../../lib/client/internal/index.js';
-import { refusalOf, type Refusal, type Stat, type WriteReply, type Unary } from '../../lib/wire/index.js';
+import {
+  refusalOf,
+  type Refusal,
+  type Stat,
+  type WriteReply,
+  type Unary,
+  type api,
+} from '../../lib/wire/index.js';
 import type { mesos } from '../../lib/wire/index.js';
 import { FakeNetwork, type Behind, type ServerEnd } from './fake-door.js';
 
@@ -33,7 +40,7 @@ const STAT: Stat = {
   numChildren: 0,
 };
 
-function snakeCase(value: unknown): unknown {
+export function snakeCase(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(snakeCase);
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   const rename = (key: string): string => key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
@@ -66,7 +73,7 @@ export class FakeGroup implements Behind {
   manner: 'answer' | 'mute' | 'lose' | 'hold' = 'answer';
   /** Refuses every request with this. */
   refusing: ErrorCode | null = null;
-  onEvents: ((stream: ServerEnd<'events'>, request: StreamTypes['events']['request']) => void) | null = null;
+  onEvents: ((stream: ServerEnd<'generated'>, request: api.EventsRequest) => void) | null = null;
   /** What the group does next, after a subscription and after each other call that took effect. */
   onSubscribed: () => void = () => undefined;
   onCall: (call: mesos.Call) => void = () => undefined;
@@ -111,8 +118,10 @@ export class FakeGroup implements Behind {
       this.schedulerRequest(stream as unknown as ServerEnd<'scheduler'>, request as SchedulerRequest);
     } else if (stream.method === 'write') {
       this.writeRequest(stream as unknown as ServerEnd<'write'>, request as WriteRequest);
-    } else if (stream.method === 'events') {
-      this.onEvents?.(stream as unknown as ServerEnd<'events'>, request as StreamTypes['events']['request']);
+    } else if (stream.method === 'generated') {
+      const { method, request: first } = request as StreamTypes['generated']['request'];
+      if (method.name === 'events')
+        this.onEvents?.(stream as ServerEnd<'generated'>, first as api.EventsRequest);
     } else if (stream.method === 'read') {
       this.readRequest(stream as unknown as ServerEnd<'read'>, request as StreamTypes['read']['request']);
     }
@@ -128,8 +137,6 @@ export class FakeGroup implements Behind {
     request: Request,
   ): Promise<Reply> {
     if (this.refusing !== null) throw new TepuiError(this.refusing, 'as told');
-    if (method.path.startsWith('/tepui.v1.Operator/'))
-      return (await this.answer(address, method.name, request)) as Reply;
     const reply = await this.answer(
       address,
       method.name,

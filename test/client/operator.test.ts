@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { TepuiError, type ClusterId, type MemberId } from '../../lib/base/index.js';
-import { Operator, type OperatorEvent } from '../../lib/client/index.js';
-import type { StatusReply } from '../../lib/wire/index.js';
+import { Operator } from '../../lib/client/index.js';
 import { member } from '../cli/harness.js';
+import type { StatusReply } from '../../lib/client/internal/index.js';
+import type { api } from '../../lib/wire/index.js';
 import { outcomeOf } from './outcome.js';
 import type { ServerEnd } from './fake-door.js';
 import { ADDRESSES, FakeGroup } from './fake-group.js';
@@ -111,6 +112,29 @@ describe('the operator client', () => {
     assert.deepEqual(asked, ['m1:1', 'm2:2']);
   });
 
+  it('gives null for what a master leaves empty', async () => {
+    group.answers.set('status', () => ({ self: { id: 'm1' } }));
+    group.answers.set('listAgents', () => ({ items: [{ id: 'a' }] }));
+    group.answers.set('changeMembers', () => ({ upkeep: {} }));
+    const { clusterId, restored, members } = await operator.status();
+    const { http, grpc, peer, zk, interruptions } = members[0]!;
+    const { token } = await operator.changeMembers({ kind: 'show', value: true });
+    const { leader } = await operator.transferLeadership();
+    const agent = (await operator.agents()).items[0]!;
+    assert.deepEqual(
+      [clusterId, restored, http, grpc, peer, zk, interruptions, token, leader, agent.http],
+      Array(10).fill(null),
+    );
+  });
+
+  it('refuses a time that is missing or no whole number, which would be sent as 0', async () => {
+    await assert.rejects(operator.killTask('f', 't', 0.5), { code: 'INVALID_ARGUMENT', message: /^graceMs/ });
+    await assert.rejects(operator.changeMembers({ kind: 'setUpkeep', promoteAfterMs: 1 } as never), {
+      code: 'INVALID_ARGUMENT',
+      message: /^removeDeadAfterMs/,
+    });
+  });
+
   it('asks nobody else once it is closed', async () => {
     const asked: string[] = [];
     group.answers.set('killTask', (address) => {
@@ -143,7 +167,7 @@ describe('the operator client', () => {
       group.answers.set('changeMembers', () => {
         const refusal = refusals[asked++];
         if (refusal !== undefined) throw new TepuiError(refusal, 'as told');
-        return { voters, learners: [] };
+        return { voters, upkeep: {} };
       });
       const outcome = outcomeOf(
         operator.changeMembers({ kind: 'replace', member: 'm2' as MemberId, by: 'm4' as MemberId }),
@@ -287,8 +311,8 @@ describe('the operator client', () => {
   });
 
   it('begins a snapshot anew at the next member when one is lost in the middle, however long it took', async () => {
-    const streams: ServerEnd<'saveSnapshot'>[] = [];
-    group.request = (stream) => void streams.push(stream as unknown as ServerEnd<'saveSnapshot'>);
+    const streams: ServerEnd<'generated'>[] = [];
+    group.request = (stream) => void streams.push(stream as unknown as ServerEnd<'generated'>);
     const heard: string[] = [];
     const saved = outcomeOf(
       operator.saveSnapshot({
@@ -308,7 +332,7 @@ describe('the operator client', () => {
   });
 
   describe('following events', () => {
-    let streams: ServerEnd<'events'>[];
+    let streams: ServerEnd<'generated'>[];
     let asked: number[];
     let heard: string[];
 
@@ -318,7 +342,7 @@ describe('the operator client', () => {
       heard = [];
       group.onEvents = (stream, request) => {
         streams.push(stream);
-        asked.push(request.afterIndex);
+        asked.push(request.after_index);
       };
     });
 
@@ -330,15 +354,15 @@ describe('the operator client', () => {
       });
     }
 
-    function removed(index: number, value = 'a'): OperatorEvent {
-      return { index, event: { kind: 'agentRemoved', value } };
+    function removed(index: number, value = 'a'): api.OperatorEvent {
+      return { index, agent_removed: value };
     }
 
     it('resumes after the last index that it has seen', async () => {
       follow(10);
       await world.settle();
       streams[0]?.reply(removed(11));
-      streams[0]?.reply({ index: 15, event: { kind: 'heartbeat', value: true } });
+      streams[0]?.reply({ index: 15, heartbeat: true });
       await world.settle();
       group.network.kill('m1:1');
       await world.advance(10);
@@ -349,7 +373,7 @@ describe('the operator client', () => {
     it('does not miss what happens between the break and the resumption when it began with "from now on"', async () => {
       follow(0);
       await world.settle();
-      streams[0]?.reply({ index: 20, event: { kind: 'heartbeat', value: true } });
+      streams[0]?.reply({ index: 20, heartbeat: true });
       await world.settle();
       group.network.cut('m1:1');
       await world.advance(10);
@@ -375,8 +399,10 @@ describe('the operator client', () => {
     });
 
     it('takes no task for the repetition of one with the same id in another framework', async () => {
-      const changed = (frameworkId: string) =>
-        ({ index: 12, event: { kind: 'taskChanged', id: 'job-0', frameworkId } }) as OperatorEvent;
+      const changed = (frameworkId: string) => ({
+        index: 12,
+        task_changed: { id: 'job-0', framework_id: frameworkId },
+      });
       follow(10);
       await world.settle();
       streams[0]?.reply(changed('a'));
@@ -389,8 +415,8 @@ describe('the operator client', () => {
     });
 
     it('ends with OUT_OF_RANGE when no member keeps the events any more', async () => {
-      group.onEvents = (stream, { afterIndex }) => {
-        asked.push(afterIndex);
+      group.onEvents = (stream, { after_index }) => {
+        asked.push(after_index);
         stream.end(new TepuiError('OUT_OF_RANGE', 'the oldest kept is 500'));
       };
       follow(10);
@@ -417,6 +443,14 @@ describe('the operator client', () => {
       group.network.conditions.set('m1:1', 'stuck');
       await world.advance(1500);
       assert.equal(streams.at(-1)?.address, 'm2:2');
+    });
+
+    it('ends with UNSUPPORTED at an event of a newer release', async () => {
+      follow(10);
+      await world.settle();
+      streams[0]?.reply({ index: 11 });
+      await world.settle();
+      assert.deepEqual(heard, ['UNSUPPORTED']);
     });
 
     it('stops when told to', async () => {

@@ -15,9 +15,9 @@ import {
   coordinationService,
   operatorService,
   type CoordinationMethods,
-  type OperatorEvent,
   type WriteReply,
   type WriteRequest,
+  type api,
 } from '../../lib/wire/index.js';
 import { TcpPath } from '../support/tcp-path.js';
 
@@ -257,20 +257,20 @@ describe('a gRPC door', () => {
       changeMembers: unexpected,
       restore: unexpected,
       saveSnapshot: unexpected,
-      events: ({ afterIndex }, stream) => {
-        stream.write({ index: afterIndex + 1, event: { kind: 'heartbeat', value: true } });
+      events: ({ after_index }, stream) => {
+        stream.write({ index: after_index + 1, heartbeat: true });
         stream.end();
       },
     });
     const port = await feed.listen('127.0.0.1', 0);
     const client = new GrpcChannel(`127.0.0.1:${port}`, { credentials: channelCredentials(null, false) });
-    const events: OperatorEvent[] = [];
+    const events: api.OperatorEvent[] = [];
     await new Promise((resolve) => {
       client
-        .subscribe(operatorService.methods.events, { afterIndex: 6 })
+        .subscribe(operatorService.methods.events, { after_index: 6 })
         .listen({ message: (event) => events.push(event), closed: resolve });
     });
-    assert.deepEqual(events, [{ index: 7, event: { kind: 'heartbeat', value: true } }]);
+    assert.deepEqual(events, [{ index: 7, heartbeat: true }]);
     client.close();
     await feed.stop(0);
   });

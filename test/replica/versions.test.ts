@@ -6,7 +6,8 @@ import type { Outcome, ReplicaLimits } from '../../lib/replica/index.js';
 import { COMMAND_LEVEL, encodeCommand, type Command, type PlainCommand } from '../../lib/state/index.js';
 import { MemoryTransport, type TransportHandlers } from '../../lib/transport/index.js';
 import { quiet } from '../support/quiet.js';
-import type { StatusReply } from '../../lib/wire/index.js';
+import { operatorService } from '../../lib/wire/index.js';
+import type { EncodedMessage } from '../../lib/net/index.js';
 import { Group } from './group.js';
 import { settled } from './process.js';
 
@@ -67,7 +68,9 @@ describe('replica: members of several releases', () => {
     const group = await Group.serving();
     const door = { replica: group.leader!.member, warnings: () => [] } as unknown as OperatorDoor;
     const isHealthy = async () =>
-      ((await operatorHandlers(door).status({}, null as never)) as StatusReply).self!.healthy;
+      operatorService.methods.status.response.decode(
+        ((await operatorHandlers(door).status({}, null as never)) as EncodedMessage).parts[0]!,
+      ).self!.healthy;
     await announce(group, [NEW, NEW]);
     assert.equal(await isHealthy(), false);
     const outcome = await end(group, 'm1', NEWEST);

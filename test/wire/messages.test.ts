@@ -107,9 +107,9 @@ describe('messages of tepui.v1', () => {
 
   it('keep a false and an empty member of a oneof apart from an absent one', () => {
     const { response } = operatorService.methods.events;
-    const heartbeat = { index: 7, event: { kind: 'heartbeat', value: false } } as const;
+    const heartbeat = { index: 7, heartbeat: false };
     assert.deepEqual(response.decode(response.encode(heartbeat)), heartbeat);
-    const removed = { index: 8, event: { kind: 'agentRemoved', value: '' } } as const;
+    const removed = { index: 8, agent_removed: '' };
     assert.deepEqual(response.decode(response.encode(removed)), removed);
   });
 });

@@ -1,5 +1,5 @@
 import { asTepuiError, type ServerStream } from '../../net/index.js';
-import type { OperatorEvent } from '../../wire/index.js';
+import type { api } from '../../wire/index.js';
 import type { TepuiError } from '../../base/index.js';
 import type { ChangeRecord, NumberedChange } from '../../master/index.js';
 
@@ -13,7 +13,7 @@ export interface EventSource {
   /** Whether this member hears of what the group does. */
   readonly serving: () => boolean;
   /** Null: there is nothing left to tell of it. */
-  readonly describe: (change: NumberedChange['change']) => OperatorEvent['event'] | null;
+  readonly describe: (change: NumberedChange['change']) => Omit<api.OperatorEvent, 'index'> | null;
   /** Calls back every heartbeat until the result is called. */
   readonly everyHeartbeat: (callback: () => void) => () => void;
 }
@@ -21,14 +21,14 @@ export interface EventSource {
 /** One subscriber: reads the record of changes as fast as its client reads the stream, and no faster. */
 export class EventStream {
   private readonly source: EventSource;
-  private readonly stream: ServerStream<never, OperatorEvent>;
+  private readonly stream: ServerStream<never, api.OperatorEvent>;
   private readonly afterIndex: number;
   private readonly sent: () => void;
   private readonly releases: (() => void)[] = [];
   private position = 0;
   private welcomed = false;
 
-  constructor(source: EventSource, stream: ServerStream<never, OperatorEvent>, afterIndex: number) {
+  constructor(source: EventSource, stream: ServerStream<never, api.OperatorEvent>, afterIndex: number) {
     this.source = source;
     this.stream = stream;
     this.afterIndex = afterIndex;
@@ -83,15 +83,12 @@ export class EventStream {
   private tell({ index, change }: NumberedChange): void {
     if (index <= this.afterIndex) return;
     const event = this.source.describe(change);
-    if (event !== null) this.stream.writeThen({ index, event }, this.sent);
+    if (event !== null) this.stream.writeThen({ index, ...event }, this.sent);
   }
 
   /** Says that all events up to its index have been told. */
   private heartbeat(): void {
-    this.stream.writeThen(
-      { index: this.source.revision(), event: { kind: 'heartbeat', value: true } },
-      this.sent,
-    );
+    this.stream.writeThen({ index: this.source.revision(), heartbeat: true }, this.sent);
   }
 
   private fail(error: TepuiError): void {

@@ -2,7 +2,7 @@
 import { mapListing, type TaskSelection, type VisibleState } from '../../master/index.js';
 import { EncodedMessage } from '../../net/index.js';
 import type { Replica } from '../../replica/index.js';
-import { operatorService, type ListReply, type Listing, type MessageCodec } from '../../wire/index.js';
+import { operatorService, type Listing, type MessageCodec } from '../../wire/index.js';
 import { inSlices } from '../operator-encoding.js';
 import { summarizeAgents, summarizeFramework, summarizeTask } from '../summaries.js';
 
@@ -24,9 +24,9 @@ export function encodeTasks(state: VisibleState, selection: TaskSelection): Prom
   return inSlices(encodeList(listTasks.response, state.machine.revision, items));
 }
 
-/** In protobuf the parts of a message simply follow each other, and their lists are joined. */
+/** In protobuf the parts of a message simply follow each other, and their lists are joined. The last `index` counts. */
 function* encodeList<Item>(
-  codec: MessageCodec<ListReply<Item>>,
+  codec: MessageCodec<{ readonly index: number; readonly items: readonly Item[] }>,
   index: number,
   listing: Listing<Item>,
 ): Generator<void, EncodedMessage> {

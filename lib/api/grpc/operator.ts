@@ -1,17 +1,22 @@
 import type { Access } from '../../auth/index.js';
-import { TepuiError, memberOf, type MemberId } from '../../base/index.js';
-import { commit, currentState, type Replica, type ReplicaStatus } from '../../replica/index.js';
+import {
+  TepuiError,
+  memberOf,
+  type MemberId,
+  type AgentId,
+  type FrameworkId,
+  type TaskId,
+} from '../../base/index.js';
+import {
+  commit,
+  currentState,
+  type Replica,
+  type ReplicaStatus,
+  type Interruptions,
+} from '../../replica/index.js';
 import type { AlarmView, Machine, PlainCommand } from '../../state/index.js';
-import type { Handlers } from '../../net/index.js';
-import type {
-  Alarm,
-  Interruptions,
-  MemberStatus,
-  OperatorEvent,
-  OperatorMethods,
-  ReadConsistency,
-  StatusReply,
-} from '../../wire/index.js';
+import { EncodedMessage, type Handlers } from '../../net/index.js';
+import { operatorService, type OperatorMethods, type ReadConsistency, type api } from '../../wire/index.js';
 import {
   VisibleState,
   checkFramework,
@@ -52,7 +57,11 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
     everyHeartbeat: (callback: () => void) => every(HEARTBEAT_MS, callback),
   };
   return {
-    status: async () => describeStatus(replica.status(), replica.machine, door.warnings()),
+    status: async () => {
+      const reply = describeStatus(replica.status(), replica.machine, door.warnings());
+      // Clients take it as a sign of life, so it does not wait its turn among the replies that are encoded in slices.
+      return new EncodedMessage([operatorService.methods.status.response.encode(reply)]);
+    },
     listAgents: async ({ consistency }) => {
       await confirm(replica, consistency);
       return encodeAgents(replica);
@@ -61,11 +70,16 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
       await confirm(replica, consistency);
       return encodeFrameworks(new VisibleState(replica, access));
     },
-    listTasks: async ({ consistency, ...wanted }, { access }) => {
+    listTasks: async ({ consistency, framework_id, agent_id, completed }, { access }) => {
       await confirm(replica, consistency);
-      return encodeTasks(new VisibleState(replica, access), wanted);
+      const ids = {
+        frameworkId: (framework_id as FrameworkId) || null,
+        agentId: (agent_id as AgentId) || null,
+      };
+      return encodeTasks(new VisibleState(replica, access), { ...ids, completed });
     },
-    killTask: async ({ frameworkId, taskId, graceMs }, { access }) => {
+    killTask: async ({ framework_id, task_id, grace_ms: graceMs }, { access }) => {
+      const [frameworkId, taskId] = [framework_id as FrameworkId, task_id as TaskId];
       if (graceMs > LONGEST_GRACE_MS) {
         throw new TepuiError(
           'INVALID_ARGUMENT',
@@ -80,25 +94,26 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
         graceMs: graceMs === 0 ? -1 : graceMs,
       });
     },
-    teardownFramework: async ({ frameworkId }, { access }) => {
+    teardownFramework: async ({ framework_id }, { access }) => {
+      const frameworkId = framework_id as FrameworkId;
       if (!access.allowsAll('framework.teardown')) await currentState(replica);
       checkFramework(replica.machine, access, 'framework.teardown', frameworkId);
       return change(replica, { kind: 'framework-teardown', frameworkId, cause: 'asked', subscription: 0 });
     },
-    removeAgent: async ({ agentId }, { access }) => {
-      access.check('agent.remove', { id: agentId });
-      return change(replica, { kind: 'agent-remove', agentId, cause: 'gone' });
+    removeAgent: async ({ agent_id }, { access }) => {
+      access.check('agent.remove', { id: agent_id });
+      return change(replica, { kind: 'agent-remove', agentId: agent_id as AgentId, cause: 'gone' });
     },
-    transferLeadership: ({ to }) => transfer(replica, to),
+    transferLeadership: ({ to }) => transfer(replica, (to as MemberId) || null),
     restore: (request) => restoreStep(replica, request),
     changeMembers: async (request, { access }) => {
-      if (request.kind !== 'show') access.check('member.update', { id: subjectOf(request) });
+      if (request.show === undefined) access.check('member.update', { id: subjectOf(request) });
       expectLeader(replica);
       return changeMembers(replica, request);
     },
-    events: ({ afterIndex }, stream) => {
+    events: ({ after_index }, stream) => {
       const describe = (what: Change) => describeChange(replica, stream.caller.access, what);
-      new EventStream({ ...source, describe }, stream, afterIndex).start();
+      new EventStream({ ...source, describe }, stream, after_index).start();
     },
     saveSnapshot: (request, stream) => sendSnapshot(backups, request, stream),
   };
@@ -118,11 +133,11 @@ async function change(replica: Replica, command: PlainCommand): Promise<{ index:
   return { index: await commit(replica, command) };
 }
 
-function transfer(replica: Replica, to: MemberId | null): Promise<{ leader: MemberId | null; term: number }> {
+function transfer(replica: Replica, to: MemberId | null): Promise<api.TransferLeadershipReply> {
   return new Promise((resolve, reject) => {
     replica.transferLeadership(to, (error) => {
       const { leader, term } = replica.status();
-      if (error === null) resolve({ leader, term });
+      if (error === null) resolve({ leader: leader ?? '', term });
       else reject(new TepuiError(error.code, error.message));
     });
   });
@@ -132,54 +147,61 @@ function describeStatus(
   status: ReplicaStatus,
   { alarm, restores, cluster }: Machine,
   warnings: readonly string[],
-): StatusReply {
+): api.StatusReply {
   const reported = new Set(cluster.members().map(({ member }) => member));
   // Most calls need the command levels of all voters, which a new cluster learns just after its first election.
   const isStarting =
     status.role === 'leader' &&
     status.members.some(({ id, voter, connected }) => voter && connected && !reported.has(id));
-  const members = status.members.map(({ id, hello, voter, connected }): MemberStatus => {
+  const members = status.members.map(({ id, hello, voter, connected }): api.Member => {
     const own = id === status.self.memberId;
     const recorded = hello && cluster.member(hello.nodeId);
     return {
       id,
       pid: hello?.pid ?? 0,
-      http: hello?.doors.http ?? null,
-      grpc: hello?.doors.grpc ?? null,
-      peer: hello?.doors.peer ?? null,
-      zk: hello?.doors.zk ?? null,
+      http: hello?.doors.http ?? '',
+      grpc: hello?.doors.grpc ?? '',
+      peer: hello?.doors.peer ?? '',
+      zk: hello?.doors.zk ?? '',
       role: own ? status.role : roleOfOther(id, connected, voter, status),
       voter,
-      lastIndex: own ? status.lastIndex : 0,
-      commitIndex: own ? status.commitIndex : 0,
-      appliedIndex: own ? status.appliedIndex : 0,
+      last_index: own ? status.lastIndex : 0,
+      commit_index: own ? status.commitIndex : 0,
+      applied_index: own ? status.appliedIndex : 0,
       healthy: own ? status.trouble === null && !isStarting : connected,
       release: hello?.release ?? '',
       // Just after an upgrade or a rollback, the record is still that of the former release.
-      commandLevel: recorded && recorded.release === hello?.release ? recorded.commandLevel : 0,
+      command_level: recorded && recorded.release === hello?.release ? recorded.commandLevel : 0,
       boot: hello?.boot ?? 0,
-      interruptions: own ? roundedMs(status.interruptions) : null,
+      ...(own && { interruptions: describeInterruptions(status.interruptions) }),
     };
   });
+  const self = members.find(({ id }) => id === status.self.memberId);
   return {
-    clusterId: status.clusterId as StatusReply['clusterId'],
-    self: members.find(({ id }) => id === status.self.memberId) ?? null,
+    cluster_id: status.clusterId ?? '',
+    ...(self && { self }),
     members,
-    leader: status.leader,
+    leader: status.leader ?? '',
     term: status.term,
     revision: status.revision,
     trouble: status.trouble ?? '',
     alarms: alarm === null ? [] : [describeAlarm(alarm)],
     warnings,
-    restored: restores.last === null ? null : describeRestored(restores.last),
+    ...(restores.last && { restored: describeRestored(restores.last) }),
   };
 }
 
-function roundedMs(interruptions: Interruptions): Interruptions {
-  return { ...interruptions, longestLoopGapMs: Math.round(interruptions.longestLoopGapMs) };
+function describeInterruptions(counted: Interruptions): api.Interruptions {
+  return {
+    loop_gaps: counted.loopGaps,
+    longest_loop_gap_ms: Math.round(counted.longestLoopGapMs),
+    doubts: counted.doubts,
+    disk_hand_overs: counted.diskHandOvers,
+    quorum_losses: counted.quorumLosses,
+  };
 }
 
-function describeAlarm({ index, digests }: AlarmView): Alarm {
+function describeAlarm({ index, digests }: AlarmView): api.Alarm {
   const values = digests.map(({ node, digest }) => ({ member: memberOf(node), digest }));
   return { kind: 'diverged', index, values };
 }
@@ -190,7 +212,7 @@ function roleOfOther(
   connected: boolean,
   voter: boolean,
   { leader, members }: ReplicaStatus,
-): MemberStatus['role'] {
+): string {
   if (!connected) return 'unreachable';
   if (id === leader) return 'leader';
   // Before the group is formed nobody is a voter, and nobody a learner.
@@ -198,15 +220,18 @@ function roleOfOther(
   return voter ? 'follower' : 'learner';
 }
 
-function describeChange(replica: Replica, access: Access, change: Change): OperatorEvent['event'] | null {
+function describeChange(
+  replica: Replica,
+  access: Access,
+  change: Change,
+): Omit<api.OperatorEvent, 'index'> | null {
   const { machine } = replica;
   switch (change.kind) {
     case 'agent': {
       if (!access.allows('agent.read')) return null;
       const agent = machine.agents.get(change.agentId);
-      if (agent === null || agent.status.kind === 'removed')
-        return { kind: 'agentRemoved', value: change.agentId };
-      return { kind: 'agentChanged', ...summarizeAgent(machine, agent, bootsOf(replica.status())) };
+      if (agent === null || agent.status.kind === 'removed') return { agent_removed: change.agentId };
+      return { agent_changed: summarizeAgent(machine, agent, bootsOf(replica.status())) };
     }
     case 'framework': {
       const framework = machine.frameworks.get(change.frameworkId);
@@ -215,15 +240,13 @@ function describeChange(replica: Replica, access: Access, change: Change): Opera
       )
         return null;
       if (framework === null || framework.status.kind === 'completed') {
-        return { kind: 'frameworkRemoved', value: change.frameworkId };
+        return { framework_removed: change.frameworkId };
       }
-      return { kind: 'frameworkChanged', ...summarizeFramework(machine, framework, access) };
+      return { framework_changed: summarizeFramework(machine, framework, access) };
     }
     case 'task': {
       const task = machine.tasks.get(change.frameworkId, change.taskId);
-      return task === null || !seesTask(access, machine, task)
-        ? null
-        : { kind: 'taskChanged', ...summarizeTask(task) };
+      return task === null || !seesTask(access, machine, task) ? null : { task_changed: summarizeTask(task) };
     }
   }
 }

@@ -9,10 +9,10 @@ import {
   type RestoreCommand,
   type RestoredView,
 } from '../../state/index.js';
-import type { Restored, RestoreReply, RestoreRequest } from '../../wire/index.js';
+import { required, type api } from '../../wire/index.js';
 
 /** One step of a restore, as one command of the log; resolves when it is applied here. Each is harmless to repeat. */
-export async function restoreStep(replica: Replica, request: RestoreRequest): Promise<RestoreReply> {
+export async function restoreStep(replica: Replica, request: api.RestoreRequest): Promise<api.RestoreReply> {
   const command = encodeCommand(commandOf(request));
   const { commandBytes } = replica.machine.limits;
   if (command.length > commandBytes) {
@@ -35,35 +35,43 @@ export async function restoreStep(replica: Replica, request: RestoreRequest): Pr
   });
 }
 
-function commandOf({ restore, step }: RestoreRequest): RestoreCommand {
-  switch (step.kind) {
-    case 'begin': {
-      const { snapshot, anyCluster } = step;
-      return { kind: 'restore-begin', restore, anyCluster, ...snapshot };
-    }
-    case 'chunk':
-      // Asked here: what this release cannot read would break every member of it once it is in the log.
-      for (const record of step.records) expectKnownRecord(record);
-      return {
-        kind: 'restore-chunk',
-        ...(step.records.some(needsAcceptLevel) ? { commandVersion: 2 } : {}),
-        restore,
-        number: step.number,
-        records: encodeRecords(step.records),
-      };
-    case 'settle':
-      return { kind: 'restore-settle', restore };
-    case 'commit':
-      return { kind: 'restore-commit', restore };
-    case 'abandon':
-      return { kind: 'restore-abandon', restore };
+function commandOf({ restore, begin, chunk, settle, commit }: api.RestoreRequest): RestoreCommand {
+  if (begin) {
+    const { cluster_id, created_at_ms, ...facts } = required(begin.snapshot, 'begin.snapshot');
+    const snapshot = { ...facts, clusterId: cluster_id as ClusterId, createdAtMs: created_at_ms };
+    return { kind: 'restore-begin', restore, anyCluster: begin.any_cluster, ...snapshot };
   }
+  if (chunk) {
+    // Asked here: what this release cannot read would break every member of it once it is in the log.
+    for (const record of chunk.records) expectKnownRecord(record);
+    return {
+      kind: 'restore-chunk',
+      ...(chunk.records.some(needsAcceptLevel) ? { commandVersion: 2 } : {}),
+      restore,
+      number: chunk.number,
+      records: encodeRecords(chunk.records),
+    };
+  }
+  if (settle !== undefined) return { kind: 'restore-settle', restore };
+  return commit === undefined ? { kind: 'restore-abandon', restore } : { kind: 'restore-commit', restore };
 }
 
-export function describeRestored(view: RestoredView): Restored {
-  const { restore, restoredAtMs, formerRevision, history } = view;
-  const { file, createdAtMs, index, revision, digest, records } = view;
-  const clusterId: ClusterId = view.clusterId;
-  const snapshot = { file, clusterId, createdAtMs, index, revision, digest, records };
-  return { restore, snapshot, restoredAtMs, formerRevision, history };
+export function describeRestored(view: RestoredView): api.Restored {
+  const { restore, history, file, index, revision, digest, records } = view;
+  const snapshot = {
+    file,
+    cluster_id: view.clusterId,
+    created_at_ms: view.createdAtMs,
+    index,
+    revision,
+    digest,
+    records,
+  };
+  return {
+    restore,
+    snapshot,
+    restored_at_ms: view.restoredAtMs,
+    former_revision: view.formerRevision,
+    history,
+  };
 }

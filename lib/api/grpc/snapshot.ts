@@ -1,7 +1,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { Backup, BackupOptions } from '../../replica/index.js';
 import { asTepuiError, type ServerStream } from '../../net/index.js';
-import type { SaveSnapshotRequest, SnapshotData } from '../../wire/index.js';
+import type { api } from '../../wire/index.js';
 
 /** Where backups of this member come from. */
 export interface Backups {
@@ -14,8 +14,8 @@ const STALL_MS = 60_000;
 /** Sends a backup at the pace at which its client takes it. */
 export function sendSnapshot(
   backups: Backups,
-  { consistency }: SaveSnapshotRequest,
-  stream: ServerStream<never, SnapshotData>,
+  { consistency }: api.SaveSnapshotRequest,
+  stream: ServerStream<never, api.SnapshotData>,
 ): void {
   const transfer = new Transfer(stream);
   transfer.run(backups, { linearizable: consistency === 'LINEARIZABLE' }).catch((error: unknown) => {
@@ -24,10 +24,10 @@ export function sendSnapshot(
 }
 
 class Transfer {
-  private readonly stream: ServerStream<never, SnapshotData>;
+  private readonly stream: ServerStream<never, api.SnapshotData>;
   private wake: () => void = () => undefined;
 
-  constructor(stream: ServerStream<never, SnapshotData>) {
+  constructor(stream: ServerStream<never, api.SnapshotData>) {
     this.stream = stream;
     stream.listen({ message: () => undefined, closed: () => this.wake() });
   }

@@ -2,7 +2,7 @@
 import { Writable } from 'node:stream';
 import type { StatusObject } from '@grpc/grpc-js';
 import { TepuiError } from '../../base/index.js';
-import { EncodedMessage, ServerStream, asTepuiError, errorFromStatus, type Caller } from '../../net/index.js';
+import { ServerStream, asTepuiError, errorFromStatus, type Caller } from '../../net/index.js';
 import { methodJson, requestFor, type Method, type Shape } from '../../wire/index.js';
 import type { ServedService } from '../services.js';
 import { encodeInSlices } from '../sliced-replies.js';
@@ -40,19 +40,12 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
     if (method.shape === 'server-stream')
       return stream(exchange, caller, method, request, handler as StreamHandler);
     const reply = await (handler as UnaryHandler)(request, caller);
-    const bytes = await encodeReply(method, reply);
+    const bytes = Buffer.concat((await encodeInSlices(method, reply)).parts);
     const line = await convert(caller.access, JSON_REPLY, { name: method.path, bytes });
     exchange.sendParts({ 'content-type': 'application/json' }, [line]);
   } catch (error) {
     sendError(exchange, error);
   }
-}
-
-async function encodeReply(method: AnyMethod, reply: unknown): Promise<Buffer> {
-  const encoded = !method.path.startsWith('/tepui.v1.Operator/')
-    ? await encodeInSlices(method, reply)
-    : reply;
-  return encoded instanceof EncodedMessage ? Buffer.concat(encoded.parts) : method.response.encode(encoded);
 }
 
 export function isServedAsJson({ path, shape }: AnyMethod): boolean {

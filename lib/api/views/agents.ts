@@ -3,7 +3,7 @@ import type { AgentId } from '../../base/index.js';
 import { VisibleState } from '../../master/index.js';
 import { formatResources } from '../../resources/index.js';
 import { isTerminal, type AgentView, type Machine } from '../../state/index.js';
-import type { AgentSummary, Listing, api } from '../../wire/index.js';
+import type { Listing, api } from '../../wire/index.js';
 import { inSlices } from '../operator-encoding.js';
 import { summarizeAgents } from '../summaries.js';
 import { Tally, naturalKey, wantedPage, type Orders, type Page } from './paging.js';
@@ -96,8 +96,8 @@ export class AgentViews {
   }
 }
 
-function agentRow(machine: Machine, summary: AgentSummary, agent: AgentView): api.AgentRow {
-  const { id, name, hostname, state, mode, tasks, warnings, notEnforced, master, release, protocol } =
+function agentRow(machine: Machine, summary: api.AgentSummary, agent: AgentView): api.AgentRow {
+  const { id, name, hostname, state, mode, tasks, warnings, not_enforced, master, release, protocol } =
     summary;
   return {
     id,
@@ -112,7 +112,7 @@ function agentRow(machine: Machine, summary: AgentSummary, agent: AgentView): ap
     attributes: agent.attributes,
     resources: [],
     warnings,
-    not_enforced: notEnforced,
+    not_enforced,
     master,
     registered_at_ms: agent.registeredMs,
     release,

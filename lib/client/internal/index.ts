@@ -5,6 +5,7 @@ export { Deferred } from '../deferred.js';
 export type { Dial, Door, DoorStream, StreamHandlers } from '../door.js';
 export { Endpoints } from '../endpoints.js';
 export type { StreamTypes } from '../messages.js';
+export type { StatusReply } from '../operator-replies.js';
 export { SYSTEM, type World } from '../system/index.js';
 export { probeTcp } from '../tcp-probe.js';
 export { fetchPinnedCa, normalFingerprint } from '../pinned-ca.js';
