@@ -420,7 +420,7 @@ export class Member implements Replica {
       },
       arriving: (from) => this.running()?.arriving(from),
       dropped: (peer, why) =>
-        this.options.logger.warn({ peer, why }, 'a message was refused: the releases differ'),
+        this.options.logger.warn({ peer, why }, 'a message between masters was refused'),
       introduce: () => this.acquaintance.hello(null),
       form: (request) => this.form(request),
       join: (request) => {
