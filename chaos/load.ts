@@ -19,6 +19,16 @@ import { PLAIN_PROFILES, TaskLauncher, type Profile } from './workloads/tasks.js
 import { Traffic } from './workloads/traffic/traffic.js';
 import { makeWorkload, setUp, type Workload, type ZooKeeperWorkload } from './workloads/zookeeper/index.js';
 
+export interface LoadOptions {
+  readonly workloads: readonly WorkloadName[];
+  /** An empty folder for everything the run leaves. */
+  readonly dir: string;
+  /** The shell command of the workload `framework`. */
+  readonly command?: string | undefined;
+  /** Clients run so many times slower than at full pace. Default: 1. */
+  readonly slowdown?: number;
+}
+
 /** All clients of a run. */
 export class Load {
   readonly registers: Registers | null;
@@ -33,26 +43,28 @@ export class Load {
   private readonly history: History;
   private readonly random: SeededRandom;
   private readonly names: readonly WorkloadName[];
+  private readonly slowdown: number;
   /** The directory in which every task records its own start and end. */
   private readonly traces: string;
   private readonly started: Set<WorkloadName> = new Set();
   private initial: ReadonlyMap<string, Register> = new Map();
 
   constructor(
-    names: readonly WorkloadName[],
+    { workloads: names, dir, command, slowdown = 1 }: LoadOptions,
     cluster: Cluster,
     history: History,
     random: SeededRandom,
-    dir: string,
-    command?: string,
   ) {
+    this.slowdown = slowdown;
     this.names = names;
     this.cluster = cluster;
     this.history = history;
     const [forRegisters, forTasks] = [random.split(), random.split()];
     this.random = random.split();
     const { addresses } = cluster;
-    this.registers = names.includes('registers') ? new Registers({ addresses }, history, forRegisters) : null;
+    this.registers = names.includes('registers')
+      ? new Registers({ addresses }, history, forRegisters, { slowdown })
+      : null;
     this.traces = path.join(dir, 'traces');
     mkdirSync(this.traces, { recursive: true });
     const profiles = names.flatMap(profilesOf);
@@ -64,14 +76,17 @@ export class Load {
             history,
             forTasks,
             this.traces,
+            slowdown,
           )
         : null;
     this.framework = names.includes('framework') ? new FrameworkProcess(command, cluster, history) : null;
-    this.services = names.includes('services') ? new RollingServices(addresses, this.traces) : null;
-    this.http = names.includes('http')
-      ? new HttpLauncher(cluster.http, history, random.split(), this.traces)
+    this.services = names.includes('services')
+      ? new RollingServices({ addresses }, this.traces, slowdown)
       : null;
-    this.jobs = names.includes('jobs') ? new ScheduledJobs(addresses, this.traces) : null;
+    this.http = names.includes('http')
+      ? new HttpLauncher(cluster.http, history, random.split(), this.traces, slowdown)
+      : null;
+    this.jobs = names.includes('jobs') ? new ScheduledJobs({ addresses }, this.traces) : null;
     this.traffic = names.includes('traffic') ? new Traffic(cluster, random.split(), this.traces) : null;
   }
 
@@ -101,12 +116,12 @@ export class Load {
     await this.tasks?.start(due.flatMap(profilesOf));
     if (due.includes('http')) await this.http?.start();
     if (due.includes('jobs')) await this.jobs?.start();
-    const { history } = this;
+    const { history, slowdown } = this;
     const members = this.cluster.zookeeper;
     const wanted = due.filter(isZooKeeper);
     if (wanted.length > 0) this.initial = await setUp(members, history);
     for (const name of wanted) {
-      const workload = makeWorkload(name, { members, history, random: this.random.split() });
+      const workload = makeWorkload(name, { members, history, slowdown, random: this.random.split() });
       this.zookeeper.set(name, workload);
       await workload.start();
     }

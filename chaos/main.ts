@@ -125,6 +125,9 @@ async function main(options: Options): Promise<number> {
       smallDisks,
       signal: interrupt.signal,
       progress,
+    }).catch((error: unknown) => {
+      if (interrupt.signal.aborted) return null;
+      throw error;
     });
     if (outcome === null) return EXIT.interrupted;
     const { result } = outcome;

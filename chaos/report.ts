@@ -1,5 +1,6 @@
+import { describeStarvation, percent } from './history/starvation.js';
 import type { Usage } from './resources.js';
-import { percent, type RunResult } from './run.js';
+import type { RunResult } from './run.js';
 
 const SHOWN = 20;
 
@@ -36,10 +37,11 @@ function describeGap({
   unknown,
   longestGapMs,
   longestGapDuring,
+  longestGapStarvedShare,
 }: RunResult['operations']): string {
   if (ok + refused + unknown === 0) return '';
   const during = longestGapDuring.join(', ') || 'no fault';
-  return `; longest time without an acknowledgement: ${Math.round(longestGapMs)} ms (${during})`;
+  return `; longest time without an acknowledgement: ${Math.round(longestGapMs)} ms (${during}; ${describeStarvation(longestGapStarvedShare)})`;
 }
 
 function describeSlots(job: string, counts: Readonly<Record<string, number>>): string {

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { appendFileSync, mkdtempSync, realpathSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Unit, UNITS, TepuiError, shellLine } from '../lib/base/index.js';
 import { wholeNumber } from '../lib/cli/context.js';
@@ -11,13 +11,14 @@ import { namespaceFor, unmetNeed } from './faults/needs.js';
 import { drawPlan, type Plan } from './faults/plan.js';
 import { evidenceOf } from './history/evidence.js';
 import type { HistoryEvent } from './history/history.js';
+import { percent } from './history/starvation.js';
 import type { Judgement } from './judges/judge.js';
 import { describeTraffic } from './judges/traffic.js';
 import { prepareRemote } from './remote/prepare.js';
 import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
-import { percent, run } from './run.js';
-import { MAX_SECONDS, chooseFaults, type Scenario } from './scenario.js';
+import { run } from './run.js';
+import { MAX_SECONDS, chooseFaults, slowdownOn, type Scenario } from './scenario.js';
 
 /** What a run gets from the command. */
 export interface Surroundings {
@@ -101,6 +102,12 @@ function prepareLocal(
       ? 'needs a network namespace, in which the command of --workload would reach no other host'
       : unmetNeed(kind, { masters, agents, workloads, oldRelease }),
   );
+  const cores = availableParallelism();
+  const slowdown = slowdownOn(cores, scenario);
+  if (slowdown > 1)
+    notes.push(
+      `Clients run at ${percent(1 / slowdown)} of their pace: the host has ${cores} of ${scenario.cores} cores.`,
+    );
   const drawn = drawPlan(seed, seconds, kinds, masters, scenario);
   const plan = oldRelease === undefined ? drawn : upgradeFirst(drawn);
   const namespaces = [...new Set(plan.faults.flatMap(({ kind }) => namespaceFor(kind) ?? []))];
@@ -111,6 +118,7 @@ function prepareLocal(
       plan,
       workloads,
       agents,
+      slowdown,
       checkers,
       smallDisks,
       command,
@@ -120,9 +128,8 @@ function prepareLocal(
     if (outcome === null) return null;
     const traffic = evidenceOf(outcome.events, 'traffic').map(describeTraffic);
     for (const note of traffic) surroundings.progress(note);
-    const { starvedShare, machineStallMs } = outcome.result;
-    const load = `Processes waited for a CPU ${percent(starvedShare)} of the time. The harness stalled for at most ${machineStallMs} ms.`;
-    return { ...outcome, notes: [...notes, ...traffic, load] };
+    const stall = `The harness stalled for at most ${outcome.result.machineStallMs} ms.`;
+    return { ...outcome, notes: [...notes, ...traffic, stall] };
   };
   return { start, namespaces };
 }

@@ -9,11 +9,12 @@ import { Nemesis, type FaultWindow, type MakeFault } from './faults/nemesis.js';
 import type { Plan } from './faults/plan.js';
 import { History, type HistoryEvent } from './history/history.js';
 import { launchesOf, type Launch } from './history/operations.js';
+import { percent, watchStarvation } from './history/starvation.js';
 import type { Judgement } from './judges/judge.js';
 import { LEAST_PACES, pacesOf } from './judges/paces.js';
 import { ratesOf, type Rates } from './judges/rates.js';
 import { watchLeaders } from './leaders.js';
-import { Load } from './load.js';
+import { Load, type LoadOptions } from './load.js';
 import { Resources, grossUsages, type Usage } from './resources.js';
 import { settle } from './settle.js';
 import type { SlotCounts } from './workloads/jobs.js';
@@ -51,18 +52,13 @@ export interface Outcome {
   readonly judgement: Judgement;
 }
 
-export interface RunOptions {
-  /** The shell command of the workload `framework`. */
-  readonly command?: string | undefined;
+export interface RunOptions extends LoadOptions {
   readonly oldRelease?: string | undefined;
   /** Default: two. */
   readonly agents?: number;
   /** Default: all. */
   readonly checkers?: readonly CheckerName[];
   readonly plan: Plan;
-  readonly workloads: readonly WorkloadName[];
-  /** An empty folder for everything the run leaves. */
-  readonly dir: string;
   /** Each master has a disk of its own that can be filled. */
   readonly smallDisks: boolean;
   /** Ends the run early: what was begun is healed, stopped and thrown away. */
@@ -80,6 +76,7 @@ export async function run(options: RunOptions): Promise<Outcome | null> {
     oldRelease: options.oldRelease,
     proxiedClients: plan.faults.some(({ kind }) => kind === 'isolate-agent' || kind === 'isolate-frameworks'),
   });
+  cluster.giveUpWaitingOn(options.signal);
   const abandon = () => cluster.abandon();
   process.once('exit', abandon);
   const history = new History(path.join(dir, 'history.jsonl'));
@@ -87,7 +84,7 @@ export async function run(options: RunOptions): Promise<Outcome | null> {
     const random = new SeededRandom(plan.seed ^ 0x5eed);
     await cluster.start();
     progress(`${plan.masters} masters and ${cluster.agents.length} agents serve in ${dir}`);
-    const load = new Load(options.workloads, cluster, history, random, dir, options.command);
+    const load = new Load(options, cluster, history, random);
     try {
       return await underLoad(options, { cluster, history, load });
     } finally {
@@ -119,7 +116,9 @@ async function underLoad(options: RunOptions, parts: Parts): Promise<Outcome | n
   delay.enable();
   resources.start();
   const stopWatching = watchLeaders(() => cluster.status(), history);
+  const stopMeasuring = watchStarvation(cluster.clock, history);
   await nemesis.run(signal);
+  stopMeasuring();
   resources.stop();
   delay.disable();
   const toNs = history.now();
@@ -137,7 +136,7 @@ async function underLoad(options: RunOptions, parts: Parts): Promise<Outcome | n
   const paces = pacesOf(history.events, workloads, nemesis.windows, fromNs, toNs);
   const failures = [...nemesis.failures, ...cluster.unexpectedExits, ...unsettled];
   const usages = resources.usages();
-  failures.push(...grossUsages(usages), ...slowPaces(paces, starvedShare));
+  failures.push(...grossUsages(usages), ...slowPaces(paces, starvedShare, options.slowdown));
   history.add({ type: 'evidence', data: { kind: 'end', fromNs, toNs, failures } });
   history.flush();
   const judgement = checkHistory(history.events, options.checkers);
@@ -163,21 +162,17 @@ async function underLoad(options: RunOptions, parts: Parts): Promise<Outcome | n
 }
 
 /** Of the time in which the machine ran us. Slower than that, the faults met clients at rest. */
-function slowPaces(paces: RunResult['paces'], starvedShare: number): string[] {
+function slowPaces(paces: RunResult['paces'], starvedShare: number, slowdown = 1): string[] {
   const names = Object.keys(paces) as WorkloadName[];
   return names.flatMap((name) => {
     const pace = paces[name] ?? 0;
-    const least = LEAST_PACES[name] * (1 - starvedShare);
+    const least = (LEAST_PACES[name] / slowdown) * (1 - starvedShare);
     if (pace >= least) return [];
     return [
       `${name}: ${pace.toFixed(2)} per second outside faults, at least ${least.toFixed(2)} wanted, of a machine ` +
         `that let processes wait for ${percent(starvedShare)} of the time`,
     ];
   });
-}
-
-export function percent(share: number): string {
-  return `${Math.round(share * 100)} %`;
 }
 
 function countKinds(windows: readonly FaultWindow[]): Record<string, number> {

@@ -30,6 +30,7 @@ const schema = z.strictObject({
     .refine((size) => SIZES.includes(size), `must be ${SIZES.join(' or ')}`)
     .default(3),
   agents: z.int().min(1).max(8).default(2),
+  cores: z.int().min(1).max(64).default(1),
   seconds: z.int().min(1).max(MAX_SECONDS).default(60),
   faultSeconds: z.int().min(1).max(MAX_FAULT_SECONDS).optional(),
   overlap: z.boolean().default(true),
@@ -42,6 +43,11 @@ const schema = z.strictObject({
 });
 
 export type Scenario = z.output<typeof schema> & { readonly name: string };
+
+/** How many times slower than at full pace the scenario's clients run on a host with so many cores. */
+export function slowdownOn(hostCores: number, { cores }: Pick<Scenario, 'cores'>): number {
+  return Math.max(1, cores / hostCores);
+}
 
 export function shippedScenarios(): string[] {
   return readdirSync(SHIPPED)

@@ -57,7 +57,7 @@ export class Cluster {
   /** Processes that ended without our doing. */
   readonly unexpectedExits: string[] = [];
   /** Stands still while our processes wait for a processor. */
-  readonly clock: FairClock = new FairClock(() => [...this.pids().values()]);
+  readonly clock: FairClock = new FairClock(() => [process.pid, ...this.pids().values()]);
   private readonly children: Children;
   private readonly specs: ReadonlyMap<string, ChildSpec>;
   private readonly variants: Map<string, Variant> = new Map();
@@ -72,6 +72,7 @@ export class Cluster {
   private readonly doomed: Set<number> = new Set();
   private exits: (() => void)[] = [];
   private stopping = false;
+  private interruption: AbortSignal | undefined;
 
   private constructor(dir: string, shape: Shape, { plan, lease, spare, network, clients }: Layout) {
     this.shape = shape;
@@ -254,7 +255,12 @@ export class Cluster {
     look: () => T | null | Promise<T | null>,
     signal?: AbortSignal,
   ): Promise<T> {
-    return waitFor(this.clock, what, limitMs, look, signal);
+    return waitFor(this.clock, what, limitMs, look, signal ?? this.interruption);
+  }
+
+  /** A run that is interrupted throws its cluster away, so no fault needs to come to its end. */
+  giveUpWaitingOn(signal: AbortSignal): void {
+    this.interruption = signal;
   }
 
   /** The pid that the process itself wrote down at its start. */

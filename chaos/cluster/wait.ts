@@ -1,7 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FairClock } from './fair-clock.js';
 
-const POLL_MS = 20;
+const FIRST_POLL_MS = 20;
+/** A look may ask every master, which takes the CPU from the one that is awaited. */
+const LONGEST_POLL_MS = 250;
+const POLL_GROWTH = 1.2;
 /** However starved the machine is, nothing is waited for longer than so many times its limit. */
 const MOST_PATIENCE = 10;
 
@@ -19,7 +22,7 @@ export async function waitFor<T>(
   const untilMs = clock.nowMs() + limitMs;
   const starvedMs = clock.starvedMs;
   const endMs = performance.now() + MOST_PATIENCE * limitMs;
-  for (;;) {
+  for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(LONGEST_POLL_MS, pollMs * POLL_GROWTH)) {
     const found = await look();
     if (found !== null) return found;
     if (signal?.aborted === true) throw new Error(`interrupted: ${what}`);
@@ -29,6 +32,6 @@ export async function waitFor<T>(
         `not within ${limitMs} ms: ${what} (besides ${besides} ms for which processes waited for a processor)`,
       );
     }
-    await pause(POLL_MS);
+    await pause(pollMs);
   }
 }

@@ -48,6 +48,8 @@ export async function makeFault(
       return new Kill(cluster, cluster.masters);
     case 'kill-agent':
       return new Kill(cluster, [drawn(cluster.agents)]);
+    case 'pause-agent':
+      return new Pause(cluster, [drawn(cluster.agents)]);
     case 'drain-agent':
       return new Drain(cluster, drawn(cluster.agents));
     case 'break-agent':

@@ -1,4 +1,5 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
+import { appendFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { EXIT } from '../../lib/cli/index.js';
 import { TepuiError, Tree } from '../../lib/client/index.js';
@@ -39,12 +40,12 @@ export class FillDisk implements Fault {
   async inject(): Promise<void> {
     const { cluster, victim } = this;
     if (this.little) {
-      this.fill(LITTLE_BYTES);
+      await this.fill(LITTLE_BYTES);
       return this.untilGrowthIs('GROWTH_REFUSED');
     }
     cluster.expectEnd(victim, EXIT.storage);
-    await this.cluster.waitFor(`${victim} meets the end of its disk`, TOLD_LIMIT_MS, () => {
-      this.fill(0);
+    await this.cluster.waitFor(`${victim} meets the end of its disk`, TOLD_LIMIT_MS, async () => {
+      await this.fill(0);
       return cluster.pid(victim) === null ? true : null;
     });
   }
@@ -56,7 +57,7 @@ export class FillDisk implements Fault {
       // On the full disk: it gives up its reserve, and serves.
       await cluster.awaitServing(RESTART_LIMIT_MS, undefined, [victim]).finally(() => this.makeRoom());
     }
-    this.makeRoom();
+    await this.makeRoom();
     return this.little
       ? 'growth was refused'
       : `nothing was left: exit ${EXIT.storage}; it started on the full disk`;
@@ -68,21 +69,21 @@ export class FillDisk implements Fault {
   }
 
   close(): void {
-    this.makeRoom();
+    rmSync(this.filler, { force: true });
     this.cluster.unsupervise(this.victim);
   }
 
-  private makeRoom(): void {
-    rmSync(this.filler, { force: true });
+  private makeRoom(): Promise<void> {
+    return rm(this.filler, { force: true });
   }
 
-  /** Writes until `leaveBytes` are free. */
-  private fill(leaveBytes: number): void {
+  /** Writes until `leaveBytes` are free. It must not block: this process carries the links between the masters. */
+  private async fill(leaveBytes: number): Promise<void> {
     const folder = this.cluster.folder(this.victim);
-    const block = Buffer.alloc(MIB, 7);
+    const block = Buffer.alloc(16 * MIB, 7);
     for (let excess = freeBytes(folder) - leaveBytes; excess > 0; excess = freeBytes(folder) - leaveBytes) {
       try {
-        writeFileSync(this.filler, block.subarray(0, Math.min(MIB, excess)), { flag: 'a' });
+        await appendFile(this.filler, block.subarray(0, excess));
       } catch (error) {
         // The master took the rest.
         if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;

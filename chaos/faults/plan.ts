@@ -56,6 +56,7 @@ export const FAULT_KINDS = [
   'blackhole-leader',
   'drain-agent',
   'break-agent',
+  'pause-agent',
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -195,6 +196,7 @@ const DURATIONS: Readonly<Record<FaultKind, readonly [fromMs: number, toMs: numb
   'blackhole-leader': [800, 4000],
   'drain-agent': [500, 2000],
   'break-agent': [6000, 14_000],
+  'pause-agent': [100, 4000],
 };
 
 /**

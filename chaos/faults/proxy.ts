@@ -16,7 +16,8 @@ export interface LinkCounters {
 export type Undo = () => void;
 
 const HOST = '127.0.0.1';
-const PROBE_MS = 20;
+/** Up to 35 links probe at once, and compete for the CPU with the masters that they wait for. */
+const PROBE_MS = 100;
 
 /**
  * One directed link between two masters: what one dials to reach the other. While it is cut, connections stand

@@ -47,6 +47,10 @@ export type Evidence =
   /** For each start of a stateful instance: the tasks that had written to its volume, itself last. */
   | { readonly kind: 'volume'; readonly name: string; readonly starts: readonly (readonly string[])[] }
   | { readonly kind: 'leader'; readonly leader: string | null; readonly term: number }
+  /** The host of the harness. */
+  | { readonly kind: 'host'; readonly cores: number }
+  /** How long processes of the run have waited for a CPU so far: see `FairClock`. */
+  | { readonly kind: 'cpu'; readonly waitedMs: number }
   /** The last event of a run that was not interrupted. */
   | {
       readonly kind: 'end';

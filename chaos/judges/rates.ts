@@ -1,5 +1,6 @@
 import type { FaultWindow } from '../faults/nemesis.js';
 import type { HistoryEvent } from '../history/history.js';
+import { starvationIn } from '../history/starvation.js';
 
 export interface Rates {
   readonly ok: number;
@@ -13,6 +14,8 @@ export interface Rates {
   readonly longestGapMs: number;
   /** Faults in force in that time, by number and kind. */
   readonly longestGapDuring: readonly string[];
+  /** The share of that time in which a process waited for a CPU. */
+  readonly longestGapStarvedShare: number | null;
 }
 
 /** What the clients of registers and frameworks got done between two moments. */
@@ -36,6 +39,7 @@ export function ratesOf(
     quietShare: quietNs / Math.max(1, toNs - fromNs),
     longestGapMs: (gap.toNs - gap.fromNs) / 1e6,
     longestGapDuring: during.map(({ number, kind }) => `${number} ${kind}`),
+    longestGapStarvedShare: starvationIn(events)(gap.fromNs, gap.toNs),
   };
 }
 

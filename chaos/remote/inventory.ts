@@ -3,50 +3,73 @@ import { z } from 'zod';
 import { tlsOptions, tokenOptions } from '../../lib/cli/context.js';
 import type { CliIo } from '../../lib/cli/index.js';
 import type { ConnectionOptions } from '../../lib/client/index.js';
-import { FAULT_KINDS } from '../faults/plan.js';
+import { FAULT_KINDS, type FaultKind } from '../faults/plan.js';
 import { listOf } from '../scenario.js';
 import { readSettings } from '../settings-file.js';
 
-const host = z
+const access = {
+  reach: z.string().min(1),
+  start: z.string().min(1).optional(),
+  faults: listOf('fault', FAULT_KINDS).default([]),
+};
+
+const master = z
   .strictObject({
     master: z.string().min(1),
     address: z.string().regex(/^\S+:\d+$/, "must be the master's gRPC address, such as host1:5060"),
-    reach: z.string().min(1),
-    start: z.string().min(1).optional(),
-    faults: listOf('fault', FAULT_KINDS).default([]),
+    ...access,
   })
   .refine(({ start, faults }) => start !== undefined || !faults.some((kind) => kind.startsWith('kill-')), {
     path: ['start'],
     error: 'is required where a master may be killed',
   });
 
+const agent = z
+  .strictObject({ agent: z.string().min(1), ...access })
+  .refine(({ start, faults }) => start !== undefined || !faults.includes('kill-agent'), {
+    path: ['start'],
+    error: 'is required where an agent may be killed',
+  });
+
+const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
+
 const schema = z.strictObject({
   ca: z.string().optional(),
   tokenFile: z.string().optional(),
   hosts: z
-    .array(host)
+    .array(master)
     .min(1)
-    .refine(
-      (hosts) => new Set(hosts.map(({ master }) => master)).size === hosts.length,
-      'names a master twice',
-    ),
+    .refine((hosts) => areDistinct(hosts.map((host) => host.master)), 'names a master twice'),
+  agents: z
+    .array(agent)
+    .refine((hosts) => areDistinct(hosts.map((host) => host.agent)), 'names an agent twice')
+    .default([]),
 });
 
-export type Host = z.output<typeof host>;
+/** The host of a master or of an agent. */
+export interface Host {
+  /** A master's id, or an agent's name or id. */
+  readonly name: string;
+  readonly reach: string;
+  readonly start?: string | undefined;
+  readonly faults: readonly FaultKind[];
+}
 
 export interface Inventory {
-  readonly hosts: readonly Host[];
+  readonly masters: readonly (Host & { readonly address: string })[];
+  readonly agents: readonly Host[];
   readonly connection: ConnectionOptions;
 }
 
 /** Throws USAGE. Files are named relative to the inventory; without them the usual variables apply. */
 export function readInventory(file: string, io: Pick<CliIo, 'env'>): Inventory {
-  const { ca, tokenFile, hosts } = readSettings(file, 'inventory', schema);
+  const { ca, tokenFile, hosts, agents } = readSettings(file, 'inventory', schema);
   const beside = (name: string) => path.resolve(path.dirname(file), name);
   const tls = tlsOptions(ca === undefined ? {} : { ca: beside(ca) }, io);
   const token = tokenOptions(tokenFile === undefined ? {} : { token: `@${beside(tokenFile)}` }, io);
   return {
-    hosts,
+    masters: hosts.map((host) => ({ ...host, name: host.master })),
+    agents: agents.map((host) => ({ ...host, name: host.agent })),
     connection: { addresses: hosts.map(({ address }) => address), ...(tls && { tls }), ...token },
   };
 }

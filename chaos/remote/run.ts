@@ -7,18 +7,16 @@ import { waitFor } from '../cluster/wait.js';
 import { Nemesis, type MakeFault } from '../faults/nemesis.js';
 import { Network } from '../faults/network.js';
 import type { Plan } from '../faults/plan.js';
-import type { Evidence } from '../history/evidence.js';
 import { History } from '../history/history.js';
+import { watchStarvation } from '../history/starvation.js';
 import { watchLeaders } from '../leaders.js';
 import type { Finished, Surroundings } from '../run-scenario.js';
 import type { Scenario } from '../scenario.js';
-import { Registers } from '../workloads/registers.js';
-import { PLAIN_PROFILES, TaskLauncher } from '../workloads/tasks.js';
-import { remoteFault } from './faults.js';
+import { AGENT_FAULTS, agentFault, type AgentSite } from './agents.js';
 import type { Host, Inventory } from './inventory.js';
+import { RemoteLoad } from './load.js';
+import { masterFault } from './masters.js';
 
-export const ROOT = '/tepui-chaos';
-export const ROLE = 'tepui-chaos';
 const LIMIT_MS = 60_000;
 const STATUS_MS = 1000;
 /** Includes a TLS handshake with a master that has restarted. */
@@ -35,87 +33,83 @@ export function serves({ leader, members }: ClusterStatus): boolean {
 class RemoteCluster {
   /** There are no proxies to heal: each fault has its own undo. */
   readonly network: Network = new Network([], [], new Map());
-  readonly clock: FairClock = new FairClock(() => []);
+  readonly clock: FairClock = new FairClock(() => [process.pid]);
   readonly operator: Operator;
-  private readonly hosts: readonly Host[];
+  private readonly masters: readonly Host[];
+  private readonly site: AgentSite;
 
-  constructor({ connection, hosts }: Inventory) {
+  constructor({ connection, masters }: Inventory, site: AgentSite) {
     this.operator = new Operator(connection);
-    this.hosts = hosts;
+    this.masters = masters;
+    this.site = site;
   }
 
   /** Victims are chosen only while all masters serve, so that a fault never adds to somebody else's. */
   readonly make: MakeFault = async (planned) => {
     const { leader, members } = await this.serving(LIMIT_MS);
-    const allowed = this.hosts.filter(({ faults }) => faults.includes(planned.kind));
+    if (planned.kind in AGENT_FAULTS) return agentFault(planned, this.site, this);
+    const allowed = this.masters.filter(({ faults }) => faults.includes(planned.kind));
     const host = planned.kind.endsWith('-leader')
-      ? allowed.find(({ master }) => master === leader)
+      ? allowed.find(({ name }) => name === leader)
       : allowed[planned.draw % allowed.length];
     if (host === undefined) throw new Error(`the inventory does not allow it on the leader ${leader}`);
-    return remoteFault(planned, host, members);
+    return masterFault(planned, host, members);
   };
 
   async awaitServing(limitMs: number, signal?: AbortSignal): Promise<void> {
     await this.serving(limitMs, signal);
   }
 
+  waitFor<T>(
+    what: string,
+    limitMs: number,
+    look: () => T | null | Promise<T | null>,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    return waitFor(this.clock, what, limitMs, look, signal);
+  }
+
   private serving(limitMs: number, signal?: AbortSignal): Promise<ClusterStatus> {
     const look = () =>
       this.operator.status(SERVING_STATUS_MS).then((status) => (serves(status) ? status : null));
-    return waitFor(this.clock, 'all masters serve', limitMs, look, signal);
+    return this.waitFor('all masters serve', limitMs, look, signal);
   }
 }
 
-/** Runs the plan on the inventory's cluster, and removes its znodes and frameworks. Null when it is interrupted. */
+/** Runs the plan on the inventory's cluster, and removes what its workloads made. Null when it is interrupted. */
 export async function runRemote(
   plan: Plan,
   { workloads, checkers }: Scenario,
   inventory: Inventory,
+  site: AgentSite,
   { dir, signal, progress }: Surroundings,
 ): Promise<Omit<Finished, 'notes'> | null> {
-  const { connection } = inventory;
-  const cluster = new RemoteCluster(inventory);
+  const cluster = new RemoteCluster(inventory, site);
   const history = new History(path.join(dir, 'history.jsonl'));
-  const random = new SeededRandom(plan.seed);
-  const registers = workloads.includes('registers')
-    ? new Registers(connection, history, random.split(), ROOT)
-    : null;
-  const profiles = workloads.includes('tasks')
-    ? PLAIN_PROFILES.map((profile) => ({ ...profile, role: ROLE }))
-    : [];
-  const tasks = new TaskLauncher(profiles, connection, history, random.split(), null);
+  const load = new RemoteLoad(workloads, cluster, inventory.connection, history, new SeededRandom(plan.seed));
   const nemesis = new Nemesis(plan, cluster.make, cluster, history, progress);
-  const record = (data: Evidence) => history.add({ type: 'evidence', data });
   cluster.clock.start();
   try {
-    await registers?.start();
-    await tasks.start(profiles);
+    await load.start(plan.seconds);
     const fromNs = history.now();
     const stopWatching = watchLeaders(() => cluster.operator.status(STATUS_MS), history);
+    const stopMeasuring = watchStarvation(cluster.clock, history);
     await nemesis.run(signal);
+    stopMeasuring();
     const toNs = history.now();
-    await Promise.all([stopWatching(), registers?.stop(), tasks.stop()]);
+    await Promise.all([stopWatching(), load.stop()]);
     const failures = [...nemesis.failures];
-    const note = (error: unknown) => void failures.push((error as Error).message);
-    await cluster.awaitServing(LIMIT_MS).catch(note);
+    await cluster.awaitServing(LIMIT_MS).catch((error: unknown) => failures.push((error as Error).message));
     if (signal.aborted) {
       progress(`interrupted: ${failures.join('; ') || 'every fault is undone, and all masters serve'}`);
       return null;
     }
-    const ended = () => tasks.awaited().length === 0 || null;
-    await waitFor(cluster.clock, 'every accepted task has finished', LIMIT_MS, ended, signal).catch(note);
-    await registers?.readAll();
-    if (profiles.length > 0 && !history.events.some(({ type }) => type === 'update'))
-      failures.push(`no task ran: no agent had resources for the role ${ROLE}`);
-    record({ kind: 'registers', initial: Object.fromEntries(registers?.initial ?? []) });
-    record({ kind: 'traces', tasks: null });
-    record({ kind: 'end', fromNs, toNs, failures });
+    failures.push(...(await load.settle(signal)));
+    for (const data of load.evidence()) history.add({ type: 'evidence', data });
+    history.add({ type: 'evidence', data: { kind: 'end', fromNs, toNs, failures } });
     return { events: history.events, judgement: checkHistory(history.events, checkers) };
   } finally {
-    await registers
-      ?.remove()
-      .catch((error: unknown) => progress(`${ROOT} is left: ${(error as Error).message}`));
-    await Promise.all([registers?.close(), tasks.close()]);
+    await load.close(progress);
     cluster.operator.close();
     cluster.clock.stop();
     history.close();

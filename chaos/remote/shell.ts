@@ -1,29 +1,42 @@
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { shellLine } from '../../lib/base/index.js';
 import { surroundings } from '../../lib/dev/launch.js';
+import type { Fault } from '../faults/fault.js';
 import type { Host } from './inventory.js';
 
 const LIMIT_MS = 30_000;
+
+/** A fault as shell scripts for the victim's host. */
+export interface Scripts {
+  /** Changes nothing, and fails unless the victim is there. `inject` may use its variables. */
+  readonly prepare: string;
+  readonly inject: string;
+  /** Fails unless the fault takes effect, and prints the proof. */
+  readonly confirm: string;
+  readonly undo: string;
+}
 
 /**
  * Runs a script on the host and resolves with its output. The script goes through standard input, so it needs no
  * quoting for ssh. Ctrl-C does not reach it: a fault must not be left half injected or half undone.
  */
-export async function runOn({ master, reach }: Host, script: string): Promise<string> {
+export async function runOn({ name, reach }: Pick<Host, 'name' | 'reach'>, script: string): Promise<string> {
   const child = spawn('/bin/sh', ['-c', `${reach.trim()} sh -s`], {
     detached: true,
     env: surroundings(process.env),
   });
   child.stdin.on('error', () => undefined);
-  child.stdin.end(`set -e\n${script}\n`);
+  // In braces, so that a connection that breaks cannot run a part of it.
+  child.stdin.end(`set -e\n{\n${script}\n} </dev/null\n`);
   const late = setTimeout(() => process.kill(-child.pid!, 'SIGKILL'), LIMIT_MS);
   const exited = once(child, 'exit').finally(() => clearTimeout(late));
   const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), exited]);
   if (child.exitCode === 0) return out.trim();
   const how = child.exitCode === null ? `no answer in ${LIMIT_MS / 1000} s` : `exit ${child.exitCode}`;
-  throw new Error(`\`${reach}\` for ${master} failed (${how})${err.trim() === '' ? '' : `: ${err.trim()}`}`);
+  throw new Error(`\`${reach}\` for ${name} failed (${how})${err.trim() === '' ? '' : `: ${err.trim()}`}`);
 }
 
 /** A script that leaves a command running in a session of its own. */
@@ -31,25 +44,38 @@ export function inBackground(command: string): string {
   return `${shellLine(['setsid', 'sh', '-c', command])} </dev/null >/dev/null 2>&1 &`;
 }
 
+/** A script that ends the whole script with this message unless the condition holds. */
+export function demand(condition: string, otherwise: string): string {
+  return `${condition} || { ${shellLine(['echo', otherwise])} >&2; exit 1; }`;
+}
+
+export function within5s(condition: string, otherwise: string): string {
+  return `n=50; until ${condition}; do n=$((n - 1)); ${demand('[ $n -gt 0 ]', otherwise)}; sleep 0.1; done`;
+}
+
 /**
- * Leaves a timer on the host that runs `undo` after so many seconds, whatever becomes of the harness. The returned
- * function runs it at once instead. Whoever renames the script runs it, so it runs once.
+ * A fault that a timer on its host undoes after so many seconds, whatever becomes of the harness. One script starts the
+ * timer and injects the fault, so the time counts from the injection. Whoever removes the timer's directory undoes it.
  */
-export async function armUndo(host: Host, undo: string, seconds: number): Promise<() => Promise<void>> {
-  const run = 'mv "$D/undo" "$D/running" && sh "$D/running"';
-  const armed = await runOn(
-    host,
-    [
-      'D=$(mktemp -d "${TMPDIR:-/tmp}/tepui-chaos-undo.XXXXXX"); export D',
-      `printf '%s\\n' ${shellLine([undo])} >"$D/undo"`,
-      inBackground(
-        `n=${seconds}; while [ $n -gt 0 ] && [ -d "$D" ]; do sleep 1; n=$((n - 1)); done; ${run}; rm -rf "$D"`,
-      ),
-      'echo "$D"',
-    ].join('\n'),
-  );
-  const directory = `D=${shellLine([armed.split('\n').at(-1)!])}`;
-  const expired = '[ -e "$D/undo" ] || { echo the fault had expired already >&2; exit 1; }';
-  return async () =>
-    void (await runOn(host, [directory, expired, `${run} || exit 1`, 'rm -rf "$D"'].join('\n')));
+export function expiringFault(
+  host: Pick<Host, 'name' | 'reach'>,
+  { prepare, inject, confirm, undo }: Scripts,
+  seconds: number,
+): Fault {
+  const directory = `D="\${TMPDIR:-/tmp}/tepui-chaos-undo.${randomBytes(8).toString('hex')}"`;
+  const countDown = `n=${seconds}; while [ $n -gt 0 ] && [ -d "$D" ]; do sleep 1; n=$((n - 1)); done`;
+  const timer = inBackground(`${directory}; ${countDown}; rmdir "$D" || exit\n${undo}`);
+  const unlessOvertaken = `[ -d "$D" ] || {\n${undo}\necho the timer ran out during the injection >&2; exit 1; }`;
+  let proof = '';
+  return {
+    victims: [host.name],
+    async inject() {
+      const script = [prepare, directory, 'mkdir "$D"', timer, inject, unlessOvertaken, confirm];
+      proof = (await runOn(host, script.join('\n'))).split('\n').at(-1)!;
+    },
+    async heal() {
+      const script = `${directory}; if rmdir "$D" 2>/dev/null; then\n${undo}\nelse echo expired; fi`;
+      return (await runOn(host, script)).endsWith('expired') ? `${proof}, and its timer undid that` : proof;
+    },
+  };
 }

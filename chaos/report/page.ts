@@ -1,6 +1,7 @@
+import { describeStarvation, percent } from '../history/starvation.js';
 import { latencyChart, leadersChart, throughputChart, timelineChart } from './charts.js';
 import { Markup, markup } from './markup.js';
-import type { Report } from './report.js';
+import type { Outage, Report } from './report.js';
 
 const MAX_LISTED = 50;
 
@@ -27,6 +28,19 @@ svg { width: 100% } text { font-size: 12px; fill: var(--dim) } .inside { fill: v
 .fault { fill: #e8830c; opacity: .3 } .recovery { fill: #e8830c; opacity: .1 } .bar { fill: var(--first) } .impossible { fill: var(--violated) }
 `);
 
+export function describeHost({ host }: Report): string | null {
+  if (host === null || host.starvedShare === null) return null;
+  const wait = `processes waited for a CPU ${percent(host.starvedShare)} of the time`;
+  const cores = `${host.cores} ${host.cores === 1 ? 'core' : 'cores'}`;
+  return host.starved
+    ? `The host was starved: on ${cores}, ${wait}. That lengthens outages, and excuses no violation.`
+    : `On the host's ${cores}, ${wait}.`;
+}
+
+export function describeFaults({ faults }: Outage): string {
+  return faults.map(({ number, kind }) => `${number} ${kind}`).join(', ') || 'no fault';
+}
+
 /** The report as one page that loads nothing and runs no script. */
 export function pageOf(report: Report): string {
   const { verdict, title, operations, faults, counterExample } = report;
@@ -36,7 +50,7 @@ export function pageOf(report: Report): string {
 <title>${title}: ${verdict}</title><style>${STYLE}</style>
 <h1 class="${verdict}">${VERDICTS[verdict]}</h1>
 <p>${title}. ${faults.length} faults in ${Math.round((report.toMs - report.fromMs) / 1000)} s. Operations: ${operations.acknowledged} acknowledged,
-${operations.refused} refused, ${operations.unknown} of unknown outcome.</p>
+${operations.refused} refused, ${operations.unknown} of unknown outcome. ${describeHost(report) ?? ''}</p>
 ${counterExample === null ? '' : markup`<h2>Smallest counter-example</h2><p>${counterExample.title}</p>${timelineChart(counterExample)}`}
 ${list('Violations', report.violations)}${list('Failures of the run', report.failures)}
 <h2>Repeat it</h2><pre>${report.repeat}</pre>
@@ -44,6 +58,7 @@ ${list('Notes', report.notes)}
 ${operationCharts(report)}
 ${report.leaders.length === 0 ? '' : markup`<h2>Leaders and terms</h2>${leadersChart(report)}`}
 ${unavailability(report)}
+${outages(report)}
 <h2>Faults</h2>${table(
     ['#', 'Fault', 'Victims', 'At', 'Confirmed by'],
     faults.map(({ number, kind, victims, beginMs, confirmed }) => {
@@ -63,12 +78,12 @@ ${throughputChart(report)}
 }
 
 function unavailability(report: Report): Markup | '' {
-  const rows = report.unavailability.map(({ kind, count, medianMs, maxMs, maxClientWaitMs }) => {
+  const rows = report.unavailability.map(({ kind, count, medianMs, maxMs, maxClientWaitMs, starved }) => {
     return [
       kind,
       String(count),
       seconds(medianMs),
-      seconds(maxMs),
+      `${seconds(maxMs)}${starved ? ' (starved)' : ''}`,
       maxClientWaitMs === null ? '' : seconds(maxClientWaitMs),
     ];
   });
@@ -76,6 +91,16 @@ function unavailability(report: Report): Markup | '' {
   return markup`<h2>Unavailability</h2><p>The longest time without an acknowledged write, during each fault and its recovery.
 One client may wait longer, until it has left a master that cannot reach the leader.</p>
 ${table(['Fault', 'Count', 'Median', 'Worst', 'Worst for one client'], rows)}`;
+}
+
+function outages(report: Report): Markup | '' {
+  const rows = report.outages.map((outage) => {
+    const { atMs, durationMs, starvedShare } = outage;
+    return [seconds(atMs), seconds(durationMs), describeFaults(outage), describeStarvation(starvedShare)];
+  });
+  if (rows.length === 0) return '';
+  return markup`<h2>Outages</h2><p>Each time of a second or more without an acknowledged write.</p>
+${table(['At', 'Length', 'Faults', 'Processes'], rows)}`;
 }
 
 function list(heading: string, items: readonly string[]): Markup | '' {
@@ -90,6 +115,6 @@ function table(headings: readonly string[], rows: readonly (readonly string[])[]
   return markup`<table><tr>${headings.map((heading) => markup`<th>${heading}</th>`)}</tr>${body}</table>`;
 }
 
-function seconds(ms: number): string {
+export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }

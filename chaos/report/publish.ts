@@ -3,10 +3,12 @@ import path from 'node:path';
 import { TepuiError } from '../../lib/base/index.js';
 import { EXIT, type CliIo } from '../../lib/cli/index.js';
 import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
-import { VERDICTS, pageOf } from './page.js';
+import { describeStarvation } from '../history/starvation.js';
+import { VERDICTS, describeFaults, describeHost, pageOf, seconds } from './page.js';
 import type { Report } from './report.js';
 
 const MAX_LISTED = 20;
+const MAX_OUTAGES = 5;
 
 /** Creates the directory of `--report`, so that a bad path is refused before a long run. */
 export function prepareReport({ report: directory }: ChaosFlags): void {
@@ -35,26 +37,28 @@ export function publish(report: Report, history: string, flags: ChaosFlags, io: 
   return report.verdict === 'passed' ? EXIT.done : EXIT.endedBadly;
 }
 
-function summaryOf({
-  verdict,
-  violations,
-  failures,
-  operations,
-  faults,
-  unavailability,
-  repeat,
-}: Report): string[] {
+function summaryOf(report: Report): string[] {
+  const { verdict, violations, failures, operations, faults, unavailability, outages, repeat } = report;
   const listed = (label: string, items: readonly string[]) => [
     ...items.slice(0, MAX_LISTED).map((item) => `  ${label}: ${item}`),
     ...(items.length > MAX_LISTED ? [`  and ${items.length - MAX_LISTED} more`] : []),
   ];
-  const gaps = unavailability.map(({ kind, maxMs }) => `${kind} ${Math.round(maxMs)} ms`);
+  const gaps = unavailability.map(
+    ({ kind, maxMs, starved }) => `${kind} ${Math.round(maxMs)} ms${starved ? ' (starved)' : ''}`,
+  );
+  const longest = outages.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, MAX_OUTAGES);
+  const host = describeHost(report);
   return [
     VERDICTS[verdict],
     ...listed('violation', violations),
     ...listed('failure', failures),
     `Faults: ${faults.length}. Operations: ${operations.acknowledged} acknowledged, ${operations.refused} refused, ${operations.unknown} unknown.`,
     ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
+    ...longest.map(
+      (outage) =>
+        `  outage of ${seconds(outage.durationMs)} at ${seconds(outage.atMs)} (${describeFaults(outage)}); ${describeStarvation(outage.starvedShare)}`,
+    ),
+    ...(host === null ? [] : [host]),
     `Repeat: ${repeat}`,
   ];
 }

@@ -1,5 +1,6 @@
 import { evidenceOf } from '../history/evidence.js';
 import type { HistoryEvent } from '../history/history.js';
+import { isStarved, starvationIn, type StarvedShare } from '../history/starvation.js';
 import { faultsOf, type RecordedFault } from '../history/windows.js';
 import type { Judgement } from '../judges/judge.js';
 import { counterExampleOf, type CounterExample } from './counter-example.js';
@@ -24,7 +25,25 @@ export interface Report {
     readonly term: number;
   }[];
   readonly unavailability: readonly Unavailability[];
+  /** Each time of a second or more without an acknowledged write, in order. */
+  readonly outages: readonly Outage[];
+  /** Null for a history that does not say. It explains durations, and has no part in the verdict. */
+  readonly host: ({ readonly cores: number } & Starvation) | null;
   readonly counterExample: CounterExample | null;
+}
+
+export interface Starvation {
+  /** The share of the time in which a process of the run waited for a CPU; null if the history does not say. */
+  readonly starvedShare: number | null;
+  /** That was half of the time or more. */
+  readonly starved: boolean;
+}
+
+export interface Outage extends Starvation {
+  readonly atMs: number;
+  readonly durationMs: number;
+  /** The faults that were in force, or not yet over. */
+  readonly faults: readonly Pick<RecordedFault, 'number' | 'kind'>[];
 }
 
 export interface Interval {
@@ -35,7 +54,9 @@ export interface Interval {
   readonly p99Ms: number | null;
 }
 
-export interface ReportedFault extends Pick<RecordedFault, 'number' | 'kind' | 'victims' | 'confirmed'> {
+/** Its starvation is that of `unavailableMs`. */
+export interface ReportedFault
+  extends Pick<RecordedFault, 'number' | 'kind' | 'victims' | 'confirmed'>, Starvation {
   readonly beginMs: number;
   readonly healedMs: number;
   readonly endMs: number;
@@ -45,7 +66,8 @@ export interface ReportedFault extends Pick<RecordedFault, 'number' | 'kind' | '
   readonly clientWaitMs: number | null;
 }
 
-export interface Unavailability {
+/** Its starvation is that of `maxMs`. */
+export interface Unavailability extends Starvation {
   readonly kind: string;
   readonly count: number;
   readonly medianMs: number;
@@ -59,6 +81,9 @@ interface Acknowledgement {
   readonly isWrite: boolean;
 }
 
+type Gap = readonly [fromNs: number, toNs: number];
+
+const MIN_OUTAGE_NS = 1e9;
 const MAX_INTERVALS = 300;
 const MIN_INTERVAL_NS = 250e6;
 
@@ -73,7 +98,9 @@ export function reportOf(
   const acknowledged = acknowledgementsOf(events);
   const writes = acknowledged.filter(({ isWrite }) => isWrite).map(({ ns }) => ns);
   const answers = roamingAnswersOf(events);
-  const faults = faultsOf(events).map((fault) => reportFault(fault, writes, answers, toNs));
+  const shareOf = starvationIn(events);
+  const faults = faultsOf(events).map((fault) => reportFault(fault, writes, answers, toNs, shareOf));
+  const [host] = evidenceOf(events, 'host');
   const count = (type: HistoryEvent['type']) => events.filter((event) => event.type === type).length;
   return {
     verdict: violations.length > 0 ? 'violated' : failures.length > 0 ? 'inconclusive' : 'passed',
@@ -87,6 +114,8 @@ export function reportOf(
     faults,
     leaders: evidenceOf(events, 'leader').map(({ ns, leader, term }) => ({ atMs: ms(ns), leader, term })),
     unavailability: byKind(faults),
+    outages: outagesOf(writes, [fromNs, toNs], faults, shareOf),
+    host: host === undefined ? null : { cores: host.cores, ...starvation(shareOf(fromNs, toNs)) },
     counterExample: counterExampleOf(events, violations),
   };
 }
@@ -136,15 +165,17 @@ function reportFault(
   writes: readonly number[],
   answers: readonly (readonly number[])[],
   toNs: number,
+  shareOf: StarvedShare,
 ): ReportedFault {
   const { number, kind, victims, confirmed, beginNs } = fault;
   // A fault that is never over lasts into the final checks, when the clients have stopped.
   const [healedNs, endNs] = [Math.min(fault.healedNs, toNs), Math.min(fault.endNs, toNs)];
-  const longestGapMs = (times: readonly number[]): number => {
+  const longestGap = (times: readonly number[]): Gap => {
     const next = times.find((ns) => ns > endNs) ?? toNs;
-    const moments = [beginNs, ...times.filter((ns) => ns > beginNs && ns <= endNs), next];
-    return ms(moments.reduce((most, ns, i) => Math.max(most, ns - (moments[i - 1] ?? ns)), 0));
+    const gaps = gapsBetween([beginNs, ...times.filter((ns) => ns > beginNs && ns <= endNs), next]);
+    return gaps.reduce((longest, gap) => (lengthNs(gap) > lengthNs(longest) ? gap : longest));
   };
+  const unavailable = writes.length === 0 ? null : longestGap(writes);
   return {
     number,
     kind,
@@ -153,9 +184,44 @@ function reportFault(
     beginMs: ms(beginNs),
     healedMs: ms(healedNs),
     endMs: ms(endNs),
-    unavailableMs: writes.length === 0 ? null : longestGapMs(writes),
-    clientWaitMs: quantile(answers.map(longestGapMs), 1),
+    unavailableMs: unavailable && ms(lengthNs(unavailable)),
+    clientWaitMs: quantile(
+      answers.map((times) => ms(lengthNs(longestGap(times)))),
+      1,
+    ),
+    ...starvation(unavailable && shareOf(...unavailable)),
   };
+}
+
+function outagesOf(
+  writes: readonly number[],
+  [fromNs, toNs]: Gap,
+  faults: readonly ReportedFault[],
+  shareOf: StarvedShare,
+): Outage[] {
+  if (writes.length === 0) return [];
+  return gapsBetween([fromNs, ...writes.filter((ns) => ns > fromNs && ns < toNs), toNs])
+    .filter((gap) => lengthNs(gap) >= MIN_OUTAGE_NS)
+    .map((gap) => ({
+      atMs: ms(gap[0]),
+      durationMs: ms(lengthNs(gap)),
+      faults: faults
+        .filter(({ beginMs, endMs }) => beginMs < ms(gap[1]) && endMs > ms(gap[0]))
+        .map(({ number, kind }) => ({ number, kind })),
+      ...starvation(shareOf(...gap)),
+    }));
+}
+
+function gapsBetween(moments: readonly number[]): Gap[] {
+  return moments.slice(1).map((ns, i) => [moments[i]!, ns]);
+}
+
+function lengthNs([fromNs, toNs]: Gap): number {
+  return Math.max(0, toNs - fromNs);
+}
+
+function starvation(starvedShare: number | null): Starvation {
+  return { starvedShare, starved: isStarved(starvedShare) };
 }
 
 function byKind(faults: readonly ReportedFault[]): Unavailability[] {
@@ -168,7 +234,9 @@ function byKind(faults: readonly ReportedFault[]): Unavailability[] {
       own.flatMap(({ clientWaitMs }) => clientWaitMs ?? []),
       1,
     );
-    return [{ kind, count: gaps.length, medianMs, maxMs: Math.max(...gaps), maxClientWaitMs }];
+    const maxMs = Math.max(...gaps);
+    const { starvedShare, starved } = own.find(({ unavailableMs }) => unavailableMs === maxMs)!;
+    return [{ kind, count: gaps.length, medianMs, maxMs, maxClientWaitMs, starvedShare, starved }];
   });
 }
 

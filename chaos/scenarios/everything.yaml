@@ -1,5 +1,6 @@
 description: Every workload, and every fault that this host can inject into five masters
 masters: 5
+cores: 16
 seconds: 300
 workloads: [registers, tasks, http, jobs, tree, session, lock, watch, capacity, quota, services, framework]
 faults:
@@ -14,6 +15,7 @@ faults:
     pause-leader,
     pause-one,
     pause-all,
+    pause-agent,
     isolate-leader,
     isolate-one,
     isolate-agent,

@@ -1,5 +1,9 @@
 import { ZOOKEEPER_WORKLOADS, type ZooKeeperWorkload } from './zookeeper/index.js';
 
+/** On somebody else's cluster, the workloads keep to this znode and this role. */
+export const ROOT = '/tepui-chaos';
+export const ROLE = 'tepui-chaos';
+
 /** Those of `npm run chaos` without `--workloads`. */
 export const DEFAULT_WORKLOADS = ['registers', 'tasks', 'http', 'jobs', ...ZOOKEEPER_WORKLOADS] as const;
 

@@ -33,15 +33,22 @@ export class Registers {
   /** What each key held before the first operation of the history. */
   readonly initial: Map<string, Register> = new Map();
   private readonly root: string;
+  private readonly slowdown: number;
   private readonly history: History;
   private readonly clients: readonly Client[];
   private loops: Promise<void>[] = [];
   private stopped = false;
   private lastValue = 0;
 
-  constructor(connection: ConnectionOptions, history: History, random: SeededRandom, root = '/chaos') {
+  constructor(
+    connection: ConnectionOptions,
+    history: History,
+    random: SeededRandom,
+    { root = '/chaos', slowdown = 1 } = {},
+  ) {
     const { addresses } = connection;
     this.root = root;
+    this.slowdown = slowdown;
     this.keys = Array.from({ length: KEYS }, (_, i) => `${root}/k${i}`);
     this.history = history;
     const pinned = Array.from({ length: PINNED_PER_MEMBER * addresses.length }, (_, i) => {
@@ -112,7 +119,7 @@ export class Registers {
     while (!this.stopped) {
       const key = pick(client.random, this.keys);
       await this.run(client, key, this.choose(client, key));
-      await pause(below(client.random, 2 * PAUSE_MS));
+      await pause(below(client.random, 2 * PAUSE_MS) * this.slowdown);
     }
   }
 

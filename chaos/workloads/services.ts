@@ -1,44 +1,66 @@
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Operator } from '../../lib/client/index.js';
-import type { Evidence } from '../history/evidence.js';
+import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
+import { Operator, type ConnectionOptions, type Service } from '../../lib/client/index.js';
+import type { Evidence, LedgerLine } from '../history/evidence.js';
 import { ledgerIn, wordsIn } from './ledger.js';
+import { ROLE } from './names.js';
 
 const INSTANCES = 2;
 const PERIOD_MS = 1000;
-const [WEB, STORE] = ['chaos-web', 'chaos-store'];
+const LOCAL_SERVICES = ['chaos-web', 'chaos-store'] as const;
+export const REMOTE_SERVICES: readonly string[] = [`${ROLE}-web`, `${ROLE}-store`];
 
 /** An instance is ready only after it has written its line. */
 const SHARED = { cpus: 0.01, mem: 32, ready: { command: 'test -e up', interval: 0.5 } };
 const SERVE = 'touch up; sleep 100000 & wait';
 
-/** A stateless and a stateful service, each of which is deployed again as soon as it is healthy. */
+/**
+ * A stateless and a stateful service, each of which is deployed again as soon as it is healthy. Their instances write
+ * ledgers. Without traces, the ledgers are made of the masters' listings and of what the instances print.
+ */
 export class RollingServices {
   private readonly operator: Operator;
-  private readonly traces: string;
+  private readonly traces: string | null;
+  private readonly periodMs: number;
+  private readonly web: string;
+  private readonly store: string;
   private readonly stopped: AbortController = new AbortController();
   private loop: Promise<void> = Promise.resolve();
+  private readonly listed: LedgerLine[] = [];
+  private running: readonly string[] = [];
+  private wasWhole = false;
+  /** What each stateful instance found on its volume, by task. */
+  private readonly printed: Map<string, string[]> = new Map();
 
-  constructor(addresses: readonly string[], traces: string) {
-    this.operator = new Operator({ addresses, timeoutMs: 15_000 });
+  /** `traces` is null where the agents are on other hosts. */
+  constructor(connection: ConnectionOptions, traces: string | null, slowdown = 1) {
+    this.operator = new Operator({ ...connection, timeoutMs: 15_000 });
     this.traces = traces;
+    this.periodMs = PERIOD_MS * slowdown;
+    const [web, store] = traces === null ? REMOTE_SERVICES : LOCAL_SERVICES;
+    this.web = web!;
+    this.store = store!;
   }
 
   async start(): Promise<void> {
-    const env = (name: string) => ({ LEDGER: path.join(this.traces, name) });
-    const note = (event: string) => `echo ${event} $TEPUI_TASK_ID >> "$LEDGER"`;
+    const { traces, web, store } = this;
+    const place = (name: string) =>
+      traces === null ? { role: ROLE } : { env: { LEDGER: path.join(traces, name) } };
+    const note = (words: string) => `echo ${words}${traces === null ? '' : ' >> "$LEDGER"'}`;
     await this.operator.services.apply([
       {
-        name: WEB,
+        name: web,
         instances: INSTANCES,
-        command: `trap 'trap "" TERM; ${note('stop')}; exit' TERM; ${note('start')}; ${SERVE}`,
-        env: env(WEB),
+        command: `trap 'trap "" TERM; ${note('stop $TEPUI_TASK_ID')}; exit' TERM; ${note('start $TEPUI_TASK_ID')}; ${SERVE}`,
+        ...place(web),
         ...SHARED,
       },
       {
-        name: STORE,
-        command: `echo $TEPUI_TASK_ID >> data/starts; echo $(cat data/starts) >> "$LEDGER"; ${SERVE}`,
-        env: env(STORE),
+        name: store,
+        command: `echo $TEPUI_TASK_ID >> data/starts; ${note('$(cat data/starts)')}; ${SERVE}`,
+        ...place(store),
         volumes: [{ path: 'data', size: 16 }],
         ...SHARED,
       },
@@ -57,16 +79,17 @@ export class RollingServices {
 
   /** Why the run says nothing about services, if so. */
   idle(): string[] {
-    const starts = (name: string) => wordsIn(path.join(this.traces, name)).length;
-    const replaced = starts(WEB) > INSTANCES && starts(STORE) > 1;
+    const { lines, starts } = this.ledgers();
+    const replaced = lines.length > INSTANCES && starts.length > 1;
     return replaced ? [] : ['no instance of a service was replaced: run for longer'];
   }
 
   evidence(): Evidence[] {
-    return [
-      { kind: 'service', name: WEB, minimum: INSTANCES, lines: ledgerIn(path.join(this.traces, WEB)) },
-      { kind: 'volume', name: STORE, starts: wordsIn(path.join(this.traces, STORE)) },
-    ];
+    const { lines, starts } = this.ledgers();
+    const volume = { kind: 'volume', name: this.store, starts } as const;
+    // Somebody else's cluster may have no room for the service, which violates nothing.
+    if (this.traces === null && !this.wasWhole) return [volume];
+    return [{ kind: 'service', name: this.web, minimum: INSTANCES, lines }, volume];
   }
 
   async close(): Promise<void> {
@@ -75,18 +98,54 @@ export class RollingServices {
     await this.loop;
   }
 
+  private ledgers(): { readonly lines: readonly LedgerLine[]; readonly starts: readonly string[][] } {
+    const { traces } = this;
+    if (traces === null) return { lines: this.listed, starts: [...this.printed.values()] };
+    return { lines: ledgerIn(path.join(traces, this.web)), starts: wordsIn(path.join(traces, this.store)) };
+  }
+
   private async redeploy(): Promise<void> {
     const { signal } = this.stopped;
     while (!signal.aborted) {
       // A call that fails under a fault is made again in the next round.
       for (const name of await this.healthy())
         await this.operator.services.restart(name).catch(() => undefined);
-      await pause(PERIOD_MS, undefined, { signal }).catch(() => undefined);
+      await pause(this.periodMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
   private async healthy(): Promise<string[]> {
-    const { items } = await this.operator.services.list({ prefix: 'chaos-' }).catch(() => ({ items: [] }));
-    return items.filter(({ state }) => state === 'healthy').map(({ name }) => name);
+    const names: string[] = [];
+    for (const name of [this.web, this.store]) {
+      const service = await this.look(name).catch(() => null);
+      if (service?.state === 'healthy') names.push(name);
+    }
+    return names;
+  }
+
+  private async look(name: string): Promise<Service> {
+    const service = await this.operator.services.get(name);
+    if (this.traces !== null) return service;
+    if (name === this.web) this.recordListing(service);
+    else if (service.state === 'healthy') await this.recordOutput(service);
+    return service;
+  }
+
+  /** Of the changes since the last listing, the starts count as the earlier ones. */
+  private recordListing({ instances }: Service): void {
+    const now = instances.filter(({ state }) => !/^(starting|stopping)$/.test(state)).map(({ id }) => id);
+    for (const task of now) if (!this.running.includes(task)) this.listed.push({ task, event: 'start' });
+    for (const task of this.running) if (!now.includes(task)) this.listed.push({ task, event: 'stop' });
+    this.running = now;
+    this.wasWhole ||= now.length >= INSTANCES;
+  }
+
+  private async recordOutput({ instances }: Service): Promise<void> {
+    for (const { id } of instances.filter((one) => one.ready && !this.printed.has(one.id))) {
+      const output = await text(this.operator.taskFiles(ORCHESTRATOR_ID, id).logs({ tailLines: 1 }));
+      const found = output.match(/\S+/g);
+      if (found === null) throw new Error(`the output of ${id} is not written yet`);
+      this.printed.set(id, found);
+    }
   }
 }

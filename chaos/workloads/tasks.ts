@@ -29,6 +29,7 @@ export const PLAIN_PROFILES: readonly Profile[] = ['f1', 'f2'].map((name) => ({
 
 /** Tasks that one framework begins per second, at most. */
 const RATE = 3;
+const REFUSE_SECONDS = 0.3;
 const MOST_AT_ONCE = 4;
 const START_LIMIT_MS = 20_000;
 const CALL_TIMEOUT_MS = 15_000;
@@ -44,9 +45,10 @@ export class TaskLauncher {
     history: History,
     random: SeededRandom,
     traces: string | null,
+    slowdown = 1,
   ) {
     this.launchers = profiles.map(
-      (profile) => new Launcher(profile, connection, history, random.split(), traces),
+      (profile) => new Launcher(profile, connection, history, random.split(), traces, slowdown),
     );
   }
 
@@ -77,6 +79,8 @@ class Launcher {
   private readonly history: History;
   private readonly random: Random;
   private readonly folder: string | null;
+  private readonly rate: number;
+  private readonly refuseSeconds: number;
   private readonly framework: Framework;
   private readonly ended: Set<string> = new Set();
   private readonly calls: Set<Promise<void>> = new Set();
@@ -90,6 +94,7 @@ class Launcher {
     history: History,
     random: Random,
     folder: string | null,
+    slowdown: number,
   ) {
     const { name, role = '*' } = profile;
     this.name = name;
@@ -97,6 +102,8 @@ class Launcher {
     this.history = history;
     this.random = random;
     this.folder = folder;
+    this.rate = RATE / slowdown;
+    this.refuseSeconds = REFUSE_SECONDS * slowdown;
     this.framework = new Framework({
       ...connection,
       name: `chaos-${name}`,
@@ -134,11 +141,11 @@ class Launcher {
   }
 
   private async use(offer: Offer): Promise<void> {
-    const due = this.stopped ? 0 : ((performance.now() - this.startMs) / 1000) * RATE - this.launched;
+    const due = this.stopped ? 0 : ((performance.now() - this.startMs) / 1000) * this.rate - this.launched;
     const count = Math.floor(Math.min(due, MOST_AT_ONCE, timesFitting(offer, this.profile.size)));
     if (count > 0) await this.launch(offer, count);
     // The time until the next task is due; when stopped, for good.
-    else await this.decline(offer, this.stopped ? 600 : 0.3);
+    else await this.decline(offer, this.stopped ? 600 : this.refuseSeconds);
   }
 
   private async decline(offer: Offer, seconds: number): Promise<void> {
@@ -155,7 +162,9 @@ class Launcher {
       const infos = tasks.map((task) =>
         taskInfo(offer, { id: task.id, command: task.command, ...this.profile.size }),
       );
-      const { index } = await this.framework.accept([offer.id.value], infos, { refuse_seconds: 0.3 });
+      const { index } = await this.framework.accept([offer.id.value], infos, {
+        refuse_seconds: this.refuseSeconds,
+      });
       history.add({ type: 'ok', id, index });
       for (const task of tasks) if (!this.ended.has(task.id)) this.awaited.add(task.id);
     } catch (error) {

@@ -4,11 +4,11 @@ import path from 'node:path';
 import { defaultKinds } from '../../chaos/faults/plan.js';
 import type { HistoryEvent } from '../../chaos/history/history.js';
 import type { Report } from '../../chaos/report/report.js';
-import { readScenario, shippedScenarios } from '../../chaos/scenario.js';
+import { readScenario, shippedScenarios, slowdownOn } from '../../chaos/scenario.js';
 import { main, processIo } from '../../lib/cli/index.js';
 import { ALL_COMMANDS } from '../../lib/main/command-table.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { registerHistory } from './planted-histories.js';
+import { evidence, registerHistory } from './planted-histories.js';
 
 describe('tepui chaos', () => {
   const io = processIo();
@@ -86,6 +86,10 @@ describe('tepui chaos', () => {
     );
     await refuses(against('smoke', host(1, 'kill-one')), /hosts\.0\.start: is required/);
     await refuses(against('disks', host(1, 'flip-log')), /flip-log is not available with --against/);
+    const ofAgents = write('s.yaml', 'workloads: [jobs]\nfaults: [pause-agent]');
+    const agent = (faults: string) => `agents: [{ agent: a1, reach: 'false', faults: [${faults}] }]`;
+    await refuses(against(ofAgents, host(1, 'pause-agent'), agent('')), /pause-agent is allowed on no agent/);
+    await refuses(against(ofAgents, host(1, ''), agent('kill-agent')), /agents\.0\.start: is required/);
   });
 
   it('passes a good history, and reports its unavailability and leaders', async () => {
@@ -93,7 +97,15 @@ describe('tepui chaos', () => {
     const report = JSON.parse(out) as Report;
     assert.deepEqual([code, report.verdict, report.counterExample], [0, 'passed', null]);
     assert.deepEqual(report.unavailability, [
-      { kind: 'kill-leader', count: 1, medianMs: 610, maxMs: 610, maxClientWaitMs: 630 },
+      {
+        kind: 'kill-leader',
+        count: 1,
+        medianMs: 610,
+        maxMs: 610,
+        maxClientWaitMs: 630,
+        starvedShare: null,
+        starved: false,
+      },
     ]);
     assert.deepEqual(
       report.leaders.map(({ leader }) => leader),
@@ -119,6 +131,50 @@ describe('tepui chaos', () => {
     assert.match(read('index.html'), /<h1 class="violated">[^]*&#60;script&#62;/);
     assert.doesNotMatch(read('index.html'), /<script|NaN/);
     assert.equal((await chaos('check', folder.path)).code, 1);
+  });
+
+  /** Four times slower than `registerHistory`, so that its outage lasts from 1.64 s to 4.44 s. */
+  function onBusyHost(waitedMs: readonly [inOutage: number, after: number], staleAt?: number): string {
+    const slow = registerHistory(staleAt).map((event) => ({ ...event, ns: event.ns * 4 }));
+    const [inOutage, after] = waitedMs;
+    const samples = { 0: 0, 1640: 0, 4440: inOutage, 6000: inOutage + after };
+    const added = [
+      evidence(0, { kind: 'host', cores: 2 }),
+      ...Object.entries(samples).map(([ms, sum]) => evidence(Number(ms), { kind: 'cpu', waitedMs: sum })),
+      evidence(8000, { kind: 'end', fromNs: 0, toNs: 6e9, failures: [] }),
+    ];
+    return history([...slow, ...added].sort((a, b) => a.ns - b.ns));
+  }
+
+  it('says beside an outage whether the host was starved in it, in text, JSON and HTML', async () => {
+    const read = (name: string) => readFileSync(path.join(folder.path, name), 'utf8');
+    const { out } = await chaos('check', onBusyHost([2520, 0]), '--report', folder.path);
+    assert.match(out, /kill-leader 2440 ms \(starved\)/);
+    assert.match(out, /outage of 2\.80 s at 1\.64 s \(1 kill-leader\); starved: waited for a CPU 90 %/);
+    const { outages, host } = JSON.parse(read('result.json')) as Report;
+    const faults = [{ number: 1, kind: 'kill-leader' }];
+    assert.deepEqual(outages, [{ atMs: 1640, durationMs: 2800, faults, starvedShare: 0.9, starved: true }]);
+    assert.deepEqual(host, { cores: 2, starvedShare: 0.42, starved: false });
+    assert.match(
+      read('index.html'),
+      /2\.44 s \(starved\)[^]*<td>2\.80 s<\/td><td>1 kill-leader<\/td><td>starved: /,
+    );
+    assert.doesNotMatch((await chaos('check', onBusyHost([280, 1500]))).out, /starved/);
+  });
+
+  it('reports a violation on a starved host as a violation', async () => {
+    const { code, out } = await chaos('check', onBusyHost([2800, 1560], 1200));
+    assert.equal(code, 1);
+    assert.match(out, /^Failed: a guarantee was violated[^]*The host was starved: on 2 cores/);
+  });
+
+  it('slows the clients of a scenario down in proportion to the cores that a host lacks', () => {
+    const { cores } = readScenario('everything');
+    assert.deepEqual(
+      [cores / 4, cores, cores * 2].map((host) => slowdownOn(host, { cores })),
+      [4, 1, 1],
+    );
+    assert.equal(slowdownOn(1, readScenario('smoke')), 1);
   });
 
   it('refuses a history that is missing, truncated or something else', async () => {

@@ -15,7 +15,7 @@ const RESOURCES = [scalar('cpus', SIZE.cpus), scalar('mem', SIZE.memMb)];
 const TASKS_PER_SECOND = 3;
 const MAX_TASKS_PER_CALL = 4;
 const TASKS_PER_EXECUTOR = 20;
-const FILTER = { refuse_seconds: 0.3 };
+const REFUSE_SECONDS = 0.3;
 
 interface Executor {
   readonly info: mesos.ExecutorInfo;
@@ -40,6 +40,8 @@ export class HttpLauncher {
   private readonly history: History;
   private readonly random: Random;
   private readonly traces: string;
+  private readonly rate: number;
+  private readonly filters: mesos.Filters;
   private readonly framework: HttpFramework;
   private readonly calls: Set<Promise<unknown>> = new Set();
   /** The executor that takes new tasks, by agent id. */
@@ -55,11 +57,19 @@ export class HttpLauncher {
   private launched = 0;
   private stopped = false;
 
-  constructor(addresses: readonly string[], history: History, random: Random, traces: string) {
+  constructor(
+    addresses: readonly string[],
+    history: History,
+    random: Random,
+    traces: string,
+    slowdown: number,
+  ) {
     this.addresses = addresses;
     this.history = history;
     this.random = random;
     this.traces = traces;
+    this.rate = TASKS_PER_SECOND / slowdown;
+    this.filters = { refuse_seconds: REFUSE_SECONDS * slowdown };
     this.framework = new HttpFramework(addresses, history, random, (event, from) => this.handle(event, from));
   }
 
@@ -91,13 +101,11 @@ export class HttpLauncher {
   }
 
   private async use(offer: mesos.Offer, from: Subscription): Promise<void> {
-    const due = this.stopped
-      ? 0
-      : ((performance.now() - this.startMs) / 1000) * TASKS_PER_SECOND - this.launched;
+    const due = this.stopped ? 0 : ((performance.now() - this.startMs) / 1000) * this.rate - this.launched;
     // One share is left for a new executor.
     const count = Math.floor(Math.min(due, MAX_TASKS_PER_CALL, timesFitting(offer, SIZE) - 1));
     if (count > 0) return this.launch(offer, count, from);
-    const filters = this.stopped ? { refuse_seconds: 600 } : FILTER;
+    const filters = this.stopped ? { refuse_seconds: 600 } : this.filters;
     await from.call({ type: 'DECLINE', decline: { offer_ids: [offer.id], filters } });
   }
 
@@ -107,7 +115,7 @@ export class HttpLauncher {
     const tasks = task_infos.map(({ task_id }) => task_id.value);
     const address = chance(this.random, 0.75) ? from.address : pick(this.random, this.addresses);
     const operations = [{ type: 'LAUNCH', launch: { task_infos } } as const];
-    const accept = { offer_ids: [offer.id], operations, filters: FILTER };
+    const accept = { offer_ids: [offer.id], operations, filters: this.filters };
     const { status } = await from.call({ type: 'ACCEPT', accept }, address);
     if (status === 202 && address === from.address) {
       const marker = `marker-${tasks[0]}`;

@@ -24,9 +24,9 @@ const SEQUENCE_DIGITS = 10;
 export class LockClients implements Workload {
   private readonly contenders: readonly Contender[];
 
-  constructor({ members, history, random }: Surroundings) {
+  constructor({ members, history, random, slowdown }: Surroundings) {
     this.contenders = Array.from({ length: CONTENDERS }, (_, i) => {
-      const client = { name: `lock-${i}`, members: from(members, i), random: random.split() };
+      const client = { name: `lock-${i}`, members: from(members, i), random: random.split(), slowdown };
       return new Contender(client, history);
     });
   }
@@ -98,7 +98,7 @@ class Contender {
       }
       if (this.stopped) return;
       if (session.over) this.session = this.open();
-      await pause(between(this.client.random, 5, 40));
+      await pause(between(this.client.random, 5, 40) * this.client.slowdown);
     }
   }
 

@@ -26,13 +26,13 @@ export class SessionClients implements Workload {
   private readonly clients: readonly SessionClient[];
   private readonly witnesses: readonly Witness[];
 
-  constructor({ members, history, random }: Surroundings) {
+  constructor({ members, history, random, slowdown }: Surroundings) {
     const roaming = Array.from({ length: CLIENTS }, (_, i) => {
-      const client = { name: `session-${i}`, members: from(members, i), random: random.split() };
+      const client = { name: `session-${i}`, members: from(members, i), random: random.split(), slowdown };
       return new SessionClient(client, history, LIVES);
     });
     const bound = members.map((member) => {
-      const client = { name: `session-${member.id}`, members: [member], random: random.split() };
+      const client = { name: `session-${member.id}`, members: [member], random: random.split(), slowdown };
       return new SessionClient(client, history, ['bound']);
     });
     this.clients = [...roaming, ...bound];

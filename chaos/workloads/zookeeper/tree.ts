@@ -28,14 +28,14 @@ const CODES: Readonly<Record<number, string>> = {
 export class TreeClients implements Workload {
   private readonly clients: readonly TreeClient[];
 
-  constructor({ members, history, random }: Surroundings) {
+  constructor({ members, history, random, slowdown }: Surroundings) {
     const pinned = members.map((member) => ({ name: `tree-${member.id}`, members: [member] }));
     const roaming = Array.from({ length: ROAMING }, (_, i) => ({
       name: `tree-roaming-${i}`,
       members: from(members, i),
     }));
     this.clients = [...pinned, ...roaming].map((client) => {
-      return new TreeClient({ ...client, random: random.split() }, history);
+      return new TreeClient({ ...client, random: random.split(), slowdown }, history);
     });
   }
 
@@ -108,7 +108,7 @@ class TreeClient {
           if (!this.stopped) this.session = this.open();
         } else if (!(error instanceof Unanswered)) throw error;
       }
-      await pause(below(this.random, 2 * PAUSE_MS));
+      await pause(below(this.random, 2 * PAUSE_MS) * this.client.slowdown);
     }
   }
 

@@ -31,16 +31,16 @@ export class WatchClients implements Workload {
   private readonly members: readonly Member[];
   private readonly history: History;
 
-  constructor({ members, history, random }: Surroundings) {
+  constructor({ members, history, random, slowdown }: Surroundings) {
     this.members = members;
     this.history = history;
     this.writers = Array.from({ length: WRITERS }, (_, i) => {
-      const client = { name: `writer-${i}`, members: from(members, i), random: random.split() };
+      const client = { name: `writer-${i}`, members: from(members, i), random: random.split(), slowdown };
       return new Writer(client, history);
     });
     this.watchers = members.flatMap((member, i) => {
       const client = (name: string): Client => {
-        return { name: `${name}-${member.id}`, members: from(members, i), random: random.split() };
+        return { name: `${name}-${member.id}`, members: from(members, i), random: random.split(), slowdown };
       };
       return [
         new Watcher(client('one-shot'), history, () => new OneShot()),
@@ -128,7 +128,7 @@ class Writer {
           if (!this.stopped) this.session = this.open();
         } else if (!(error instanceof Unanswered)) throw error;
       }
-      await pause(below(this.client.random, 2 * WRITE_PAUSE_MS));
+      await pause(below(this.client.random, 2 * WRITE_PAUSE_MS) * this.client.slowdown);
     }
   }
 
@@ -216,7 +216,7 @@ class Watcher {
           this.session = this.open(this.watching);
         } else if (!(error instanceof Unanswered)) throw error;
       }
-      await pause(below(this.client.random, PROBE_PAUSE_MS));
+      await pause(below(this.client.random, PROBE_PAUSE_MS) * this.client.slowdown);
     }
   }
 

@@ -18,6 +18,8 @@ export interface Surroundings {
   readonly members: readonly Member[];
   readonly history: History;
   readonly random: SeededRandom;
+  /** Multiplies the pauses between operations. */
+  readonly slowdown: number;
 }
 
 export interface Client {
@@ -25,4 +27,5 @@ export interface Client {
   /** In the order in which it goes to them. */
   readonly members: readonly Member[];
   readonly random: Random;
+  readonly slowdown: number;
 }

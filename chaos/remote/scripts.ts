@@ -1,0 +1,56 @@
+import { randomBytes } from 'node:crypto';
+import { shellLine } from '../../lib/base/index.js';
+import { demand, inBackground, within5s, type Scripts } from './shell.js';
+
+/** A process on a host of the inventory. */
+export interface RemoteProcess {
+  readonly noun: 'master' | 'agent' | 'task supervisor';
+  readonly pid: number;
+}
+
+const COMMAND_LINES: Readonly<Record<RemoteProcess['noun'], string>> = {
+  master: 'tepui.* master',
+  agent: 'tepui.* agent',
+  'task supervisor': '/holder/main\\.js ',
+};
+
+/** Fails unless the pid is that of such a process on this host, and may be signalled. */
+export function checkProcess({ noun, pid }: RemoteProcess): string {
+  const matches = `tr '\\0' ' ' </proc/${pid}/cmdline | ${shellLine(['grep', '-Eq', COMMAND_LINES[noun]])}`;
+  return `${demand(matches, `pid ${pid} is no Tepui ${noun} there`)}\nkill -s 0 ${pid}`;
+}
+
+/** `start` is null for a process that comes back by itself. */
+export function kill(victim: RemoteProcess, start: string | null): Scripts {
+  const { noun, pid } = victim;
+  const isGone = `! grep -Eqs '^State:.[^ZX]' /proc/${pid}/status`;
+  return {
+    prepare: checkProcess(victim),
+    inject: `kill -s KILL ${pid}`,
+    confirm: `${within5s(isGone, `the ${noun} still runs`)}\necho pid ${pid} was killed`,
+    undo: start === null ? ':' : inBackground(start),
+  };
+}
+
+export function pause(victim: RemoteProcess): Scripts {
+  const { noun, pid } = victim;
+  const isStopped = `grep -q '^State:.T' /proc/${pid}/status`;
+  return {
+    prepare: checkProcess(victim),
+    inject: `kill -s STOP ${pid}`,
+    confirm: `${within5s(isStopped, `the ${noun} is not stopped`)}\necho pid ${pid} was stopped`,
+    undo: `kill -s CONT ${pid}`,
+  };
+}
+
+/** Drops packets in an nftables table of its own. Its text may use the variables that `prepare` sets. */
+export function drop(prepare: string, tableText: (table: string) => string): Scripts {
+  const table = `inet tepui_chaos_${randomBytes(4).toString('hex')}`;
+  const hasDropped = `nft list table ${table} | grep -q 'packets [1-9]'`;
+  return {
+    prepare,
+    inject: `nft -f - <<END\n${tableText(table)}\nEND`,
+    confirm: `${within5s(hasDropped, 'no packet was dropped')}\necho packets were dropped`,
+    undo: `nft delete table ${table}`,
+  };
+}
