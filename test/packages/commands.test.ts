@@ -209,3 +209,34 @@ jobs:
     await eventually(async () => (await operator.reservations.list()).length === 0, 60_000);
   });
 });
+
+describe('a command of a package', () => {
+  // An agent has room for one instance.
+  const PAIR = `
+services:
+  - name: store
+    instances: 2
+    command: exec sleep 1000
+    volumes: [{path: data, size: 1M}]
+    cpus: 3
+commands:
+  who: {description: Tells, steps: [{exec: store, command: 'echo $TEPUI_ORDINAL'}]}
+`;
+  let cluster: DevCluster;
+  before(async () => (cluster = await DevCluster.start({ masters: 1, agents: 2 })));
+  after(() => cluster.stop());
+
+  it('runs in another instance while the agent of the first is silent', async () => {
+    const { operator } = cluster;
+    const run = (...args: string[]) => tepui(args, { env: { ...cluster.env, TEPUI_TIMEOUT: '60' } });
+    const installing = await run('install', writePackage(cluster.dir, PAIR), '--name', 'pair');
+    assert.equal(installing.code, 0, installing.stderr);
+    const first = async () =>
+      (await operator.services.get('pair/store')).instances.find(({ ordinal }) => ordinal === 0)!;
+    const { agentId } = await first();
+    cluster.signal((await operator.agents()).items.find(({ id }) => id === agentId)!.name, 'SIGKILL');
+    await eventually(async () => (await first()).state !== 'running', 60_000);
+    const { stdout, stderr } = await run('catalog', 'run', 'pair', 'who');
+    assert.equal(stdout, '1\n', stderr);
+  });
+});

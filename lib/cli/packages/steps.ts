@@ -32,7 +32,9 @@ async function exec(
   const io = context.json
     ? { ...context.io, outBytes: (bytes: Uint8Array) => context.io.errBytes(bytes) }
     : context.io;
-  for (const { taskIds } of step.on === 'each' ? ready : ready.slice(0, 1)) {
+  // An instance stays ready while its agent is silent, but cannot be entered then.
+  const first = ready.find(({ state }) => state === 'running') ?? ready[0]!;
+  for (const { taskIds } of step.on === 'each' ? ready : [first]) {
     const task = { frameworkId: FRAMEWORK_ID, id: taskIds[0]! };
     const code = await execInTask(io, operator, task, ['/bin/sh', '-c', step.command!, 'sh', ...args], step);
     if (code !== EXIT.done) return code;
