@@ -6,8 +6,10 @@ mkdir -p "$home/plugins" logs tmp
   echo "-Xms${HEAP_MB}m"
   echo "-Xmx${HEAP_MB}m"
   echo '18-:-Djava.security.manager=allow'
-  # A small node starts sooner, and needs less memory, with the simplest compiler and collector.
-  if [ "$HEAP_MB" -le 512 ]; then printf '%s\n' -XX:TieredStopAtLevel=1 -XX:+UseSerialGC; fi
+  # Unless it is on loopback, OpenSearch refuses the serial collector, which the JVM picks for a small task.
+  printf '%s\n' -XX:+UseG1GC -XX:G1ReservePercent=25 -XX:InitiatingHeapOccupancyPercent=30
+  # A small node starts sooner, and needs less memory, with the simplest compiler.
+  if [ "$HEAP_MB" -le 512 ]; then echo -XX:TieredStopAtLevel=1; fi
   echo "-Djava.io.tmpdir=$PWD/tmp"
 } >config/jvm.options
 OPENSEARCH_JAVA_HOME=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}

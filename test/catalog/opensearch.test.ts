@@ -15,7 +15,8 @@ describe('opensearch with two nodes', () => {
   after(() => cluster.stop());
 
   async function request(method: string, path: string, body?: object): Promise<string> {
-    const headers = { 'content-type': 'application/json', connection: 'close' };
+    // No `connection: close`: Node's fetch then drops the end of a large compressed answer, which has arrived whole.
+    const headers = { 'content-type': 'application/json' };
     const response = await fetch(`http://${addresses[1]}${path}`, {
       method,
       headers,
@@ -37,6 +38,13 @@ describe('opensearch with two nodes', () => {
     assert.match(await nodes(), /^node-0 .*\nnode-1 /);
     for (let i = 0; i < 20; i++) await request('PUT', `/notes/_doc/${i}`, { text: `hello ${i}` });
     assert.equal(await found(), 20);
+  });
+
+  it('passes the checks that OpenSearch enforces on other addresses than loopback, if the host allows enough files', async () => {
+    const { id } = (await cluster.instances('opensearch/node'))[0]!;
+    const log = await cluster.tepui('logs', id);
+    assert.match(log, /\] started$/m);
+    assert.doesNotMatch(log, /WARN.*BootstrapChecks(?!.*max file descriptors).*/);
   });
 
   it('brings a killed node back with its id and data after the leader is killed', async () => {
