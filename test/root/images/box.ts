@@ -58,7 +58,11 @@ export async function runInBox(
     }
     const enter = (cgroup: string): string => `echo 0 > ${cgroup}/cgroup.procs`;
     const inside = [
-      ...boxes.map(({ box, mountPoint }) => `mount --bind ${box} ${mountPoint}`),
+      // A mount that is only covered stays in mountinfo, where the JDK finds it and fails.
+      ...boxes.map(
+        ({ box, mountPoint }) =>
+          `mount -n --bind ${box} /run; umount -n --lazy ${mountPoint}; mount -n --move /run ${mountPoint}`,
+      ),
       'mount -t tmpfs tmpfs /run',
       'ip link set lo up',
       // This shell stays, since process 1 must collect orphans.
