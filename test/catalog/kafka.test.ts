@@ -1,40 +1,13 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createReadStream, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { Program } from '../support/program.js';
+import type { Program } from '../support/program.js';
 import { tepui } from '../support/tepui-process.js';
 import { PackageCluster, SOFTWARE_DIR } from './cluster.js';
-
-// Consumer groups of the default size would triple the time that each broker takes to start.
-const FEW_PARTITIONS = 'properties=offsets.topic.num.partitions=3,num.partitions=3';
-
-/** Kafka's VerifiableProducer, which sends 0, 1, 2, … with acks=all, and prints what became of each. */
-async function startProducer(cluster: PackageCluster): Promise<Program> {
-  const { dir } = cluster.cluster;
-  const fetched = await cluster.tepui('catalog', 'fetch', 'kafka', '--software-dir', SOFTWARE_DIR);
-  execFileSync('tar', ['-xf', /^kafka=(.*)#/m.exec(fetched)![1]!, '-C', dir]);
-  const config = path.join(dir, 'producer.properties');
-  writeFileSync(config, 'retries=1000\nenable.idempotence=true\n');
-  const { bootstrap } = await cluster.endpoints('kafka');
-  const jvm = ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', `${dir}/kafka/*`];
-  const flags = `--bootstrap-server ${bootstrap} --topic numbers --acks -1 --throughput 10 --producer.config`;
-  return new Program('java', [
-    ...jvm,
-    'org.apache.kafka.tools.VerifiableProducer',
-    ...flags.split(' '),
-    config,
-  ]);
-}
-
-function acknowledged({ lines }: Program): string[] {
-  return lines
-    .filter((line) => line.includes('"producer_send_success"'))
-    .map((line) => (JSON.parse(line) as { value: string }).value);
-}
+import { acknowledged, FEW_PARTITIONS, startProducer } from './kafka-producer.js';
 
 describe('kafka with three KRaft brokers', () => {
   let cluster: PackageCluster;
@@ -53,7 +26,7 @@ describe('kafka with three KRaft brokers', () => {
   it('installs, prints its endpoints, and takes messages', async () => {
     const output = await cluster.install('kafka', 'version=3.9.0', FEW_PARTITIONS);
     assert.match(output, /^bootstrap +(127\.0\.0\.1:\d+,?){3}$/m);
-    producer = await startProducer(cluster);
+    producer = startProducer(cluster.cluster.dir, (await cluster.endpoints('kafka'))['bootstrap']!);
     await moreAreAcknowledged();
   });
 

@@ -1,7 +1,9 @@
 // `npm test -- catalog [NAME…] [MOCHA FLAGS]`: downloads each package's software, then runs its test in network and
-// PID namespaces of its own, because some servers listen on every address.
+// PID namespaces of its own, because some servers listen on every address. The tests NAME-hosts need root.
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
+import { runInBox } from '../root/images/box.js';
+import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
 import { SOFTWARE_DIR } from './cluster.js';
 
@@ -16,14 +18,16 @@ const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
   samza: ['kafka', 'samza --set jar=/job.jar --set class=Job'],
 };
 
+const ON_HOSTS = /-hosts$/;
+
 function succeeds(command: string, args: readonly string[]): boolean {
   const { status, error } = spawnSync(command, args, { stdio: 'inherit' });
   if (error !== undefined) throw error;
   return status === 0;
 }
 
-function passes(name: string, flags: readonly string[]): boolean {
-  const fetched = (DOWNLOADS[name] ?? [name]).every((one) =>
+async function passes(name: string, flags: readonly string[]): Promise<boolean> {
+  const fetched = (DOWNLOADS[name] ?? [name.replace(ON_HOSTS, '')]).every((one) =>
     succeeds(process.execPath, [
       TEPUI,
       'catalog',
@@ -33,6 +37,7 @@ function passes(name: string, flags: readonly string[]): boolean {
       SOFTWARE_DIR,
     ]),
   );
+  if (!fetched) return false;
   const user = process.getuid!() === 0 ? [] : ['--map-root-user'];
   const namespaces = [...user, '--net', '--pid', '--mount-proc', '--kill-child'];
   const options = [
@@ -43,12 +48,16 @@ function passes(name: string, flags: readonly string[]): boolean {
     '--reporter',
     'dist/test/skips/reporter.js',
   ];
-  const mocha = [process.execPath, 'node_modules/mocha/bin/mocha.js', ...options, ...flags];
+  const file = `dist/test/catalog/${name}.test.js`;
+  const mocha = [process.execPath, 'node_modules/mocha/bin/mocha.js', ...options, ...flags, file];
+  if (ON_HOSTS.test(name)) {
+    debianPackages('iproute2');
+    const { HOME, USER, TEST_REPORT } = process.env;
+    return (await runInBox(mocha, { HOME, USER, TEST_REPORT })) === 0;
+  }
   // The shell stays as process 1, which collects the orphans.
   const shell = ['sh', '-c', 'ip link set lo up && "$@"; exit $?', 'sh'];
-  return (
-    fetched && succeeds('unshare', [...namespaces, ...shell, ...mocha, `dist/test/catalog/${name}.test.js`])
-  );
+  return succeeds('unshare', [...namespaces, ...shell, ...mocha]);
 }
 
 const known = readdirSync(new URL('.', import.meta.url)).flatMap(
@@ -62,4 +71,4 @@ if (unknown !== undefined) {
   console.error(`There is no test of ${unknown}; there are tests of ${known.join(', ')}.`);
   process.exit(2);
 }
-for (const name of names.length > 0 ? names : known) if (!passes(name, flags)) process.exitCode = 1;
+for (const name of names.length > 0 ? names : known) if (!(await passes(name, flags))) process.exitCode = 1;

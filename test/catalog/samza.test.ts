@@ -54,11 +54,7 @@ describe('samza on a secure cluster', function () {
     await cluster.install('kafka', 'brokers=1', 'properties=offsets.topic.num.partitions=1');
     await cluster.run('kafka', 'topics', ...'--create --topic quiet --partitions 2'.split(' '));
     await send('old');
-    await cluster.install(
-      'samza',
-      `jar=${await jarOf(cluster, 'Shout', 'samza', ...ANY_JOB)}`,
-      'class=Shout',
-    );
+    await cluster.install('samza', `jar=${jarOf(cluster, 'Shout', 'samza', ...ANY_JOB)}`, 'class=Shout');
     assert.equal((await cluster.instances('samza/processor')).length, 2);
     await outputHas(linesOf('OLD'));
   });
