@@ -144,7 +144,7 @@ for (const { commit, build, level, protocol, readsAgentLog } of RELEASES)
         await cluster.stop(id);
         const before = fingerprint(cluster.dataDir(id));
         const { code, stderr } = await cluster.tryToStart(id, old);
-        assert.match(stderr, /has data format 5, this release reads up to 4 \[NEWER_FORMAT\]/);
+        assert.match(stderr, /has data format 5, this release (?:reads|knows) up to 4 \[NEWER_FORMAT\]/);
         assert.equal(code, 2);
         assert.deepEqual(fingerprint(cluster.dataDir(id)), before);
         await cluster.start([id]);
