@@ -43,7 +43,12 @@ describe('services and jobs of release 5dbb4db2, while an upgrade is rolled back
 
   async function healthy(name: string): Promise<void> {
     const { services } = cluster.operator;
-    await eventually(async () => (await services.get(name)).state === 'healthy', WAIT_MS, name);
+    const isHealthy = async (): Promise<true> => {
+      const { state, deployment, instances, waiting } = await services.get(name);
+      assert.equal(state, 'healthy', JSON.stringify({ deployment, instances, waiting }));
+      return true;
+    };
+    await eventually(isHealthy, WAIT_MS, name);
   }
 
   function laterWork(): Promise<object[]> {
@@ -87,15 +92,18 @@ describe('services and jobs of release 5dbb4db2, while an upgrade is rolled back
     await services.apply([
       onA2('revived'),
       { ...onA2('store'), volumes: [{ path: 'data', size: 10 }] },
-      onA2('crashing', `test -e '${file('fixed')}' && exec sleep 3600`),
+      // Its agent is rolled back while it waits for its next start.
+      {
+        ...onA2('crashing', `test -e '${file('fixed')}' && exec sleep 3600`),
+        restart: { delay: 600, maxDelay: 600 },
+      },
     ]);
     await healthy('revived');
+    const { id } = (await services.get('revived')).instances[0]!;
     process.kill(pidsOf('revived')[0]!, 'SIGKILL');
-    const restarts = async (name: string): Promise<number> => (await services.get(name)).restarts;
-    const isRevived = async (): Promise<boolean> =>
-      (await restarts('revived')) > 0 && pidsOf('revived').length > 1;
-    await eventually(isRevived, WAIT_MS, 'a restart in place');
-    await eventually(async () => (await restarts('crashing')) > 1, WAIT_MS, 'a crash loop');
+    await eventually(() => pidsOf('revived').length > 1, WAIT_MS, 'a restart');
+    assert.equal((await services.get('revived')).instances[0]!.id, id, 'the restart is in place');
+    await eventually(() => pidsOf('crashing').length > 1, WAIT_MS, 'a crash loop');
     later = await laterWork();
     await assertNothingChanged();
   });

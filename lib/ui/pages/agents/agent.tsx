@@ -70,7 +70,6 @@ function Overview({ agent }: { agent: api.AgentRow }) {
               total.gpus > 0 && <Meter used={used.gpus} total={total.gpus} format={number} />,
             ],
             ['Host', agent.hostname],
-            ['Release', formatAgentRelease(agent.release, agent.protocol)],
             ['Connected to', connected && <a href="#/masters">{agent.master}</a>],
             ['Registered', <Ago ms={agent.registered_at_ms} />],
           ]}
@@ -79,6 +78,7 @@ function Overview({ agent }: { agent: api.AgentRow }) {
           wide
           of={[
             ['Id', <Copyable text={agent.id} />],
+            ['Release', formatAgentRelease(agent.release, agent.protocol)],
             ['Resources', <Tags of={agent.resources} />],
             [
               'Attributes',

@@ -51,7 +51,7 @@ const COLUMNS: readonly Column<api.AgentRow>[] = [
   {
     title: 'Release',
     from: 'wide',
-    width: 210,
+    width: 190,
     cell: ({ release, protocol }) => formatAgentRelease(release, protocol) || <None />,
   },
 ];
