@@ -46,6 +46,11 @@ export function consistencyOf({ local }: ListFlags): { readonly consistency: Rea
   return { consistency: local === true ? 'LOCAL' : 'LINEARIZABLE' };
 }
 
+/** The parser of a flag that may be repeated. */
+export function collect(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value];
+}
+
 export function addClientFlags(command: Command): Command {
   command.option(
     '--masters <host:port,…>',
@@ -284,8 +289,12 @@ export function tokenText(given: string): string {
 
 /** A file that a flag names, as text. Throws USAGE. */
 export function read(flag: string, file: string): string {
+  return readBytes(flag, file).toString();
+}
+
+export function readBytes(flag: string, file: string): Buffer {
   try {
-    return readInput(file).toString();
+    return readInput(file);
   } catch (cause) {
     throw new TepuiError('USAGE', `${flag}: ${(cause as Error).message}`, { cause });
   }

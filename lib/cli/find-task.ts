@@ -3,7 +3,7 @@ import { ORCHESTRATOR_ID, TepuiError } from '../base/index.js';
 import { editDistance } from '../base/text/index.js';
 import { hasEnded, type Operator, type Service, type TaskState, type TaskSummary } from '../client/index.js';
 import { addClientFlags, type ClientFlags } from './context.js';
-import { frameworksCalled } from './names.js';
+import { called, frameworksCalled } from './names.js';
 import { printable } from './table.js';
 
 export interface TaskFlags extends ClientFlags {
@@ -25,7 +25,7 @@ export function addTaskArgument(command: Command): Command {
 }
 
 export async function findTask(operator: Operator, text: string, flags: TaskFlags): Promise<TaskSummary> {
-  return oneTask(tasksCalled(await listTasks(operator, flags), text), text);
+  return oneTask(called(await listTasks(operator, flags), text), text);
 }
 
 /** The service of this name, unless a task is meant. */
@@ -35,7 +35,7 @@ export async function findServiceOrTask(
   flags: TaskFlags,
 ): Promise<Service | TaskSummary> {
   const all = await listTasks(operator, flags);
-  const found = tasksCalled(all, text);
+  const found = called(all, text);
   if (isTaskMeant(found, text, flags)) return oneTask(found, text);
   return operator.services.get(text).catch((error: unknown) => {
     const isNoService = error instanceof TepuiError && NO_SERVICE.includes(error.code);
@@ -67,11 +67,6 @@ export async function listTasks(operator: Operator, { framework }: TaskFlags): P
   const only = frameworks?.length === 1 ? { frameworkId: frameworks[0]! } : {};
   const { items } = await operator.tasks({ ...only, completed: true });
   return items.filter(({ frameworkId }) => frameworks?.includes(frameworkId) !== false);
-}
-
-export function tasksCalled(all: readonly TaskSummary[], text: string): TaskSummary[] {
-  const byId = all.filter(({ id }) => id === text);
-  return byId.length > 0 ? byId : all.filter(({ name }) => name === text);
 }
 
 /** An id, a framework, or an active task of another framework wins over a service or job of the same name. */

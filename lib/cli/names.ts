@@ -58,7 +58,7 @@ export async function taskId(operator: Operator, framework: string, text: string
   return found.length === 0 ? text : onlyOne(found, 'tasks', text);
 }
 
-function called(items: readonly Named[], text: string): Named[] {
+export function called<Item extends Named>(items: readonly Item[], text: string): Item[] {
   const byId = items.filter(({ id }) => id === text);
   return byId.length > 0 ? byId : items.filter(({ name }) => name === text);
 }

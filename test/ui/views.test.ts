@@ -76,6 +76,17 @@ describe('the Views service', () => {
     ]);
   });
 
+  it('sorts and searches the offers', async () => {
+    const hosts = async (page: object): Promise<string[]> => {
+      // The offers need a linearizable read, which only a running group answers.
+      const turns = setInterval(() => world.settle(), 1);
+      const reply = world.ask<api.OfferPage>('QueryOffers', { page }).finally(() => clearInterval(turns));
+      return (await reply).items.map((offer) => offer.agent_name);
+    };
+    assert.deepEqual(await hosts({ sort: 'cpus', descending: true }), ['host-1', 'host-0']);
+    assert.deepEqual(await hosts({ search: 'many host-0' }), ['host-0']);
+  });
+
   it('marks a long list as stale until it has read a new task', async () => {
     await tasks({});
     launch('late');

@@ -1,6 +1,6 @@
 import type { Access } from '../../auth/index.js';
 import { memberOf } from '../../base/index.js';
-import { VisibleState, isCompleted, visibleShare } from '../../master/index.js';
+import { VisibleState, isCompleted, mapListing, visibleShare } from '../../master/index.js';
 import type { FrameworkView, Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import { inSlices } from '../operator-encoding.js';
@@ -36,7 +36,7 @@ export async function queryFrameworks(
   const frameworks = new VisibleState(replica, access)
     .frameworks()
     .filter((framework) => (id === '' ? completed || !isCompleted(framework) : framework.frameworkId === id));
-  const all = await inSlices(mapped(frameworks, (framework) => frameworkRow(machine, framework, access)));
+  const all = mapListing(frameworks, (framework) => frameworkRow(machine, framework, access));
   const { page, rows } = await inSlices(
     sortedPage(all, wanted, (row) => wanted.matches(row.name, row.id, ...row.roles)),
   );
@@ -52,19 +52,17 @@ export async function queryOffers(
   const cluster = await operator.cluster(access);
   const { offers, machine } = cluster;
   const seen = new Set(cluster.frameworks().map(({ frameworkId }) => frameworkId));
-  const all = await inSlices(
-    mapped(
-      offers.filter(({ frameworkId }) => seen.has(frameworkId) && (id === '' || frameworkId === id)),
-      ({ offerId, frameworkId, agentId, role, resources }) => ({
-        id: offerId,
-        framework_id: frameworkId,
-        framework_name: frameworkName(machine, frameworkId),
-        agent_id: agentId,
-        agent_name: agentNameById(machine, agentId),
-        role,
-        resources: amountsOf(resources),
-      }),
-    ),
+  const all = mapListing(
+    offers.filter(({ frameworkId }) => seen.has(frameworkId) && (id === '' || frameworkId === id)),
+    ({ offerId, frameworkId, agentId, role, resources }) => ({
+      id: offerId,
+      framework_id: frameworkId,
+      framework_name: frameworkName(machine, frameworkId),
+      agent_id: agentId,
+      agent_name: agentNameById(machine, agentId),
+      role,
+      resources: amountsOf(resources),
+    }),
   );
   const { page, rows } = await inSlices(
     sortedPage<api.OfferRow>(all, wanted, (row) =>
@@ -91,10 +89,4 @@ function frameworkRow(machine: Machine, framework: FrameworkView, access: Access
     registered_at_ms: framework.registeredMs,
     failover_timeout_ms: framework.failoverTimeoutMs,
   };
-}
-
-function* mapped<From, To>(items: readonly From[], convert: (item: From) => To): Generator<void, To[]> {
-  const converted: To[] = [];
-  for (const item of items) yield void converted.push(convert(item));
-  return converted;
 }

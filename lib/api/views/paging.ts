@@ -49,6 +49,15 @@ export function naturalKey(name: string): string {
   return name.toLowerCase().replaceAll(/\d+/g, (digits) => digits.padStart(10, '0'));
 }
 
+export function* collect<Row>(listing: Iterable<Row | null>): Generator<void, Row[]> {
+  const rows: Row[] = [];
+  for (const row of listing) {
+    if (row !== null) rows.push(row);
+    yield;
+  }
+  return rows;
+}
+
 /** A stable merge sort. `Array.sort` of 100,000 names would stall the event loop. */
 export function* sorted<Row>(rows: readonly Row[], keyOf: (row: Row) => SortKey): Generator<void, Row[]> {
   const { length } = rows;
@@ -94,11 +103,11 @@ export function* pageOf<Row>(
 
 /** Sorts and pages a list that is not worth sharing between callers. */
 export function* sortedPage<Row>(
-  rows: readonly Row[],
+  listing: Iterable<Row | null>,
   wanted: Wanted<Row>,
   keep: (row: Row) => boolean,
 ): Generator<void, Page<Row>> {
-  return yield* pageOf(yield* sorted(rows, wanted.keyOf), wanted, keep);
+  return yield* pageOf(yield* sorted(yield* collect(listing), wanted.keyOf), wanted, keep);
 }
 
 export class Tally {

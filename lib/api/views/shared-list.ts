@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../base/index.js';
 import { inSlices } from '../operator-encoding.js';
-import { pageOf, sorted, type Page, type Wanted } from './paging.js';
+import { collect, pageOf, sorted, type Page, type Wanted } from './paging.js';
 import type { ViewSource } from './source.js';
 
 /** A list that took a time t to read and sort is used for 9 t more, so this work takes a tenth of a master's time at most. */
@@ -80,13 +80,4 @@ class Reading<Row> {
       this.working--;
     }
   }
-}
-
-function* collect<Row>(scanned: Iterable<Row | null>): Generator<void, Row[]> {
-  const rows: Row[] = [];
-  for (const row of scanned) {
-    if (row !== null) rows.push(row);
-    yield;
-  }
-  return rows;
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { addClientFlags, type ClientFlags, type Run } from '../context.js';
+import { addClientFlags, collect, type ClientFlags, type Run } from '../context.js';
 import { addList } from '../nouns.js';
 import type { DeployFlags } from '../packages/deploy.js';
 import type { UninstallFlags } from '../packages/uninstall.js';
@@ -12,10 +12,6 @@ const NAME_HELP = 'the name of the installation';
 // The schemas and templates are loaded only by the commands that need them.
 const views = () => import('../packages/views.js');
 const deploy = () => import('../packages/deploy.js');
-
-function collect(text: string, earlier: string[] | undefined): string[] {
-  return [...(earlier ?? []), text];
-}
 
 function addSoftwareFlags(command: Command): Command {
   return command

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, collect, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { ProgressBar } from '../progress.js';
 import { MOST_AGENTS, collectBundle, type Bundle } from '../support-bundle.js';
@@ -24,7 +24,7 @@ export function addDebug(program: Command, run: Run): void {
     .option(
       '--agent <agent>',
       `only this agent's files; may be repeated (default: up to ${MOST_AGENTS} agents, those with findings first)`,
-      (agent, before?: readonly string[]) => [...(before ?? []), agent],
+      collect,
     );
   addClientFlags(command).action((file: string | undefined, flags: DebugFlags) =>
     run(flags, (context) => debug(context, file)),

@@ -24,7 +24,7 @@ import {
 } from '../../discovery/balancer/index.js';
 import { parseAddress } from '../../net/index.js';
 import { authService, discoveryService, type api } from '../../wire/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, collect, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -56,8 +56,6 @@ const DENIED_RETRY_MS = 5000;
 const DAY_MS = 86_400_000;
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
 const STOP_GRACE_MS = 5000;
-
-const collect = (value: string, all: readonly string[] = []): string[] => [...all, value];
 
 export function addLb(program: Command, run: Run): void {
   addClientFlags(

@@ -4,6 +4,7 @@ import { UNITS, TepuiError } from '../../base/index.js';
 import { imageReferenceOf } from '../../wire/index.js';
 import {
   addClientFlags,
+  collect,
   positive,
   wholeNumber,
   type ClientFlags,
@@ -144,10 +145,6 @@ const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,199}$/;
 const MOST_INSTANCES = 10_000;
 const MOST_PORTS = 1000;
 const OWN_FLAGS = new Set(['cpus', 'mem', 'ports']);
-
-function collect(value: string, earlier: readonly string[] = []): string[] {
-  return [...earlier, value];
-}
 
 function pairsOf(flag: string, texts: readonly string[] = []): [name: string, value: string][] {
   return texts.map((text) => {

@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
-import { readInput } from '../../documents/input/index.js';
 import { jobsService, secretName, secretsService, type api } from '../../wire/index.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, readBytes, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList, addShow } from '../nouns.js';
 import { table, type Column } from '../table.js';
@@ -95,11 +94,7 @@ async function valueOf({ flags: { file }, io }: Context<SetFlags>, name: string)
     const bytes = Buffer.from(await (io.askHidden?.(`Value of ${name}: `) ?? io.input()));
     return Buffer.from(bytes.toString('latin1').replace(/^\xef\xbb\xbf|\r?\n$/g, ''), 'latin1');
   }
-  try {
-    return readInput(file);
-  } catch (cause) {
-    throw new TepuiError('USAGE', `--file: ${(cause as Error).message}`, { cause });
-  }
+  return readBytes('--file', file);
 }
 
 function deleteSecret(context: Context<DeleteFlags>, name: string): Promise<number> {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { collect } from '../context.js';
 
 export const FILE_HELP =
   "YAML or JSON files in Tepui's, Compose's, Marathon's or Chronos's format, directories of them, or - for standard input";
@@ -6,8 +7,6 @@ export const FILE_HELP =
 export const DEFAULT_FILE_HELP = `${FILE_HELP} (default: the Compose file in this directory)`;
 
 export const ROLE_HELP = "Compose: the project's role (default: the one that it has, or else services)";
-
-const collect = (value: string, earlier: readonly string[] = []): string[] => [...earlier, value];
 
 /** For every command that reads spec files. */
 export function addVariableFlags(command: Command): Command {

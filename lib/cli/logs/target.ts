@@ -6,15 +6,8 @@ import {
   type TaskState,
   type TaskSummary,
 } from '../../client/index.js';
-import {
-  isActive,
-  isTaskMeant,
-  listTasks,
-  oneTask,
-  tasksCalled,
-  unknownName,
-  type TaskFlags,
-} from '../find-task.js';
+import { isActive, isTaskMeant, listTasks, oneTask, unknownName, type TaskFlags } from '../find-task.js';
+import { called } from '../names.js';
 
 export type LogTarget =
   | { readonly kind: 'workload' }
@@ -24,7 +17,7 @@ export type LogTarget =
 /** What `tepui logs NAME` means. Throws UNKNOWN_TASK if nothing has the name. */
 export async function findLogTarget(operator: Operator, name: string, flags: TaskFlags): Promise<LogTarget> {
   const all = await listTasks(operator, flags);
-  const found = tasksCalled(all, name);
+  const found = called(all, name);
   if (!isTaskMeant(found, name, flags)) {
     if (name.endsWith('/') || (await operator.logs.exists(name))) return { kind: 'workload' };
     const own = all.filter(({ frameworkId }) => frameworkId === ORCHESTRATOR_ID);

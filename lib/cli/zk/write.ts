@@ -1,5 +1,4 @@
 import { UNITS, TepuiError, pathFault } from '../../base/index.js';
-import { readInput } from '../../documents/input/index.js';
 import {
   ANY_VERSION,
   OPEN_ACL,
@@ -7,7 +6,7 @@ import {
   type NodeKind,
   type WireStat,
 } from '../../client/zookeeper/index.js';
-import { positive, wholeNumber, type Context } from '../context.js';
+import { positive, readBytes, wholeNumber, type Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { nodePath, withZooKeeper, type ZkFlags } from './context.js';
 import { hold } from './hold.js';
@@ -109,9 +108,5 @@ async function dataOf(
   }
   if (file === undefined) return null;
   if (file === '-') return io.input();
-  try {
-    return readInput(file);
-  } catch (cause) {
-    throw new TepuiError('USAGE', `--file: ${(cause as Error).message}`, { cause });
-  }
+  return readBytes('--file', file);
 }
