@@ -101,6 +101,19 @@ describe('sandboxes of ended tasks', () => {
     }
   });
 
+  it("take their framework's directory with the last of them, unless a task is about to start there", async () => {
+    const sandboxes = collector({ maxCount: 0 });
+    make('first', 1000);
+    sandboxes.renew(sandboxFor('starting'));
+    sandboxes.retire(sandboxFor('first'));
+    await eventually(() => sandboxes.deletions.succeeded === 1, 5000);
+    assert.deepEqual(fs.readdirSync(folder.tasks), ['F1']);
+    make('starting', 2000);
+    sandboxes.retire(sandboxFor('starting'));
+    await eventually(() => sandboxes.deletions.succeeded === 2, 5000);
+    assert.deepEqual(fs.readdirSync(folder.tasks), []);
+  });
+
   it('take the empty folders of their frameworks with them at the next start', () => {
     fs.mkdirSync(`${folder.tasks}/F2`, { recursive: true });
     collector({ maxCount: 2 }).load([]);

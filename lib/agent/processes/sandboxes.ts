@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import type { Clock, Logger, TimerHandle, Timers } from '../../base/index.js';
+import path from 'node:path';
+import { index, unindex, type Clock, type Logger, type TimerHandle, type Timers } from '../../base/index.js';
 import { removeTree } from '../confined/index.js';
 import type { SandboxSettings } from '../logs/settings.js';
 import { foldersIn, listSandboxes, type AgentFolder } from '../names.js';
@@ -21,6 +22,8 @@ export class Sandboxes {
   private readonly ports: Ports;
   /** Sandboxes of ended tasks, oldest first, with the Unix time of the end in milliseconds. */
   private readonly ended: Map<string, number> = new Map();
+  /** By the directory of their framework. The supervisor may be about to create one of them there. */
+  private readonly inUse: Map<string, Set<string>> = new Map();
   private timer: TimerHandle | null = null;
   private deleting = false;
   private closed = false;
@@ -45,6 +48,7 @@ export class Sandboxes {
   /** Finds what earlier processes left, and removes folders of frameworks without a sandbox. To be called before any task is started. */
   load(inUse: Iterable<string>): void {
     const used = new Set(inUse);
+    for (const sandbox of used) index(this.inUse, path.dirname(sandbox), sandbox);
     for (const framework of foldersIn(this.folder.tasks))
       if (fs.readdirSync(framework).length === 0) fs.rmdirSync(framework);
     const found = listSandboxes(this.folder)
@@ -59,11 +63,13 @@ export class Sandboxes {
   renew(sandbox: string): void {
     this.ended.delete(sandbox);
     if (fs.existsSync(sandbox)) this.retire(moveAside(sandbox));
+    index(this.inUse, path.dirname(sandbox), sandbox);
   }
 
   /** Its task or executor is gone. */
   retire(sandbox: string): void {
     const nowMs = this.ports.clock.wallMs();
+    unindex(this.inUse, path.dirname(sandbox), sandbox);
     this.ended.delete(sandbox);
     this.ended.set(sandbox, nowMs);
     try {
@@ -117,6 +123,7 @@ export class Sandboxes {
   private async delete(sandbox: string): Promise<void> {
     try {
       await deleteSandbox(sandbox);
+      if (!this.closed && !this.inUse.has(path.dirname(sandbox))) removeIfEmpty(path.dirname(sandbox));
       this.deletions.succeeded++;
     } catch (error) {
       this.deletions.failed++;
@@ -128,6 +135,14 @@ export class Sandboxes {
     const { maxCount, maxAgeMs, minAgeMs, minFreePercent } = this.settings;
     if (this.ended.size > maxCount || ageMs >= maxAgeMs) return true;
     return ageMs >= minAgeMs && freePercent(this.folder.tasks) < minFreePercent;
+  }
+}
+
+function removeIfEmpty(directory: string): void {
+  try {
+    fs.rmdirSync(directory);
+  } catch {
+    // It has other sandboxes, or never had one.
   }
 }
 
