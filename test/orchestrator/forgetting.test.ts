@@ -21,7 +21,7 @@ describe('the engine', () => {
       constraints: [{ field: 'rack', operator: 'IS', value: 'none' }],
     },
     'a service whose launch was refused': { ...WORK, ...BAD_TEMPLATE },
-    'a job whose launch was refused': { ...WORK, ...BAD_TEMPLATE, kind: 'job' },
+    'a job that failed': { ...WORK, ...BAD_TEMPLATE, kind: 'job' },
     'a scheduled job': { ...WORK, kind: 'job', schedule: '* * * * *' },
   };
 

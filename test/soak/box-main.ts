@@ -39,7 +39,7 @@ async function runCycle(disturb: () => Promise<void>): Promise<boolean> {
   await workload.cycle(++done.cycles, disturb);
   await cluster.lead(firstMaster);
   const [worked, cpu] = [elapsed() - beganAt, cpuSeconds() - cpuBefore];
-  await pause(1000 * Math.max(2, cpu / CORE_SHARE - worked));
+  await pause(1000 * Math.max(2, (cpuSeconds() - cpuAtStart) / CORE_SHARE - elapsed()));
   const sample = await takeSample(cluster);
   ({ lives } = sample);
   for (const subject of [...lasting, `${thirdMaster.name} master`])

@@ -19,7 +19,7 @@ const MASTER = [...LOG_ROTATION, 'audit.maxChanges=50', 'audit.maxRefusals=10', 
 const AGENT = [
   ...LOG_ROTATION,
   'isolation.enforce=true',
-  'sandboxes.maxCount=10',
+  'sandboxes.maxCount=5',
   'logs.maxFileMb=1',
   'logs.maxFiles=2',
   `containers.registries=${JSON.stringify([{ host: `${HUB}:5000`, insecure: true, ...ACCOUNT }])}`,

@@ -59,7 +59,7 @@ describe("the soak test's checker", () => {
     const readings = [{}, { subject: 'b' }, { measure: 'loose' }].flatMap((more) =>
       series(40, (n) => ('subject' in more ? 0 : n), more),
     );
-    const verdicts = checkLevels(readings, (_, measure) => (measure === 'loose' ? 10 : 0));
+    const verdicts = checkLevels(readings, (measure) => (measure === 'loose' ? 10 : 0));
     assert.deepEqual(
       verdicts.map(({ subject, measure, outcome }) => `${subject} ${measure} ${outcome}`),
       ['a m grows', 'b m level', 'a loose level'],

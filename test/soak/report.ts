@@ -11,8 +11,10 @@ const TOLERANCES: Readonly<Record<string, number>> = {
   buffers: 1 * MIB,
   rss: 16 * MIB,
   descriptors: 2,
-  // Logs and journals are rotated by size.
-  bytes: 1 * MIB,
+  // LevelDB starts a thread at its first compaction.
+  threads: 1,
+  // An agent has two journals, each of which is compacted at 1 MiB.
+  bytes: 2 * MIB,
   files: 2,
   // One write buffer of the Raft log.
   'database bytes': 32 * MIB,
@@ -20,7 +22,7 @@ const TOLERANCES: Readonly<Record<string, number>> = {
   'state bytes': 64 * KIB,
 };
 
-export function toleranceOf(_subject: string, measure: string): number {
+export function toleranceOf(measure: string): number {
   return TOLERANCES[measure] ?? 0;
 }
 

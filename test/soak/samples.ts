@@ -72,7 +72,8 @@ function countCgroups(dir: string): number {
 function directorySizes(root: string): Record<string, number> {
   const sizes: Record<string, number> = {};
   const walk = (dir: string, prefix: string): void => {
-    for (const entry of entriesOf(dir)) {
+    // The reserve file follows the size of the databases, in steps of 32 MiB.
+    for (const entry of entriesOf(dir).filter(({ name }) => name !== 'reserve')) {
       const file = path.join(dir, entry.name);
       const bytes = entry.isFile() ? (fs.lstatSync(file, { throwIfNoEntry: false })?.size ?? 0) : 0;
       sizes[`${prefix}files`] = (sizes[`${prefix}files`] ?? 0) + 1;
@@ -124,12 +125,15 @@ async function stateSize(cluster: SoakCluster): Promise<Record<string, number>> 
     assert.ok(value !== undefined, `no ${name} in ${metrics.slice(0, 200)}`);
     return Number(value);
   };
-  const removed = (await operator.frameworks()).items.filter(({ state }) => state === 'removed').length;
+  // The state keeps 1,000 removed frameworks with their tasks, which no run reaches.
+  const removed = (await operator.frameworks()).items.filter(({ state }) => state === 'removed');
+  const ids = new Set(removed.map(({ id }) => id));
+  const tasks = (await operator.tasks({ completed: true })).items.filter((one) => ids.has(one.frameworkId));
   return {
-    // The state keeps 1,000 removed frameworks, which no run reaches.
-    records: gauge('tepui_state_records') - removed,
+    records: gauge('tepui_state_records') - removed.length - tasks.length,
     'state bytes': gauge('tepui_state_bytes'),
-    'metric series': metrics.split('\n').filter((line) => /^\w/.test(line)).length,
+    // A route gets its series with its first call at this master.
+    'metric series': metrics.split('\n').filter((line) => /^\w/.test(line) && !line.includes('route=')).length,
   };
 }
 

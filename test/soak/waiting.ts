@@ -5,7 +5,7 @@ export const PATIENCE_MS = 600_000;
 
 export function until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
   const note = setTimeout(() => console.log(`Waiting for two minutes now until ${what}`), 120_000);
-  return eventually(condition, PATIENCE_MS, what, 500).finally(() => clearTimeout(note));
+  return eventually(condition, PATIENCE_MS, what, 1000).finally(() => clearTimeout(note));
 }
 
 /** For calls that are safe to repeat: a change of leader may leave their outcome unknown. */

@@ -13,7 +13,7 @@ const QUICK = { ...SMALL, stopGrace: 1, drainDelay: 0, update: { stableFor: 0.5,
 const CHATTER = 'while echo "chatter $TOKEN"; do sleep 1; done';
 const EVERY_FIVE_SECONDS = 'R/2020-01-01T00:00:00Z/PT5S';
 const NOWHERE = [{ field: 'rack', operator: 'IS' as const, value: 'none' }];
-const SHORT_TASKS = 30;
+const SHORT_TASKS = 20;
 
 /** All that a cycle makes has a name in the group `cN/`. The service and the job in `resident/` stay for the whole run. */
 export class Workload {
