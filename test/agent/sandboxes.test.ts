@@ -94,7 +94,7 @@ describe('sandboxes of ended tasks', () => {
       fs.writeFileSync(`${cache}/file`, 'x');
       for (const folderOfCache of [cache, `${sandbox}/cache`]) fs.chmodSync(folderOfCache, 0o555);
       collector({ maxCount: 0 }, agentFolder(own.path)).retire(sandbox);
-      await eventually(() => fs.readdirSync(path.dirname(sandbox)).length === 0, 5000);
+      await eventually(() => !fs.existsSync(path.dirname(sandbox)), 5000);
     } finally {
       if (asRoot) process.seteuid!(0);
       own.remove();

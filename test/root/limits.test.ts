@@ -223,7 +223,7 @@ it('a task whose sandbox is over its disk limit fails with the disk reason, and 
     );
     const { state, reason } = await ending(rig, task);
     assert.deepEqual([state, reason], ['FAILED', 'CONTAINER_LIMITATION_DISK']);
-    await eventually(() => fs.readdirSync(rig.sandbox('')).length === 0, WAIT_MS);
+    await eventually(() => !fs.existsSync(rig.sandbox('')), WAIT_MS);
   } finally {
     await rig.stop();
   }
