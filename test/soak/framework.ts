@@ -44,8 +44,7 @@ export async function runFramework(
     },
   });
   await framework.start(PATIENCE_MS);
-  while (ended < count) {
-    const before = ended;
+  for (let before = 0; before < count; before = ended) {
     await until(`tasks of ${name} end`, async () => {
       assert.ok(ended > before, lastProblem);
       return true;

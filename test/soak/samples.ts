@@ -133,7 +133,8 @@ async function stateSize(cluster: SoakCluster): Promise<Record<string, number>> 
     records: gauge('tepui_state_records') - removed.length - tasks.length,
     'state bytes': gauge('tepui_state_bytes'),
     // A route gets its series with its first call at this master.
-    'metric series': metrics.split('\n').filter((line) => /^\w/.test(line) && !line.includes('route=')).length,
+    'metric series': metrics.split('\n').filter((line) => /^\w/.test(line) && !line.includes('route='))
+      .length,
   };
 }
 
