@@ -9,6 +9,7 @@ type Released<Message, Own = unknown> = Own & {
 };
 
 /** `camel`, for a message whose ids have types of their own in the SDK. */
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- it stands for a cast
 export function released<Shape>(message: object): Shape {
   return camel(message) as Shape;
 }

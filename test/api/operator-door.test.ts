@@ -33,10 +33,10 @@ describe('the operator door', () => {
 
   /** Events that say something, in words. */
   function told(events: readonly api.OperatorEvent[]): string[] {
-    return events.flatMap(({ index: _, ...event }) => {
+    return events.flatMap((event) => {
       if (event.agent_changed) return `agentChanged ${event.agent_changed.name} ${event.agent_changed.state}`;
       if (event.task_changed) return `taskChanged ${event.task_changed.id}`;
-      return event.heartbeat ? [] : Object.keys(event);
+      return event.heartbeat ? [] : Object.keys(event).filter((key) => key !== 'index');
     });
   }
 
@@ -304,7 +304,7 @@ describe('the operator door', () => {
   it('passes on why leadership cannot be handed over', async () => {
     world.replica.transferLeadership = ((_to: MemberId, done: (error: object) => void) =>
       done({ code: 'INVALID_ARGUMENT', message: 'm9 is no voter' })) as never;
-    const refused = world.client.call(methods.transferLeadership, { to: 'm9' as MemberId });
+    const refused = world.client.call(methods.transferLeadership, { to: 'm9' });
     await assert.rejects(refused, { code: 'INVALID_ARGUMENT', message: /m9 is no voter/ });
   });
 
