@@ -3,12 +3,11 @@ import path from 'node:path';
 import { leaseOffset } from '../../chaos/cluster/ports.js';
 import { Operator, type ConnectionOptions, type TaskSummary } from '../../lib/client/index.js';
 import { eventually } from './eventually.js';
+import { PATIENCE_MS } from './program.js';
 import { tempFolder } from './temp-folder.js';
 import { TepuiProcess } from './tepui-process.js';
 
 export { TEPUI } from './tepui-process.js';
-
-const PATIENCE_MS = 180_000;
 
 export interface MasterProcess {
   readonly id: string;

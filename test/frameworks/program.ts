@@ -1,1 +1,0 @@
-export { PATIENCE_MS, Program } from '../support/program.js';
