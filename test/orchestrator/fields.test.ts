@@ -99,3 +99,15 @@ describe("an agent's refusal", () => {
     assert.deepEqual(await kinds(cluster), [['closed', '']]);
   });
 });
+
+describe('a retry that a leader of 5dbb4db2 has left behind', () => {
+  it('does not make a service whose instances are all ready look like a crash loop', async () => {
+    const cluster = applied({});
+    await cluster.healthy(name);
+    const records = new ServiceRecords(cluster.truth, name);
+    const { hash } = records.desired()!;
+    const value = { id: 'web.1', hash, place: null, streak: 5, lastUpMs: 0, sinceMs: 0, delayMs: 0 };
+    cluster.call(() => [{ key: records.keyOf('retry', value.id), value }]);
+    assert.equal(cluster.service(name).state, 'healthy');
+  });
+});

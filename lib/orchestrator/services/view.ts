@@ -94,7 +94,8 @@ export function serviceView(
   const problems = serviceProblems(world, {
     spec,
     status: facts,
-    retries: count > 0 ? records.retries() : [],
+    // A leader of 5dbb4db2 fills the places, and leaves these records behind.
+    retries: count > facts.updated ? records.retries() : [],
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
   const shown = { ...facts, problems };
