@@ -89,6 +89,12 @@ describe('following a deployment', () => {
     assert.equal(look(), 'failed 1: it was removed');
   });
 
+  it('a removal counts the instances that it stops only if some run', () => {
+    cluster.apply(web());
+    remove();
+    assert.equal(follow({ version: null })(), 'pending 0: stopping');
+  });
+
   it('a removal ends when the service is applied again, or makes no progress for ten minutes', async () => {
     cluster.apply(web({ drainDelay: 3600 }));
     await cluster.healthy(name);

@@ -179,11 +179,10 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       'complete',
       ['stopped', ...service.problems.map(({ message }) => message), startHint(service)].join('; '),
     );
-  if (isRemoval || service.stop !== undefined)
-    return is(
-      'pending',
-      [`stopping ${instances(service.running)}`, ...service.waiting.map(({ reason }) => reason)].join('; '),
-    );
+  if (isRemoval || service.stop !== undefined) {
+    const stopping = service.running === 0 ? 'stopping' : `stopping ${instances(service.running)}`;
+    return is('pending', [stopping, ...service.waiting.map(({ reason }) => reason)].join('; '));
+  }
   const { deployment, version, updated, desired, running } = service;
   const state = deployment?.version === version ? deployment.state : 'running';
   // Only a shared volume has no instances and yet something to say.
