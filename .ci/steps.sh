@@ -115,7 +115,7 @@ in_a_clone() {
 }
 
 install_packages() {
-  step "install $*" "${whole_path[@]}" DEBIAN_FRONTEND=noninteractive sh -c \
+  step "install $*" "${whole_path[@]}" DEBIAN_FRONTEND=noninteractive flock /var/lock/tepui-tests-apt sh -c \
     'apt-get update -qq && apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends "$@"' sh "$@"
 }
 
