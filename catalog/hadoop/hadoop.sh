@@ -1,14 +1,8 @@
 #!/bin/sh
-# hadoop.sh daemon | logged TEXT | tool CLASS [ARGUMENTS] | jar CLASS [ARGUMENTS]
+# hadoop.sh daemon | tool CLASS [ARGUMENTS] | jar CLASS [ARGUMENTS]
 set -eu
 action=$1
 shift
-
-if [ "$action" = logged ]; then
-  # The file outlasts the rotation of the log.
-  test -e ready || { grep -q "$1" stderr && touch ready; }
-  exit
-fi
 
 # YARN's containers inherit these.
 JAVA_HOME=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v "$JAVA")")")")}
@@ -21,8 +15,19 @@ hadoop() {
     "-Dlog.level=$level" -cp "$PWD/conf:$PWD/hadoop/*" "$@"
 }
 
+# For the shuffle service, and for the application masters of the command `jar`, which inherit the variable.
+bind_to_agent() {
+  exports=--add-exports=java.base/jdk.internal.org.objectweb.asm=ALL-UNNAMED
+  "$JAVA_HOME/bin/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC "$exports" -d bind BindAddress.java
+  printf '%s\n' 'Premain-Class: BindAddress' 'Boot-Class-Path: bind.jar' 'Can-Retransform-Classes: true' >bind.mf
+  "$JAVA_HOME/bin/jar" --create --file bind.jar --manifest bind.mf -C bind .
+  printf '"%s"\n' "$exports" "-javaagent:$PWD/bind.jar=$TEPUI_HOST_IP" >bind.options
+  export HADOOP_BIND_OPTIONS="@$PWD/bind.options"
+}
+
 daemon() {
   level=INFO
+  sh logged.sh start $$
   # The jar of HDFS lacks its web pages, but the daemons insist on their directories.
   mkdir -p conf/webapps/hdfs conf/webapps/secondary conf/webapps/datanode conf/webapps/static
   for site in hdfs-site yarn-site mapred-site capacity-scheduler; do ln -sf core-site.xml "conf/$site.xml"; done
@@ -40,7 +45,10 @@ daemon() {
     secondary) hadoop org.apache.hadoop.hdfs.server.namenode.SecondaryNameNode ;;
     datanode) hadoop org.apache.hadoop.hdfs.server.datanode.DataNode ;;
     resourcemanager) hadoop org.apache.hadoop.yarn.server.resourcemanager.ResourceManager ;;
-    nodemanager) hadoop org.apache.hadoop.yarn.server.nodemanager.NodeManager ;;
+    nodemanager)
+      bind_to_agent
+      hadoop "$HADOOP_BIND_OPTIONS" org.apache.hadoop.yarn.server.nodemanager.NodeManager
+      ;;
   esac
 }
 

@@ -2,7 +2,6 @@ name: hadoop
 version: 1.0.0
 description: Apache Hadoop's HDFS and YARN
 unauthenticated: true
-binds: { shuffle: 0.0.0.0 }
 
 parameters:
   dataNodes: { type: integer, default: 1, min: 1, change: grow, description: The number of DataNodes. }
@@ -46,6 +45,8 @@ software:
 
 x-files: &files
   - { path: hadoop.sh, from: hadoop.sh, template: false }
+  - { path: logged.sh, from: logged.sh, template: false }
+  - { path: BindAddress.java, from: BindAddress.java, template: false }
   - { path: conf/log4j.properties, from: log4j.properties, template: false }
   - { path: conf/core-site.xml, from: site.xml.liquid }
 
@@ -60,7 +61,7 @@ services:
     ports: [rpc, http]
     volumes:
       - { path: data, size: '${{ params.nameDisk }}' }
-    ready: { command: sh hadoop.sh logged 'NameNode RPC up at', interval: 3s }
+    ready: { command: sh logged.sh has 'NameNode RPC up at', interval: 3s }
 
   - name: datanode
     instances: ${{ params.dataNodes }}
@@ -77,7 +78,7 @@ services:
       - { path: data, size: '${{ params.disk }}' }
     startOrder: parallel
     spread: [hostname]
-    ready: { command: sh hadoop.sh logged 'Successfully sent block report', interval: 3s }
+    ready: { command: sh logged.sh has 'Successfully sent block report', interval: 3s }
 
   # It merges the NameNode's edit log, which would otherwise fill its volume.
   - name: secondary
@@ -107,7 +108,7 @@ services:
     ports: [client, scheduler, tracker, admin, http]
     volumes:
       - { path: data, size: 200M }
-    ready: { command: sh hadoop.sh logged 'Transitioned to active state', interval: 3s }
+    ready: { command: sh logged.sh has 'Transitioned to active state', interval: 3s }
 
   - name: nodemanager
     when: params.yarn
@@ -126,7 +127,7 @@ services:
     files: *files
     ports: [rpc, localizer, shuffle, http]
     spread: [hostname]
-    ready: { command: sh hadoop.sh logged 'Registered with ResourceManager', interval: 3s }
+    ready: { command: sh logged.sh has 'Registered with ResourceManager', interval: 3s }
     stopGrace: 30s
     # A single NodeManager runs until its successor is ready.
     update: { minHealthy: 50%, maxSurge: '${% if params.nodeManagers == 1 %}100%${% else %}0%${% endif %}' }

@@ -24,7 +24,7 @@ services:
       NODES: "${{ params.opensearch | prepend: '/' | append: '/node' | endpoints: 'http' }}"
       INDEX: ${{ params.index }}
       DAYS: ${{ params.days }}
-    command: exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError Shipper.java
+    command: rm -f connected && exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError Shipper.java
     files:
       - { path: Shipper.java, from: Shipper.java, template: false }
       - { path: template.json, from: template.json.liquid }

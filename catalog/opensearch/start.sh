@@ -2,6 +2,8 @@
 set -eu
 home=$PWD/opensearch/libexec/opensearch
 mkdir -p "$home/plugins" logs tmp
+# A restart in place keeps the sandbox, and the node must wait for its shards again.
+rm -f recovered
 {
   echo "-Xms${HEAP_MB}m"
   echo "-Xmx${HEAP_MB}m"

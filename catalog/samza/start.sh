@@ -1,5 +1,7 @@
 #!/bin/sh
 set -eu
+# A restart in place keeps the sandbox.
+rm -f running
 set -- "-Xmx${HEAP_MB}m" -XX:+ExitOnOutOfMemoryError
 # A small JVM starts sooner, and needs less memory, with the simplest compiler and collector.
 if [ "$HEAP_MB" -le 512 ]; then set -- "$@" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC; fi

@@ -1,6 +1,7 @@
 #!/bin/sh
 # dispatcher.sh FLAGS: runs the dispatcher, with the credentials that a secure cluster needs.
 set -eu
+sh logged.sh start $$
 option() { SPARK_DAEMON_JAVA_OPTS="$SPARK_DAEMON_JAVA_OPTS $1"; }
 if [ -e zookeeper.jaas ]; then option -Djava.security.auth.login.config=zookeeper.jaas; fi
 if [ -e zookeeper-ca.pem ]; then

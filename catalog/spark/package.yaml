@@ -78,6 +78,7 @@ services:
       --master mesos://${% if params.masters == '' %}zk://${{ zookeeper.servers }}/mesos${% else %}${{ params.masters }}${% endif %}
     files:
       - { path: dispatcher.sh, from: dispatcher.sh, template: false }
+      - { path: logged.sh, from: logged.sh, template: false }
       - { path: submit.sh, from: submit.sh, template: false }
       - { path: dispatcher.properties, from: dispatcher.properties.liquid }
       - { path: client/spark-defaults.conf, from: submit.properties.liquid }
@@ -85,9 +86,7 @@ services:
       - { path: client/java-opts, content: '-Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC' }
     ports: [submit, http]
     stateful: true
-    ready:
-      command: test -e subscribed || { grep -q 'Registered as framework ID' stderr && grep -q 'Started REST server' stderr && touch subscribed; }
-      interval: 3s
+    ready: { command: sh logged.sh has 'Registered as framework ID' 'Started REST server', interval: 3s }
 
   - name: history
     when: params.history

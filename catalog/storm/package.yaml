@@ -35,6 +35,7 @@ software:
 
 x-files: &files
   - { path: storm.sh, from: storm.sh, template: false }
+  - { path: logged.sh, from: logged.sh, template: false }
   - { path: BindAddress.java, from: BindAddress.java, template: false }
   - { path: address, content: '{{ ip }}' }
   - { path: log4j2/worker.xml, from: log4j2.xml, template: false }
@@ -52,9 +53,7 @@ services:
     volumes:
       - { path: data, size: '${{ params.disk }}' }
     # After a crash, its port is open well before its predecessor's lock expires.
-    ready:
-      command: test -e leading || { grep -q 'Accepting leadership' stderr && touch leading; }
-      interval: 3s
+    ready: { command: sh logged.sh has 'Accepting leadership', interval: 3s }
 
   - name: supervisor
     instances: ${{ params.supervisors }}

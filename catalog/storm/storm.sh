@@ -40,6 +40,7 @@ storm() {
 
 case $action in
   nimbus)
+    sh logged.sh start $$
     bind_to_agent
     log_in
     ln -sfn data local

@@ -48,7 +48,9 @@ export class PackageCluster {
   }
 
   private async succeed(args: readonly string[], options: { before?: string } = {}): Promise<string> {
-    const { code, stdout, stderr } = await tepui(args, { env: this.cluster.env, ...options });
+    // On a crowded machine, the JVMs can keep the masters from electing a leader for some seconds.
+    const env = { ...this.cluster.env, TEPUI_TIMEOUT: '60' };
+    const { code, stdout, stderr } = await tepui(args, { env, ...options });
     if (code !== 0)
       assert.fail(
         `tepui ${args.join(' ')} exited with ${code}:\n${stdout.slice(-4000)}${stderr}${this.taskOutput()}`,

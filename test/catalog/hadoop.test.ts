@@ -4,6 +4,7 @@ import path from 'node:path';
 import { eventually } from '../support/eventually.js';
 import { PackageCluster, PATIENCE_MS } from './cluster.js';
 import { jarOf } from './jar.js';
+import { isWildcard, listeners } from './listeners.js';
 
 const TEXT = 'to be or not to be\n';
 const QUICK = [
@@ -12,10 +13,10 @@ const QUICK = [
   'dfs.namenode.checkpoint.txns=3',
 ];
 
-describe('hadoop', function () {
+describe('hadoop on a secure cluster', function () {
   let cluster: PackageCluster;
   this.bail(true);
-  before(async () => (cluster = await PackageCluster.start(2)));
+  before(async () => (cluster = await PackageCluster.start(2, { secure: true })));
   after(() => cluster.stop());
 
   async function activeNodes(): Promise<number> {
@@ -30,6 +31,13 @@ describe('hadoop', function () {
     const file = path.join(cluster.cluster.dir, 'text');
     writeFileSync(file, TEXT);
     await cluster.runWithInput(file, 'hadoop', 'dfs', '-put', '-', '/text');
+  });
+
+  it("listens only on the agent's address, also for the shuffle", async () => {
+    const { ports } = (await cluster.instances('hadoop/nodemanager'))[0]!;
+    const shuffle = ports.find(({ name }) => name === 'shuffle')!.port;
+    assert.ok(listeners().some((one) => parseInt(one.split(':')[1]!, 16) === shuffle));
+    assert.deepEqual(listeners().filter(isWildcard), []);
   });
 
   it('merges the edit log into a new image', async () => {
@@ -52,15 +60,17 @@ describe('hadoop', function () {
     assert.match(await cluster.run('hadoop', 'dfsadmin', '-report'), /^Live datanodes \(1\)/m);
   });
 
-  it('counts words with MapReduce on YARN', async () => {
-    await cluster.runWithInput(
-      await jarOf(cluster, 'WordCount', 'hadoop'),
-      'hadoop',
-      'jar',
-      'WordCount',
-      '/text',
-      '/counts',
-    );
+  it("counts words with MapReduce on YARN, whose application master listens only on the agent's address", async () => {
+    const jar = jarOf(cluster, 'WordCount', 'hadoop');
+    const before = listeners();
+    const seen = new Set<string>();
+    const watch = setInterval(() => listeners().forEach((one) => seen.add(one)), 200);
+    await cluster
+      .runWithInput(jar, 'hadoop', 'jar', 'WordCount', '/text', '/counts')
+      .finally(() => clearInterval(watch));
+    // For its client, for its tasks, and for its web pages.
+    assert.ok([...seen].filter((one) => !before.includes(one)).length >= 3, [...seen].join());
+    assert.deepEqual([...seen].filter(isWildcard), []);
     assert.equal(
       await cluster.run('hadoop', 'dfs', '-cat', '/counts/part-r-00000'),
       'be\t2\nnot\t1\nor\t1\nto\t2\n',

@@ -50,6 +50,7 @@ describe('opensearch with two nodes', () => {
   it('brings a killed node back with its id and data after the leader is killed', async () => {
     const before = await nodes();
     await cluster.killLeaderAndInstance('opensearch/node', 1);
+    assert.equal(await request('GET', '/_cat/health?h=status'), 'green\n');
     assert.equal(await nodes(), before);
     assert.equal(await found(), 20);
   });

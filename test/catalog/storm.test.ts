@@ -4,8 +4,7 @@ import path from 'node:path';
 import { eventually } from '../support/eventually.js';
 import { PackageCluster, PATIENCE_MS } from './cluster.js';
 import { jarOf } from './jar.js';
-
-const LISTEN = '0A';
+import { isWildcard, listeners } from './listeners.js';
 
 describe('storm on a secure cluster', function () {
   let cluster: PackageCluster;
@@ -25,7 +24,7 @@ describe('storm on a secure cluster', function () {
   it('installs, and runs a topology to the right result', async () => {
     assert.match(await cluster.install('storm', 'slots=1'), /^nimbus +127\.0\.0\.1:\d+$/m);
     await cluster.runWithInput(
-      await jarOf(cluster, 'SumTopology', 'storm'),
+      jarOf(cluster, 'SumTopology', 'storm'),
       'storm',
       'submit',
       'SumTopology',
@@ -35,15 +34,8 @@ describe('storm on a secure cluster', function () {
   });
 
   it("listens only on the agent's address, as does its worker", () => {
-    const listeners = ['tcp', 'tcp6']
-      .flatMap((table) => readFileSync(`/proc/net/${table}`, 'utf8').split('\n'))
-      .map((line) => line.trim().split(/\s+/))
-      .filter(([, , , state]) => state === LISTEN);
-    assert.notEqual(listeners.length, 0);
-    assert.deepEqual(
-      listeners.map(([, local]) => local!).filter((local) => /^0+:/.test(local)),
-      [],
-    );
+    assert.notEqual(listeners().length, 0);
+    assert.deepEqual(listeners().filter(isWildcard), []);
   });
 
   it('brings Nimbus back with its port and topology after the leader is killed', async () => {
