@@ -55,7 +55,7 @@ export class FillDisk implements Fault {
     if (!this.little) {
       cluster.startAgain(victim);
       // On the full disk: it gives up its reserve, and serves.
-      await cluster.awaitServing(RESTART_LIMIT_MS, undefined, [victim]).finally(() => this.makeRoom());
+      await cluster.awaitServing(RESTART_LIMIT_MS, undefined, [victim]);
     }
     await this.makeRoom();
     return this.little

@@ -71,7 +71,8 @@ export class ScheduledJobs {
     const { jobs } = this.operator;
     for (const { name } of this.jobs) {
       const { paused, nextRunMs, active } = await jobs.get(name);
-      if (!paused && (nextRunMs > this.stoppedMs || (nextRunMs === 0 && Date.now() > this.lastSlotMs))) await jobs.setPaused(name, true);
+      if (!paused && (nextRunMs > this.stoppedMs || (nextRunMs === 0 && Date.now() > this.lastSlotMs)))
+        await jobs.setPaused(name, true);
       if (paused && active.length === 0) this.runs.set(name, await jobs.history(name));
     }
     return this.runs.size === JOBS.length;

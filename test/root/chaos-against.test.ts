@@ -229,10 +229,12 @@ describe('tepui chaos run --against, over ssh to four network namespaces, with T
     const name = 'tepui-chaos-every-slot';
     writeFileSync(file('job.yaml'), stringify({ kind: 'job', name, command: 'true', schedule: '0 0 1 1 *' }));
     await ask('apply', '-f', 'job.yaml');
-    const stderr = await refusal([...run(['pause-leader'], ['jobs']), '--yes']).finally(() =>
-      ask('delete', '-f', 'job.yaml'),
-    );
-    assert.match(stderr, /need the names tepui-chaos-every-slot, which another role/);
+    try {
+      const stderr = await refusal([...run(['pause-leader'], ['jobs']), '--yes']);
+      assert.match(stderr, /need the names tepui-chaos-every-slot, which another role/);
+    } finally {
+      await ask('delete', '-f', 'job.yaml');
+    }
   });
 
   it('confirms each fault of masters, passes, and leaves nothing behind', async () => {
