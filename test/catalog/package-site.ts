@@ -78,7 +78,9 @@ export class PackageSite extends NetworkSite {
 
   /** Gives `control` an agent, with room for any instance. */
   async addSpareAgent(): Promise<void> {
-    this.joinAgent(this.control);
+    // The command that `init` printed names only the first master, which may be the lost one.
+    const [join] = /tepui join .*/.exec(await this.command('join-tokens', 'create', 'agent'))!;
+    this.joinAgent(this.control, join);
     await until('the spare agent has joined', async () => (await this.operator.agents()).items.length === 4);
   }
 
