@@ -11,6 +11,8 @@ import { demand, expiringFault, runOn, type Scripts } from './shell.js';
 
 /** What an agent's timeout must leave beside a fault: the silence since its last heartbeat, its start, and its registration. */
 const RETURN_MS = 8000;
+/** No timer can hurry a start, so a killed agent gets most of its timeout for that. */
+const KILLED_SECONDS = 3;
 
 /** An agent of the inventory, as the cluster knows it. */
 export interface RemoteAgent extends Host {
@@ -38,7 +40,7 @@ const WITHOUT_AGENT =
 export const AGENT_FAULTS: Readonly<Partial<Record<FaultKind, AgentFault>>> = {
   'kill-agent': {
     scripts: ({ agent, start }) => kill(agent, start!),
-    harm: `${WITHOUT_AGENT} Sessions of exec and port-forward break. A custom executor that does not reconnect, as many without \`checkpoint\`, ends with its tasks.`,
+    harm: `${WITHOUT_AGENT} Sessions of exec and port-forward break. A custom executor that does not reconnect, as many without \`checkpoint\`, ends with its tasks. The agent is started again within ${KILLED_SECONDS} s. If it is not back within timing.agentTimeoutMs, as on an overloaded host, the masters GIVE UP its tasks.`,
   },
   'pause-agent': { scripts: ({ agent }) => pause(agent), harm: WITHOUT_AGENT },
   'isolate-agent': {
@@ -141,7 +143,8 @@ export async function agentFault(
   await awaitAgent();
   const processes = await processesOn(host);
   const scripts = AGENT_FAULTS[kind]!.scripts({ ...processes, start: host.start, masters });
-  const seconds = Math.min(Math.ceil(durationMs / 1000) + GRACE_SECONDS, longestFaultSeconds);
+  const wanted = kind === 'kill-agent' ? KILLED_SECONDS : Math.ceil(durationMs / 1000) + GRACE_SECONDS;
+  const seconds = Math.min(wanted, longestFaultSeconds);
   const successor = async (): Promise<number | null> => {
     const pid = (await processesOn(host).catch(() => processes)).supervisor.pid;
     return pid === processes.supervisor.pid ? null : pid;

@@ -75,7 +75,9 @@ export function expiringFault(
     },
     async heal() {
       const script = `${directory}; if rmdir "$D" 2>/dev/null; then\n${undo}\nelse echo expired; fi`;
-      return (await runOn(host, script)).endsWith('expired') ? `${proof}, and its timer undid that` : proof;
+      return (await runOn(host, script)).endsWith('expired')
+        ? `${proof}, and the timer ended the fault`
+        : proof;
     },
   };
 }
