@@ -348,7 +348,7 @@ export class Pipeline<Body, Value> {
       ({ leader }) => {
         attached.pinging = false;
         attached.aliveAt = this.now();
-        attached.cutOffSince = leader ? null : (attached.cutOffSince ?? attached.aliveAt);
+        attached.cutOffSince = leader === '' ? (attached.cutOffSince ?? attached.aliveAt) : null;
       },
       () => (attached.pinging = false),
     );

@@ -154,6 +154,7 @@ export class FakeGroup implements Behind {
     }
     const answer = this.answers.get(method);
     if (answer !== undefined) return answer(address, request);
+    if (method === 'status') return { leader: 'm1' };
     if (method === 'callAgent') throw new TepuiError('NO_FILE', 'these tasks have no sandboxes');
     if (method === 'closeSession') this.closedSessions.push((request as { session: string }).session);
     return { index: ++this.revision };
