@@ -63,15 +63,27 @@ describe('the diagnostics of a secure cluster', function () {
     );
   });
 
-  it('finds a crash loop, and forgets it with its service', async () => {
-    await apply(operator, { name: 'bad', command: 'echo it broke >&2; exit 3', restart: { delay: 0.1 } });
-    const { command, evidence } = await found(operator, 'crash-loop', /Tasks of service bad/);
+  const BROKEN = 'echo it broke >&2; exit 3';
+
+  it('finds a crash loop, and forgets it with its job', async () => {
+    await apply(operator, { kind: 'job', name: 'broken', command: BROKEN, retries: 2, retryDelay: 0.1 });
+    const { command, evidence } = await found(operator, 'crash-loop', /Tasks of job broken/);
     assert.match(evidence[1]!, /exited with status 3/);
     const [verb, ...rest] = command.split(' ').slice(1);
     assert.match((await cli(verb!, ...rest)).stdout, /it broke/);
-    await operator.invoke(orchestratorService.methods.deleteService, { name: 'bad' });
+    await operator.jobs.remove('broken');
     await gone(operator, 'crash-loop');
-    await told(operator, { name: 'bad' }, /task failed .*service backing-off.*service deleted/s);
+  });
+
+  // Its agent restarts it in place. Whether a task also fails depends on when the orchestrator's kill arrives.
+  it('finds a service that keeps crashing, and forgets it with the service', async () => {
+    await apply(operator, { name: 'bad', command: BROKEN, restart: { delay: 0.1 } });
+    const { evidence } = await found(operator, 'deployment-failed', /service bad/);
+    assert.match(evidence.join('\n'), /exited with status 3/);
+    await told(operator, { name: 'bad' }, /task restarting .*service backing-off/s);
+    await operator.invoke(orchestratorService.methods.deleteService, { name: 'bad' });
+    await gone(operator, 'deployment-failed');
+    await told(operator, { name: 'bad' }, /service deleted/);
   });
 
   it('shows a caller only what its policy lets it read', async () => {
