@@ -15,7 +15,7 @@ const PROBE = fileURLToPath(new URL('../../../test/soak/probe.cjs', import.meta.
 /** The test's own address on the bridge that joins the hosts. */
 const HUB = '10.49.0.254';
 const LOG_ROTATION = ['logRotation.maxFileMb=0.02', 'logRotation.maxFiles=2'];
-const MASTER = [...LOG_ROTATION, 'audit.maxChanges=50', 'audit.maxRefusals=10', 'tls.lifetimeMs=600000'];
+const MASTER = [...LOG_ROTATION, 'audit.maxChanges=50', 'audit.maxRefusals=10', 'tls.lifetimeMs=1800000'];
 const AGENT = [
   ...LOG_ROTATION,
   'isolation.enforce=true',

@@ -30,13 +30,13 @@ export const MIN_SAMPLES = 8;
  */
 export function checkLevels(
   readings: readonly Reading[],
-  toleranceOf: (measure: string) => number,
+  toleranceOf: (measure: string, subject: string) => number,
 ): Verdict[] {
   return groups(readings, ({ subject, measure }) => `${subject}\n${measure}`).map((series) => {
     const { subject, measure } = series[0]!;
     const lives = groups(series, ({ life = '' }) => life);
     const values = lives.reduce((a, b) => (b.length >= a.length ? b : a)).map(({ value }) => value);
-    const tolerance = toleranceOf(measure);
+    const tolerance = toleranceOf(measure, subject);
     const known = { subject, measure, samples: values.length, tolerance };
     if (values.length < MIN_SAMPLES) return { ...known, floors: [], growth: 0, outcome: 'too few samples' };
     const edge = (quarter: number): number => Math.floor((quarter * values.length) / 4);

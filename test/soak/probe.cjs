@@ -8,7 +8,7 @@ const { syncBuiltinESMExports } = require('node:module');
 const net = require('node:net');
 const { hostname } = require('node:os');
 const path = require('node:path');
-const { writeHeapSnapshot } = require('node:v8');
+const { getHeapSpaceStatistics, writeHeapSnapshot } = require('node:v8');
 const { isMainThread, threadId, workerData } = require('node:worker_threads');
 
 const { SOAK_PROBES } = process.env;
@@ -33,9 +33,12 @@ function passOnToSupervisor() {
 
 function measure() {
   const { heapUsed, external, rss } = process.memoryUsage();
-  if (!isMainThread) return { heap: heapUsed, buffers: external };
+  // V8 goes on optimising code for hours.
+  const code = getHeapSpaceStatistics().filter((space) => space.space_name.startsWith('code_'));
+  const heap = code.reduce((rest, space) => rest - space.space_used_size, heapUsed);
+  if (!isMainThread) return { heap, buffers: external };
   const count = (name) => fs.readdirSync(`/proc/self/${name}`).length;
-  return { heap: heapUsed, buffers: external, rss, descriptors: count('fd'), threads: count('task') };
+  return { heap, buffers: external, rss, descriptors: count('fd'), threads: count('task') };
 }
 
 function listen(role) {

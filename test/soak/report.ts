@@ -6,7 +6,7 @@ const MIB = 1024 * KIB;
 
 /** How far a floor may rise from the third quarter to the last. Every other count must not rise at all. */
 const TOLERANCES: Readonly<Record<string, number>> = {
-  // Compiled code and hash tables still grow a little.
+  // Bytecode and hash tables still grow a little.
   heap: 1 * MIB,
   buffers: 1 * MIB,
   rss: 16 * MIB,
@@ -16,13 +16,20 @@ const TOLERANCES: Readonly<Record<string, number>> = {
   // An agent has two journals, each of which is compacted at 1 MiB.
   bytes: 2 * MIB,
   files: 2,
-  // One write buffer of the Raft log.
-  'database bytes': 32 * MIB,
+  // One write buffer of the Raft log, and one blob file.
+  'database bytes': 48 * MIB,
   'database files': 16,
+  // These swing by as much from one quiet point to the next.
+  records: 10,
+  'metric series': 4,
   'state bytes': 64 * KIB,
 };
 
-export function toleranceOf(measure: string): number {
+/** The tail of the Raft log and the record of changes are cut back in steps, which may be more than a quarter apart. */
+const MASTER_HEAP = 4 * MIB;
+
+export function toleranceOf(measure: string, subject: string): number {
+  if (measure === 'heap' && subject.endsWith(' master')) return MASTER_HEAP;
   return TOLERANCES[measure] ?? 0;
 }
 

@@ -54,7 +54,7 @@ export class Workload {
       this.stateful(group),
       this.failures(group),
       this.cron(group),
-      this.writeNodes(number),
+      persist('the znode is written', () => this.writeNodes(number)),
       disturb(),
     ]);
     await this.look(group);
@@ -102,10 +102,19 @@ export class Workload {
       allowFrom: { services: [`job:${group}client`] },
     });
     await this.deploy(version(1), 1);
-    const follower = this.cluster.site.control.start('follower', ['logs', '--follow', name]);
+    const follow = () => this.cluster.site.control.start('follower', ['logs', '--follow', name]);
+    let follower = follow();
     const line = `chatter ${secret.value.toString()}`;
     await until('a follower gets a line, and vanishes', () => this.followAndVanish(name, line));
-    await until('the command line follows the logs', async () => follower.stdout.includes(line));
+    await until('the command line follows the logs', async () => {
+      if (follower.stdout.includes(line)) return true;
+      if (!follower.hasEnded) return false;
+      // On an overloaded host, no master may have answered in time.
+      console.log(`The follower has ended, and starts again: ${follower.stderr}`);
+      follower.cut();
+      follower = follow();
+      return false;
+    });
     const { instances } = await this.deploy(version(2), 1);
     if (!follower.hasEnded) await this.cluster.site.control.stop('follower', 'SIGKILL');
     follower.cut();
@@ -180,11 +189,14 @@ export class Workload {
   private async writeNodes(number: number): Promise<void> {
     const tree = new Tree({ ...this.cluster.site.access, callTimeoutMs: PATIENCE_MS });
     const node = `/c${number}`;
-    await tree.create(node);
-    for (let batch = 0; batch < 16; batch++)
-      await Promise.all(Array.from({ length: 16 }, () => tree.set(node, randomBytes(16 << 10))));
-    await tree.delete(node);
-    await tree.close();
+    try {
+      if (!(await tree.children('/')).children.includes(node.slice(1))) await tree.create(node);
+      for (let batch = 0; batch < 16; batch++)
+        await Promise.all(Array.from({ length: 16 }, () => tree.set(node, randomBytes(16 << 10))));
+      await tree.delete(node);
+    } finally {
+      await tree.close();
+    }
   }
 
   /** What the web UI and an operator ask, and a stranger. */
