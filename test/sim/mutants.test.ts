@@ -2,13 +2,15 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { CORE_MUTANTS } from './mutants.js';
 import { NODE_MUTANTS } from './node/mutants.js';
+import { MUTANTS as SERVICE_MUTANTS } from './services/mutants.js';
 
 const MUTANTS = [...CORE_MUTANTS, ...NODE_MUTANTS];
 
 describe('the planted faults', () => {
   it('each name text that is once in the build', () => {
-    for (const mutant of MUTANTS) {
-      for (const { file, find } of [mutant, ...(mutant.also ?? [])]) {
+    const ofConsensus = MUTANTS.map((one) => ({ name: one.name, edits: [one, ...(one.also ?? [])] }));
+    for (const mutant of [...ofConsensus, ...SERVICE_MUTANTS]) {
+      for (const { file, find } of mutant.edits) {
         const text = readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
         assert.equal(text.split(find).length, 2, `${mutant.name}: rewrite it where it is listed`);
       }
