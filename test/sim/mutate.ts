@@ -78,6 +78,7 @@ interface Flags {
   readonly level?: Level;
   readonly outcomesOnly?: true;
   readonly jobs: number;
+  readonly share: string;
 }
 
 async function main(): Promise<boolean> {
@@ -86,11 +87,16 @@ async function main(): Promise<boolean> {
     .option('--only <name...>', 'these mutants only')
     .addOption(new Option('--level <level>', 'the faults of one level only').choices(['node', 'core']))
     .option('--outcomes-only', 'cores: judge only states, answers to clients and progress')
+    .option('--share <k/n>', 'only every nth mutant, from the kth on', '1/1')
     .option('--jobs <n>', 'mutants hunted at a time', Number, 2);
-  const { only, level, outcomesOnly, jobs } = command.parse().opts<Flags>();
+  const { only, level, outcomesOnly, jobs, share } = command.parse().opts<Flags>();
+  const [k = 0, n = 0] = share.split('/').map(Number);
+  if (!(k >= 1 && k <= n)) command.error(`--share is ${share}; write it like 2/3, for the second of three`);
   const queue = MUTANTS.filter(
-    (mutant) =>
-      (only === undefined || only.includes(mutant.name)) && (level === undefined || mutant.level === level),
+    (mutant, i) =>
+      i % n === k - 1 &&
+      (only === undefined || only.includes(mutant.name)) &&
+      (level === undefined || mutant.level === level),
   );
   if (queue.length === 0) throw new Error(`no mutant is called ${only?.join(' or ')}`);
   for (const used of new Set(queue.map((mutant) => mutant.level))) await expectSound(used);
