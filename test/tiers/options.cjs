@@ -51,11 +51,11 @@ function filesUnder(directory) {
     .sort();
 }
 
-/** The built files. With TEPUI_TEST_SHARE=K/N, as .ci/nightly sets it, only every Nth from the Kth on. */
-function share(files, which = process.env.TEPUI_TEST_SHARE ?? '1/1') {
+/** The built files. With TEST_SHARE=K/N, as .ci/nightly sets it, only every Nth from the Kth on. */
+function share(files, which = process.env.TEST_SHARE ?? '1/1') {
   const [k, n] = which.split('/').map(Number);
   if (!(Number.isInteger(k) && Number.isInteger(n) && k >= 1 && k <= n))
-    throw new Error(`TEPUI_TEST_SHARE is '${which}'; write it like 2/3, for the second of three shares`);
+    throw new Error(`TEST_SHARE is '${which}'; write it like 2/3, for the second of three shares`);
   return files.filter((_, i) => i % n === k - 1).map(built);
 }
 
