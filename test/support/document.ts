@@ -33,9 +33,10 @@ export function commandsOf({ text }: Block): Command[] {
     });
 }
 
-/** Without what differs from run to run: ids, numbers, who leads, and the widths of columns. */
+/** Without what differs from run to run: commits, ids, numbers, who leads, and the widths of columns. */
 export function shapeOf(output: string): string {
   return output
+    .replaceAll(/\+[0-9a-f]{8}(\.modified)?\b/g, '')
     .replaceAll(/\b[0-9a-f]{16,32}\b/g, 'ID')
     .replaceAll(/\b(leader|follower)( m\d)?\b/g, 'ROLE')
     .replaceAll(/[\d,]*\d/g, 'N')
