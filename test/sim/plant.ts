@@ -6,11 +6,14 @@ import type { Edit } from './mutants.js';
 
 export const DIST = fileURLToPath(new URL('../../', import.meta.url));
 
+/** Source maps and declarations are two thirds of the files. */
+const isLoaded = (file: string): boolean => !/\.(map|d\.ts)$/.test(file);
+
 /** Copies the parts of the build that the simulator runs on, and plants the fault in the copy. */
 export async function plant(name: string, edits: readonly Edit[]): Promise<string> {
   const folder = await mkdtemp(path.join(tmpdir(), 'tepui-mutant-'));
   for (const part of ['lib', 'test/sim']) {
-    await cp(path.join(DIST, part), path.join(folder, 'dist', part), { recursive: true });
+    await cp(path.join(DIST, part), path.join(folder, 'dist', part), { recursive: true, filter: isLoaded });
   }
   for (const shared of ['node_modules', 'protos']) {
     await symlink(path.join(DIST, '..', shared), path.join(folder, shared), 'junction');
