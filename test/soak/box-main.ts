@@ -11,6 +11,7 @@ import { Workload } from './workload.js';
 
 const CORE_SHARE = 1 / 3;
 const KILL_EVERY = 4;
+const MIN_CYCLES = 4 * KILL_EVERY;
 
 const seconds = Number(process.argv[2]) * 60;
 const cluster = new SoakCluster();
@@ -39,7 +40,9 @@ async function runCycle(disturb: () => Promise<void>): Promise<boolean> {
   await workload.cycle(++done.cycles, disturb);
   await cluster.lead(firstMaster);
   const [worked, cpu] = [elapsed() - beganAt, cpuSeconds() - cpuBefore];
-  await pause(1000 * Math.max(2, (cpuSeconds() - cpuAtStart) / CORE_SHARE - elapsed()));
+  // It rests no longer than leaves time for the cycles that it needs.
+  const restUntil = Math.min((cpuSeconds() - cpuAtStart) / CORE_SHARE, (done.cycles * seconds) / MIN_CYCLES);
+  await pause(1000 * Math.max(2, restUntil - elapsed()));
   const sample = await takeSample(cluster);
   ({ lives } = sample);
   for (const subject of [...lasting, `${thirdMaster.name} master`])
@@ -75,7 +78,7 @@ for (let inTerm = 0, longest = 0; elapsed() < seconds / 3 || longest < MIN_SAMPL
   );
 }
 // Both quarters that are compared have leader changes, and a kill each.
-const leastCycles = Math.max(2 * done.cycles, 4 * KILL_EVERY);
+const leastCycles = Math.max(2 * done.cycles, MIN_CYCLES);
 while (elapsed() < seconds || done.cycles < leastCycles) await runCycle(changeLeaders);
 
 // Other worker threads come and go with their work.
