@@ -17,6 +17,8 @@ export interface AddressSources {
   readonly configuredOnly: boolean;
   /** What the group's record says. */
   readonly recorded: (member: MemberId) => string | null;
+  /** Addresses of members without their ids, from `join.masters`. A restored data directory may have no others. */
+  readonly contacts?: readonly string[];
   readonly nowMs: () => number;
 }
 
@@ -82,7 +84,9 @@ export class AddressBook {
       entry.sinceMs = nowMs;
       return entry.current;
     }
-    const known = this.candidates(member);
+    const own = this.candidates(member);
+    // Another member refuses such a stream, but learns from it where this one is.
+    const known = own.length > 0 ? own : (this.sources.contacts ?? []);
     const [first] = known;
     if (first === undefined) return null;
     if (entry === undefined || !known.includes(entry.current)) return this.use(member, first);

@@ -71,6 +71,7 @@ export class Membership {
       configured: options.peers,
       configuredOnly: options.peersOnly ?? false,
       recorded: (member) => this.recorded(member),
+      contacts: options.invitation?.contacts ?? [],
       nowMs,
     });
     this.peers = new Peers({
@@ -305,7 +306,8 @@ export class Membership {
   private everyAddress(): Map<MemberId, string> {
     const { memberId, doors } = this.host.options;
     const transport = this.host.transport();
-    const known = this.addresses.choose(this.peers.ids, (member) => transport.connected(member));
+    const located = [...this.peers.ids].filter((member) => this.addresses.of(member) !== null);
+    const known = this.addresses.choose(located, (member) => transport.connected(member));
     return doors.peer === null ? known : known.set(memberId, doors.peer);
   }
 }
