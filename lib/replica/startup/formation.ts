@@ -16,6 +16,9 @@ const RETRY_MS = 100;
 /** Whoever was refused this often asks less often, by one `RETRY_MS` each time, down to once a second. */
 const PATIENT_AFTER = 5;
 const SLOWEST = 10;
+/** In refusals: the reason is logged after about five seconds, and then once a minute. */
+const FIRST_WARNING = 20;
+const REFUSALS_PER_WARNING = 60;
 /**
  * Attempts that a lone founder lets pass: its group may exist and have grown, and it has nobody to ask. Together they are
  * longer than members wait between two dials (`rejectedRetryMs`).
@@ -144,6 +147,7 @@ export class Formation {
     const reply = await this.joining.attempt(addresses, expected);
     this.trouble = `${why}: ${this.joining.refusal}`;
     this.refusals = reply === null ? this.refusals + 1 : 0;
+    if (this.refusals % REFUSALS_PER_WARNING === FIRST_WARNING) this.host.logger.warn({}, this.trouble);
     if (reply === null || this.stopped || this.writing) return;
     this.writing = true;
     const entered = await this.host.enter(reply).finally(() => {
