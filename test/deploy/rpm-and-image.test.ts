@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { condaPackage, runTool } from '../frameworks/install.js';
+import { debianPackages } from '../support/debian-packages.js';
 import { Program } from '../support/program.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { RELEASE, VERSION, packagesDirectory } from './support/packages.js';
@@ -51,6 +52,7 @@ describe('the other packages', () => {
   });
 
   it("include an image whose master runs under runc, without root, and passes Compose's health check", async () => {
+    debianPackages('runc', 'umoci');
     const [layout, bundle, volume] = ['layout', 'bundle', 'volume'].map((name) =>
       path.join(scratch.path, name),
     );
