@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { parseArgs } from 'node:util';
 import { EXIT } from '../../lib/cli/index.js';
 import type { RunResult } from '../run.js';
 import { copyWith } from './copy.js';
@@ -66,13 +67,23 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-const wanted = process.argv.slice(2);
+const { positionals: wanted, values } = parseArgs({
+  allowPositionals: true,
+  options: { share: { type: 'string', default: '1/1' } },
+});
+const [k = 0, n = 0] = values.share.split('/').map(Number);
+const share = PLANTED.filter((_, i) => Math.floor((i * n) / PLANTED.length) === k - 1);
 const unknown = wanted.filter((name) => PLANTED.every((bug) => bug.name !== name));
-const bugs = PLANTED.filter(({ name }) => wanted.length === 0 || wanted.includes(name));
+const bugs = share.filter(({ name }) => wanted.length === 0 || wanted.includes(name));
 let found = 0;
 if (unknown.length > 0) {
   const names = PLANTED.map(({ name }) => name).join(', ');
   process.stderr.write(`chaos mutants: no planted bug ${unknown.join(', ')}; there are: ${names}\n`);
+  process.exitCode = EXIT.usage;
+} else if (bugs.length === 0) {
+  process.stderr.write(
+    `chaos mutants: --share ${values.share} leaves no bug; 2/3 is the second of three shares\n`,
+  );
   process.exitCode = EXIT.usage;
 } else {
   for (const bug of bugs) {
