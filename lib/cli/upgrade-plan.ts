@@ -15,6 +15,7 @@ export interface AgentState {
   readonly id: string;
   readonly name: string;
   readonly state: string;
+  readonly release: string;
 }
 
 export interface UpgradePlan {
@@ -49,6 +50,8 @@ export function upgradePlan(
   const away = (agents ?? []).filter(({ state }) => state !== 'registered').length;
   const warnings = [
     ...(voters.length < 3 ? ['with fewer than three voters, the cluster pauses while one restarts'] : []),
+    ...oldMasters(members, expected.to),
+    ...oldAgent(agents ?? [], expected),
     ...learners.flatMap((member) => troubleOf(member, committed)),
     ...(away > 0 ? [`agents that are not connected: ${away}; see \`tepui agents\``] : []),
   ];
@@ -65,10 +68,41 @@ function troubleOf({ id, role, healthy, appliedIndex }: MemberStatus, committed:
   return lag > MAX_LAG_ENTRIES ? [`master ${id} is ${lag} entries behind; let it catch up`] : [];
 }
 
-/** Once every master runs a newer release, the log may hold commands that `to` does not know. */
+/** Once every master has run a newer release, the log may hold commands that `to` does not know. */
 function rollback(members: readonly MemberStatus[], to: string | undefined): string[] {
-  if (to === undefined || !members.every(({ release }) => isNewer(release, to))) return [];
-  return [`every master runs a release newer than ${to}; to go back, restore a backup`];
+  if (to === undefined) return [];
+  const newer = members.filter(({ release }) => isNewer(release, to));
+  const remedy = 'to go back, restore a backup as in docs/operations/upgrade.md#roll-back';
+  if (newer.length === members.length) return [`every master runs a release newer than ${to}; ${remedy}`];
+  const level = requiredLevel(newer);
+  const knowsLevel = members.some((one) => !newer.includes(one) && one.commandLevel >= level);
+  return knowsLevel ? [] : [`the cluster already uses command level ${level}; ${remedy}`];
+}
+
+function requiredLevel(members: readonly MemberStatus[]): number {
+  return Math.max(0, ...members.map(({ requiredCommandLevel }) => requiredCommandLevel));
+}
+
+/** Warns of a master that was rolled back too late, and before the upgrade that cannot be undone. */
+function oldMasters(members: readonly MemberStatus[], to: string | undefined): string[] {
+  const level = requiredLevel(members);
+  const tooOld = members.filter(({ commandLevel }) => commandLevel > 0 && commandLevel < level);
+  if (tooOld.length > 0)
+    return tooOld.map(
+      ({ id }) => `master ${id} does not know command level ${level}, which is in use: upgrade it now`,
+    );
+  const targets = to === undefined ? members.map(({ release }) => release) : [to];
+  const old = members.filter(({ release }) => targets.some((target) => isNewer(target, release)));
+  if (old.length !== 1) return [];
+  return [`${old[0]!.id} is the last old master: after its upgrade, only a backup takes the cluster back`];
+}
+
+function oldAgent(agents: readonly AgentState[], { agent, to }: Expectations): string[] {
+  if (to === undefined) return [];
+  return agents
+    .filter(({ id, name, state }) => (id === agent || name === agent) && state === 'registered')
+    .filter(({ release }) => isNewer(to, release))
+    .map(({ release }) => `agent ${agent} still runs ${release}`);
 }
 
 /** Compares major, minor and patch. A release that is unknown is not newer. */

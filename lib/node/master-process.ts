@@ -271,6 +271,7 @@ class MasterProcess {
       timings: this.timings,
       diskIsFull: () => disk.space.growthRefused,
       duplicates: () => replica.duplicates(),
+      missingKeys: () => this.keys.ring.findMissing(protection.secrets.keyIdsInUse()),
       specWarnings: async (access) => [
         ...(await storedWarnings(orchestrator.view, replica.machine, access)),
         ...(await protection.certificateWarnings(orchestrator.directory, access)),
@@ -279,7 +280,7 @@ class MasterProcess {
     });
     this.stops.push(this.observer.start());
     const backups = this.makeBackups(disk, replica);
-    const door = this.makeDoor(replica, master, agents, orchestrator, backups, space);
+    const door = this.makeDoor(replica, disk, master, agents, orchestrator, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());
     this.stops.push(guardAgainstRollback(replica, disk, logger));
@@ -401,6 +402,7 @@ class MasterProcess {
 
   private makeDoor(
     replica: Member,
+    disk: DataFolder,
     master: Master,
     agents: AgentService,
     orchestrator: Orchestrator,
@@ -433,6 +435,7 @@ class MasterProcess {
         logger: this.logger,
       }),
       backups: notingSaves(backups, this.config.dataDir),
+      requiredCommandLevel: () => disk.identity.commandLevel ?? 0,
       warnings: () => [
         ...space.warnings(),
         ...this.renewal.warnings(),

@@ -22,6 +22,7 @@ type MasterParts = Pick<
   | 'probes'
   | 'diskIsFull'
   | 'duplicates'
+  | 'missingKeys'
   | 'specWarnings'
 > & {
   readonly schedule: () => BackupSchedule | null;

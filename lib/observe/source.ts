@@ -26,6 +26,8 @@ export interface ObservedMaster extends MasterContext {
   readonly diskIsFull: () => boolean;
   readonly duplicates: () => readonly Duplicate[];
   readonly backups: () => Promise<BackupFacts>;
+  /** The ids of keys that secrets need, and that no master has. */
+  readonly missingKeys: () => Promise<readonly string[]>;
   /** Of the stored services and jobs that the caller may read. */
   readonly specWarnings: (access: Access) => Promise<readonly api.SpecWarning[]>;
 }

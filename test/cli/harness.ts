@@ -107,6 +107,7 @@ export function member(id: string, change: Partial<MemberStatus> = {}): MemberSt
     interruptions: NO_INTERRUPTIONS,
     release: '0.2.0+1a2b3c4d',
     commandLevel: 13,
+    requiredCommandLevel: 0,
     boot: 1,
     ...change,
   };

@@ -27,8 +27,11 @@ describe('tepui upgrade-check', () => {
     });
   }
 
-  function agentIs(state: string): void {
-    harness.group.answers.set('listAgents', () => ({ index: 1, items: [{ id: 'e7', name: 'a1', state }] }));
+  function agentIs(state: string, release = '0.2.0'): void {
+    harness.group.answers.set('listAgents', () => ({
+      index: 1,
+      items: [{ id: 'e7', name: 'a1', state, release }],
+    }));
   }
 
   async function check(...flags: string[]): Promise<UpgradePlan> {
@@ -91,6 +94,36 @@ describe('tepui upgrade-check', () => {
     assert.match(await blockers('--to', '0.9.0'), /restore a backup/);
     assert.equal(await blockers('--to', '0.10.0'), '');
     assert.equal(await blockers('--to', '1.0.0'), '');
+  });
+
+  it('refuses a rollback once the new level is in use, although a master runs the old release again', async () => {
+    const marked = { requiredCommandLevel: 13 };
+    cluster({ m1: marked, m2: marked, m3: { release: '0.1.0', commandLevel: 12 } });
+    assert.match(await blockers('--to', '0.1.0'), /already uses command level 13/);
+    assert.match((await check()).warnings.join(), /m3 does not know command level 13.*upgrade it now/);
+  });
+
+  it('allows a rollback to a release with the same level', async () => {
+    const patched = { release: '0.2.1', requiredCommandLevel: 13 };
+    cluster({ m1: patched, m2: patched });
+    assert.equal(await blockers('--to', '0.2.0'), '');
+  });
+
+  it('warns before the last master is upgraded, and not earlier or later', async () => {
+    const old = { release: '0.1.0', commandLevel: 12 };
+    assert.deepEqual((await check('--to', '0.2.0')).warnings, []);
+    cluster({ m1: old, m2: old });
+    assert.deepEqual((await check()).warnings, []);
+    cluster({ m1: old });
+    assert.match((await check()).warnings.join(), /^m1 is the last old master/);
+    assert.deepEqual((await check('--to', '0.1.0')).warnings, []);
+  });
+
+  it('warns if the agent runs an older release than --to', async () => {
+    const flags = ['--to', '0.2.0', '--agent', 'a1'];
+    assert.deepEqual((await check(...flags)).warnings, []);
+    agentIs('registered', '0.1.0');
+    assert.deepEqual((await check(...flags)).warnings, ['agent a1 still runs 0.1.0']);
   });
 
   it('waits for an agent with --agent and --wait', async () => {

@@ -83,6 +83,7 @@ const NIGHTLY_ONLY = [
   'processes/key-rotation',
   'processes/large-array-job',
   'processes/later-masters',
+  'processes/restored-cluster',
   'processes/launcher',
   'processes/load-generator',
   'processes/marathon-calls',

@@ -52,6 +52,7 @@ export interface GrpcDoorOptions {
   readonly backups: Backups;
   /** What an operator should look at here, besides what the group says. */
   readonly warnings: () => readonly string[];
+  readonly requiredCommandLevel?: () => number;
   /** Calls back every `ms` until the result is called. */
   readonly every: (ms: number, callback: () => void) => () => void;
 }
@@ -75,7 +76,7 @@ export class GrpcDoor {
   private toldHealth: ServingStatus | null = null;
 
   constructor(options: GrpcDoorOptions) {
-    const { replica, coordination, scheduler, agents, backups, warnings, tls, every } = options;
+    const { replica, coordination, scheduler, agents, tls } = options;
     this.options = options;
     this.changes = options.changes;
     this.credentials = serverCredentials(tls, 'optional');
@@ -90,7 +91,7 @@ export class GrpcDoor {
       admitted: ({ action, peer }) =>
         void (ACTIONS[action].grant !== 'public' && this.server.recognize(peer)),
     });
-    const operator = operatorHandlers({ replica, changes: this.changes, backups, warnings, every });
+    const operator = operatorHandlers({ ...options, changes: this.changes });
     this.served = [
       serve(coordinationService, coordinationHandlers(coordination, options.tree)),
       serve(operatorService, operator),

@@ -43,6 +43,8 @@ export interface OperatorDoor {
   readonly backups: Backups;
   /** What an operator should look at here, besides what the group says. */
   readonly warnings: () => readonly string[];
+  /** Of a release that opens this master's data directory; 0 if it is not marked. */
+  readonly requiredCommandLevel?: () => number;
   /** Calls back every `ms` until the result is called. */
   readonly every: (ms: number, callback: () => void) => () => void;
 }
@@ -58,7 +60,7 @@ export function operatorHandlers(door: OperatorDoor): Handlers<OperatorMethods> 
   };
   return {
     status: async () => {
-      const reply = describeStatus(replica.status(), replica.machine, door.warnings());
+      const reply = describeStatus(replica.status(), replica.machine, door);
       // Clients take it as a sign of life, so it does not wait its turn among the replies that are encoded in slices.
       return new EncodedMessage([operatorService.methods.status.response.encode(reply)]);
     },
@@ -146,7 +148,7 @@ function transfer(replica: Replica, to: MemberId | null): Promise<api.TransferLe
 function describeStatus(
   status: ReplicaStatus,
   { alarm, restores, cluster }: Machine,
-  warnings: readonly string[],
+  door: OperatorDoor,
 ): api.StatusReply {
   const reported = new Set(cluster.members().map(({ member }) => member));
   // Most calls need the command levels of all voters, which a new cluster learns just after its first election.
@@ -172,6 +174,7 @@ function describeStatus(
       release: hello?.release ?? '',
       // Just after an upgrade or a rollback, the record is still that of the former release.
       command_level: recorded && recorded.release === hello?.release ? recorded.commandLevel : 0,
+      required_command_level: own ? (door.requiredCommandLevel?.() ?? 0) : 0,
       boot: hello?.boot ?? 0,
       ...(own && { interruptions: describeInterruptions(status.interruptions) }),
     };
@@ -186,7 +189,7 @@ function describeStatus(
     revision: status.revision,
     trouble: status.trouble ?? '',
     alarms: alarm === null ? [] : [describeAlarm(alarm)],
-    warnings,
+    warnings: door.warnings(),
     ...(restores.last && { restored: describeRestored(restores.last) }),
   };
 }

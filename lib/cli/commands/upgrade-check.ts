@@ -31,7 +31,10 @@ export function addUpgradeCheck(program: Command, run: Run): void {
 
 function version(text: string): string {
   if (/^\d+\.\d+\.\d+([-+][\w.+-]+)?$/.test(text)) return text;
-  throw new TepuiError('USAGE', `--to takes a version such as 1.2.3, not "${text}"`);
+  throw new TepuiError(
+    'USAGE',
+    `--to takes a version such as 1.2.3, not "${text}"; \`tepui --version\` of that release prints it`,
+  );
 }
 
 function upgradeCheck(context: Context<Flags>): Promise<number> {

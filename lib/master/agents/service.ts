@@ -27,6 +27,7 @@ import { LeaderSilence } from '../time/leader-silence.js';
 import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
 import type { HostWatch } from '../health/index.js';
+import { AgentsAhead } from './agents-ahead.js';
 import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { listenersOf } from '../../replica/index.js';
@@ -51,6 +52,7 @@ const REGISTRATIONS_PER_BEAT = 25;
  */
 export class AgentService {
   readonly relay: AgentRelay;
+  readonly ahead: AgentsAhead;
   private readonly context: MasterContext;
   private readonly limits: AgentServiceLimits;
   private readonly numbers: StreamNumbers;
@@ -111,6 +113,7 @@ export class AgentService {
     this.silence = new LeaderSilence(limits.heartbeatMs / HEARTBEAT_PARTS);
     this.deletions = new VolumeDeletions(context, this.attached);
     this.relay = new AgentRelay(context, this.attached);
+    this.ahead = new AgentsAhead(context.replica);
     this.forgotten = new ForgottenTasks(context);
     this.lost = new LostTasks(context, limits.retryMs);
     this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
@@ -203,7 +206,8 @@ export class AgentService {
     this.context.replica.waitRevision(request.knownRevision, (reached) => {
       if (stream.state.kind !== 'registering') return;
       if (reached) this.propose(stream, request);
-      else stream.refuse('NO_LEADER', `this member has not reached revision ${request.knownRevision} yet`);
+      // Agents retry after this code, and keep their tasks.
+      else this.ahead.examine(request, (message) => stream.refuse('NO_LEADER', message));
     });
   }
 
@@ -439,7 +443,7 @@ export class AgentService {
 
   /** Not for another host that claims the id: it waits for the silence of the first. */
   private keepAlive({ state }: AgentStream): void {
-    if (state.kind !== 'registering' || state.agentId === null) return;
+    if (state.kind !== 'registering' || state.agentId === null || this.ahead.has(state.agentId)) return;
     if (this.machine.agents.get(state.agentId)?.bootId === state.bootId)
       this.liveness.agentAlive(state.agentId);
   }

@@ -20,6 +20,7 @@ import {
   versionFindings,
 } from './masters.js';
 import { networkFindings } from './network.js';
+import { missingKeyFindings } from './restores.js';
 import type { ObservedMaster } from '../source.js';
 import { observedServices } from '../services.js';
 import { serviceFindings } from './services.js';
@@ -37,9 +38,10 @@ export async function examine(
   access: Access,
 ): Promise<api.DoctorReply> {
   const { replica, clock, timing } = source;
-  const [masters, ofNetwork] = await Promise.all([
+  const [masters, ofNetwork, missingKeys] = await Promise.all([
     survey(source, peers),
     networkFindings(replica.machine, source.agents.relay),
+    source.missingKeys(),
   ]);
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
@@ -61,6 +63,7 @@ export async function examine(
     ...backupFindings(masters, nowMs),
     ...authFindings(masters),
     ...stateFindings(machine),
+    ...missingKeyFindings(missingKeys),
     ...agentFindings(machine, events, nowMs),
     ...ofNetwork,
     ...drainFindings(machine, services, nowMs),
@@ -69,7 +72,7 @@ export async function examine(
       ({ subject_kind: kind, subject }) => kind !== 'service' || !diagnosed.has(subject),
     ),
     ...specFindings(warnings),
-    ...masters.flatMap(({ report }) => report?.findings ?? []),
+    ...distinct(masters.flatMap(({ report }) => report?.findings ?? [])),
   ];
   const sees = ({ subject_kind: kind, subject: id }: Finding): boolean =>
     (kind !== 'agent' && kind !== 'framework') || visible({ kind, id });
@@ -79,6 +82,11 @@ export async function examine(
     ...measure(masters, machine, nowMs),
   ];
   return { findings: ranked(all.filter(sees)), measurements, master: replica.memberId };
+}
+
+/** An agent that is refused tries every master, and each reports it. */
+function distinct(findings: readonly Finding[]): Finding[] {
+  return [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()];
 }
 
 function measurement(name: string, value: number, unit = ''): api.DoctorMeasurement {

@@ -164,6 +164,7 @@ export function versionFindings(masters: readonly Surveyed[]): Finding[] {
     ];
     return `${release}: ${who.join(' and ')}`;
   });
+  const mastersDiffer = new Set(masters.flatMap((one) => releaseOf(one) ?? [])).size > 1;
   const remedy = 'Finish the upgrade, masters first; see docs/operations/upgrade.md.';
   return [
     {
@@ -173,7 +174,7 @@ export function versionFindings(masters: readonly Surveyed[]): Finding[] {
       summary: `The cluster runs ${releases.length} releases`,
       evidence,
       remedy,
-      command: 'tepui status --json',
+      command: mastersDiffer ? 'tepui status' : 'tepui agents',
     },
   ];
 }

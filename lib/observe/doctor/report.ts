@@ -8,6 +8,7 @@ import type { BackupFacts, ObservedMaster } from '../source.js';
 import { argument } from '../words.js';
 import { ranked, type Finding } from './finding.js';
 import { certificateFindings, clockFindings, diskFindings, type Host } from './hosts.js';
+import { agentAheadFindings } from './restores.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
 
 /** Releases may differ, so fields are only ever added. */
@@ -40,6 +41,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
     ...diskFindings(self, facts, host.dataDir, source.diskIsFull()),
     ...certificateFindings(self, facts, clock.wallMs()),
     ...hoarding(source),
+    ...agentAheadFindings(source),
   ];
   const releases = new Map<string, number>();
   for (const [id, { report, clockOffsetMs }] of agents.hosts()) {

@@ -82,6 +82,15 @@ export class KeyRing {
     this.doubtful = false;
   }
 
+  /** Those of these keys that neither this master nor any other that answers has. */
+  async findMissing(ids: ReadonlySet<string>): Promise<string[]> {
+    const absentFrom = (keys: KeySet): string[] =>
+      [...ids].filter((id) => !keys.some((key) => key.id === id && key.secret !== undefined));
+    if (absentFrom(this.held).length === 0) return [];
+    await this.synchronize('any');
+    return absentFrom(this.add([]));
+  }
+
   /** Stores keys on this master only. */
   add(keys: readonly ClusterKey[]): KeySet {
     const before = formatKeySet(this.held);
