@@ -6,6 +6,11 @@ import { applyPatch, type PlantedBug } from './planted.js';
 
 const ROOT = path.join(path.dirname(fileURLToPath(import.meta.url)), '../../..');
 
+/** Source maps and declarations are two thirds of a build's files. */
+export function isLoaded(file: string): boolean {
+  return !/\.(map|d\.ts)$/.test(file);
+}
+
 /** A copy of the build with the bug in it; the build itself is never touched. Returns its folder. */
 export function copyWith({ name, patches }: PlantedBug): string {
   // First, so that a patch that does not fit leaves nothing behind.
@@ -17,7 +22,7 @@ export function copyWith({ name, patches }: PlantedBug): string {
   });
   const folder = realpathSync(mkdtempSync(path.join(tmpdir(), `tepui-mutant-${name}-`)));
   for (const part of ['dist', 'bin', 'protos', 'package.json']) {
-    cpSync(path.join(ROOT, part), path.join(folder, part), { recursive: true });
+    cpSync(path.join(ROOT, part), path.join(folder, part), { recursive: true, filter: isLoaded });
   }
   symlinkSync(realpathSync(path.join(ROOT, 'node_modules')), path.join(folder, 'node_modules'));
   for (const [file, source] of patched) writeFileSync(path.join(folder, 'dist', file), source);

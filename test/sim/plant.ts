@@ -2,17 +2,15 @@ import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isLoaded } from '../../chaos/mutants/copy.js';
 import type { Edit } from './mutants.js';
 
 export const DIST = fileURLToPath(new URL('../../', import.meta.url));
 
-/** Source maps and declarations are two thirds of the files. */
-const isLoaded = (file: string): boolean => !/\.(map|d\.ts)$/.test(file);
-
 /** Copies the parts of the build that the simulator runs on, and plants the fault in the copy. */
 export async function plant(name: string, edits: readonly Edit[]): Promise<string> {
   const folder = await mkdtemp(path.join(tmpdir(), 'tepui-mutant-'));
-  for (const part of ['lib', 'test/sim']) {
+  for (const part of ['lib', 'chaos/mutants', 'test/sim']) {
     await cp(path.join(DIST, part), path.join(folder, 'dist', part), { recursive: true, filter: isLoaded });
   }
   for (const shared of ['node_modules', 'protos']) {
