@@ -5,6 +5,10 @@ import { recordTests } from './record.js';
 export default class RecordingReporter extends Mocha.reporters.Dot {
   constructor(runner: Mocha.Runner, options: Mocha.MochaOptions) {
     super(runner, options);
+    // The summary never comes if the run is stopped at a time limit.
+    runner.on(Mocha.Runner.constants.EVENT_TEST_FAIL, (test, error: Error) =>
+      console.log(`\nFAILED ${test.fullTitle()}: ${error.message}`),
+    );
     const file = process.env['TEST_REPORT'];
     if (file !== undefined) recordTests(runner, file);
   }
