@@ -64,6 +64,7 @@ export class SshHosts {
 
   async start(): Promise<void> {
     installTools();
+    process.once('exit', () => this.stop());
     this.makeNetwork();
     this.configureClient();
     for (const host of this.names) this.startServer(host);
@@ -74,7 +75,7 @@ export class SshHosts {
   /** Also ends what was started through ssh, which is no child of this process. */
   stop(): void {
     for (const server of this.servers) server.kill('SIGKILL');
-    for (const host of this.made) {
+    for (const host of this.made.splice(0)) {
       // A task supervisor that is killed has a successor.
       for (let pids = this.pids(host); pids.length > 0; pids = this.pids(host))
         runTool('sh', ['-c', 'kill -s KILL "$@" 2>/dev/null; true', 'sh', ...pids.map(String)]);
