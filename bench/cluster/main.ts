@@ -1,7 +1,5 @@
 // `npm run bench -- cluster`: three masters, simulated agents and frameworks. See docs/reference/benchmarks.md.
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { TEPUI } from '../../test/support/dev-cluster.js';
@@ -76,9 +74,7 @@ const results: Record<string, Figures> = {};
 const current = await Run.measure({ ...common, program: TEPUI, readState: flags.readState === true });
 results['current'] = current;
 if (flags.compare === true) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  const program = buildOldRelease(directory);
+  const program = buildOldRelease();
   results['0.1.0'] = await Run.measure({ ...common, protocol: 'grpc', program, readState: false });
 } else if (flags.compare !== undefined) {
   results['other'] = await Run.measure({

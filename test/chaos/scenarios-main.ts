@@ -5,28 +5,19 @@ import type { Report } from '../../chaos/report/report.js';
 import { readScenario, shippedScenarios } from '../../chaos/scenario.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
-import { tempFolder } from '../support/temp-folder.js';
 import { buildOldRelease } from '../upgrade/release.js';
 
 debianPackages('faketime', 'strace', 'nftables', 'iproute2', 'haproxy');
-const folder = tempFolder();
-let oldRelease: string | undefined;
-try {
-  for (const name of process.argv.length > 2 ? process.argv.slice(2) : shippedScenarios()) {
-    const { faults, optionalFaults } = readScenario(name);
-    const kinds = [...faults, ...optionalFaults];
-    const from = kinds.includes('rolling-upgrade')
-      ? ['--from', (oldRelease ??= buildOldRelease(folder.path))]
-      : [];
-    const { stdout } = spawnSync(process.execPath, [TEPUI, 'chaos', 'run', name, ...from, '--json'], {
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    const report = JSON.parse(stdout) as Report;
-    assert.deepEqual([report.verdict, report.violations, report.failures], ['passed', [], []]);
-    assert.deepEqual(new Set(report.faults.map(({ kind }) => kind)), new Set(kinds));
-    console.log(`${name} passes, with ${report.faults.length} faults of all its ${kinds.length} kinds`);
-  }
-} finally {
-  folder.remove();
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : shippedScenarios()) {
+  const { faults, optionalFaults } = readScenario(name);
+  const kinds = [...faults, ...optionalFaults];
+  const from = kinds.includes('rolling-upgrade') ? ['--from', buildOldRelease()] : [];
+  const { stdout } = spawnSync(process.execPath, [TEPUI, 'chaos', 'run', name, ...from, '--json'], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const report = JSON.parse(stdout) as Report;
+  assert.deepEqual([report.verdict, report.violations, report.failures], ['passed', [], []]);
+  assert.deepEqual(new Set(report.faults.map(({ kind }) => kind)), new Set(kinds));
+  console.log(`${name} passes, with ${report.faults.length} faults of all its ${kinds.length} kinds`);
 }

@@ -24,7 +24,7 @@ describe('an agent of release 0.1.0 that is upgraded with enforcement on', funct
   before(async () => {
     folder = tempFolder();
     cluster = await MixedCluster.in(path.join(folder.path, 'cluster'), 1);
-    old = buildOldRelease(path.join(folder.path, 'release'));
+    old = buildOldRelease();
   });
 
   after(async () => {

@@ -3,13 +3,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { FULL_ACCESS } from '../../lib/auth/index.js';
-import { tempFolder } from '../support/temp-folder.js';
 import { ROOT, buildLastRelease } from '../upgrade/release.js';
 import { SAMPLES } from './samples.js';
 import { schemaKeys } from './schema-keys.js';
 
-const folder = tempFolder();
-const lib = path.join(buildLastRelease(folder.path), '../../dist/lib/orchestrator');
+const lib = path.join(buildLastRelease(), '../../dist/lib/orchestrator');
 const released = <T>(file: string): Promise<T> => import(pathToFileURL(path.join(lib, file)).href);
 const { parseSpec } = await released<typeof import('../../lib/spec/parse.js')>('spec/parse.js');
 const { serviceSchema } = await released<typeof import('../../lib/spec/service.js')>('spec/service.js');
@@ -43,4 +41,3 @@ write(
       return `${key} ${bytes.toString('hex', 0, headBytes)} ${bytes.toString('utf8', headBytes)}`;
     }),
 );
-folder.remove();

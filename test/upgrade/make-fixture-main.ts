@@ -13,7 +13,7 @@ const LONG = { command: 'exec sleep 3600', cpus: 0.1, memMb: 32 };
 const SHORT = { ...LONG, command: 'true' };
 
 const folder = tempFolder();
-const old = buildOldRelease(path.join(folder.path, 'release'));
+const old = buildOldRelease();
 const cluster = await MixedCluster.in(folder.path, 1);
 const { addresses } = cluster;
 const inFolder = (name: string): string => path.join(folder.path, name);

@@ -8,7 +8,7 @@ import { ROOT, buildLastRelease } from './release.js';
 import { runningWork, startWorkloads } from './workloads.js';
 
 const folder = tempFolder();
-const old = buildLastRelease(path.join(folder.path, 'release'));
+const old = buildLastRelease();
 const cluster = await MixedCluster.in(folder.path, 1);
 
 try {

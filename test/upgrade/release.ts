@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cached } from '../frameworks/install.js';
 
 interface Release {
   readonly commit: string;
@@ -27,10 +28,8 @@ const LAST_RELEASE: Release = {
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** Builds a release from this repository's history into `directory`, with the dependencies of its own lock file, and returns its `bin/tepui`. */
-function buildRelease({ commit, variable, build }: Release, directory: string): string {
-  const built = process.env[variable];
-  if (built !== undefined) return path.resolve(built, 'bin', 'tepui');
+/** Builds a release from this repository's history into `directory`, with the dependencies of its own lock file. */
+function buildRelease({ commit, build }: Release, directory: string): void {
   const run = (cwd: string, command: string, ...args: string[]): void =>
     void execFileSync(command, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
   fs.mkdirSync(directory, { recursive: true });
@@ -52,13 +51,20 @@ function buildRelease({ commit, variable, build }: Release, directory: string): 
     '--no-fund',
   );
   run(directory, process.execPath, ...build);
-  return path.join(directory, 'bin', 'tepui');
 }
 
-export function buildOldRelease(directory: string): string {
-  return buildRelease(FIRST_RELEASE, directory);
+/** Its `bin/tepui`. All tests share one build. */
+function programOf(release: Release): string {
+  const directory =
+    process.env[release.variable] ??
+    cached(`release-${release.commit}`, (into) => buildRelease(release, into));
+  return path.resolve(directory, 'bin', 'tepui');
 }
 
-export function buildLastRelease(directory: string): string {
-  return buildRelease(LAST_RELEASE, directory);
+export function buildOldRelease(): string {
+  return programOf(FIRST_RELEASE);
+}
+
+export function buildLastRelease(): string {
+  return programOf(LAST_RELEASE);
 }

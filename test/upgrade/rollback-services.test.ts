@@ -71,7 +71,7 @@ describe('services and jobs of release 5dbb4db2, while an upgrade is rolled back
 
   before(async () => {
     folder = tempFolder();
-    old = buildLastRelease(file('old'));
+    old = buildLastRelease();
     cluster = await MixedCluster.in(folder.path, 3);
     await cluster.start(cluster.masters, old);
     await cluster.start(['a1'], old);

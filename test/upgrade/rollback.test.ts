@@ -33,7 +33,7 @@ for (const { commit, build, level, protocol, readsAgentLog } of RELEASES)
 
     before(async () => {
       folder = tempFolder();
-      old = build(path.join(folder.path, 'old'));
+      old = build();
       backup = path.join(folder.path, 'before-upgrade.snapshot');
       cluster = await MixedCluster.in(folder.path, 3);
       load = new Load(cluster);

@@ -33,7 +33,7 @@ describe('services and jobs of release 5dbb4db2, while it is upgraded to a build
 
   before(async () => {
     folder = tempFolder();
-    old = buildLastRelease(path.join(folder.path, 'old'));
+    old = buildLastRelease();
     next = buildNextRelease(path.join(folder.path, 'next'));
     cluster = await MixedCluster.in(folder.path, 3);
     await cluster.start(cluster.masters, old);

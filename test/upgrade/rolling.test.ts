@@ -27,18 +27,14 @@ const WITH_EXECUTOR: Partial<TaskInfo> = {
 };
 
 describe('a cluster of release 2dc151c that is upgraded one process at a time', () => {
-  let release: ReturnType<typeof tempFolder>;
   let folder: ReturnType<typeof tempFolder>;
   let old: string;
   let cluster: MixedCluster;
   let load: Load;
 
   before(() => {
-    release = tempFolder();
-    old = buildOldRelease(release.path);
+    old = buildOldRelease();
   });
-
-  after(() => release.remove());
 
   beforeEach(async () => {
     folder = tempFolder();

@@ -16,7 +16,7 @@ describe('an agent whose task supervisor is of the last release', function () {
 
   before(async () => {
     folder = tempFolder();
-    const program = buildLastRelease(path.join(folder.path, 'release'));
+    const program = buildLastRelease();
     const holderMain = path.join(folder.path, 'main.js');
     fs.symlinkSync(path.join(program, '../..', MAIN), holderMain);
     rig = new AgentRig({ holderMain, options: { logs: { maxFileMb: 1, maxFiles: 3 } } });
