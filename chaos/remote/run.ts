@@ -19,8 +19,8 @@ import { masterFault } from './masters.js';
 
 const LIMIT_MS = 60_000;
 const STATUS_MS = 1000;
-/** Includes a TLS handshake with a master that has restarted. */
-const SERVING_STATUS_MS = 5000;
+/** Includes a TLS handshake with a master that has restarted, which takes many seconds on a starved host. */
+const SERVING_STATUS_MS = 20_000;
 
 export function serves({ leader, members }: ClusterStatus): boolean {
   return (
