@@ -21,6 +21,7 @@ interface Flags {
   readonly jobs: number;
   readonly keepGoing?: true;
   readonly twice?: true;
+  readonly once?: true;
   readonly outcomesOnly?: true;
   readonly json?: true;
   readonly without?: readonly Part[];
@@ -61,6 +62,7 @@ function command(): Command {
     .option('--jobs <n>', 'worker processes', count(1, 64), JOBS)
     .option('--keep-going', 'do not stop at the first failure')
     .option('--twice', 'run every seed twice and compare the traces')
+    .option('--once', 'run no seed twice')
     .option('--outcomes-only', 'cores: judge only states, answers to clients and progress')
     .option('--json', 'print the summary as one JSON object on the last line');
 }
@@ -137,7 +139,12 @@ async function batch<R>(sum: Tally<R>, flags: Flags): Promise<boolean> {
   await runSeeds({
     seeds: Array.from({ length: seeds }, (_, n) => from + n),
     jobs: flags.jobs,
-    settings: { level, outcomesOnly: flags.outcomesOnly === true, twice: flags.twice === true },
+    settings: {
+      level,
+      outcomesOnly: flags.outcomesOnly === true,
+      twice: flags.twice === true,
+      once: flags.once === true,
+    },
     onResult: ({ report, repeated }) => {
       const failures = sum.failures.length;
       sum.add(report as R);

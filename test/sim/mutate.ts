@@ -41,7 +41,19 @@ async function expectSound(level: Level): Promise<void> {
 
 function simulate(main: string, level: Level, seeds: number, outcomesOnly: boolean): Promise<string> {
   return new Promise((resolve, reject) => {
-    const args = [main, '--level', level, '--from', '1', '--seeds', `${seeds}`, '--jobs', '1', '--json'];
+    const args = [
+      main,
+      '--level',
+      level,
+      '--from',
+      '1',
+      '--seeds',
+      `${seeds}`,
+      '--jobs',
+      '1',
+      '--once',
+      '--json',
+    ];
     if (outcomesOnly) args.push('--outcomes-only');
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
     let output = '';

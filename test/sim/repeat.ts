@@ -13,6 +13,8 @@ export interface SeedSettings {
   readonly outcomesOnly: boolean;
   /** Every seed is run twice. */
   readonly twice: boolean;
+  /** No seed is. */
+  readonly once?: boolean;
 }
 
 export interface SeedResult {
@@ -23,7 +25,8 @@ export interface SeedResult {
 /** Runs a seed of a batch. A second run that differs is a violation of its own (S32). */
 export async function runInBatch(seed: number, settings: SeedSettings): Promise<SeedResult> {
   const report = await run(seed, settings);
-  if (!settings.twice && seed % REPEAT_EVERY[settings.level] !== 0) return { report, repeated: false };
+  const isSampled = settings.once !== true && seed % REPEAT_EVERY[settings.level] === 0;
+  if (!settings.twice && !isSampled) return { report, repeated: false };
   const again = await run(seed, settings);
   if (again.traceHash === report.traceHash) return { report, repeated: true };
   const message = `trace ${report.traceHash} at first, ${again.traceHash} at the second run`;
