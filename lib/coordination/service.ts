@@ -80,9 +80,12 @@ export class CoordinationService {
     this.use = use;
   }
 
-  /** Opens a session under an id that nobody else has. Repeating a lost call opens another one, which expires. */
-  openSession(timeoutMs: number, done: (answer: Answer<OpenedSession>) => void): void {
-    const session = randomHex(this.random, 8) as SessionId;
+  /**
+   * Opens a session under an id that nobody else has. Repeating a lost call opens another one, which expires.
+   * The id starts with the hexadecimal digits of `prefix`.
+   */
+  openSession(timeoutMs: number, done: (answer: Answer<OpenedSession>) => void, prefix = ''): void {
+    const session = (prefix + randomHex(this.random, 8).slice(prefix.length)) as SessionId;
     const { sessionTimeoutMinMs, sessionTimeoutMaxMs } = this.replica.machine.limits;
     const asked = timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : timeoutMs;
     const agreed = Math.min(sessionTimeoutMaxMs, Math.max(sessionTimeoutMinMs, asked));

@@ -12,6 +12,9 @@ import { NAMESPACE } from '../engine/records.js';
 import type { Batch, Calls, Fault, Port, ToMaster, ToWorker } from '../worker/messages.js';
 import { Feed, SLICE } from './feed.js';
 
+/** Marks the orchestrator's sessions. One client in 4 billion draws it too, and then sees its session expire early. */
+const SESSION_PREFIX = '0c4e57a7';
+
 /** The thread as its master holds it. */
 export interface Spawned extends Port<ToMaster, Batch> {
   terminate(): unknown;
@@ -54,6 +57,7 @@ export class Thread {
     this.term = term;
     this.feed = new Feed(parts.replica.machine);
     this.requester = parts.requests.open(ORCHESTRATOR_ID, () => this.send({ kind: 'stirred' }));
+    this.closeEarlierSessions();
     this.worker = parts.spawn((error) => this.stopped || onFailure(error));
     this.worker.on('message', (message: ToMaster) => this.stopped || this.receive(message));
     this.schedule();
@@ -69,6 +73,15 @@ export class Thread {
     this.requester.close();
     for (const connection of this.streams.values()) connection.closed();
     this.worker.terminate();
+  }
+
+  /** Each leader restarts the sessions' deadlines, so they would pile up while leaders change often. */
+  private closeEarlierSessions(): void {
+    const { replica, sessions } = this.parts;
+    for (const { session } of replica.machine.sessions.list()) {
+      // If this fails, the session expires or the next thread closes it.
+      if (session.startsWith(SESSION_PREFIX)) sessions.closeSession(session, () => {});
+    }
   }
 
   private receive(message: ToMaster): void {
@@ -107,7 +120,7 @@ export class Thread {
     rewrite: ({ agentId, call }) => this.callAgent(agentId, { rewrite: rewriteCall.encode(call) }),
     openSession: async () => {
       const { timeoutMs, ...opened } = await settle<OpenedSession>((done) =>
-        this.parts.sessions.openSession(0, done),
+        this.parts.sessions.openSession(0, done, SESSION_PREFIX),
       );
       return { ...opened, timeout_ms: timeoutMs };
     },
