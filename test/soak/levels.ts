@@ -5,7 +5,7 @@ export interface Reading {
   readonly subject: string;
   readonly measure: string;
   readonly value: number;
-  /** Of a worker thread, whose memory goes with it. Only the life with the most readings is compared. */
+  /** Of a process or worker thread, whose memory goes with it. Only the life with the most readings is compared. */
   readonly life?: string;
 }
 

@@ -29,7 +29,7 @@ export async function takeSample(cluster: SoakCluster): Promise<Sample> {
       readings.push({ subject, measure, value, ...more });
   };
   const replies = await askProbes(cluster.probes);
-  for (const { subject, life, values } of replies) add(subject, values, 'rss' in values ? {} : { life });
+  for (const { subject, life, values } of replies) add(subject, values, { life });
   for (const host of cluster.site.masterHosts) add(`${host.name} master`, directorySizes(host.dir));
   for (const host of cluster.agentHosts) {
     add(`${host.name} agent`, directorySizes(host.dir));
