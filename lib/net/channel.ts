@@ -1,4 +1,4 @@
-import { Client, Metadata, type ChannelOptions } from '@grpc/grpc-js';
+import { Client, Metadata, connectivityState, type ChannelOptions } from '@grpc/grpc-js';
 import { TepuiError } from '../base/index.js';
 import { parseAddress } from './address.js';
 import { ClientStream } from './client-stream.js';
@@ -70,12 +70,17 @@ export class GrpcChannel {
    * and says nothing, for ever (grpc/grpc-node#2785); close the channel then.
    */
   async ready(deadlineMs: number): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      this.client.waitForReady(Date.now() + deadlineMs, (error) => {
-        if (error === undefined) resolve();
-        else reject(new TepuiError('UNREACHABLE', `${this.address} did not answer within ${deadlineMs} ms`));
-      });
-    });
+    const channel = this.client.getChannel();
+    const deadline = Date.now() + deadlineMs;
+    // Not `waitForReady`: it revives a channel that is closed meanwhile, which then reconnects for ever.
+    while (!this.connections.isCut) {
+      const state = channel.getConnectivityState(true);
+      if (state === connectivityState.READY) return;
+      if (state !== channel.getConnectivityState(false)) continue;
+      const late = await new Promise((resolve) => channel.watchConnectivityState(state, deadline, resolve));
+      if (late) throw new TepuiError('UNREACHABLE', `${this.address} did not answer within ${deadlineMs} ms`);
+    }
+    throw new TepuiError('UNREACHABLE', `the channel to ${this.address} was closed`);
   }
 
   /** Rejects with a TepuiError: the server's own, or what can be said without one. */

@@ -23,6 +23,10 @@ export class OwnedConnections extends ChannelCredentials {
     this.host = host;
   }
 
+  get isCut(): boolean {
+    return this.cut;
+  }
+
   /** Cuts every connection, those being made included; later ones are cut as they come. */
   destroy(): void {
     this.cut = true;
@@ -45,7 +49,8 @@ export class OwnedConnections extends ChannelCredentials {
           ? { socket, secure: false }
           : { socket: await this.secure(socket, this.security), secure: true };
       },
-      waitForReady: async () => {},
+      // grpc-js awaits this before each dial. A rejection would only make it try again.
+      waitForReady: () => new Promise((resolve) => this.cut || resolve()),
       getCallCredentials: () => CallCredentials.createEmpty(),
       destroy: () => {},
     };
