@@ -81,9 +81,10 @@ export function runTool(file: string, args: readonly string[], call: ToolCall = 
   });
 }
 
-/** CNI plug-ins fail with JSON on stdout, and skopeo with `msg="…"` on stderr. */
+/** CNI plug-ins fail with JSON on stdout, and skopeo with `msg="…"` on stderr. nft goes on to quote and underline its input. */
 function complaintIn(stdout: string, stderr: string): string {
-  const last = stderr.trim().split('\n').at(-1)!;
+  const lines = stderr.trim().split('\n');
+  const last = /^[ ^~]+$/.test(lines.at(-1)!) ? lines[0]! : lines.at(-1)!;
   const message = /"msg": *"(.*?)(?<!\\)"/.exec(stdout)?.[1] ?? /msg="(.*)"/.exec(last)?.[1];
   return message?.replaceAll('\\"', '"') ?? last;
 }

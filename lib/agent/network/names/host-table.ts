@@ -3,9 +3,6 @@ import { hostRuleset, type HostTask } from './host-rules.js';
 import { KeptTable } from './kept-table.js';
 import type { TableInput } from './table.js';
 
-/** nft fails if a cgroup goes while it reads the script. */
-const TRIES = 3;
-
 /** Keeps the host's table for tasks in the host's network. */
 export class HostTable extends KeptTable {
   private readonly router: Router;
@@ -27,14 +24,17 @@ export class HostTable extends KeptTable {
     await this.update();
   }
 
-  protected async apply(triesLeft: number = TRIES): Promise<void> {
+  protected async apply(): Promise<void> {
     if (this.isLost) this.applied = null;
     this.isLost = false;
+    const tasks = this.tasks();
     try {
-      await this.write(hostRuleset(this.input(), this.tasks(), this.router.settings));
+      await this.write(hostRuleset(this.input(), tasks, this.router.settings));
     } catch (error) {
-      if (triesLeft === 1) throw error;
-      await this.apply(triesLeft - 1);
+      // nft fails if a cgroup goes before it reads the script. That comes to an end, since no process starts meanwhile.
+      const left = new Set(this.tasks().map(({ inode }) => inode));
+      if (tasks.every(({ inode }) => left.has(inode))) throw error;
+      await this.apply();
     }
   }
 }
