@@ -35,6 +35,11 @@ export class PackageCluster {
     return new PackageCluster(cluster);
   }
 
+  /** On a crowded machine, the JVMs can keep the masters from electing a leader for some seconds. */
+  get env(): Record<string, string> {
+    return { ...this.cluster.env, TEPUI_TIMEOUT: '60' };
+  }
+
   /** Returns the standard output. If the command fails, the error has the end of every task's output. */
   tepui(...args: readonly string[]): Promise<string> {
     return this.succeed(args);
@@ -48,9 +53,7 @@ export class PackageCluster {
   }
 
   private async succeed(args: readonly string[], options: { before?: string } = {}): Promise<string> {
-    // On a crowded machine, the JVMs can keep the masters from electing a leader for some seconds.
-    const env = { ...this.cluster.env, TEPUI_TIMEOUT: '60' };
-    const { code, stdout, stderr } = await tepui(args, { env, ...options });
+    const { code, stdout, stderr } = await tepui(args, { env: this.env, ...options });
     if (code !== 0)
       assert.fail(
         `tepui ${args.join(' ')} exited with ${code}:\n${stdout.slice(-4000)}${stderr}${this.taskOutput()}`,
