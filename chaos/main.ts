@@ -54,7 +54,11 @@ function listOf<T extends string>(known: readonly T[]): (text: string) => T[] {
 function readOptions(): Options {
   return new Command('chaos')
     .description('Breaks a cluster of real processes under load, and judges what its clients saw')
-    .addOption(new Option('--seconds <n>', 'how long faults go on').default(60).argParser(wholeNumber))
+    .addOption(
+      new Option('--seconds <n>', 'how long faults go on, without the recoveries')
+        .default(60)
+        .argParser(wholeNumber),
+    )
     .addOption(
       new Option('--seed <n>', 'draws the plan; the same seed draws the same')
         .default(Date.now() % 1_000_000, 'of the clock')
