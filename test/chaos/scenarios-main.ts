@@ -7,16 +7,21 @@ import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
 import { buildOldRelease } from '../upgrade/release.js';
 
+/** Each kind of fault once. At its full length, `everything` takes about 25 minutes on two slow cores. */
+const ONE_ROUND = ['--seconds', '130', '--seed', '1'];
+
 debianPackages('faketime', 'strace', 'nftables', 'iproute2', 'haproxy');
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : shippedScenarios()) {
   const { faults, optionalFaults } = readScenario(name);
   const kinds = [...faults, ...optionalFaults];
   const from = kinds.includes('rolling-upgrade') ? ['--from', buildOldRelease()] : [];
-  const { stdout } = spawnSync(process.execPath, [TEPUI, 'chaos', 'run', name, ...from, '--json'], {
+  const flags = [...from, ...(name === 'everything' ? ONE_ROUND : [])];
+  const { stdout } = spawnSync(process.execPath, [TEPUI, 'chaos', 'run', name, ...flags, '--json'], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const report = JSON.parse(stdout) as Report;
+  for (const outage of report.outages) console.log(`outage: ${JSON.stringify(outage)}`);
   assert.deepEqual([report.verdict, report.violations, report.failures], ['passed', [], []]);
   assert.deepEqual(new Set(report.faults.map(({ kind }) => kind)), new Set(kinds));
   console.log(`${name} passes, with ${report.faults.length} faults of all its ${kinds.length} kinds`);
