@@ -38,15 +38,14 @@ export class Endpoints {
   private attempts = 0;
   /** When the current door began to serve; null while none does. */
   private servingSince: number | null = null;
-  /** When serving was last lost; null while a door serves. */
-  private lostAt: number | null;
+  /** When serving was last lost; null while a door serves, and before the first is dialled. */
+  private lostAt: number | null = null;
 
   constructor(addresses: readonly string[], dial: Dial, world: World) {
     assert(addresses.length > 0, 'a client needs at least one address, got 0');
     this.add(addresses);
     this.dial = dial;
     this.world = world;
-    this.lostAt = world.clock.monotonicMs();
   }
 
   add(addresses: readonly string[]): void {
@@ -60,6 +59,7 @@ export class Endpoints {
   /** The door to use now, dialled if need be. Stays the same until `failed` is told of it. */
   current(): Door {
     const place = this.places[this.position]!;
+    if (this.servingSince === null) this.lostAt ??= this.world.clock.monotonicMs();
     place.door ??= this.dial(place.address);
     return place.door;
   }

@@ -344,7 +344,7 @@ export class Operator {
 
   /**
    * Any unary method of a service, such as `discoveryService.methods.list`. Fields that are left out have their defaults.
-   * A method that is safe to repeat goes to the next master after `attemptMs` without an answer.
+   * A method that is safe to repeat goes to the next master after `attemptMs` without an answer, which doubles each time.
    */
   async invoke<Request, Reply>(
     method: Unary<Request, Reply>,
@@ -421,6 +421,8 @@ export class Operator {
           throw error;
         }
         const delayMs = this.endpoints.failed(door, error, memberAnswered(error));
+        // The master may only be slow, and then the next one is too.
+        if (error.code === 'DEADLINE') attemptMs *= 2;
         mayBeDone ||= harmless === 'changes-once' && error.certainty === 'unknown';
         if (clock.monotonicMs() + delayMs >= deadlineAt) {
           const trouble = this.endpoints.troubleError();

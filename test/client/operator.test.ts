@@ -60,6 +60,29 @@ describe('the operator client', () => {
     );
   });
 
+  it('waits twice as long after each attempt that ran out of time, so slow masters still get to answer', async () => {
+    const attemptsMs: number[] = [];
+    const dial: typeof group.network.dial = (address) =>
+      Object.assign(group.network.dial(address), {
+        call: (_method: unknown, _request: unknown, timeoutMs: number) =>
+          Promise.reject(
+            new TepuiError(attemptsMs.push(timeoutMs) < 3 ? 'DEADLINE' : 'INVALID_ARGUMENT', 'as told'),
+          ),
+      });
+    operator.close();
+    operator = new Operator({ addresses: ADDRESSES, timeoutMs: 60_000 }, { dial, world });
+    await assert.rejects(operator.tasks(), { code: 'INVALID_ARGUMENT' });
+    assert.deepEqual(attemptsMs, [3000, 6000, 12_000]);
+  });
+
+  it('counts the time without a master from its first call', async () => {
+    for (const address of ADDRESSES) group.network.conditions.set(address, 'refusing');
+    await world.advance(3_600_000);
+    const outcome = outcomeOf(operator.tasks());
+    await world.advance(11_000);
+    assert.match((await outcome).error!.message, /^no serving master for (9\.\d|10) s/);
+  });
+
   it('repeats a read of the operator API whose answer got lost, but never a change', async () => {
     let asked = 0;
     group.answers.set('call', () => {
