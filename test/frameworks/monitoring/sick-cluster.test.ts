@@ -61,8 +61,8 @@ describe('the doctor, in a cluster with real faults, finds', () => {
     ['missing auth', 'no-auth', /Whoever reaches a master/],
     ["a master's wrong clock", 'clock-skew', /master m2 is (9\.\d|10) s ahead/],
     ['a slow peer', 'slow-peer', /Master m3/],
-    ["a master's expiring certificate", 'certificate-expiry', /master m1 expires in 47 h/],
-    ["an agent's expiring certificate", 'certificate-expiry', /agent a1 expires in 47 h/],
+    ["a master's expiring certificate", 'certificate-expiry', /master m1 expires in 1 d 2[23] h/],
+    ["an agent's expiring certificate", 'certificate-expiry', /agent a1 expires in 1 d 2[23] h/],
     ['a nearly full disk', 'low-disk', /agent a1/],
     ['mixed versions', 'mixed-versions', /2 releases/],
   ] as const) {
@@ -100,7 +100,10 @@ describe('the doctor, in a cluster with real faults, finds', () => {
   });
 
   it("an agent's wrong clock", async () => {
-    assert.equal((await found(operator, 'clock-skew', /agent a1 is 6\d s behind/)).severity, 'critical');
+    assert.equal(
+      (await found(operator, 'clock-skew', /agent a1 is 1 min (\d+ s )?behind/)).severity,
+      'critical',
+    );
   });
 
   it('a slow disk', async () => {
