@@ -65,8 +65,8 @@ export function expiringTls(folder: string): { cert: string; key: string; ca: st
     path.join(folder, name),
   );
   const make = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
-  // Made an hour ago, for the hosts whose clocks are behind.
-  const env = { ...process.env, ...wrongClock('-1h').env };
+  // Only the last third of a certificate's life counts as expiring.
+  const env = { ...process.env, ...wrongClock('-193h').env };
   runTool('openssl', [...make, '-subj', '/CN=ca', '-days', '365', '-keyout', caKey!, '-out', ca!], env);
   const leaf = [
     '-addext',
@@ -80,7 +80,7 @@ export function expiringTls(folder: string): { cert: string; key: string; ca: st
   ];
   runTool(
     'openssl',
-    [...make, ...leaf, '-subj', '/CN=host', '-days', '2', '-keyout', key!, '-out', cert!],
+    [...make, ...leaf, '-subj', '/CN=host', '-days', '10', '-keyout', key!, '-out', cert!],
     env,
   );
   return { cert: cert!, key: key!, ca: ca! };
