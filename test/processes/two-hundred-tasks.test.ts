@@ -176,10 +176,15 @@ describe('200 tasks while leaders and an agent are killed', function () {
   /** Kills an agent with ≥ 20 running tasks, and restarts it when ≥ 5 of them have ended in different ways. */
   async function killAgent(name: string): Promise<string[]> {
     const id = await agentId(name);
-    const ended = new Set([...tasks.launchedAt.keys()].filter((task) => tasks.hasEnded(task)));
-    tasks.launch(make(Math.max(TASKS - made, 80 - tasks.active), 8, 15));
+    tasks.launch(make(Math.max(0, TASKS - made), 8, 15));
     await eventually(
-      () => tasks.runningOn(id).length >= 25 && [...tasks.launchedAt.keys()].some((t) => !ended.has(t)),
+      () => {
+        // The other agent may get all that fit on it, which is 80, and tasks end meanwhile.
+        const open = [...tasks.commands.keys()].filter((task) => !tasks.hasEnded(task));
+        tasks.launch(make(Math.max(0, 120 - open.length), 8, 15));
+        const running = tasks.runningOn(id);
+        return running.length - endedUnseen(name, running).length >= 25;
+      },
       LIMIT_MS,
       `25 running tasks on ${name}`,
     );
