@@ -76,11 +76,12 @@ describe('an agent that dies', () => {
 
   it('keeps its id, and reports every task with the number of its last update', async () => {
     rig = new AgentRig();
+    rig.master.commits = false;
     await rig.start();
     const task = shellTask('t', WAITING);
     rig.master.launch(task);
     await ready('t');
-    await eventually(() => rig.master.statesOf(task).length === 1, 15_000);
+    await eventually(() => rig.master.received.length > 0, 15_000);
     await rig.signal('SIGKILL');
     await rig.start();
     const [first, second] = rig.master.connections.map(({ registration }) => registration);
@@ -95,6 +96,7 @@ describe('an agent that dies', () => {
         lastSequence: 1,
         terminal: false,
         launchRevision: 0,
+        settled: false,
       },
     ]);
   });

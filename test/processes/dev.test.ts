@@ -11,6 +11,7 @@ const LIMIT_MS = 30_000;
 describe('dev of one master, without a terminal', function () {
   this.timeout(120_000);
   const offset = suiteOffset(1);
+  const otherOffset = suiteOffset(1);
   const folder = tempFolder();
   const running: TepuiProcess[] = [];
 
@@ -60,7 +61,8 @@ describe('dev of one master, without a terminal', function () {
     const config = (): string => readFileSync(path.join(folder.path, 'm1', 'config.yaml'), 'utf8');
     const before = config();
     for (const flags of [[], ['--fresh']]) {
-      const { code, stderr } = await dev(...flags).whenEnded;
+      // The master holds its ports too, and those are checked first.
+      const { code, stderr } = await dev(...flags, '--port-offset', String(otherOffset())).whenEnded;
       assert.equal(code, 2);
       assert.match(stderr, new RegExp(`m1 is in use by process ${byHand.pid}: .*\\[FOLDER_IN_USE\\]`));
       assert.equal(config(), before);
