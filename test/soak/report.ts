@@ -27,9 +27,12 @@ const TOLERANCES: Readonly<Record<string, number>> = {
 
 /** The tail of the Raft log and the record of changes are cut back in steps, which may be more than a quarter apart. */
 const MASTER_HEAP = 4 * MIB;
+/** A leader keeps a buffer of up to twice its largest frame, which holds the writes that a killed master has missed. */
+const MASTER_BUFFERS = 8 * MIB;
 
 export function toleranceOf(measure: string, subject: string): number {
   if (measure === 'heap' && subject.endsWith(' master')) return MASTER_HEAP;
+  if (measure === 'buffers' && subject.endsWith(' master')) return MASTER_BUFFERS;
   return TOLERANCES[measure] ?? 0;
 }
 
