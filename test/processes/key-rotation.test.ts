@@ -229,6 +229,8 @@ describe('the keys of a cluster of three masters', function () {
         ),
       );
       cluster.start('agent', 'a1');
+      // Until then, the agent of the backup is offered too.
+      await restored.agentState('a1', 'unreachable');
       await assertSecretReachesTask(restored);
       assert.match((await restored.cli('agents', '--token', cluster.initialized.token)).stdout, /a1/);
     } finally {
@@ -263,6 +265,8 @@ describe('the keys of a cluster of three masters', function () {
         restored.configOf('master', 'm1'),
       );
       assert.match(stderr, /ca key \w+ was not imported/);
+      // Until then, the agent of the backup is offered too.
+      await restored.agentState('a1', 'unreachable');
       await assertSecretReachesTask(restored);
     } finally {
       await restored.remove();
