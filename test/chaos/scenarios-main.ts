@@ -8,7 +8,7 @@ import { TEPUI } from '../support/dev-cluster.js';
 import { buildOldRelease } from '../upgrade/release.js';
 
 /** Each kind of fault once. At its full length, `everything` takes about 25 minutes on two slow cores. */
-const ONE_ROUND = ['--seconds', '130', '--seed', '1'];
+const ONE_ROUND = ['--seconds', '145', '--seed', '1'];
 
 debianPackages('faketime', 'strace', 'nftables', 'iproute2', 'haproxy');
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : shippedScenarios()) {
