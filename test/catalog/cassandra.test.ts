@@ -48,7 +48,7 @@ describe('cassandra with two nodes', () => {
 
   it('streams the data of a replaced node to a new one', async () => {
     const before = await hostIds();
-    await cluster.run('cassandra', 'replace', '0');
+    await cluster.tepui('catalog', 'run', 'cassandra', 'replace', '--yes', '--', '0');
     assert.equal((await hostIds()).filter((id) => before.includes(id)).length, 1);
     const { id } = (await cluster.instances('cassandra/node'))[0]!;
     assert.match(await cluster.tepui('logs', id, '--stderr'), /Bootstrap completed/);
