@@ -173,9 +173,13 @@ function partsInside(path: string): string[] {
   return parts;
 }
 
-/** As text, because Node takes a negative number for the present. It cuts off below a microsecond, after rounding errors. */
+/**
+ * As text, because Node takes a negative number for the present. A fraction gets a margin, so that rounding errors cannot cost it
+ * a microsecond. Node 20 drops the margin and Node 26 keeps it, so whole seconds, which are exact, get none.
+ */
 function seconds({ mtimeNs }: Pick<Attributes, 'mtimeNs'>): string {
-  return String(Number(mtimeNs / 1000n) / 1e6 + (mtimeNs < 0n ? -4e-7 : 4e-7));
+  const time = Number(mtimeNs / 1000n) / 1e6;
+  return String(Number.isInteger(time) ? time : time + Math.sign(time) * 4e-7);
 }
 
 function failure({ path }: TreeEntry, cause: NodeJS.ErrnoException): string {
