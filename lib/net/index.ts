@@ -23,6 +23,7 @@ export { acceptTlsToo } from './optional-tls.js';
 export { paceRequests } from './paced-requests.js';
 export { Places, peerOf } from './places.js';
 export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';
+export { writeChunk } from './http-chunks.js';
 export {
   findRoute,
   patternRoutes,

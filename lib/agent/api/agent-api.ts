@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TepuiError } from '../../base/index.js';
+import { writeChunk } from '../../net/index.js';
 import {
   RecordIoReader,
   agentCallAction,
@@ -108,7 +109,7 @@ async function sendOutput(exchange: Exchange, output: Output, signal: AbortSigna
   response.writeHead(200, { ...COMMON_HEADERS, ...headers }).flushHeaders();
   for await (const data of output) {
     if (signal.aborted) return;
-    if (!response.write(recordIo(encodeMesos('processIo', mediaType, { type: 'DATA', data }))))
+    if (!writeChunk(response, recordIo(encodeMesos('processIo', mediaType, { type: 'DATA', data }))))
       await once(response, 'drain', { signal }).catch(() => {});
   }
   response.end();

@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import { writeChunk } from '../../net/index.js';
 import {
   encodeMesos,
   mesosCodecs,
@@ -27,7 +28,7 @@ export function openEventStream(
     send: (event) => {
       if (response.writableLength > UNREAD_LIMIT_BYTES) return void response.destroy();
       if (event.kind === 'message' && response.writableLength > MESSAGES_LIMIT_BYTES) return;
-      response.write(recordIo(encodeMesos('executorEvent', mediaType, mesosEvent(event, agentInfo))));
+      writeChunk(response, recordIo(encodeMesos('executorEvent', mediaType, mesosEvent(event, agentInfo))));
     },
     close: () => void response.end(),
   };

@@ -1,5 +1,6 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { writeChunk } from '../../net/index.js';
 import type { Connections } from './connections.js';
 import type { HttpLimits } from './limits.js';
 
@@ -54,7 +55,7 @@ export class EventStreams {
         response.flushHeaders();
         socket.setTimeout(stuckMs);
       },
-      write: (chunk) => state === 'open' && response.write(chunk),
+      write: (chunk) => state === 'open' && writeChunk(response, chunk),
       end: () => {
         if (state === 'open') {
           socket.setTimeout(this.limits.stuckMs);
