@@ -80,7 +80,7 @@ function feed(socket: TLSSocket, raw: Socket, limitBytes: number): void {
     });
   };
   // What was read to tell TLS from another protocol.
-  const first = raw.readableLength > 0 ? (raw.read() as Buffer) : null;
+  const first = raw.readableLength > 0 ? (raw.read(raw.readableLength) as Buffer) : null;
   handle.readStop();
   socket.prependOnceListener('secure', () => {
     secure = true;

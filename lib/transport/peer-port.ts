@@ -104,6 +104,8 @@ export class PeerPort {
       this.places.known(socket);
       if (head.equals(PREFACE)) return this.takers.stream(socket);
       socket.unshift(head);
+      // In one piece: Node 26 passes each to HTTP/2, and throws if an earlier one has ended the session.
+      socket.unshift(socket.read(socket.readableLength));
       this.takers.http2(socket);
     };
     socket.on('readable', read);

@@ -130,7 +130,7 @@ export function drain({ stream, fd }: Output): Buffer[] {
   const chunks: Buffer[] = [];
   if (stream.destroyed) return chunks;
   stream.pause().removeAllListeners('data');
-  if (stream.readableLength > 0) chunks.push(stream.read() as Buffer);
+  if (stream.readableLength > 0) chunks.push(stream.read(stream.readableLength) as Buffer);
   try {
     while (chunks.length < 256) {
       const buffer = Buffer.allocUnsafe(4096);
