@@ -155,7 +155,7 @@ describe('a cluster with an image in a local registry', () => {
 
   it("starts a container, its checks and exec in its working directory, and follows no link to the host's", async () => {
     const client = new ServiceClient([master.address]);
-    const common = { image: web, cpus: 0.5, stopGrace: 0 };
+    const common = { image: web, cpus: 0.4, stopGrace: 0 };
     const outside = path.join(scratch.path, 'outside');
     fs.mkdirSync(outside);
     await client.apply({
