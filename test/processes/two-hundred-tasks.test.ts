@@ -20,6 +20,8 @@ const KILLS = 5;
 const AT_LEAST_ACTIVE = 50;
 /** Far above what a busy machine needs. */
 const LIMIT_MS = 60_000;
+/** The killed agent is restarted once five of its tasks have ended, which may be after its timeout. */
+const ABSENCE = new Set<unknown>(['the agent is unreachable', 'the agent is back']);
 
 /** Exit codes that a shell's `$?` cannot tell from signals among them. */
 const OUTCOMES: readonly Outcome[] = [
@@ -236,13 +238,16 @@ describe('200 tasks while leaders and an agent are killed', function () {
     await eventually(() => tasks.unanswered.acknowledgements === 0, LIMIT_MS);
 
     assert.ok(tasks.commands.size >= TASKS, `${tasks.commands.size} tasks`);
+    const killed = await agentId('a1');
     for (const command of tasks.commands.values()) {
       assert.equal(
         tasks.starts(command.id).length,
         1,
         `${command.id} started ${tasks.starts(command.id).join()}`,
       );
-      const heard = (tap.updates.get(command.id) ?? []).map(({ state, message }) => [state, message]);
+      const heard = (tap.updates.get(command.id) ?? [])
+        .filter(({ message }) => tasks.agentOf(command.id) !== killed || !ABSENCE.has(message))
+        .map(({ state, message }) => [state, message]);
       assert.deepEqual(heard, [['TASK_RUNNING', 'Command started'], expectedEnd(command)], command.id);
     }
     assert.deepEqual(tap.violations, []);

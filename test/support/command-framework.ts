@@ -100,6 +100,10 @@ export class CommandFramework {
     );
   }
 
+  agentOf(id: string): string | undefined {
+    return this.last.get(id)?.agentId;
+  }
+
   /** Launches the commands with the next offers, in the same turn if there are any. */
   launch(commands: readonly TestCommand[]): void {
     for (const command of commands) this.commands.set(command.id, command);
