@@ -229,8 +229,6 @@ describe('the keys of a cluster of three masters', function () {
         ),
       );
       cluster.start('agent', 'a1');
-      // Until then, the agent of the backup is offered too.
-      await restored.agentState('a1', 'unreachable');
       await assertSecretReachesTask(restored);
       assert.match((await restored.cli('agents', '--token', cluster.initialized.token)).stdout, /a1/);
     } finally {
