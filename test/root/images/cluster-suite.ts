@@ -328,7 +328,7 @@ describe('a cluster with an image in a local registry', () => {
       type: 'HTTP',
       http: { port: 80 },
       delay_seconds: 0,
-      interval_seconds: 3,
+      interval_seconds: 0.2,
       grace_period_seconds: 600,
     } as const;
     await framework.accept([offers[0]!.id.value], [{ ...task, health_check }]);
