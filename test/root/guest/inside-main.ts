@@ -24,6 +24,8 @@ const mocha = [
   '/tepui/dist/test/root/guest/early-errors.js',
   '--timeout',
   '600000',
+  // Among several suites, a pattern may match nothing in some.
+  ...(suites.length === 1 ? ['--fail-zero'] : []),
 ];
 
 async function passes(suite: string): Promise<boolean> {
