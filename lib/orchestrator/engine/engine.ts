@@ -290,7 +290,8 @@ export class Engine {
       this.pauses.pause(owner, waitMs);
       reason = 'its templates are slow to render, so its launches take turns';
     } else return this.agenda.end(owner, pauseMs);
-    const writes = this.waitingWrites(owner, { reasons: [reason] });
+    const obstacle = refusal?.shared === false ? 'refusal' : undefined;
+    const writes = this.waitingWrites(owner, { reasons: [reason], obstacle });
     const plans = new Map([[owner, { writes, kills: [], updates: [] }]]);
     carryOut(
       this.ports,
@@ -327,6 +328,7 @@ export class Engine {
           ...all.flatMap(({ reason, request }) => Array<string>(request.count).fill(reason)),
           ...inQueue.flatMap(({ entry, fits }) => Array<string>(fits ? 0 : entry.members).fill(entry.reason)),
         ],
+        obstacle: all.every(({ willFit }) => willFit) ? undefined : 'room',
         explain: all[0]?.explain,
         gangs: inQueue.map(({ entry }) => entry),
         keptFor: [...new Set(all.flatMap(({ keptFor = [] }) => keptFor))],

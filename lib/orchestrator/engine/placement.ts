@@ -48,8 +48,10 @@ export interface Unmet {
   readonly reason: string;
   /** Tasks whose resources would make room. */
   readonly victims: readonly string[];
-  /** Where it will fit once the victims, and the tasks that are stopping, have ended. */
+  /** Where it will fit, if it may preempt. */
   readonly hold: Hold | null;
+  /** It fits once the victims, and the tasks that are stopping, have ended. */
+  readonly willFit?: true;
   /** It looks at some agents again, so it is called only for a record that is written. */
   readonly explain?: (() => AgentRefusal[]) | undefined;
   /** The jobs whose gangs keep resources from it. */

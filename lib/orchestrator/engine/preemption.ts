@@ -109,6 +109,7 @@ function makeRoomFor(world: Mirror, placement: Placement, all: readonly Tenant[]
       reason: describeWait(choice),
       victims: units.flatMap(({ taskIds }) => taskIds),
       hold: preempt ? { agentId, priority } : null,
+      willFit: true,
     };
   });
 }

@@ -12,6 +12,7 @@ const GANGS_KEPT = 100;
 export interface Findings {
   /** One for each task. */
   readonly reasons: readonly string[];
+  readonly obstacle?: WaitingRecord['obstacle'];
   readonly explain?: Unmet['explain'];
   readonly gangs?: readonly QueueEntry[];
   readonly keptFor?: readonly Owner[];
@@ -26,18 +27,19 @@ export function waitingWrites(world: World, owner: Owner, findings: Findings, at
   const key = waitingKey(owner);
   const before = world.record<WaitingRecord>(key)?.value;
   if (findings.reasons.length === 0) return before === undefined ? [] : [{ key, value: null }];
-  const { explain, gangs = [], keptFor = [] } = findings;
+  const { obstacle, explain, gangs = [], keptFor = [] } = findings;
   const counts = new Map<string, number>();
   for (const reason of findings.reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);
   const said = {
     reasons: [...counts].slice(0, REASONS_KEPT).map(([reason, count]) => ({ reason, count })),
+    ...(obstacle && { obstacle }),
     ...(gangs.length > 0 && { gangs: gangs.slice(0, GANGS_KEPT) }),
     ...(keptFor.length > 0 && { keptFor }),
   };
   if (
     isDeepStrictEqual(
-      [before?.reasons, before?.gangs, before?.keptFor],
-      [said.reasons, said.gangs, said.keptFor],
+      [before?.reasons, before?.obstacle, before?.gangs, before?.keptFor],
+      [said.reasons, said.obstacle, said.gangs, said.keptFor],
     )
   )
     return [];

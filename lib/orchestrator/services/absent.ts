@@ -1,6 +1,6 @@
 // The instances that a deployment does without: the cluster has lost their place, so no version could run them.
 import type { ServiceSpec } from '../../spec/index.js';
-import { WAITING_PART } from '../engine/core.js';
+import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey } from '../engine/records.js';
 import { takesTasks, type AgentFacts } from '../engine/world.js';
 import { isActive, type Member, type Pass } from './pass.js';
@@ -10,23 +10,25 @@ function isPresent(member: Member): boolean {
   return isActive(member) && member.phase !== 'unreachable';
 }
 
-type Places = Required<Pick<Deployment, 'placed' | 'vacant'>>;
+type Places = Required<Pick<Deployment, 'placed' | 'vacant' | 'lost'>>;
 
 export function placesAtStart(pass: Pass, spec: ServiceSpec, before: Status | null): Places {
-  const { state, placed = 0, vacant = 0 } = before?.deployment ?? {};
-  if (before === null || state !== 'complete') return { placed, vacant };
+  const { state, placed = 0, vacant = 0, lost = [] } = before?.deployment ?? {};
+  if (before === null || state !== 'complete') return { placed, vacant, lost };
   const had = typeof spec.instances === 'number' ? Math.min(before.count, spec.instances) : 0;
   const missing = had - pass.members.filter(isPresent).length - pass.records.retries().length;
-  return { placed: before.count, vacant: Math.max(0, missing) };
+  return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
 }
 
 /** With the instances that have been placed since, and those whose agents have become unreachable or are being drained. */
-export function placesNow(pass: Pass, { hash, placed = 0, vacant = 0 }: Deployment): Places {
-  const { members } = pass;
-  const lost = members.filter(
-    (one) =>
-      (!pass.isHeardFrom(one) && one.instance.replacedMs === undefined) ||
-      one.instance.evictedMs !== undefined,
+export function placesNow(pass: Pass, { hash, placed = 0, vacant = 0, lost = [] }: Deployment): Places {
+  const { world, members, found } = pass;
+  const earlier = lost.filter(([agentId]) => isAway(world.agent(agentId)));
+  const latest = placesOf(
+    found.filter(
+      ({ instance: { agentId, replacedMs, evictedMs } }) =>
+        (isLost(world.agent(agentId)) && replacedMs === undefined) || evictedMs !== undefined,
+    ),
   );
   const staying = members.filter(
     (one) =>
@@ -35,18 +37,35 @@ export function placesNow(pass: Pass, { hash, placed = 0, vacant = 0 }: Deployme
       isActive(one) &&
       (one.instance.replacedMs ?? one.instance.evictedMs) === undefined,
   );
-  return { placed: Math.max(placed, staying.length), vacant: Math.max(vacant, placesOf(lost)) };
+  return {
+    placed: Math.max(placed, staying.length),
+    vacant,
+    lost: sum(latest) > sum(earlier) ? latest : earlier,
+  };
+}
+
+/** Not one that is only disconnected: it may be restarting, or moving to another master. */
+function isLost(agent: AgentFacts | null): boolean {
+  return agent === null || agent.status === 'unreachable';
+}
+
+function isAway(agent: AgentFacts | null): boolean {
+  return isLost(agent) || agent?.mode !== 'active' || agent.fault !== undefined;
+}
+
+function sum(lost: Places['lost']): number {
+  return lost.reduce((all, [, places]) => all + places, 0);
 }
 
 /** An instance and its successor on one agent have one place. */
-function placesOf(members: readonly Member[]): number {
+function placesOf(members: readonly Member[]): Places['lost'] {
   const [counts, places] = [new Map<string, number>(), new Map<string, number>()];
   for (const { instance } of members) {
     const key = `${instance.agentId} ${instance.hash}`;
     counts.set(key, (counts.get(key) ?? 0) + 1);
     places.set(instance.agentId, Math.max(counts.get(key)!, places.get(instance.agentId) ?? 0));
   }
-  return [...places.values()].reduce((sum, count) => sum + count, 0);
+  return [...places];
 }
 
 /** Never all of them. */
@@ -65,7 +84,7 @@ function absentOrdinals({ world, records, members }: Pass, count: number): numbe
 }
 
 function absentReplicas(pass: Pass, deployment: Deployment, count: number): number {
-  const { placed, vacant } = placesNow(pass, deployment);
+  const { placed, vacant, lost } = placesNow(pass, deployment);
   // Instances that never had a place are a failure, whatever else is lost.
   if (placed < count) return 0;
   const current = pass.members.filter((one) => one.instance.hash === deployment.hash && isActive(one));
@@ -74,7 +93,8 @@ function absentReplicas(pass: Pass, deployment: Deployment, count: number): numb
     ? []
     : current.filter((one) => isAwaited(one) && one.instance.readyMs !== undefined);
   const unfilled = count - current.filter(isPresent).length;
-  return Math.min(vacant, unfilled, lacksRoom(pass) ? Infinity : awaited.length);
+  const unplaceable = launchObstacle(pass) === 'room' ? unfilled : awaited.length;
+  return Math.min(Math.max(vacant, sum(lost)), unfilled, unplaceable);
 }
 
 function isAwaited(member: Member): boolean {
@@ -97,9 +117,9 @@ export function awaitsReplacement({ members }: Pass, spec: ServiceSpec, { hash }
   return members.some((one) => one.instance.hash === hash && isAwaited(one));
 }
 
-/** Whether the engine has found no agent for some instance. */
-export function lacksRoom({ world, records }: Pass): boolean {
-  return world.record(partKey(records.key, WAITING_PART)) !== null;
+/** What keeps the engine from launching some instance, other than a wait for its turn. */
+export function launchObstacle({ world, records }: Pass): WaitingRecord['obstacle'] {
+  return world.record<WaitingRecord>(partKey(records.key, WAITING_PART))?.value.obstacle;
 }
 
 /** The end of a sentence about an agent that takes no tasks. */

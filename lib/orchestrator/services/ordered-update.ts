@@ -1,5 +1,5 @@
 // Which instance of a stateful service is updated next.
-import { lacksRoom } from './absent.js';
+import { launchObstacle } from './absent.js';
 import { isActive, type Member } from './pass.js';
 import { takesTasks } from '../engine/world.js';
 import type { Slot } from './records.js';
@@ -53,7 +53,7 @@ export function updateInOrder(rollout: Rollout, seats: readonly Seat[], unprepar
     (!isUp(seat) && mayStop(down.length - 1));
   // Ordinals that are being added count towards a quorum too. Those without room may need the update to make some.
   const isGrowing =
-    !lacksRoom(pass) &&
+    launchObstacle(pass) === undefined &&
     seats.some((seat) => !started.includes(seat) && (seat.slot === null || canReturn(seat)));
   const inTurn = (): Seat | undefined =>
     candidates.filter(canReturn).find(servesNobody) ??

@@ -25,6 +25,8 @@ export class Pass {
   readonly outcomes: NonNullable<Step['outcomes']>[number][] = [];
   /** Oldest first. */
   members: Member[];
+  /** With those that this step forgets. */
+  readonly found: readonly Member[];
   private readonly writes: Map<string, object | null> = new Map();
   private wakeAtMs = Infinity;
 
@@ -35,6 +37,7 @@ export class Pass {
     this.members = this.records
       .instances()
       .map((instance) => ({ instance, ...conditionOf(world, instance) }));
+    this.found = this.members;
   }
 
   get isFull(): boolean {

@@ -175,9 +175,11 @@ export interface Deployment {
   readonly failures: number;
   /** It failed because a dependency did. It starts no instance, and its version is not to blame. */
   readonly unmet?: true | undefined;
-  /** The most instances that the service has had a place for, and how many of those places it has lost. */
+  /** The most instances that the service has had a place for, and how many of those places it had lost at the start. */
   readonly placed?: number;
   readonly vacant?: number;
+  /** The places on agents that are still away. Their instances may be forgotten. */
+  readonly lost?: readonly (readonly [agentId: string, places: number])[];
 }
 
 /** To a deployment, a stop is a scaling to 0. */

@@ -51,6 +51,8 @@ export class ModelCluster {
   onGrant: (service: string, grant: Grant) => void = () => {};
   /** Without it, a warning of the engine fails the test. */
   onWarning?: (fields: object, message: string) => void;
+  /** While it is set, the allocator refuses every request with this reason. */
+  refusal: string | null = null;
   usage: Usage = { cpus: 0, memMb: 0 };
   leader: ModelLeader;
   historyStart = 0;

@@ -256,9 +256,10 @@ export class ModelLeader {
         takesTasks(this.cluster.agents.get(agentId) ?? null) && contains(this.cluster.free(agentId), wanted)
       );
     };
-    if (!parts.every(isFree)) {
+    const reason = parts.every(isFree) ? this.cluster.refusal : 'the agent has changed';
+    if (reason !== null) {
       this.timers.after(250, () => this.engine.stirred());
-      return { kind: 'refused', reason: 'the agent has changed' };
+      return { kind: 'refused', reason };
     }
     const offerIds = parts.map((part) => {
       const id = `offer-${++this.offerCount}`;
