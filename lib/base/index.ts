@@ -78,3 +78,4 @@ export { scrubbedJson } from './scrub.js';
 export * from './text/index.js';
 export { findTrailer, withTrailer } from './trailer.js';
 export { Shares } from './shares.js';
+export { remembered } from './remembered.js';

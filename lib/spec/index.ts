@@ -36,7 +36,7 @@ export {
 } from './views.js';
 export { JOB_PREFIX } from './fields.js';
 export { MARATHON_ANNOTATION, marathonVariables, podVariables } from './marathon/environment.js';
-export { labelRoutes } from './marathon/haproxy-labels.js';
+export { labelRoutes, type LabelRoute } from './marathon/haproxy-labels.js';
 export {
   assignedTo,
   hasServicePorts,

@@ -1,11 +1,14 @@
 // What planning asks about a spec. It is costly to work out, so an apply does that ahead, and off the event loop.
+import { remembered } from '../../base/index.js';
 import type { Task } from '../../offload/index.js';
 import {
   encodeSpec,
   instanceHash,
+  labelRoutes,
   parseSpec,
   specRefusals,
   specWarnings,
+  type LabelRoute,
   type Problem,
   type ServiceSpec,
   type Spec,
@@ -18,15 +21,14 @@ const warnings = new WeakMap<Spec, Problem[]>();
 const refusals = new WeakMap<Spec, Problem[]>();
 const hashes = new WeakMap<ServiceSpec, string>();
 
-function remembered<S extends Spec, T>(results: WeakMap<S, T>, compute: (spec: S) => T): (spec: S) => T {
-  return (spec) => results.get(spec) ?? results.set(spec, compute(spec)).get(spec)!;
-}
-
-export const jsonOf = remembered<Spec, string>(jsons, encodeSpec);
-export const launchFaultsOf = remembered(faults, launchFaults);
-export const ownWarnings = remembered(warnings, specWarnings);
-const ownRefusals = remembered(refusals, specRefusals);
-const specHash = remembered(hashes, instanceHash);
+export const jsonOf = remembered<Spec, string>(encodeSpec, jsons);
+export const launchFaultsOf = remembered(launchFaults, faults);
+export const ownWarnings = remembered(specWarnings, warnings);
+const ownRefusals = remembered(specRefusals, refusals);
+const specHash = remembered(instanceHash, hashes);
+export const labelRoutesOf = remembered((spec: ServiceSpec): readonly LabelRoute[] =>
+  labelRoutes(spec).flatMap((one) => one?.routes ?? []),
+);
 
 /** The hash of a service's instances. A restart changes it, although the spec stays. */
 export function hashOf(spec: ServiceSpec, restart: number): string {

@@ -11,6 +11,7 @@ import type { OrchestratorView } from '../host/view.js';
 import { FAULTS_SHOWN, type Application } from './apply.js';
 import { DIGEST_SPEC, adopt, jsonOf, type Digest } from './digest.js';
 import { prepareJobEffects } from './job-changes.js';
+import { prepareLabels } from './service-ports.js';
 
 /** An update takes two records, and one commit takes 2,000. */
 const SPECS_PER_APPLY = 1_000;
@@ -50,6 +51,10 @@ export async function readApplication(
   const application = { specs, remove, prune, manager, abandonVolumes: request.abandon_volumes };
   await prepareStored(view, access, application);
   refuseUnlaunchable(view, digests);
+  await prepareLabels(
+    view.world(),
+    digests.map(({ spec }) => spec),
+  );
   return application;
 }
 

@@ -1,7 +1,8 @@
 // A new route of the load balancer must not take the requests of a service that the caller may not change.
 import type { Access } from '../../auth/index.js';
 import { TepuiError, index } from '../../base/index.js';
-import { labelRoutes, type Spec } from '../../spec/index.js';
+import type { Spec } from '../../spec/index.js';
+import { labelRoutesOf } from './digest.js';
 import { mayWrite } from './rights.js';
 
 interface Route {
@@ -87,7 +88,7 @@ function wildcardsAbove(host: string): string[] {
 
 /** Those of labels count in every group: the masters do not know which groups a load balancer serves. */
 function routesOf(spec: Spec): Route[] {
-  const labelled = spec.kind === 'service' ? labelRoutes(spec).flatMap((one) => one?.routes ?? []) : [];
+  const labelled = spec.kind === 'service' ? labelRoutesOf(spec) : [];
   return [...spec.ports.flatMap(({ lb }) => lb ?? []), ...labelled].flatMap((lb) => {
     const path = (lb.path ?? '').replace(/\/+$/, '');
     const { port = 0, mode } = lb;

@@ -1,10 +1,10 @@
 // Gives Marathon's apps their service ports.
 import { isDeepStrictEqual } from 'node:util';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, remembered } from '../../base/index.js';
+import { mapInSlices } from '../../offload/index.js';
 import {
   assignedTo,
   hasServicePorts,
-  labelRoutes,
   namedServicePort,
   withoutAssignedPorts,
   type AssignedPorts,
@@ -16,6 +16,7 @@ import type { Write } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
+import { labelRoutesOf } from './digest.js';
 import type { Proposal } from './references.js';
 
 /** A master below it drops the ports when it updates a service. */
@@ -48,13 +49,22 @@ function unnumbered(spec: ServiceSpec): string[] {
 const named = new WeakMap<ServiceSpec, number[]>();
 
 /** The ports of the range that the spec names for the load balancer. */
-function namedPorts(spec: ServiceSpec): number[] {
-  const find = (): number[] =>
-    [
-      ...spec.ports.map((port) => (hasServicePorts(spec) ? namedServicePort(spec, port) : port.lb?.port)),
-      ...labelRoutes(spec).flatMap((one) => one?.routes.map(({ port }) => port) ?? []),
-    ].filter((port): port is number => port !== undefined && isInRange(port));
-  return named.get(spec) ?? named.set(spec, find()).get(spec)!;
+const namedPorts = remembered((spec: ServiceSpec): number[] => {
+  const hasOwn = hasServicePorts(spec);
+  return [
+    ...spec.ports.map((port) => (hasOwn ? namedServicePort(spec, port) : port.lb?.port)),
+    ...labelRoutesOf(spec).map(({ port }) => port),
+  ].filter((port): port is number => port !== undefined && isInRange(port));
+}, named);
+
+/** Reads labels ahead of planning, which compares the ports and routes of the given specs with those of all services in one turn. */
+export async function prepareLabels(world: World, given: readonly Spec[]): Promise<void> {
+  const services = given.filter((spec) => spec.kind === 'service');
+  const stored = services.some(({ ports }) => ports.length > 0)
+    ? storedServices(world)
+    : services.flatMap(({ name }) => storedService(world, name) ?? []);
+  const unread = [...services, ...stored.map(({ spec }) => spec)].filter((spec) => !named.has(spec));
+  await mapInSlices(unread, namedPorts);
 }
 
 export function lacksServicePorts(world: World, spec: Spec): boolean {

@@ -1,8 +1,10 @@
 /** The routes that marathon-lb's labels ask for. Labels are users' text, so each value is checked as the same key of `lb` is. */
+import { remembered } from '../../base/index.js';
 import type { Problem } from '../../documents/index.js';
 import { HOST_NAME, URL_PATH, type PortSpec } from '../ports.js';
 import type { ServiceSpec } from '../service.js';
 import {
+  haproxyKeys,
   hasHaproxyLabels,
   hasServicePorts,
   isBareRoute,
@@ -10,7 +12,7 @@ import {
   type AssignedPorts,
 } from './service-ports.js';
 
-interface LabelRoute {
+export interface LabelRoute {
   readonly mode: 'http' | 'tcp';
   /** Absent for the shared port. */
   readonly port?: number;
@@ -41,10 +43,11 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
   if (!hasServicePorts(spec)) return [];
   const numbers = servicePortsOf(spec, assigned);
   const isLabelled = hasHaproxyLabels(spec);
-  const unknown = Object.keys(spec.labels).filter(isUnknown);
+  const unknown = haproxyKeys(spec.labels).filter(isUnknown);
   const rules = new Set(
     unknown.filter((key) => /^HAPROXY_\d+_/.test(key) && ACCESS_RULE.test(spec.labels[key]!)),
   );
+  const firstRules = new Map([...rules].reverse().map((key) => [key.split('_', 2)[1]!, key]));
   const ignored = unknown
     .filter((key) => !rules.has(key))
     .slice(0, MOST_WARNINGS)
@@ -52,7 +55,12 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
   return spec.ports.map((port, i) => {
     if (port.protocol !== 'tcp' || (port.lb !== undefined && !isBareRoute(port))) return undefined;
     // Apps on different agents may have the same host port, and do not claim it on the load balancer by that alone.
-    const own = portRoutes(spec, i, !isLabelled && isHostPort(spec, port) ? 0 : numbers[i]!, rules);
+    const own = portRoutes(
+      spec,
+      i,
+      !isLabelled && isHostPort(spec, port) ? 0 : numbers[i]!,
+      firstRules.get(String(i)),
+    );
     return { ...own, warnings: [...own.warnings, ...ignored] };
   });
 }
@@ -73,9 +81,7 @@ function isHostPort({ network }: ServiceSpec, { lb, hostPort }: PortSpec): boole
 
 function isUnknown(key: string): boolean {
   const name = /^HAPROXY_\d+_(.*)$/.exec(key)?.[1] ?? '';
-  return (
-    key.startsWith('HAPROXY_') && key !== 'HAPROXY_GROUP' && !KNOWN.has(name) && !PROTECTIONS.includes(name)
-  );
+  return key !== 'HAPROXY_GROUP' && !KNOWN.has(name) && !PROTECTIONS.includes(name);
 }
 
 function isTrue(text: string): boolean {
@@ -86,16 +92,18 @@ function listIn(text: string | undefined, separator: string | RegExp): string[] 
   return [...new Set(text?.split(separator).map((one) => one.trim()))].filter((one) => one !== '');
 }
 
-/** `rules` are the labels with an access rule. */
+const sharedGroups = remembered((labels: ServiceSpec['labels']) => listIn(labels['HAPROXY_GROUP'], ','));
+
+/** `rule` is the port's first label with an access rule. */
 function portRoutes(
   { labels }: ServiceSpec,
   index: number,
   servicePort: number,
-  rules: ReadonlySet<string>,
+  rule: string | undefined,
 ): PortRoutes {
   const keyOf = (name: string): string => `HAPROXY_${index}_${name}`;
   const label = (name: string): string | undefined => labels[keyOf(name)];
-  const groups = listIn(label('GROUP') ?? labels['HAPROXY_GROUP'], ',');
+  const groups = label('GROUP') === undefined ? sharedGroups(labels) : listIn(label('GROUP'), ',');
   const closed = (name: string, why: string): PortRoutes => ({
     groups,
     routes: [],
@@ -106,7 +114,6 @@ function portRoutes(
   if (!isTrue(label('ENABLED') ?? 'true')) return { groups, routes: [], warnings: [] };
   const protection = PROTECTIONS.find((name) => label(name));
   if (protection !== undefined) return closed(protection, 'is not supported');
-  const rule = [...rules].find((key) => key.startsWith(keyOf('')));
   if (rule !== undefined)
     return closed(rule.slice(keyOf('').length, 100), 'has an access rule, and templates are not supported');
 

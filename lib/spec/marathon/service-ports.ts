@@ -1,4 +1,5 @@
 /** Marathon's service ports. The masters keep those that they assign beside the spec, so assigning one changes no spec. */
+import { remembered } from '../../base/index.js';
 import { isRecord } from '../../documents/index.js';
 import type { PortSpec } from '../ports.js';
 import { BALANCED_DRAIN_SECONDS, type ServiceSpec } from '../service.js';
@@ -8,9 +9,25 @@ import { findWritten } from './written.js';
 /** By the name of the port. */
 export type AssignedPorts = Readonly<Record<string, number>>;
 
+/** A spec can have 20,000 labels, and listing them takes milliseconds. */
+export const haproxyKeys = remembered((labels: ServiceSpec['labels']): readonly string[] =>
+  Object.keys(labels).filter((key) => key.startsWith('HAPROXY_')),
+);
+
 export function hasHaproxyLabels({ labels }: ServiceSpec): boolean {
-  return Object.keys(labels).some((key) => key.startsWith('HAPROXY_'));
+  return haproxyKeys(labels).length > 0;
 }
+
+/** The service ports in the JSON that was written, by the index of the port. */
+const writtenPorts = remembered((spec: ServiceSpec): ReadonlyMap<number, unknown> => {
+  const ports = new Map<number, unknown>();
+  for (const [path, , written] of findWritten(spec)?.differences ?? []) {
+    const i = Number(path.at(-2));
+    const paths = [`portDefinitions,${i},port`, `container,portMappings,${i},servicePort`];
+    if (!ports.has(i) && paths.includes(path.join())) ports.set(i, written);
+  }
+  return ports;
+});
 
 /** True for Marathon's apps, and for other services that are labelled for marathon-lb. Pods have none. */
 export function hasServicePorts(spec: ServiceSpec): boolean {
@@ -23,9 +40,7 @@ export function namedServicePort(spec: ServiceSpec, port: PortSpec): number | un
   const named = port.lb?.port ?? (spec.network === 'host' ? port.hostPort : undefined);
   if (named !== undefined || port.protocol !== 'udp') return named;
   // UDP has no route, so its number is only in what was written.
-  const i = spec.ports.indexOf(port);
-  const paths = [`portDefinitions,${i},port`, `container,portMappings,${i},servicePort`];
-  const written = findWritten(spec)?.differences.find(([path]) => paths.includes(path.join()))?.[2];
+  const written = writtenPorts(spec).get(spec.ports.indexOf(port));
   return typeof written === 'number' && written > 0 ? written : undefined;
 }
 

@@ -24,6 +24,12 @@ export function foldedRanges(n: number, ranges: number): string {
   return `(?i)[${'B-\u{1e942}'.repeat(ranges)}]${n}`;
 }
 
+const PORTS = many(256, (n) => `p${n}`);
+const ACCESS_RULES = Object.fromEntries(many(7_000, (n) => [`HAPROXY_999_X${n}`, ' deny']));
+const WRITTEN = {
+  marathon: 'app',
+  'marathon/written': JSON.stringify({ hash: '', differences: many(5_000, () => [['a'], 0, 0]) }),
+};
 const MOUNTS = many(64, (n) => `./d${n}:m${n}:ro`);
 
 /** Parts of valid specs, each of about the largest size, and how many such specs a request has. */
@@ -31,6 +37,13 @@ export const SPEC_PARTS: Readonly<Record<string, readonly [count: number, part: 
   templates: [2, { files: TEMPLATES }],
   patterns: [1, { constraints: many(2, (n) => `rack LIKE ${foldedRanges(n, 250)}`) }],
   labels: [16, { labels: keys(SPEC_BYTES / 11) }],
+  'labels and ports': [8, { labels: keys(SPEC_BYTES / 13), ports: PORTS }],
+  'access rules and ports': [8, { labels: ACCESS_RULES, ports: PORTS }],
+  'groups and ports': [8, { labels: { HAPROXY_GROUP: Object.keys(keys(12_000)).join() }, ports: PORTS }],
+  'an annotation and UDP ports': [
+    8,
+    { annotations: WRITTEN, ports: PORTS.map((name) => ({ name, protocol: 'udp' })) },
+  ],
   resources: [2, { resources: keys(SPEC_BYTES / 11, 1) }],
   secrets: [16, { secrets: keys(SPEC_BYTES / 12, 's') }],
   words: [16, { command: `echo ${'"$a" '.repeat(19_000)}` }],

@@ -55,7 +55,7 @@ export async function applyRequestOf(
   let size = 0;
   await mapInSlices(specs, (given) => {
     const [spec, old] = [expand(given), before.get(given.name)];
-    if (encodeSpec(spec) === old?.spec_json) return;
+    if (old !== undefined && encodeSpec(spec) === old.spec_json) return;
     const json = JSON.stringify(spec);
     if ((size += json.length) > CLIENT_MESSAGE_LIMIT_BYTES)
       throw new Refusal(

@@ -1,0 +1,7 @@
+/** `compute`, with one result for each object. The objects must not change. */
+export function remembered<Key extends object, Result extends NonNullable<unknown>>(
+  compute: (key: Key) => Result,
+  results: WeakMap<Key, Result> = new WeakMap(),
+): (key: Key) => Result {
+  return (key) => results.get(key) ?? results.set(key, compute(key)).get(key)!;
+}
