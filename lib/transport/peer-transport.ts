@@ -33,6 +33,7 @@ export class PeerTransport implements Transport {
   private readonly acceptor: Acceptor;
   private readonly dialers: Map<MemberId, Dialer> = new Map();
   private readonly transfers: Set<SnapshotTransfer> = new Set();
+  private readonly arrivals: Set<SnapshotArrival> = new Set();
   private unflushed: Dialer[] = [];
   private flushSoon = false;
   private pulseTimer: TimerHandle | null = null;
@@ -164,7 +165,7 @@ export class PeerTransport implements Transport {
         };
       },
       sendSnapshot: (stream) => {
-        new SnapshotArrival(this.env, stream).listen();
+        new SnapshotArrival(this.env, stream, this.arrivals).listen();
       },
     };
   }

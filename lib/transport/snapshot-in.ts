@@ -20,6 +20,9 @@ const FINISH_FACTOR = 30;
 export class SnapshotArrival {
   private readonly env: Environment;
   private readonly stream: PartStream;
+  /** Those of this transport that have begun, and are open. */
+  private readonly arrivals: Set<SnapshotArrival>;
+  private term = 0;
   private sink: SnapshotSink | null = null;
   private next = 0;
   /** The sink was told how it ends: it finishes, or is broken. */
@@ -30,9 +33,10 @@ export class SnapshotArrival {
   /** Signs given since the last part came, or was taken. */
   private signs = 0;
 
-  constructor(env: Environment, stream: PartStream) {
+  constructor(env: Environment, stream: PartStream, arrivals: Set<SnapshotArrival>) {
     this.env = env;
     this.stream = stream;
+    this.arrivals = arrivals;
   }
 
   listen(): void {
@@ -66,11 +70,20 @@ export class SnapshotArrival {
   private async begin({ snapshot_id, from, ...rest }: peer.SnapshotStart): Promise<void> {
     if (this.sink !== null) throw new TepuiError('MALFORMED', 'a second snapshot on one stream');
     const offer = { snapshotId: snapshot_id, from: from as NodeId, ...rest };
+    for (const other of this.arrivals) other.giveWayTo(offer.term);
+    this.term = offer.term;
+    this.arrivals.add(this);
     const sink = await this.env.handlers.snapshotOffered(offer);
     if (sink === null) throw new TepuiError('UNSUPPORTED', 'the snapshot is not wanted');
     this.sink = sink;
     this.next = sink.next;
     this.tell(false);
+  }
+
+  /** A former leader may have lost power, and its successor may have no quorum until this member has caught up. */
+  private giveWayTo(term: number): void {
+    if (term > this.term && !this.done && !this.stream.closed)
+      this.fail(new TepuiError('UNSUPPORTED', `the leader of term ${term} sends another snapshot`));
   }
 
   private async add(chunk: peer.SnapshotChunk): Promise<void> {
@@ -128,6 +141,7 @@ export class SnapshotArrival {
   /** The sink hears of it when it is done with the part it is taking: until then another transfer would meet this one. */
   private close(): void {
     this.sign?.cancel();
+    this.arrivals.delete(this);
     if (this.done || this.busy || this.sink === null) return;
     this.done = true;
     this.sink.broken();

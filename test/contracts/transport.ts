@@ -442,6 +442,22 @@ export function transportContract(kind: TransportKind): void {
         assert.equal(sink.chunks.length, 2);
       });
 
+      it('give way to the offer of a later term, and to no other', async () => {
+        const sink = new TestSink();
+        m2.offered = async () => sink;
+        await meet(m1, m2);
+        const transfer = m1.transport.sendSnapshot(m2.id, start, () => stuckAfter(chunksFrom(0, 3)));
+        const broke = assert.rejects(transfer, /the leader of term 5 sends another snapshot/);
+        await kind.until('some arrived', () => sink.chunks.length === 2);
+        m2.offered = async () => null;
+        for (const term of [3, 4, 5]) {
+          const offer = m1.transport.sendSnapshot(m2.id, { ...start, term }, () => chunksFrom(0, 3));
+          await settled(assert.rejects(offer, /not wanted/));
+          assert.equal(sink.wasBroken, term === 5, `term ${term}`);
+        }
+        await settled(broke);
+      });
+
       it('break when the receiver is never done with a chunk: the sender keeps its log for it', async () => {
         const sink = new TestSink();
         sink.hold(1);
