@@ -5,9 +5,22 @@ import { assertHasAll, describeHostLoss } from './host-loss.js';
 import { PROGRAMS, SMALL_JVM, unpackJars } from './jar.js';
 import { PackageSite } from './package-site.js';
 
+const READ_ATTEMPTS = 4;
+
 const site = new PackageSite();
 const cql = async (...statements: string[]) =>
   (await site.run('cassandra', 'cql', ...statements)).split('\n');
+
+/** Cassandra asks a lost replica until its own failure detector marks it as down, which can be later than Tepui does. */
+async function readKeys(): Promise<string[]> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await cql('SELECT k FROM shop.items');
+    } catch (error) {
+      if (attempt === READ_ATTEMPTS || !String(error).includes('timeout during read query')) throw error;
+    }
+  }
+}
 
 describeHostLoss(site, {
   name: 'cassandra',
@@ -32,7 +45,7 @@ describeHostLoss(site, {
   /** It founded the ring, and the package's commands try it first. */
   victim: () => Promise.resolve(0),
 
-  reads: async (values) => assertHasAll(await cql('SELECT k FROM shop.items'), values),
+  reads: async (values) => assertHasAll(await readKeys(), values),
 
   async members() {
     const status = await site.run('cassandra', 'nodetool', 'status');
