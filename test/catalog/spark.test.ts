@@ -43,7 +43,7 @@ describe('spark on a secure cluster', function () {
   }
 
   it('installs, and starts a job in cluster mode', async () => {
-    await shellOn(cluster)(blocksOf('reference/catalog.md', 'sh', 'Spark')[1]!);
+    await shellOn(cluster)(blocksOf('../catalog/spark/README.md', 'sh', 'On a secure cluster')[0]!);
     const output = await cluster.install('spark', 'user=nobody', 'maxCores=1', `eventLogs=${file('events')}`);
     assert.match(output, /^master +mesos:\/\/127\.0\.0\.1:\d+$/m);
     submission = await submit();

@@ -18,7 +18,9 @@ export function filesBelow(directory: string, extension: string): string[] {
 export function pages(): string[] {
   return [
     ...readdirSync(ROOT).filter((name) => name.endsWith('.md')),
-    ...['docs', 'lib', 'test', 'chaos', 'bench'].flatMap((directory) => filesBelow(directory, '.md')),
+    ...['docs', 'catalog', 'lib', 'test', 'chaos', 'bench'].flatMap((directory) =>
+      filesBelow(directory, '.md'),
+    ),
   ];
 }
 

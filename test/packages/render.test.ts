@@ -66,7 +66,10 @@ describe('a package', () => {
       const section = readFileSync(new URL('../../../docs/reference/catalog.md', import.meta.url), 'utf8')
         .split(/^## /m)
         .find((text) => text.toLowerCase().startsWith(`${name}\n`));
-      if (unauthenticated) assert.match(section ?? '', /^### Access$/m, name);
+      if (!unauthenticated) continue;
+      assert.ok(section?.includes(`catalog/${name}/README.md#access`), name);
+      const notes = readFileSync(new URL(`../../../catalog/${name}/README.md`, import.meta.url), 'utf8');
+      assert.match(notes, /^## Access$/m, name);
     }
   });
 
