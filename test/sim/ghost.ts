@@ -24,7 +24,7 @@ interface Known {
 /**
  * What no node knows: the history of the whole group, kept over crashes, fed only with what leaves a core
  * (messages, writes, commit index). It shares no code with the core, so that a defect there cannot hide here.
- * Rule names are those of the catalogue in docs/internals/testing.md#the-simulator.
+ * Rule names are those of the table in README.md.
  */
 export class Ghost {
   private readonly disks: readonly SimDisk[];
