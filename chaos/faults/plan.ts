@@ -35,7 +35,7 @@ const BASIC_KINDS = [
   'replace-kill',
 ] as const;
 
-/** Everything that can go wrong. Each is described in `docs/guides/chaos.md#reference`. */
+/** Everything that can go wrong. Each is described in `docs/reference/chaos.md#faults`. */
 export const FAULT_KINDS = [
   ...BASIC_KINDS,
   'delay',

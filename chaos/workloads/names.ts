@@ -7,7 +7,7 @@ export const ROLE = 'tepui-chaos';
 /** Those of `npm run chaos` without `--workloads`. */
 export const DEFAULT_WORKLOADS = ['registers', 'tasks', 'http', 'jobs', ...ZOOKEEPER_WORKLOADS] as const;
 
-/** What can be put on a cluster. Each is described in `docs/guides/chaos.md#reference`. */
+/** What can be put on a cluster. Each is described in `docs/reference/chaos.md#workloads`. */
 export const WORKLOADS = [
   ...DEFAULT_WORKLOADS,
   'capacity',
