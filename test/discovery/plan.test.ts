@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { listenerKey, planOf } from '../../lib/discovery/balancer/plan.js';
-import { instance, onAddress, routed, service } from './samples.js';
+import { instance, onAddress, routed, service, withManyHosts } from './samples.js';
 
 describe("the load balancer's plan", () => {
   it('has the ready instances of ports with lb', () => {
@@ -15,6 +15,15 @@ describe("the load balancer's plan", () => {
     assert.deepEqual(backends, [
       { name: 'shop_web:http', mode: 'http', servers: ['10.0.0.1:1', '[fd00::1]:2'] },
     ]);
+  });
+
+  it("does not multiply one version's hosts by another's paths", () => {
+    const large = withManyHosts('large', 20);
+    const ports = large.ports.map((one) => ({ ...one, lb: { ...one.lb!, hosts: [], path: `/${one.name}` } }));
+    const { rules } = planOf([{ ...large, earlier: [{ labels: {}, ports }] }], { sharedPort: 80 })
+      .frontends[0]!;
+    assert.equal(rules.filter(({ path }) => path === '').length, 2000);
+    assert.ok(rules.length < 6000, `${rules.length} rules`);
   });
 
   it('puts exact hosts before wildcards, and longer paths before shorter ones', () => {

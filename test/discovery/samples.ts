@@ -34,3 +34,12 @@ export function onAddress(name: string, address: string, port: number, more: Par
   const ports = [{ name: 'http', protocol: 'tcp', labels: {}, address_lb: { address, port } }];
   return service(name, { ports, ...more });
 }
+
+/** Its port `p7` has the 100 hosts from `h7-0` to `h7-99`. */
+export function withManyHosts(name: string, portCount: number): Service {
+  const ports = Array.from({ length: portCount }, (_, port) => {
+    const hosts = Array.from({ length: 100 }, (_, host) => `h${port}-${host}`);
+    return { ...routed(name, { hosts }).ports[0]!, name: `p${port}` };
+  });
+  return service(name, { ports });
+}

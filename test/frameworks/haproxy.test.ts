@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, createServer, type Server, type ServerResponse } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { Balancer, listenFault } from '../../lib/discovery/balancer/balancer.js'
 import { Certificates } from '../../lib/discovery/balancer/certificates.js';
 import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
 import type { Plan } from '../../lib/discovery/balancer/plan.js';
-import { instance, onAddress, routed } from '../discovery/samples.js';
+import { instance, onAddress, routed, withManyHosts } from '../discovery/samples.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { eventually } from '../support/eventually.js';
 import { httpGet } from '../support/http-get.js';
@@ -79,6 +79,36 @@ describe('the load balancer with a real HAProxy', () => {
       get('/'),
     ];
     assert.deepEqual(await Promise.all(answers), ['api', 'api', 'site', 'wild', 'docs', 'status 503']);
+  });
+
+  it('starts with 240 ports of 100 hosts, and tries few rules for a request to another service', async () => {
+    const [own] = (await backend('large')).instances;
+    const large = {
+      ...withManyHosts('large', 240),
+      instances: [{ ...own!, ports: { p239: own!.ports['http']! } }],
+    };
+    await balancer.apply([
+      large,
+      routed('web', { hosts: ['web.test'] }, { instances: (await backend('web')).instances }),
+    ]);
+    const hosts = ['web.test', 'h239-0', 'h239-40', 'h239-99', 'h238-99'];
+    assert.deepEqual(await Promise.all(hosts.map((host) => get('/', host))), [
+      'web',
+      'large',
+      'large',
+      'large',
+      'status 503',
+    ]);
+    assert.ok(readFileSync(haproxy.file, 'utf8').match(/use_backend/g)!.length < 1000);
+  });
+
+  it('routes a path for 100 hosts and wildcards of the greatest length', async () => {
+    const hosts = Array.from({ length: 100 }, (_, i) => `${i < 50 ? '*' : 'a'}.${i}.`.padEnd(253, 'x'));
+    await balancer.apply([
+      routed('web', { hosts, path: '/api' }, { instances: (await backend('web')).instances }),
+    ]);
+    for (const host of hosts.map((one) => one.replace('*', 'b')))
+      assert.deepEqual([await get('/api?x', host), await get('/apiary', host)], ['web', 'status 503']);
   });
 
   it('replaces an instance without a reload, and lets its request finish', async () => {

@@ -344,7 +344,8 @@ function reporter(context: Context<LbFlags>, warn: (text: string) => void): (pla
       writeFileSync(`${statusFile}.new`, JSON.stringify(plan.outcomes));
       renameSync(`${statusFile}.new`, statusFile);
     }
-    for (const conflict of plan.conflicts) if (before?.conflicts.includes(conflict) !== true) warn(conflict);
+    const reported = new Set(before?.conflicts);
+    for (const conflict of plan.conflicts) if (!reported.has(conflict)) warn(conflict);
     context.io.out(context.flags.json === true ? `${JSON.stringify(plan)}\n` : lines.join(''));
     before = plan;
   };

@@ -89,13 +89,14 @@ export class Balancer {
     const held: readonly Listener[] =
       this.applied === null ? haproxy.inheritedListeners : listenersOf(this.applied);
     const own = new Set([...held, ...(onDemand ? [] : common)].map(listenerKey));
+    const heldPorts = new Set(held.map(({ port }) => port));
     const routes = services.flatMap((service) => serviceRoutes(service, shared));
     const wanted = [...routes, ...(routes.some(({ tls }) => tls !== undefined) ? common : [])];
     const obstacles = new Map<string, string>();
     for (const [key, { port, address }] of new Map(wanted.map((one) => [listenerKey(one), one]))) {
       if (own.has(key) || !mayListenOn(address, host)) continue;
       // A port that moves to another address is closed first, and can be tried at the next call.
-      const why = held.some((one) => one.port === port)
+      const why = heldPorts.has(port)
         ? 'it has that port on another address'
         : await listenFault(address ?? host, port);
       const where = address === undefined ? `port ${port}` : `port ${port} of ${address}`;
@@ -110,8 +111,8 @@ export class Balancer {
     const additions: string[] = [];
     const removals: string[] = [];
     for (const { name, servers } of plan.backends) {
-      const old = known.get(name) ?? [];
-      for (const server of servers.filter((one) => !old.includes(one))) {
+      const [old, wanted] = [new Set(known.get(name)), new Set(servers)];
+      for (const server of servers.filter((one) => !old.has(one))) {
         const id = `${name}/${serverName(server)}`;
         this.leaving.delete(id);
         additions.push(
@@ -120,7 +121,7 @@ export class Balancer {
           `set server ${id} state ready`,
         );
       }
-      for (const server of old.filter((one) => !servers.includes(one))) {
+      for (const server of [...old].filter((one) => !wanted.has(one))) {
         const id = `${name}/${serverName(server)}`;
         this.leaving.add(id);
         removals.push(`set server ${id} state maint`);

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, index } from '../../base/index.js';
 import { certificateFault } from './pem.js';
 import type { CertificateClaim } from './plan.js';
 
@@ -26,6 +26,9 @@ interface Loaded {
   readonly pem: string;
   readonly leaf: X509Certificate;
 }
+
+/** A service and host, their certificate, and the other services and hosts that have it too. */
+type Saved = [key: string, certificate: Omit<Loaded, 'leaf'>, ...otherKeys: string[]];
 
 interface Failed {
   readonly version: number;
@@ -54,9 +57,9 @@ export class Certificates {
     if (file === null) return;
     try {
       const text = await readFile(file, 'utf8');
-      for (const [key, one] of JSON.parse(text) as [string, Omit<Loaded, 'leaf'>][]) {
+      for (const [first, one, ...others] of JSON.parse(text) as Saved[]) {
         const loaded = { ...one, leaf: new X509Certificate(one.pem) };
-        this.served.set(key, loaded);
+        for (const key of [first, ...others]) this.served.set(key, loaded);
         this.fetched.set(one.secret, loaded);
       }
       this.savedText = text;
@@ -128,8 +131,14 @@ export class Certificates {
   private async save(): Promise<string | null> {
     const { file } = this.options;
     if (file === null) return null;
-    const text = JSON.stringify([...this.served], (key, value: unknown) =>
-      key === 'leaf' ? undefined : value,
+    const keys = new Map<Loaded, Set<string>>();
+    for (const [key, loaded] of this.served) index(keys, loaded, key);
+    const text = JSON.stringify(
+      [...keys].map(([{ secret, version, pem }, [first, ...others]]): Saved => [
+        first!,
+        { secret, version, pem },
+        ...others,
+      ]),
     );
     if (text === this.savedText) return null;
     try {

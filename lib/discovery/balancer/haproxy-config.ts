@@ -24,8 +24,11 @@ defaults
   option idle-close-on-response
 `;
 
-/** In HAProxy's private directory. Each line has a file of that directory, and the host that it is served for. */
+/** In HAProxy's private directory. Each line has a file of that directory, and hosts that it is served for. */
 export const CERTIFICATE_LIST = 'certificates.list';
+
+/** A line of HAProxy's configuration has at most 64 words. */
+export const HOSTS_PER_LINE = 40;
 
 const REDIRECT = 'tepui-https';
 /** Without its port, and without the dot that ends an absolute name. */
@@ -99,8 +102,8 @@ function frontendSections(
       'http-request del-header X-Forwarded-For',
       'http-request del-header Forwarded',
     );
-  const routes = rules.map(
-    (rule) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule)}`,
+  const routes = joinHosts(rules).map(
+    ({ rule, hosts }) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule, hosts)}`,
   );
   if (sockets === null) return [[...head, ...routes]];
   const socket = quoted(`unix@${sockets}/${port}`);
@@ -123,12 +126,35 @@ export function listenersIn(config: string): Listener[] {
   return [...found].map(([, port, address]) => ({ port: Number(port), address }));
 }
 
+/** HAProxy tries its rules in turn for each request, but looks a rule's hosts up in a tree. So neighbours that differ only in the host share one. */
+function joinHosts(rules: readonly Rule[]): { rule: Rule; hosts: string[] }[] {
+  const joined: { rule: Rule; hosts: string[] }[] = [];
+  for (const rule of rules) {
+    const last = joined.at(-1);
+    if (last !== undefined && last.hosts.length < HOSTS_PER_LINE && canShareLine(last.rule, rule))
+      last.hosts.push(rule.host);
+    else joined.push({ rule, hosts: [rule.host] });
+  }
+  return joined;
+}
+
+function canShareLine(a: Rule, b: Rule): boolean {
+  const isSameAction = a.backend === b.backend && a.redirects === b.redirects;
+  return isSameAction && a.path === b.path && matchMethod(a.host) === matchMethod(b.host);
+}
+
+/** Null for any host. */
+function matchMethod(host: string): 'str' | 'end' | null {
+  if (host === '') return null;
+  return host.startsWith('*') ? 'end' : 'str';
+}
+
 /** A path matches whole segments: `/api` matches `/api/users`, but not `/apiary`. */
-function conditionOf({ host, path }: Rule): string {
-  const match = host.startsWith('*') ? `-m end ${host.slice(1)}` : `-m str ${host}`;
-  const byHost = host === '' ? '' : ` { ${HOST} ${match} }`;
-  if (path === '') return byHost && ` if${byHost}`;
-  return ` if${byHost} { path -m str ${path} } ||${byHost} { path -m beg ${path}/ }`;
+function conditionOf({ host, path }: Rule, hosts: readonly string[]): string {
+  const method = matchMethod(host);
+  const byHost = method === null ? '' : ` { ${HOST} -m ${method} ${hosts.join(' ').replaceAll('*', '')} }`;
+  const byPath = path === '' ? '' : ` { path,concat(/) -m beg ${path}/ }`;
+  return byHost + byPath === '' ? '' : ` if${byHost}${byPath}`;
 }
 
 function backendLines({ name, mode, servers }: Backend): string[] {

@@ -5,8 +5,15 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { TepuiError } from '../../base/index.js';
-import { CERTIFICATE_LIST, listenersIn, quoted, REPLACED, type Listener } from './haproxy-config.js';
+import { TepuiError, index } from '../../base/index.js';
+import {
+  CERTIFICATE_LIST,
+  HOSTS_PER_LINE,
+  listenersIn,
+  quoted,
+  REPLACED,
+  type Listener,
+} from './haproxy-config.js';
 import { argumentsOf, identityOf, lives, type ProcessIdentity } from './process-identity.js';
 
 export interface HaproxyOptions {
@@ -70,11 +77,16 @@ export class Haproxy {
   /** Writes the certificates, by host, that the next `load` reads. A worker that runs has its own in memory. */
   async setCertificates(pems: ReadonlyMap<string, string>): Promise<void> {
     const { directory } = this;
-    const nameOf = (pem: string): string =>
-      `${createHash('sha256').update(pem).digest('hex').slice(0, 32)}.pem`;
-    const unwritten = new Map([...pems.values()].map((pem) => [nameOf(pem), pem]));
-    for (const [name, pem] of unwritten) await writeFile(path.join(directory, name), pem, { mode: 0o600 });
-    const lines = [...pems].map(([host, pem]) => `${nameOf(pem)} ${host}\n`);
+    const hostsByPem = new Map<string, Set<string>>();
+    for (const [host, pem] of pems) index(hostsByPem, pem, host);
+    // HAProxy makes a TLS context for each line.
+    const lines: string[] = [];
+    for (const [pem, [...hosts]] of hostsByPem) {
+      const name = `${createHash('sha256').update(pem).digest('hex').slice(0, 32)}.pem`;
+      await writeFile(path.join(directory, name), pem, { mode: 0o600 });
+      for (let i = 0; i < hosts.length; i += HOSTS_PER_LINE)
+        lines.push(`${name} ${hosts.slice(i, i + HOSTS_PER_LINE).join(' ')}\n`);
+    }
     await writeFile(path.join(directory, CERTIFICATE_LIST), lines.join(''));
   }
 

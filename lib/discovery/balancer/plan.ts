@@ -1,7 +1,8 @@
 import { isIP, isIPv6 } from 'node:net';
-import { index } from '../../base/index.js';
+import { index, remembered } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
-import { bySpecificity, covers, routesOf, type Route } from './routes.js';
+import { RouteIndex } from './route-index.js';
+import { bySpecificity, matchKey, routesOf, type Route } from './routes.js';
 
 /** The ready instances of a service that serve a route, each at the port that its version names for it. */
 export interface Backend {
@@ -76,6 +77,8 @@ interface Claims {
   readonly mode: Frontend['mode'];
   readonly address?: string | undefined;
   readonly routes: Route[];
+  /** By `matchKey`. */
+  readonly byMatch: Map<string, Set<Route>>;
 }
 
 export interface PlanOptions {
@@ -133,12 +136,18 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
   return { ...plan, https: { port: httpsPort, rules, claims } };
 }
 
+const readyInstances = remembered(({ instances }: api.DiscoveredService) =>
+  instances.filter((one) => one.ready),
+);
+
 /** `httpsPort` is undefined if no HTTPS is served. */
 function claimPorts(
   services: Iterable<api.DiscoveredService>,
   { host = '0.0.0.0', sharedPort, httpsPort, onDemand = false, obstacles = new Map() }: PlanOptions,
 ): { claimed: Map<number, Claims>; httpsPort: number | undefined; outcomes: Outcome[] } {
-  const claimed = new Map<number, Claims>(onDemand ? [] : [[sharedPort, { mode: 'http', routes: [] }]]);
+  const claimed = new Map<number, Claims>(
+    onDemand ? [] : [[sharedPort, { mode: 'http', routes: [], byMatch: new Map() }]],
+  );
   const outcomes: Outcome[] = [];
   let servesHttps = httpsPort !== undefined && !onDemand;
   const httpsObstacle = (port: number): string | undefined =>
@@ -146,7 +155,7 @@ function claimPorts(
   const oldestFirst = [...services].sort((a, b) => a.created_ms - b.created_ms || (a.name < b.name ? -1 : 1));
   for (const route of oldestFirst.flatMap((service) => routesOf(service, sharedPort))) {
     const { service, portName, port, address, mode } = route;
-    const taken = claimed.get(port) ?? { mode, address, routes: [] };
+    const taken = claimed.get(port) ?? { mode, address, routes: [], byMatch: new Map() };
     const wantsHttps = route.tls !== undefined && httpsPort !== undefined;
     const obstacle = mayListenOn(address, host)
       ? obstacles.get(listenerKey(route))
@@ -158,8 +167,9 @@ function claimPorts(
         : ((wantsHttps ? httpsObstacle(httpsPort) : obstacle) ?? conflictOf(taken, route));
     if (fault === '') continue;
     if (fault === null) claimed.set(port, taken).get(port)!.routes.push(route);
+    if (fault === null) index(taken.byMatch, matchKey(route), route);
     servesHttps ||= fault === null && wantsHttps;
-    const ready = service.instances.filter((one) => one.ready).length;
+    const ready = readyInstances(service).length;
     // HTTPS goes on while another program has the port for plain HTTP.
     outcomes.push({
       service: service.name,
@@ -200,14 +210,14 @@ function claimsOf(routes: readonly Route[], hasHttps: boolean, conflicts: Set<st
 }
 
 /** Null if the route is free. Empty if it only has to wait until another version of its service gives up the port. */
-function conflictOf({ mode, address, routes }: Claims, route: Route): string | null {
+function conflictOf({ mode, address, routes, byMatch }: Claims, route: Route): string | null {
   const isSibling = (one: Route): boolean => one.service === route.service && one.version !== route.version;
   if (mode !== route.mode)
     return routes.some(isSibling)
       ? ''
       : `port ${route.port} serves ${mode}; choose another ${portKey(route)}`;
   if (address !== route.address) return `an older service has port ${route.port} on another address`;
-  const rival = routes.find((one) => one.host === route.host && one.path === route.path && !isSibling(one));
+  const rival = [...(byMatch.get(matchKey(route)) ?? [])].find((one) => !isSibling(one));
   if (rival === undefined) return null;
   const which = route.host === '' ? '' : ` for ${route.host}`;
   const labels = route.host === '' ? 'another HAPROXY_n_PORT' : 'another HAPROXY_n_VHOST or HAPROXY_n_PATH';
@@ -227,20 +237,21 @@ function portKey({ isLabelled }: Route): string {
 function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHttps: boolean): Rule[] {
   const byService = new Map<api.DiscoveredService, Set<Route>>();
   for (const route of routes) index(byService, route.service, route);
+  const indexOf = remembered(
+    (service: api.DiscoveredService) => new RouteIndex([...byService.get(service)!]),
+  );
   const rules = new Map<string, Rule>();
   for (const route of routes) {
     const { service, host, mode } = route;
     const redirects = hasHttps && route.redirects;
-    const own = [...byService.get(service)!];
-    // Another version may serve only a part of this route: a longer path, for more hosts.
-    const parts = own
-      .filter((one) => one.version !== route.version && covers(one, { host, path: one.path }))
-      .filter(({ path }) => covers(route, { host, path }))
-      .sort((a, b) => b.path.length - a.path.length);
-    for (const { path } of [...parts, route]) {
-      const portNames = [service, ...service.earlier].map(
-        (_, version) => own.find((one) => one.version === version && covers(one, { host, path }))?.portName,
-      );
+    const versions = service.earlier.length === 0 ? undefined : indexOf(service);
+    for (const path of [...(versions?.takeSplits(route) ?? []), route.path]) {
+      const portNames =
+        versions === undefined
+          ? [route.portName]
+          : [service, ...service.earlier].map(
+              (_, version) => versions.find(version, { host, path })?.portName,
+            );
       const name = backendName(service, portNames);
       if (rules.has(`${host} ${path}`)) continue;
       rules.set(`${host} ${path}`, { host, path, backend: name, ...(redirects && { redirects }) });

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import type { api } from '../../wire/index.js';
 
-interface Match {
+export interface Match {
   /** Empty for any. */
   readonly host: string;
   /** Empty for any. */
@@ -67,18 +67,17 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
     }),
   );
   if (service.earlier.length === 0) return routes;
-  const disputed = routes.some((a) => routes.some((b) => a.port === b.port && a.mode !== b.mode));
-  const ready = ({ version }: Route): number =>
-    service.instances.filter(({ ready, earlier = -1 }) => ready && earlier + 1 === version).length;
-  return disputed ? routes.sort((a, b) => ready(b) - ready(a)) : routes;
+  const modes = new Map(routes.map(({ port, mode }) => [port, mode]));
+  if (routes.every(({ port, mode }) => modes.get(port) === mode)) return routes;
+  const readyCounts = [service, ...service.earlier].map(
+    (_, version) =>
+      service.instances.filter(({ ready, earlier = -1 }) => ready && earlier + 1 === version).length,
+  );
+  return routes.sort((a, b) => readyCounts[b.version]! - readyCounts[a.version]!);
 }
 
-/** Whether every request for `narrow` also matches `wide`. */
-export function covers(wide: Match, narrow: Match): boolean {
-  const byHost = wide.host.startsWith('*')
-    ? narrow.host.endsWith(wide.host.slice(1))
-    : wide.host === '' || wide.host === narrow.host;
-  return byHost && (wide.path === '' || `${narrow.path}/`.startsWith(`${wide.path}/`));
+export function matchKey({ host, path }: Match): string {
+  return `${host} ${path}`;
 }
 
 export function bySpecificity(a: Match, b: Match): number {
