@@ -47,10 +47,6 @@ describe('names in the cluster network', () => {
       ['web', 'api', 'posts', 'db'].map((host) => resolve(host)),
       ['10.209.0.1', '10.209.0.3', '10.209.0.3', 'upstream'],
     );
-    assert.deepEqual(
-      clusterServices(catalogue, [], RANGES).map(({ clients }) => clients?.join()),
-      [...Array<string>(3).fill('blog/api,blog/web,shop/web'), 'blog/db'],
-    );
   });
 
   it('never give localhost to a service', () => {
@@ -134,6 +130,22 @@ describe('the identity of a task in the cluster network', () => {
 });
 
 describe('the rules for 1,000 services', () => {
+  it('list an address a few times if all share 32 networks, and do not change when an idle service joins', async () => {
+    const { catalogue, tasks } = manyServices(1000);
+    const allowFrom = { only_clients: true, networks: Array.from({ length: 32 }, (_, i) => `n${i}`) };
+    const joined = catalogue.map(({ name, instances }, i) => inNetwork(name, i + 1, instances, allowFrom));
+    const scripts: string[] = [];
+    const router = routerWith({ nft: async (script) => void scripts.push(script), run: async () => '' });
+    const input = () => ({ services: clusterServices(joined, tasks, RANGES), others: [], tasks });
+    const table = new NamesTable(router, input, quiet);
+    await table.update();
+    const mentions = scripts[0]!.split(catalogue[500]!.instances[0]!.address).length - 1;
+    assert.equal(mentions, 4, 'as a backend, as listed, as a server and as a client');
+    joined.push(inNetwork('idle', 1001, [], allowFrom));
+    await table.update();
+    assert.equal(scripts.length, 1);
+  });
+
   it('change by the elements of one instance, and not at all when nothing changed', async () => {
     const { catalogue, tasks } = manyServices(1000);
     const scripts: string[] = [];

@@ -179,6 +179,22 @@ describe("the rules of two agents' routers", () => {
     assert.deepEqual(await reach(), [REFUSED_BY_RULE, REFUSED_BY_RULE]);
   });
 
+  it('admit the services of the same role that share a network, at either router', async () => {
+    const server = db([], { only_clients: true, networks: ['back', 'data'] });
+    const client = (...networks: string[]) =>
+      inNetwork('shop/web', 2, site().instances, { only_clients: true, networks });
+    await publish([server, client('edge')]);
+    assert.deepEqual(await reach(), [REFUSED_BY_RULE, REFUSED_BY_RULE]);
+    await publish([server, { ...client('data'), role: 'blog' }], task('web', 'shop/web', 'blog'));
+    assert.deepEqual(await reach(), [REFUSED_BY_RULE, REFUSED_BY_RULE]);
+    await publish([server, client('edge', 'data')]);
+    assert.deepEqual(await reach(), ['near', 'far']);
+    for (const stranger of [client('edge'), { ...client('data'), role: 'blog' }]) {
+      await two.learn([server, stranger], [task('far', 'shop/db')]);
+      assert.equal(await web.ask('tcp', AT.far, 300), 'silence');
+    }
+  });
+
   it('judge a task that no catalogue lists by its own role, from its first packet', async () => {
     await publish([db([])], task('web', 'job:shop/migrate'));
     assert.deepEqual(await reach(), ['near', 'far']);

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { numberToIpv4 } from '../../../base/index.js';
 import type { NamedSet, Ruleset } from './ruleset.js';
-import { admits, type Group, type Identity, type LocalTask } from './view.js';
+import type { Group, Identity, LocalTask } from './view.js';
 
 /** Only the packet that opens a TCP connection is judged. A UDP flow may outlive the instance that it was meant for. */
 export const ALREADY_JUDGED = [
@@ -54,15 +54,18 @@ export function addAccessRules(
 
 /** Returns if the task may connect to the destination. One that is not listed yet may be so at the next attempt. */
 export function clientChain(ruleset: Ruleset, groups: readonly Group[], { role, name }: Identity): string {
-  const chain = hashedName('from', role, name);
+  const networks = [...(groups.find((one) => one.name === name)?.networks ?? [])].sort();
+  const chain = hashedName('from', role, name, networks);
   if (ruleset.chains.has(chain)) return chain;
-  const reached = (isNarrowed: boolean) => () =>
-    groups.flatMap((one) =>
-      (one.clients !== null) === isNarrowed && admits(one, { role, name }) ? one.instances : [],
-    );
+  const allow = (key: unknown, isOpen: (server: Group) => boolean): string => {
+    const reached = () =>
+      groups.filter((one) => isOpen(one) && admitsRole(one, role)).flatMap((one) => one.instances);
+    return `ip daddr @${sharedSet(ruleset, hashedName('open_to', role, key), reached)} return`;
+  };
   ruleset.chains.set(chain, [
-    `ip daddr @${sharedSet(ruleset, hashedName('open_to', role), reached(false))} return`,
-    `ip daddr @${sharedSet(ruleset, hashedName('open_to', role, name), reached(true))} return`,
+    allow(null, ({ clients }) => clients === null),
+    allow(name, (one) => namesClient(one, name)),
+    ...(networks.length === 0 ? [] : [allow(networks, (one) => isInAny(one, networks))]),
     'ip daddr @listed reject with icmp type admin-prohibited',
     'drop',
   ]);
@@ -72,16 +75,41 @@ export function clientChain(ruleset: Ruleset, groups: readonly Group[], { role, 
 /** A source that is not listed has just started, and its own router has judged it. */
 function serverChain(ruleset: Ruleset, groups: readonly Group[], group: Group): string {
   const { roles, clients, name } = group;
-  const policy = [roles, clients && [name, ...clients]];
-  const chain = hashedName('to', ...policy);
+  const names = clients && [name, ...clients];
+  const networks = [...group.networks].sort();
+  const chain = hashedName('to', roles, names, networks);
   if (ruleset.chains.has(chain)) return chain;
-  const admitted = sharedSet(ruleset, hashedName('admitted', ...policy), () =>
-    groups.flatMap(({ instances }) => instances.filter((one) => admits(group, one))),
-  );
-  ruleset.chains.set(chain, [`ip saddr @${admitted} accept`, 'ip saddr @listed drop', 'accept']);
+  const allow = (key: object, candidates: () => Group['instances']): string => {
+    const admitted = () => candidates().filter(({ role }) => admitsRole(group, role));
+    return `ip saddr @${sharedSet(ruleset, hashedName('admitted', roles, key), admitted)} accept`;
+  };
+  const named = () =>
+    groups.flatMap(({ instances }) =>
+      instances.filter((one) => clients === null || namesClient(group, one.name)),
+    );
+  const neighbours = () => groups.flatMap((one) => (isInAny(one, networks) ? one.instances : []));
+  ruleset.chains.set(chain, [
+    allow({ names }, named),
+    ...(networks.length === 0 ? [] : [allow({ networks }, neighbours)]),
+    'ip saddr @listed drop',
+    'accept',
+  ]);
   return chain;
 }
 
+function admitsRole({ roles }: Group, role: string): boolean {
+  return roles === null || roles.includes(role);
+}
+
+function namesClient({ name, clients }: Group, client: string): boolean {
+  return clients !== null && (client === name || clients.has(client));
+}
+
+function isInAny(group: Group, networks: readonly string[]): boolean {
+  return networks.some((one) => group.networks.has(one));
+}
+
+/** A set is named after what decides its members, so all services of the same networks share one. */
 function sharedSet({ sets }: Ruleset, name: string, members: () => readonly { address: string }[]): string {
   if (!sets.has(name)) sets.set(name, addressSet(members()));
   return name;

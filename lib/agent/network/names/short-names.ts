@@ -19,8 +19,8 @@ export class ShortNames {
   /** By the name from anywhere. Services come before instances, those before aliases, and older ones first. */
   private readonly entries: Map<string, Entry[]> = new Map();
   /** By name. */
-  private readonly networks: Map<string, readonly string[]>;
-  /** By `NETWORK HOST`, where the host is a name within the group. Older ones first. */
+  private readonly networks: Map<string, ReadonlySet<string>>;
+  /** The services that have networks, by their names within their groups. Older ones first. */
   private readonly neighbours: Map<string, Service[]> = new Map();
 
   constructor(services: readonly Service[]) {
@@ -46,10 +46,12 @@ export class ShortNames {
       if (found !== undefined) return found.endpoints;
     }
     if (client === undefined) return null;
-    const neighbour = (this.networks.get(client.name) ?? [])
-      .flatMap((network) => this.neighbours.get(`${network} ${host}`) ?? [])
-      .find(({ role }) => roles.includes(role));
-    return neighbour === undefined ? null : [{ host: neighbour.virtualAddress }];
+    const candidates = (this.neighbours.get(host) ?? []).filter(({ role }) => roles.includes(role));
+    for (const network of this.networks.get(client.name) ?? []) {
+      const neighbour = candidates.find(({ networks }) => networks.has(network));
+      if (neighbour !== undefined) return [{ host: neighbour.virtualAddress }];
+    }
+    return null;
   }
 
   /** For the long form, which cannot be mistaken for another name. */
@@ -58,8 +60,9 @@ export class ShortNames {
   }
 
   private addNeighbour(service: Service): void {
+    if (service.networks.size === 0) return;
     const hosts = [service.name.slice(service.name.lastIndexOf('/') + 1), ...service.aliases];
-    for (const key of service.networks.flatMap((network) => hosts.map((host) => `${network} ${host}`)))
+    for (const key of hosts)
       if (this.neighbours.get(key)?.push(service) === undefined) this.neighbours.set(key, [service]);
   }
 

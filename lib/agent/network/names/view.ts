@@ -34,7 +34,9 @@ export interface Group {
   /** The roles that may connect. Null: all. */
   readonly roles: readonly string[] | null;
   /** The names within those roles that may connect, besides its own. Null: all. */
-  readonly clients: readonly string[] | null;
+  readonly clients: ReadonlySet<string> | null;
+  /** Of `allowFrom`. Services that share one count as each other's `clients`. */
+  readonly networks: ReadonlySet<string>;
   readonly instances: readonly (Identity & Pick<Instance, 'id' | 'address'>)[];
 }
 
@@ -42,8 +44,6 @@ export interface Service extends Identity, Group {
   readonly createdMs: number;
   readonly virtualAddress: string;
   readonly aliases: readonly string[];
-  /** Of `allowFrom`. The services that share one are among `clients`. */
-  readonly networks: readonly string[];
   readonly instances: readonly Instance[];
   /** Ordinals without an instance. */
   readonly vacancies: readonly number[];
@@ -64,16 +64,7 @@ export function clusterServices(
   const virtual = parseSubnet(ranges.virtualRange);
   const { subnet } = ranges;
   const local = new Map(tasks.flatMap((one) => (isOfService(one) ? [[one.id, one.address] as const] : [])));
-  const all = [...catalogue];
-  const joined = new Map<string, string[]>();
-  for (const { name, network } of all)
-    for (const one of network?.networks ?? [])
-      if (joined.get(one)?.push(name) === undefined) joined.set(one, [name]);
-  const clientsOf = ({ clients, networks }: api.DiscoveredServiceNetwork): readonly string[] =>
-    networks.length === 0
-      ? clients
-      : [...new Set([...clients, ...networks.flatMap((one) => joined.get(one)!)])].sort();
-  return all.flatMap(({ name, role, created_ms, network, instances, vacancies, ...declared }) => {
+  return [...catalogue].flatMap(({ name, role, created_ms, network, instances, vacancies, ...declared }) => {
     if (network === undefined || network.virtual_number >= virtual.size) return [];
     const members = instances
       .filter((one) => one.cluster_network)
@@ -100,8 +91,8 @@ export function clusterServices(
       roles: network.any_role
         ? null
         : withDefaultRoles([role, ...network.roles, ...members.map((one) => one.role)]),
-      clients: network.only_clients ? clientsOf(network) : null,
-      networks: network.networks,
+      clients: network.only_clients ? new Set(network.clients) : null,
+      networks: new Set(network.networks),
       instances: members,
       vacancies: vacancies.map(({ ordinal }) => ordinal),
     };
@@ -126,15 +117,11 @@ export function otherGroups(
     name: '',
     roles: role === '' ? [] : withDefaultRoles([role]),
     clients: null,
+    networks: new Set(),
     instances,
   }));
 }
 
 export function isOfService({ name }: Identity): boolean {
   return name !== '' && !name.startsWith('job:');
-}
-
-export function admits(service: Group, { role, name }: Identity): boolean {
-  if (service.roles?.includes(role) === false) return false;
-  return service.clients === null || name === service.name || service.clients.includes(name);
 }
