@@ -1,17 +1,25 @@
 // Whoever writes a spec must be allowed to read the services that it looks up.
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, remembered } from '../../base/index.js';
 import type { ServiceSpec, Spec } from '../../spec/index.js';
 import type { Readable } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { awaitedBy, edgeOfCycle, movedBy, type SpecByName } from '../services/lookup-cycles.js';
+import {
+  awaitedBy,
+  cycleFinder,
+  movedBy,
+  type CycleFinder,
+  type SpecByName,
+} from '../services/lookup-cycles.js';
 import { ServiceRecords } from '../services/records.js';
 import { standing, type Proposal } from './references.js';
+
+const asSet = remembered((owners: Proposal['removed']) => new Set(owners));
 
 function servicesAfter({ world, given, removed }: Proposal): SpecByName {
   return (name) => {
     const owner = ownerOf('service', name);
-    const spec = removed.includes(owner) ? undefined : (given.get(owner) ?? standing(world, owner)?.spec);
+    const spec = asSet(removed).has(owner) ? undefined : (given.get(owner) ?? standing(world, owner)?.spec);
     return spec as ServiceSpec | undefined;
   };
 }
@@ -23,8 +31,9 @@ function storedReadable(world: World, { kind, name }: Spec): readonly Readable[]
 /** Throws PERMISSION_DENIED for a service that the caller may not read. Returns the other faults. */
 export function lookupFaults(proposal: Proposal): string[] {
   const specOf = servicesAfter(proposal);
+  const finders = [awaitedBy, movedBy].map((edgesOf) => cycleFinder(edgesOf, specOf));
   return [...proposal.given.values()].flatMap((spec) =>
-    [...targetFaults(proposal, spec, specOf), ...cycleFaults(spec, specOf)].map(
+    [...targetFaults(proposal, spec, specOf), ...cycleFaults(spec, finders)].map(
       (fault) => `${spec.kind} ${spec.name}: ${fault}`,
     ),
   );
@@ -53,13 +62,13 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
   });
 }
 
-function cycleFaults(spec: Spec, specOf: SpecByName): string[] {
+function cycleFaults(spec: Spec, finders: readonly CycleFinder[]): string[] {
   if (spec.kind === 'job' || spec.lookups === undefined) return [];
   const at = (service: string | undefined): string | undefined =>
     Object.entries(spec.lookups ?? {}).find(
       ([, one]) => one.service === service && service !== spec.name,
     )?.[0];
-  const [awaited, moving] = [awaitedBy, movedBy].map((edgesOf) => edgeOfCycle(spec, edgesOf, specOf));
+  const [awaited, moving] = finders.map((find) => find(spec.name));
   return [
     at(awaited) &&
       `lookups.${at(awaited)}: ${awaited} waits for ${spec.name} too, so neither could start first; give one of their lookups \`optional: true\``,

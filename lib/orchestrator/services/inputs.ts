@@ -11,7 +11,7 @@ import {
 import { ownerOf } from '../engine/records.js';
 import { findEndpoints } from '../launch/endpoints.js';
 import { followedLookups, type Followed } from './followed-lookups.js';
-import { edgeOfCycle, movedBy } from './lookup-cycles.js';
+import { cycleFinder, movedBy } from './lookup-cycles.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import {
   ServiceRecords,
@@ -206,10 +206,11 @@ export class Inputs {
     );
     // An apply refuses a cycle, but a rollback, or two applies at once, can make one.
     const specOf = (name: string): ServiceSpec | undefined => {
+      if (name === spec.name) return spec;
       pass.watches.push(ownerOf('service', name));
       return new ServiceRecords(pass.world, name).desired()?.spec;
     };
-    const edge = stale.length === 0 ? undefined : edgeOfCycle(spec, movedBy, specOf);
+    const edge = stale.length === 0 ? undefined : cycleFinder(movedBy, specOf)(spec.name);
     if (edge === undefined) return stale;
     pass.notes.push(
       `no instance is restarted for ${edge}, which would restart for this service in turn; set onChange.lookups to signal or ignore`,

@@ -15,21 +15,55 @@ export function movedBy(spec: ServiceSpec): string[] {
   return Object.values(spec.lookups ?? {}).map(({ service }) => service);
 }
 
-/** The first of the spec's edges from which a path leads back to it. */
-export function edgeOfCycle(
-  spec: ServiceSpec,
+/** Gives the first of a service's edges from which a path leads back to it. */
+export type CycleFinder = (name: string) => string | undefined;
+
+/** It follows each edge once, however many services it is asked about. */
+export function cycleFinder(
   edgesOf: (spec: ServiceSpec) => readonly string[],
   specOf: SpecByName,
-): string | undefined {
-  const seen = new Set<string>();
-  return edgesOf(spec).find((first) => {
-    const open = [first];
-    for (let name = open.pop(); name !== undefined; name = open.pop()) {
-      if (name === spec.name) return true;
-      const next = seen.has(name) ? undefined : specOf(name);
-      seen.add(name);
-      if (next !== undefined) open.push(...edgesOf(next));
+): CycleFinder {
+  const edgesFrom = (name: string): readonly string[] => {
+    const spec = specOf(name);
+    return spec === undefined ? [] : edgesOf(spec);
+  };
+  const components = new Map<string, string>();
+  return (name) => {
+    if (!components.has(name)) addComponents(components, name, edgesFrom);
+    return edgesFrom(name).find((next) => components.get(next) === components.get(name));
+  };
+}
+
+/**
+ * Tarjan's algorithm, without recursion. It maps each name that `start` leads to onto one member of its strongly connected
+ * component.
+ */
+function addComponents(
+  components: Map<string, string>,
+  start: string,
+  edgesFrom: (name: string) => readonly string[],
+): void {
+  const unassigned: string[] = [];
+  const positions = new Map<string, number>();
+  const trail: { name: string; edges: string[]; lowest: number }[] = [];
+  const enter = (name: string): void => {
+    positions.set(name, unassigned.length);
+    trail.push({ name, edges: [...edgesFrom(name)], lowest: unassigned.length });
+    unassigned.push(name);
+  };
+  enter(start);
+  for (let step = trail.at(-1); step !== undefined; step = trail.at(-1)) {
+    const next = step.edges.pop();
+    if (next === undefined) {
+      trail.pop();
+      const parent = trail.at(-1);
+      if (parent !== undefined) parent.lowest = Math.min(parent.lowest, step.lowest);
+      if (step.lowest === positions.get(step.name))
+        for (const member of unassigned.splice(step.lowest)) components.set(member, step.name);
+    } else if (!components.has(next)) {
+      const position = positions.get(next);
+      if (position === undefined) enter(next);
+      else step.lowest = Math.min(step.lowest, position);
     }
-    return false;
-  });
+  }
 }

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { planApply } from '../../lib/orchestrator/api/apply.js';
+import { parseSpec } from '../../lib/spec/index.js';
+import { ModelCluster } from './support/model-cluster.js';
+
+/** How often a dry run reads the key, on average for each spec. */
+function readsPerSpec(inputs: readonly object[], key: string): number {
+  let reads = 0;
+  const specs = inputs.map((input) => {
+    const spec = parseSpec({ command: 'run', ...input });
+    const value: unknown = Reflect.get(spec, key);
+    const get = (): unknown => {
+      reads++;
+      return value;
+    };
+    return { spec: Object.defineProperty(spec, key, { get }) };
+  });
+  new ModelCluster(1, 1).call((situation) => {
+    assert.equal(planApply(situation, { specs, remove: [], prune: false, manager: '' }).length, specs.length);
+    return [];
+  });
+  return reads / specs.length;
+}
+
+describe('the work of an apply for each spec', () => {
+  it('is the same for 100 and for 1,000 services with 16 lookups', () => {
+    const names = Array.from({ length: 1000 }, (_, i) => `s${i}`);
+    const services = names.map((name, i) => {
+      const targets = names.slice(Math.max(0, i - 16), i);
+      return { name, ports: ['http'], lookups: Object.fromEntries(targets.map((one) => [one, one])) };
+    });
+    const [few, many] = [readsPerSpec(services.slice(0, 100), 'lookups'), readsPerSpec(services, 'lookups')];
+    assert.ok(many < few * 1.1, `${few} and ${many} reads`);
+  });
+});
