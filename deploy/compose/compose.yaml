@@ -1,5 +1,5 @@
 ---
-# Three masters. docs/guides/install.md#packages-for-servers has the commands.
+# Three masters. deploy/README.md#run-masters-in-containers has the commands.
 name: tepui
 
 x-master: &master
