@@ -20,7 +20,10 @@ export interface Piping {
 /** The caller closes them after the spawn. */
 export interface OutputFiles {
   readonly written: number[];
-  /** Reading ends for the task to inherit. While it holds them, no write raises SIGPIPE. */
+  /**
+   * Reading ends for the task to inherit. While it holds them, no write raises SIGPIPE. One descriptor for both ends would not do:
+   * older versions of `tail -f` take a readable stdout for a broken pipe.
+   */
   readonly spare: number[];
 }
 
