@@ -240,6 +240,11 @@ describe('a move of a stateful instance', function () {
     const from = await where();
     const plain = await cluster.succeeds(`agents drain ${from} --detach`);
     assert.match(plain.err, /data of db 0, 100 MB\) stays on the agent.*--move-volumes/s);
+    assert.match(plain.err, /only instance keeps running by default, and the drain waits/);
+    await eventually(
+      async () => (await cluster.succeeds('explain db')).out.includes('it is the only instance'),
+      PATIENCE_MS,
+    );
     const { out } = await cluster.succeeds(`agents drain ${from} --move-volumes`);
     assert.match(out, /db 0: is on agent a\d now.*is drained\n$/s);
     await assertIntactOn(otherThan(from));

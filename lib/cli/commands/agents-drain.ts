@@ -36,7 +36,7 @@ export function addDrainVerbs(agents: Command, run: Run): void {
     )
     .option(
       '--move-volumes',
-      'move stateful instances with their volumes to other agents, instead of stopping them',
+      'move stateful instances with their volumes to other agents',
     )
     .option('--mark-gone', 'remove the agent for good once it is empty')
     .option('--yes', `with --mark-gone: ${YES_HELP}`)

@@ -126,6 +126,8 @@ export async function warnOfVolumes(
   for (const volume of left) io.err(`warning: volume ${describeVolume(volume)} stays on the agent\n`);
   if (left.some(({ ordinal, inUse }) => ordinal !== undefined && inUse))
     io.err(
-      'tepui: stateful instances are stopped within their disruption budgets, and then wait for `tepui agents reactivate`; --move-volumes moves them instead\n',
+      'tepui: stateful instances stop as far as maxUnavailable allows, and start again after `tepui agents reactivate`. ' +
+        "A service's only instance keeps running by default, and the drain waits for it. " +
+        'With --deadline, all instances stop at that time; --move-volumes moves them to other agents instead.\n',
     );
 }
