@@ -70,7 +70,7 @@ export function withAssignments(settings: Settings, assignments: readonly string
   for (const assignment of assignments) {
     const [, key, text] = /^([A-Za-z][^=]*)=(.*)$/s.exec(assignment) ?? [];
     if (key === undefined || key.includes('__proto__'))
-      throw new TepuiError('USAGE', '--set takes KEY=VALUE, such as backup.dir=/var/backups/tepui');
+      throw new TepuiError('USAGE', '--set takes KEY=VALUE, such as backup.dir=/var/lib/tepui/backups');
     const names = key.split('.');
     let section = result;
     for (const name of names.slice(0, -1))
