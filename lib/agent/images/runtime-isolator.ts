@@ -87,6 +87,7 @@ export class RuntimeIsolator implements Isolator {
       throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
     const env = environmentOf(record.imageEnv, order.env, record.hostVariables);
     const process = { ...record.process, args: [order.file, ...order.argv.slice(1)], env };
+    // With runc 1.1.5, this process may start with the hard `nofile` limit as its soft limit.
     return asRoot(order, execCommand(bundle, record, processJson(process, order.rlimits)));
   }
 

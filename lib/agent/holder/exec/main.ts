@@ -9,7 +9,10 @@ import { SETUP_VARIABLE, VARIABLE_PREFIX, type Setup } from './command.js';
 import { bindAll } from './mounts.js';
 import { step } from './step.js';
 
-/** Does what a C program would do between fork and exec, then replaces itself with the command. */
+/**
+ * Does what a C program would do between fork and exec, then replaces itself with the command. This adds about 50 ms of CPU
+ * time to a start.
+ */
 
 const SIG_DFL = 0;
 const CLONE_NEWUTS = 0x0400_0000;

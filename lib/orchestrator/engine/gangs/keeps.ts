@@ -71,6 +71,7 @@ export function outranks(claimant: Claimant, keep: Keep): boolean {
       : priorityAmongRoles(claimant) - priorityAmongRoles(keep.request);
   if (lead > 0) return true;
   if (keep.preempts && lead < 0) return false;
+  // A run that has waited longer than the gang keeps its turn, unless priority or fair share puts it behind.
   const isOlder = (claimant.queuedMs ?? Infinity) < keep.queuedMs;
   if (claimant.role !== role)
     return claimant.isService || claimant.isOwed || ((isOlder || keep.isNew) && !claimant.isBehind(role));
