@@ -1,5 +1,6 @@
 /** Local files that travel with a spec, as one archive. */
 import { z } from 'zod';
+import { ARCHIVE_LIMITS } from '../base/index.js';
 
 /** Where the archive's entries are in the sandbox. */
 export const BUNDLE_DIRECTORY = 'bundle';
@@ -12,11 +13,15 @@ export const bundle = z
     sha256: z
       .string()
       .regex(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits')
-      .describe('The digest of the archive before compression. Instances are replaced when it changes.'),
+      .describe(
+        'The digest of the archive before compression. Agents check it, and instances are replaced when it changes.',
+      ),
     data: z
       .base64()
       .max((MAX_BUNDLE_BYTES / 3) * 4)
-      .describe(`A tar archive of the directory \`${BUNDLE_DIRECTORY}\`, compressed with gzip, in base64.`),
+      .describe(
+        `A tar archive of the directory \`${BUNDLE_DIRECTORY}\`, compressed with gzip, in base64. It holds at most ${ARCHIVE_LIMITS.bundle.entries} entries and ${ARCHIVE_LIMITS.bundle.bytes / 2 ** 20} MiB.`,
+      ),
   })
   .optional()
   .describe(

@@ -4,6 +4,7 @@
 /** .ci/run runs these too. Together they should take no more than ten minutes. */
 const SAMPLE = [
   'agent/confined-races',
+  'agent/fetcher/packed',
   'auth/routes',
   'auth/teams',
   'contracts/storage-state',

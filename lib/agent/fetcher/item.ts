@@ -12,9 +12,18 @@ type Location =
 /** `sha256` is what the content must hash to, in hexadecimal. */
 export type Source = Location & { readonly sha256?: string };
 
+/** A tar archive as the CLI packs it. `sha256` is its digest before compression. */
+export interface PackedArchive {
+  readonly kind: 'bundle' | 'upload';
+  readonly sha256?: string | undefined;
+}
+
 /** `tar` may be compressed; a `gzip` file holds a single file. */
 export type Archive =
-  { readonly kind: 'tar' } | { readonly kind: 'zip' } | { readonly kind: 'gzip'; readonly output: string };
+  | PackedArchive
+  | { readonly kind: 'tar' }
+  | { readonly kind: 'zip' }
+  | { readonly kind: 'gzip'; readonly output: string };
 
 /** A URI of a command, validated. */
 export interface Item {
@@ -58,7 +67,8 @@ export function itemOf(uri: Uri): Item {
     // Mesos unpacks a cached file by the name in its URI.
     const archive = archiveOf(path.basename(output)) ?? (cache ? archiveOf(basename) : null);
     const extract = !executable && uri.extract !== false;
-    return { label, source, output, executable, cache, archive: extract ? archive : null };
+    const unpacked = extract && archive !== null ? (packedArchive(source, value, output) ?? archive) : null;
+    return { label, source, output, executable, cache, archive: unpacked };
   } catch (error) {
     throw fetchError(label, error);
   }
@@ -106,6 +116,13 @@ function outputOf(file: string): string {
     throw new Error(`output_file ${JSON.stringify(file)} is not the name of a file`);
   }
   return path.normalize(file);
+}
+
+/** Masters of 0.2.0 send a bundle without its digest. */
+function packedArchive(source: Source, value: string, output: string): PackedArchive | null {
+  if (source.kind === 'upload') return { kind: 'upload' };
+  if (source.kind !== 'data' || output !== 'bundle.tar.gz') return null;
+  return { kind: 'bundle', sha256: /^data:;tar-sha256=([\da-f]{64});/.exec(value)?.[1] };
 }
 
 function archiveOf(name: string): Archive | null {

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import fs from 'node:fs';
 import path from 'node:path';
-import { TepuiError } from '../../base/index.js';
+import { ARCHIVE_LIMITS, TepuiError } from '../../base/index.js';
 import { packEntries, type Entry } from '../../spec/archive/index.js';
 import { UPLOAD_DIRECTORY, UPLOAD_LIMITS } from '../../wire/index.js';
 import { printable } from '../table.js';
@@ -10,7 +10,7 @@ import { IgnoreRules, OWN_IGNORE_FILE } from './ignore-rules.js';
 
 const MIB = 2 ** 20;
 /** Before compression. */
-const LIMITS = { entries: 20_000, bytes: 128 * MIB } as const;
+const LIMITS = ARCHIVE_LIMITS.upload;
 const LARGEST_SHOWN = 5;
 const REMEDY = `List what the command does not need in ${OWN_IGNORE_FILE}, and keep data in an image, a volume or shared storage`;
 

@@ -225,7 +225,13 @@ function processOf(
     executable,
   }));
   const bundled = bundle
-    ? [{ value: `data:;base64,${bundle.data}`, output_file: `${BUNDLE_DIRECTORY}.tar.gz`, extract: true }]
+    ? [
+        {
+          value: `data:;tar-sha256=${bundle.sha256};base64,${bundle.data}`,
+          output_file: `${BUNDLE_DIRECTORY}.tar.gz`,
+          extract: true,
+        },
+      ]
     : [];
   return {
     ...programOf(one),

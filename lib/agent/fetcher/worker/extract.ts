@@ -6,6 +6,7 @@ import { Parser, type ReadEntry } from 'tar';
 import yauzl from 'yauzl';
 import { messageOf, type Archive } from '../item.js';
 import { MEGABYTE, type FetcherLimits } from '../limits.js';
+import { checkPacked } from './check-packed.js';
 import { decompress, gunzip } from './decompress.js';
 import { quoted, type SandboxWriter } from './sandbox-writer.js';
 
@@ -29,9 +30,10 @@ const LONGEST_LINK_TARGET = 4096;
 
 export async function extract(fd: number, archive: Archive, extraction: Extraction): Promise<void> {
   try {
-    if (archive.kind === 'tar') await extractTar(fd, extraction);
+    if (archive.kind === 'bundle' || archive.kind === 'upload') await checkPacked(fd, archive);
+    if (archive.kind === 'gzip') await extractGzip(fd, archive.output, extraction);
     else if (archive.kind === 'zip') await extractZip(fd, extraction);
-    else await extractGzip(fd, archive.output, extraction);
+    else await extractTar(fd, extraction);
   } catch (cause) {
     throw new Error(`cannot extract the archive: ${messageOf(cause)}`, { cause });
   }

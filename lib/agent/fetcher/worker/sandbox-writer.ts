@@ -83,7 +83,7 @@ export class SandboxWriter {
 const LONGEST_PATH = 4096;
 
 /** As in tar and Mesos, an absolute name is taken as relative to the sandbox. */
-function partsOf(name: string): string[] {
+export function partsOf(name: string): string[] {
   if (name.length > LONGEST_PATH)
     throw new Error(`${quoted(name)} is longer than ${LONGEST_PATH} characters`);
   const parts = name.split('/').filter((part) => part !== '' && part !== '.');

@@ -1,11 +1,11 @@
 /** Reads a local file or directory into the entries of a bundle. */
 import { posix } from 'node:path';
-import { TepuiError } from '../../../../base/index.js';
+import { ARCHIVE_LIMITS, TepuiError } from '../../../../base/index.js';
 import type { ProjectFiles } from '../../load/index.js';
 import type { Entry } from '../../../archive/index.js';
 
 /** For all files of one service, before compression. */
-const LIMITS = { entries: 2000, bytes: 16 * 2 ** 20 } as const;
+const LIMITS = ARCHIVE_LIMITS.bundle;
 
 export const TOO_LARGE_REMEDY =
   'Put the files into the image and remove the bind, or write the absolute path of a directory that the agents have';
