@@ -9,11 +9,12 @@ export type {
   Authorizer,
   Credentials,
 } from './module-types.js';
-export { Permissions, RULE_KEYS, type Rule } from './rules.js';
+export { Permissions, RULE_KEYS, mixesImagesAndHost, type Rule } from './rules.js';
+export { rootInImagesHint } from './hints.js';
 export { describeTarget, type Target } from './target.js';
 export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js';
 export { checkPrincipalName, describeFault, policyFault } from './validate.js';
 export { matches } from './patterns.js';
 export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } from './mesos-acls.js';
-export { checkLaunch, commonGrant, isLimited, type LaunchGrant } from './launch.js';
+export { checkLaunch, combinedGrant, commonGrant, isLimited, type LaunchGrant } from './launch.js';
 export { countsAsRoot, userFault, writtenUid } from './unix-users.js';

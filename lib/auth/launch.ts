@@ -7,6 +7,8 @@ export interface LaunchRights {
   /** Empty means that the agent or the image chooses, which counts as root. */
   readonly user: string;
   readonly privileged: boolean;
+  /** See `Target.imageOnly`. */
+  readonly imageOnly: boolean;
   /** The names of the secrets that it refers to. */
   readonly secrets: readonly string[];
 }
@@ -15,14 +17,21 @@ export interface LaunchRights {
 export interface LaunchGrant {
   readonly root: boolean;
   readonly privileged: boolean;
+  /** The users of the launch that only `rootInImages` allows, if there are any. Nothing may run as them on the host. */
+  readonly imageUsers?: readonly string[];
 }
 
 const FULL_GRANT: LaunchGrant = { root: true, privileged: true };
 
 /** Throws unless the caller may run such code. */
-export function checkLaunch(access: Access, { role, user, privileged, secrets }: LaunchRights): LaunchGrant {
-  access.check('task.launch', { role, user, privileged });
+export function checkLaunch(
+  access: Access,
+  { role, user, privileged, imageOnly, secrets }: LaunchRights,
+): LaunchGrant {
+  access.check('task.launch', { role, user, privileged, imageOnly });
   for (const secret of secrets) access.check('secret.use', { secret });
+  if (imageOnly && !access.allows('task.launch', { role, user, privileged }))
+    return { root: false, privileged: false, imageUsers: [user] };
   return {
     root: countsAsRoot(user) || access.allows('task.launch', { role, user: 'root', privileged }),
     privileged: privileged || access.allows('task.launch', { role, user, privileged: true }),
@@ -31,7 +40,21 @@ export function checkLaunch(access: Access, { role, user, privileged, secrets }:
 
 /** What both allow. An absent grant restricts nothing. */
 export function commonGrant(a: LaunchGrant = FULL_GRANT, b: LaunchGrant = FULL_GRANT): LaunchGrant {
-  return { root: a.root && b.root, privileged: a.privileged && b.privileged };
+  return { root: a.root && b.root, privileged: a.privileged && b.privileged, ...allImageUsers([a, b]) };
+}
+
+/** One grant for all containers of a spec. */
+export function combinedGrant(grants: readonly LaunchGrant[]): LaunchGrant {
+  return {
+    root: grants.some((grant) => grant.root),
+    privileged: grants.some((grant) => grant.privileged),
+    ...allImageUsers(grants),
+  };
+}
+
+function allImageUsers(grants: readonly LaunchGrant[]): Pick<LaunchGrant, 'imageUsers'> {
+  const imageUsers = [...new Set(grants.flatMap((grant) => grant.imageUsers ?? []))];
+  return imageUsers.length === 0 ? {} : { imageUsers };
 }
 
 /** Whether a task must stay within the rights of its user. */

@@ -20,6 +20,8 @@ export interface Rule {
   /** Each covers the znodes below it too. */
   readonly paths?: readonly string[];
   readonly privileged?: boolean;
+  /** Whatever `users` says, a target that is `imageOnly` may have any user. */
+  readonly rootInImages?: boolean;
 }
 
 export const RULE_KEYS = {
@@ -76,6 +78,17 @@ export function restrictedKinds(rule: Rule): TargetKind[] {
   return KINDS.filter((kind) => (rule[RULE_KEYS[kind]]?.length ?? 0) > 0);
 }
 
+/** `users: ['-*']` leaves a rule with `rootInImages` no user of the host. */
+export function allowsOnlyImages({ rootInImages, users = [] }: Rule): boolean {
+  return rootInImages === true && users.length === 1 && users[0] === '-*';
+}
+
+/** A process on the host can pass root in a container a descriptor of the host's files, so the two rights together lead to root. */
+export function mixesImagesAndHost(rules: readonly Rule[]): boolean {
+  const running = rules.filter((rule) => actionsOf(rule).some((action) => RUNS_CODE.includes(action)));
+  return running.some((rule) => rule.rootInImages === true) && !running.every(allowsOnlyImages);
+}
+
 /** The actions that a name, pattern or set stands for. */
 export function actionsNamed(text: string): readonly Action[] {
   if (isAction(text)) return [text];
@@ -128,11 +141,14 @@ export class Permissions {
   }
 
   private covers(rule: Rule, action: Action, target: Target, role: string | undefined): boolean {
-    if (RUNS_CODE.includes(action)) {
+    const allowsAnyUser =
+      rule.rootInImages === true && target.imageOnly === true && target.privileged !== true;
+    if (RUNS_CODE.includes(action) && !allowsAnyUser) {
       if (rule.privileged !== true && target.privileged === true) return false;
       if ((rule.users?.length ?? 0) === 0 && countsAsRoot(target.user ?? '')) return false;
     }
     return targetKindsOf(action).every((kind) => {
+      if (kind === 'user' && allowsAnyUser) return true;
       const list = rule[RULE_KEYS[kind]];
       if (list === undefined || list.length === 0 || (list.includes('*') && !list.some(isException)))
         return true;

@@ -19,6 +19,11 @@ export interface Target {
   readonly path?: string;
   /** A container that can reach beyond its user's rights: privileged, or with added capabilities or host paths. */
   readonly privileged?: boolean;
+  /**
+   * Whether `rootInImages` applies. A launch must be an unprivileged container with an image that fetches no file of the host.
+   * A task must have been launched under that right.
+   */
+  readonly imageOnly?: boolean;
   /** The id of a task, agent, token or the like, for messages and the audit log. No rule looks at it. */
   readonly id?: string;
 }

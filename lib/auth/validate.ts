@@ -2,7 +2,7 @@ import { TepuiError } from '../base/index.js';
 import { isAction, targetKindsOf } from './actions.js';
 import { isException } from './patterns.js';
 import { BUILT_IN_POLICIES, type Policy } from './policies.js';
-import { RULE_KEYS, actionsNamed, actionsOf, restrictedKinds, type Rule } from './rules.js';
+import { RULE_KEYS, actionsNamed, actionsOf, allowsOnlyImages, restrictedKinds, type Rule } from './rules.js';
 
 const POLICY_NAME = /^[A-Za-z0-9][\w.@-]{0,99}$/;
 /** No colon: Basic credentials cannot carry it, and it marks the names that certificates and issuers give. */
@@ -48,6 +48,7 @@ export function checkPrincipalName(name: string): void {
 
 function ruleFault(at: PolicyFault['path'], rule: Rule): PolicyFault | null {
   for (const key of ['actions', ...Object.values(RULE_KEYS)] as const) {
+    if (key === 'users' && allowsOnlyImages(rule)) continue;
     const found = listFault([...at, key], rule[key]);
     if (found !== null) return found;
   }

@@ -171,6 +171,8 @@ export type {
 } from './services/agent-questions.js';
 export {
   decodeTaskSpec,
+  IMAGE_ONLY_LAUNCH,
+  PROTOCOL_OF_ROOT_IN_IMAGES,
   findAuthorizedLaunch,
   withAuthorizedLaunch,
   type AuthorizedLaunch,
@@ -203,6 +205,7 @@ export {
   type RestartReport,
 } from './mesos/restart-labels.js';
 export { earlyExitStatus } from './mesos/early-exit-status.js';
+export { isHostFileUri } from './mesos/host-file-uri.js';
 export { UPLOAD_DIRECTORY, UPLOAD_ID, UPLOAD_LIMITS, hasUpload, uploadUri } from './mesos/upload-uri.js';
 export { PROTOCOL_OF_WORKING_DIRS, WORKING_DIR_LABEL, findWorkingDir } from './mesos/working-dir-label.js';
 export type { NamesQuestion } from './services/agent-questions.js';

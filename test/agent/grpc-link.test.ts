@@ -119,7 +119,7 @@ describe('stream of an agent over gRPC', () => {
       incarnation,
       knownRevision,
       tasks,
-      protocol: 2,
+      protocol: 3,
       enforced: [],
       release: '',
       moreResources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '80', end: '81' }] } }],

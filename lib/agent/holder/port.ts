@@ -65,6 +65,8 @@ export interface SpawnOrder extends TaskRef, Command {
   readonly groups?: readonly number[];
   /** Whoever launched it may have neither root nor privileges. Isolators read this; the supervisor does not. */
   readonly limited?: boolean;
+  /** Only `rootInImages` allows its user, so nothing may run as that user on the host. The supervisor does not read this. */
+  readonly imageOnly?: boolean;
   /** Sets Linux's no_new_privs, so that setuid bits and file capabilities have no effect. */
   readonly noNewPrivs?: boolean;
   /** Of the sandbox and the output files, if that is not `uid` and `gid`: a wrapper may have to run as root. */

@@ -8,6 +8,7 @@ import {
   type mesos,
 } from '../../wire/index.js';
 import type { ImageHealthcheck } from '../checks/image-check.js';
+import { protectsHardLinks } from '../confined/read.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
@@ -66,6 +67,11 @@ export class ImageIsolator implements Isolator {
     const spec = containerSpecOf(info);
     const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
     this.refuseEarly(spec);
+    // A user of the host could otherwise link any file of root's into the sandbox.
+    if (order.imageOnly === true && !protectsHardLinks())
+      throw new Error(
+        "rootInImages needs the sysctl fs.protected_hardlinks; set it to 1 on the agent's host",
+      );
     // The masters have authorized that user, with the groups that it has on the host.
     if (command.user !== undefined && (spec.imageUser ?? spec.extraGroups) !== undefined)
       throw new Error('the parameters user and group-add do not go with command.user');

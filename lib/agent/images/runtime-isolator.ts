@@ -116,7 +116,12 @@ export class RuntimeIsolator implements Isolator {
         ...binds.map(({ target }) => target),
         ...spec.tmpfs.map((one) => one.path),
       ]),
-      process: ociProcess(program, order, capabilitiesOf(spec, order.uid ?? 0), spec.privileged),
+      process: ociProcess(
+        program,
+        order,
+        capabilitiesOf(spec, order, isOnHostNetwork(order, spec)),
+        spec.privileged,
+      ),
       imageEnv,
       hostVariables: ofHost,
     };
@@ -156,7 +161,8 @@ export class RuntimeIsolator implements Isolator {
       spec: { ...spec, shmMb: shmMbOf(spec, limitOf(container, 'mem'), order) },
       hooks,
       process,
-      capabilities: capabilitiesOf(spec, order.uid ?? 0),
+      capabilities: capabilitiesOf(spec, order, onHost),
+      refusesSetId: order.imageOnly === true,
       hostname,
       binds: [
         ...nameMounts(bundle),

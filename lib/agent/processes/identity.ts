@@ -17,7 +17,7 @@ export function identityFor(
   commandUser: string | undefined,
   { frameworkUser, authorized }: Subject,
 ): UnixUser | Unrunnable | undefined {
-  const withoutRoot = authorized?.grant.root === false;
+  const withoutRoot = authorized?.grant.root === false && authorized.imageOnly !== true;
   // As in Mesos: what a framework did not ask to run as root does not, only because its agent does.
   const name = commandUser ?? (platform.switchesUsers ? frameworkUser : undefined);
   if (name === undefined)

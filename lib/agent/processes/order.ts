@@ -89,6 +89,8 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
   const { command, sandbox, workingDir } = program;
   const problem = commandProblem(command);
   if (problem !== undefined) return { problem };
+  const imageOnly = program.subject.authorized?.imageOnly === true;
+  if (imageOnly && !command.inImage) return { problem: 'only rootInImages allows it, but it has no image' };
   const { platform, shutdownGraceMs } = context;
   const user = identityFor(platform, command.user, program.subject);
   if (user !== undefined && 'problem' in user) return user;
@@ -105,6 +107,7 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
     ...(user === undefined ? {} : { uid: user.uid, gid: user.gid }),
     ...(user === undefined || !platform.switchesUsers ? {} : { groups: user.groups }),
     ...(limited ? { limited } : {}),
+    ...(imageOnly ? { imageOnly } : {}),
     ...(limited && !context.allowNewPrivileges && process.platform === 'linux' ? { noNewPrivs: true } : {}),
     ...(command.uris === undefined && !command.inImage && !program.held ? {} : { uris: command.uris ?? [] }),
   };

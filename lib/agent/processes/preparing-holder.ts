@@ -4,6 +4,7 @@ import type { Containers } from '../isolation/containers.js';
 import { refOf, taskKey, type TaskRef } from '../types.js';
 import type { StartOrder } from './order.js';
 import type { Sandboxes } from './sandboxes.js';
+import { fetchUnprivileged } from './unprivileged-fetch.js';
 
 interface Preparation {
   readonly name: TaskRef;
@@ -109,7 +110,9 @@ export class PreparingHolder implements Holder {
     const preparation = this.preparing.get(taskKey(order))!;
     const onOver = (): void => void (preparation.fetching = false);
     preparation.fetching = uris !== undefined;
-    if (uris !== undefined) await this.fetcher.fetch({ uris, sandbox, user, signal, onTimeout: onOver });
+    const request = { uris, sandbox, user, signal, onTimeout: onOver };
+    if (order.imageOnly === true) await fetchUnprivileged(this.fetcher, request);
+    else if (uris !== undefined) await this.fetcher.fetch(request);
     onOver();
     return this.containers.prepare(order, signal);
   }

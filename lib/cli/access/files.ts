@@ -41,6 +41,7 @@ const POLICY = z.strictObject({
       secrets: list,
       paths: list,
       privileged: z.boolean().optional(),
+      rootInImages: z.boolean().optional(),
     }),
   ),
 });

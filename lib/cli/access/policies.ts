@@ -1,5 +1,12 @@
 import type { Command } from 'commander';
-import { ACTIONS, ACTION_NAMES, RULE_KEYS, importMesosAcls, targetKindsOf } from '../../auth/index.js';
+import {
+  ACTIONS,
+  ACTION_NAMES,
+  RULE_KEYS,
+  importMesosAcls,
+  mixesImagesAndHost,
+  targetKindsOf,
+} from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { authService } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
@@ -85,6 +92,10 @@ async function showPolicy(context: Context, name: string): Promise<number> {
 async function applyFile(context: Context<ApplyFlags>): Promise<number> {
   const policies = (await import('./files.js')).readPolicies(context.flags.file);
   const { index } = await withOperator(context, (operator) => operator.invoke(putPolicies, { policies }));
+  for (const { name } of policies.filter(({ rules }) => mixesImagesAndHost(rules)))
+    context.io.err(
+      `warning: policy ${name} allows both rootInImages and commands on the host, which together can reach root's files. For a team that you do not trust, write \`users: ['-*']\` beside rootInImages\n`,
+    );
   const names = policies.map(({ name }) => name);
   context.print({ index, names }, () => names.map((name) => `applied policy ${name}\n`).join(''));
   return EXIT.done;

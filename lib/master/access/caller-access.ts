@@ -1,6 +1,7 @@
 import {
   ACTIONS,
   describeTarget,
+  rootInImagesHint,
   type Access,
   type Action,
   type Permissions,
@@ -120,10 +121,10 @@ export class CallerAccess implements Access {
     }
     const described = target === undefined ? '' : describeTarget(target);
     const on = described !== '' ? ` for ${described}` : target === undefined ? '' : ' without restrictions';
-    return (
-      this.lapse() ??
-      new TepuiError('PERMISSION_DENIED', `${this.principal.name} has no policy that allows ${action}${on}`)
-    );
+    const permissions = this.current();
+    const hint = permissions && target && rootInImagesHint(permissions, action, target);
+    const message = `${this.principal.name} has no policy that allows ${action}${on}`;
+    return this.lapse() ?? new TepuiError('PERMISSION_DENIED', hint ? `${message}; ${hint}` : message);
   }
 }
 

@@ -1,5 +1,11 @@
 // What Mesos's messages ask for, in the terms of policies. It must agree with what agents do.
-import { addsCapabilities, hasImage, type AuthorizedLaunch, type mesos } from '../../wire/index.js';
+import {
+  addsCapabilities,
+  hasImage,
+  isHostFileUri,
+  type AuthorizedLaunch,
+  type mesos,
+} from '../../wire/index.js';
 
 /** A task or an executor. */
 export interface Process {
@@ -8,15 +14,27 @@ export interface Process {
   readonly executor?: Process;
 }
 
-export type Rights = Pick<AuthorizedLaunch, 'user' | 'privileged'>;
+export type Rights = Pick<AuthorizedLaunch, 'user' | 'privileged' | 'imageOnly'>;
 
 export function rightsOf(process: Process, frameworkUser: string): Rights {
   return { user: userOf(process, frameworkUser), privileged: isPrivileged(process) };
 }
 
+/** Whether `rootInImages` can allow its launch. */
+export function staysInImage(process: Process): boolean {
+  const { command, container } = startedProcess(process);
+  const readsHost = (command?.uris ?? []).some(({ value }) => isHostFileUri(value));
+  return hasImage(container) && !isPrivileged(process) && !readsHost;
+}
+
+/** For the task of a custom executor, the agent starts only that executor. */
+function startedProcess(process: Process): Process {
+  return process.command === undefined ? (process.executor ?? process) : process;
+}
+
 /** Empty if the agent or the image chooses. */
 function userOf(process: Process, frameworkUser: string): string {
-  const { command, container } = process.command === undefined ? (process.executor ?? process) : process;
+  const { command, container } = startedProcess(process);
   return command?.user ?? (hasImage(container) ? '' : frameworkUser);
 }
 

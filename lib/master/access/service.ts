@@ -8,6 +8,9 @@ import { addToken, deletePolicy, mintToken, putPolicies, revokeTokens, tokensToR
 import { customPolicies, storedTokens } from './records.js';
 import { whoAmI } from './who-am-i.js';
 
+/** A master below it would ignore `rootInImages`, and the limits of the specs that were applied under it. */
+const LEVEL_OF_ROOT_IN_IMAGES = 14;
+
 /** The gRPC service `Auth`. */
 export function authHandlers(authority: Authority, replica: Replica, clock: Clock): Handlers<AuthMethods> {
   const nowMs = (): number => Math.floor(clock.wallMs());
@@ -50,7 +53,11 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
     },
     putPolicies: async ({ policies }, { access }) => {
       checkWrite(access, 'policy.write', policies.map(({ name }) => name).join(' '));
-      return { index: await updateRecords(replica, (machine) => putPolicies(machine, policies)) };
+      const index = await updateRecords(replica, (machine) => {
+        checkRulesKnown(replica, policies);
+        return putPolicies(machine, policies);
+      });
+      return { index };
     },
     listPolicies: async () => {
       const machine = await currentState(replica);
@@ -65,6 +72,15 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
       return { index: await updateRecords(replica, (machine) => deletePolicy(machine, name, nowMs())) };
     },
   };
+}
+
+function checkRulesKnown(replica: Replica, policies: readonly Policy[]): void {
+  const policy = policies.find(({ rules }) => rules.some((rule) => rule.rootInImages === true));
+  if (policy === undefined || replica.allKnow(LEVEL_OF_ROOT_IN_IMAGES)) return;
+  throw new TepuiError(
+    'UNSUPPORTED',
+    `policy ${JSON.stringify(policy.name.slice(0, 100))}: rootInImages needs command level ${LEVEL_OF_ROOT_IN_IMAGES} on every master; upgrade the masters, or remove the key`,
+  );
 }
 
 /** The encoder takes an absent field for its default. */

@@ -3,7 +3,7 @@ import { countsAsRoot, type Access, type Action, type Target } from '../../auth/
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../base/index.js';
 import { currentState, type Replica } from '../../replica/index.js';
 import type { ExecutorView, FrameworkView, Machine, TaskView } from '../../state/index.js';
-import { decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../wire/index.js';
+import { IMAGE_ONLY_LAUNCH, decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../wire/index.js';
 import { checkInRoles } from './framework-roles.js';
 import { rightsOf, type Rights } from './launch-rights.js';
 
@@ -48,7 +48,7 @@ export function executorTarget(machine: Machine, executor: ExecutorView): Target
       frameworkUser,
     ),
     // A pod's own process runs as the agent's user, whatever its framework's is.
-    ...(isPod(executor) && { user: '' }),
+    ...(isPod(executor) ? { user: '' } : findAuthorizedLaunch(executor.spec)?.imageOnly && IMAGE_ONLY_LAUNCH),
   }));
 }
 
@@ -130,6 +130,9 @@ function processTarget(
     },
     get privileged() {
       return rights().privileged;
+    },
+    get imageOnly() {
+      return rights().imageOnly === true;
     },
   };
 }

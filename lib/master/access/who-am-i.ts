@@ -38,7 +38,11 @@ export function whoAmI(
   };
 }
 
-function targetOf(machine: Machine, { roles, framework_id, task_id, ...rest }: api.AccessTarget): Target {
+function targetOf(
+  machine: Machine,
+  { roles, framework_id, task_id, image_only, ...kinds }: api.AccessTarget,
+): Target {
+  const rest = { ...kinds, imageOnly: image_only };
   if (framework_id === undefined) return roles.length === 0 ? rest : { ...rest, role: roles };
   const frameworkId = framework_id as FrameworkId;
   if (task_id !== '') {

@@ -1,8 +1,16 @@
 // What a scheduler's principal may do. Checked on the master that has the connection, before anything is sent to the leader.
 import { checkLaunch, commonGrant, countsAsRoot, userFault, type Access } from '../../auth/index.js';
 import { TepuiError, type FrameworkId } from '../../base/index.js';
-import type { AcceptOperation, FrameworkFacts, FrameworkView, Machine } from '../../state/index.js';
+import type {
+  AcceptOperation,
+  AcceptTask,
+  FrameworkFacts,
+  FrameworkView,
+  Machine,
+} from '../../state/index.js';
 import {
+  IMAGE_ONLY_LAUNCH,
+  PROTOCOL_OF_ROOT_IN_IMAGES,
   secretNamesOf,
   withAuthorizedLaunch,
   type AuthorizedLaunch,
@@ -11,7 +19,7 @@ import {
 } from '../../wire/index.js';
 import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
 import { checkInRoles } from '../access/framework-roles.js';
-import { rightsOf } from '../access/launch-rights.js';
+import { rightsOf, staysInImage } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
 import type { Step } from './step.js';
 
@@ -79,11 +87,21 @@ export function authorizeStep(
     step.kind === 'task'
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
-  const tasks = operation.tasks.map((task, i) => ({
-    ...task,
-    spec: withAuthorizedLaunch(task.spec, authorizeTask(access, framework, infos[i]!)),
-  }));
+  const tasks = operation.tasks.map((task, i) =>
+    recordLaunch(task, authorizeTask(access, framework, infos[i]!), step.kind !== 'task'),
+  );
   return { type: operation.type, tasks };
+}
+
+function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean): AcceptTask {
+  const spec = withAuthorizedLaunch(task.spec, launch);
+  if (launch.imageOnly !== true) return { ...task, spec };
+  // A task joins only an executor with the same spec, so this keeps it out of one that was launched with more rights.
+  const executor =
+    task.executor === null || inPod
+      ? task.executor
+      : { ...task.executor, spec: withAuthorizedLaunch(task.executor.spec, launch) };
+  return { ...task, spec, executor, protocol: PROTOCOL_OF_ROOT_IN_IMAGES };
 }
 
 /** Only the leader knows the role of an offer, so a launch must be allowed in every role of the framework. */
@@ -95,14 +113,18 @@ function authorizeTask(
   const { user, privileged } = rightsOf(task, framework?.user ?? '');
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `user: ${fault}`);
+  const imageOnly = staysInImage(task);
   const own = checkLaunch(access, {
     role: framework?.roles ?? [],
     user,
     privileged,
+    imageOnly,
     secrets: secretNamesOf(task),
   });
   const grant = commonGrant(own, task.grant);
-  if ((countsAsRoot(user) && !grant.root) || (privileged && !grant.privileged))
+  const needsImage = grant.imageUsers?.includes(user) === true;
+  if (needsImage && imageOnly) return IMAGE_ONLY_LAUNCH;
+  if (needsImage || (countsAsRoot(user) && !grant.root) || (privileged && !grant.privileged))
     throw new TepuiError(
       'PERMISSION_DENIED',
       'whoever applied the spec may not run it as root or with privileges',

@@ -1,6 +1,13 @@
-import { checkLaunch, commonGrant, userFault, type Access, type LaunchGrant } from '../../auth/index.js';
+import {
+  checkLaunch,
+  combinedGrant,
+  commonGrant,
+  userFault,
+  type Access,
+  type LaunchGrant,
+} from '../../auth/index.js';
 import { DEFAULT_CAPABILITIES, TepuiError, parseCapability } from '../../base/index.js';
-import { secretName } from '../../wire/index.js';
+import { isHostFileUri, secretName } from '../../wire/index.js';
 import type { SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
@@ -21,23 +28,28 @@ export function checkRun(access: Access, spec: Spec): SpecGrant | undefined {
   for (const { secret } of certificateSecrets(spec))
     access.check('secret.use', { secret: secretName(secret) });
   const grants = containersOf(spec).map((container) => checkContainer(access, spec, container));
-  const root = grants.some((grant) => grant.root);
-  const privileged = grants.some((grant) => grant.privileged);
-  return root && privileged ? undefined : { root, privileged, principal: access.principal.name };
+  const grant = combinedGrant(grants);
+  const isFull = grant.root && grant.privileged && grant.imageUsers === undefined;
+  return isFull ? undefined : { ...grant, principal: access.principal.name };
 }
 
-function checkContainer(access: Access, { kind, name, role }: Spec, container: ContainerSpec): LaunchGrant {
-  const { user = '', privileged, capabilities, capAdd, mounts, secrets, secretFiles = {} } = container;
+function checkContainer(access: Access, spec: Spec, container: ContainerSpec): LaunchGrant {
+  const { kind, name, role } = spec;
+  const { user = '', image, uris, capabilities, capAdd, mounts, secrets, secretFiles = {} } = container;
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: user: ${fault}`);
+  const privileged =
+    container.privileged ||
+    capabilities !== undefined ||
+    capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
+    mounts.some(({ source }) => source.startsWith('/'));
+  // A shared volume starts no process, so it needs no user of the host either.
+  const runsOnHost = image === undefined && !(spec.kind === 'service' && spec.shared);
   return checkLaunch(access, {
     role,
     user,
-    privileged:
-      privileged ||
-      capabilities !== undefined ||
-      capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
-      mounts.some(({ source }) => source.startsWith('/')),
+    privileged,
+    imageOnly: !runsOnHost && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
     secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one)),
   });
 }

@@ -30,7 +30,7 @@ export class Launcher {
   /** The next attempt at one index of a run. */
   want(run: Run, index: number, failures: number): Want {
     return {
-      request: this.request(),
+      request: this.request(run),
       isRetry: failures > 0,
       queuedMs: run.startedMs === null ? (run.openedMs ?? run.dueMs) : undefined,
       grant: (grant) => {
@@ -48,10 +48,13 @@ export class Launcher {
     };
   }
 
-  request(): Want['request'] {
+  request(run: Run): Want['request'] {
     const { borrowed, located } = this;
     const agentId = borrowed !== null && 'agentId' in borrowed ? borrowed.agentId : located?.agentId;
-    return { ...requestOf(this.job.spec), ...(agentId !== undefined && { agentId }) };
+    return {
+      ...requestOf(this.job.spec, commonGrant(this.job.grant, run.grant)),
+      ...(agentId !== undefined && { agentId }),
+    };
   }
 
   /** Returns the lookups. Throws if one of them, or a shared volume, is not available, which uses up no attempt. */

@@ -1,8 +1,10 @@
+import type { LaunchGrant } from '../../auth/index.js';
 import { add, scalars, type Resources } from '../../resources/index.js';
 import {
   CLUSTER_NETWORK,
   PROTOCOL_OF_DOCKER_OPTIONS,
   PROTOCOL_OF_REWRITES,
+  PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_WORKING_DIRS,
 } from '../../wire/index.js';
@@ -33,7 +35,7 @@ export function demandOf(spec: Spec): Resources {
 }
 
 /** What to ask the placer for. A fixed port that is named for both TCP and UDP is asked for once. */
-export function requestOf(spec: Spec): Want['request'] {
+export function requestOf(spec: Spec, allowed?: LaunchGrant): Want['request'] {
   const ports = spec.ports.map(({ hostPort = 0 }) => hostPort);
   const { cpus, memMb, scalars: others } = footprintOf(demandOf(spec));
   return {
@@ -52,13 +54,15 @@ export function requestOf(spec: Spec): Want['request'] {
     ),
     spread: spec.spread.map((field) => ({ field })),
     strategy: spec.packing,
-    ...agentNeeds(spec),
+    ...agentNeeds(spec, allowed),
     ...networkNeeds(spec),
   };
 }
 
 /** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
-export function agentNeeds(spec: Spec): Pick<Want['request'], 'needs'> {
+export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
+  if (allowed?.imageUsers !== undefined)
+    return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
   if (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.shared))
     return { needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' } };
   const { lookups, secrets } = onChangeOf(spec);

@@ -28,7 +28,7 @@ export function instanceWant(
     use.readOnly || rollout.count > 1 ? use : { ...use, lock: spec.name },
   );
   return {
-    request: { agentId: located?.agentId ?? agentId, ...requestOf(spec) },
+    request: { agentId: located?.agentId ?? agentId, ...requestOf(spec, version.grant) },
     hash: version.hash,
     grant: (grant) =>
       launchInstance(

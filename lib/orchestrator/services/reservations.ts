@@ -97,7 +97,7 @@ export function reserveWant(
     space,
   );
   if (missing.length + portless.length === 0) return null;
-  const asked = requestOf({ ...spec, ports: portless });
+  const asked = requestOf({ ...spec, ports: portless }, records.desired()?.grant);
   const { priority, preempt } = spec;
   const where = before === null ? asked : { role: before.role, agentId: before.agentId, priority, preempt };
   return {

@@ -219,7 +219,7 @@ function launchWant(rollout: Rollout, version: Version, slot: Slot, more: Partia
       priority: spec.priority,
       cpus: 0,
       memMb: 0,
-      ...agentNeeds(spec),
+      ...agentNeeds(spec, version.grant),
       ...networkNeeds(spec),
     },
     reserved: holding.all,

@@ -14,6 +14,8 @@ const EXECUTORS_PER_AGENT = 2_000;
 const FEEDBACKS_PER_FRAMEWORK = 2_000;
 /** From this protocol on, an agent tells two launches under one task id apart. */
 const PROTOCOL_OF_REUSED_IDS = 1;
+/** No task asks for it below command level 14. */
+const PROTOCOL_OF_ROOT_IN_IMAGES = 3;
 
 /** Decides the steps of one `accept` in order, each against what those before it left. It changes no state. */
 export class AcceptPlan {
@@ -144,7 +146,9 @@ export class AcceptPlan {
 
   private protocolFault({ taskId, protocol }: AcceptTask): Refusal | null {
     if (protocol <= this.agent.protocol) return null;
-    const message = `task ${taskId} uses a container, URIs, checks or an executor; upgrade agent ${this.agent.hostname} to run it`;
+    const feature =
+      protocol === PROTOCOL_OF_ROOT_IN_IMAGES ? 'rootInImages' : 'a container, URIs, checks or an executor';
+    const message = `task ${taskId} uses ${feature}; upgrade agent ${this.agent.hostname} to run it`;
     return { code: 'UNSUPPORTED', message };
   }
 

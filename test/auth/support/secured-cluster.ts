@@ -85,13 +85,14 @@ export class SecuredCluster extends LoopbackCluster {
     if (process.hasEnded) throw new Error(process.stderr);
   }
 
-  async startAgent(env: Record<string, string> = {}): Promise<void> {
+  async startAgent(env: Record<string, string> = {}, more: object = {}): Promise<void> {
     await this.relaunch(
       'agent',
       'a1',
       {
         masters: this.grpc,
         resources: { cpus: 8, mem: 4096, disk: 4096, ports: (await freePorts(30)).map(String) },
+        ...more,
       },
       env,
     );

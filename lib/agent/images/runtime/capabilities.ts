@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { DEFAULT_CAPABILITIES } from '../../../base/index.js';
 import type { ContainerSpec } from '../../../wire/index.js';
+import type { SpawnOrder } from '../../holder/port.js';
 import type { ContainerSettings } from '../settings.js';
 
 /** Names without `CAP_`. */
@@ -37,11 +38,22 @@ export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings
 }
 
 /** A user other than root has only the effective capabilities that were asked for. */
-export function capabilitiesOf(spec: ContainerSpec, uid: number): Capabilities {
-  const bounding = spec.privileged
+export function capabilitiesOf(
+  spec: ContainerSpec,
+  { uid = 0, imageOnly }: SpawnOrder,
+  onHostNetwork: boolean,
+): Capabilities {
+  const withheld = imageOnly === true ? reachingHost(onHostNetwork) : [];
+  const asked = spec.privileged
     ? ownCapabilities()
     : (spec.boundingCapabilities ?? spec.effectiveCapabilities ?? DEFAULT_CAPABILITIES);
+  const bounding = asked.filter((name) => !withheld.includes(name));
   return { bounding, effective: spec.effectiveCapabilities ?? (uid === 0 ? bounding : []) };
+}
+
+/** The default capabilities that leave privileges in the host's files, or take the host's ports below 1024. */
+function reachingHost(onHostNetwork: boolean): string[] {
+  return ['SETFCAP', 'FSETID', ...(onHostNetwork ? ['NET_BIND_SERVICE'] : [])];
 }
 
 function ownCapabilities(): string[] {

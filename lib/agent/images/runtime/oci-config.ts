@@ -22,6 +22,8 @@ export interface OciInput {
   readonly spec: ContainerSpec;
   readonly process: OciProcess;
   readonly capabilities: Capabilities;
+  /** Whether the container is kept from making set-user-id and set-group-id files. */
+  readonly refusesSetId: boolean;
   readonly hostname: string;
   /** No task can replace their sources. */
   readonly binds: readonly (Mount & { readonly noExec?: boolean })[];
@@ -42,7 +44,7 @@ const READ_ONLY = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sys
 
 export function ociProcess(
   command: Pick<OciProcess, 'args' | 'env' | 'cwd'>,
-  { uid = 0, gid = 0, groups = [], limited }: SpawnOrder,
+  { uid = 0, gid = 0, groups = [], limited, imageOnly }: SpawnOrder,
   capabilities: Capabilities,
   privileged: boolean,
 ): OciProcess {
@@ -53,7 +55,7 @@ export function ociProcess(
   return {
     ...command,
     // runc looks further groups up in the container's /etc/group, where a group named `1` may have the gid 0.
-    user: { uid, gid, additionalGids: limited === true ? [] : groups },
+    user: { uid, gid, additionalGids: limited === true && imageOnly !== true ? [] : groups },
     capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
     noNewPrivileges: !privileged,
   };
@@ -86,7 +88,9 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
       devices,
       resources: { devices: [{ allow: spec.privileged, access: 'rwm' }, ...(spec.privileged ? [] : rules)] },
       ...(spec.privileged ? {} : { maskedPaths: MASKED, readonlyPaths: READ_ONLY }),
-      ...(spec.privileged || spec.unconfined ? {} : { seccomp: seccompProfile(capabilities.bounding) }),
+      ...(spec.privileged || spec.unconfined
+        ? {}
+        : { seccomp: seccompProfile(capabilities.bounding, input.refusesSetId) }),
     },
   });
   return `{"process":${processJson(input.process, rlimits)},${rest.slice(1)}`;

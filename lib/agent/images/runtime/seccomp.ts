@@ -1,4 +1,5 @@
 import { constants } from 'node:os';
+import { SET_ID_RULES } from './set-id-rules.js';
 
 /**
  * The system calls that a container may make. Any other fails with EPERM. Left out are those that change the host
@@ -65,7 +66,7 @@ const SOCKET_FAMILIES = [1, 2, 10, 16, 17];
 const PERSONALITIES = [0, 0xffffffff];
 
 /** `linux.seccomp` of the OCI runtime specification, for the host's own architecture. */
-export function seccompProfile(capabilities: readonly string[]): object {
+export function seccompProfile(capabilities: readonly string[], refusesSetId: boolean): object {
   const lists = [
     ...Object.values(ALLOWED),
     ...capabilities.flatMap((name) => ALLOWED_BY_CAPABILITY[name] ?? []),
@@ -81,10 +82,15 @@ export function seccompProfile(capabilities: readonly string[]): object {
     // A filter cannot read the flags of clone3. After ENOSYS, the C library falls back to clone.
     { names: ['clone3'], action: 'SCMP_ACT_ERRNO', errnoRet: constants.errno.ENOSYS },
   ];
+  const narrowed = refusesSetId ? SET_ID_RULES : [];
+  const names = lists
+    .flatMap((list) => list.split(/\s+/))
+    .filter((name) => !narrowed.some((rule) => rule.names.includes(name)));
   return {
     defaultAction: 'SCMP_ACT_ERRNO',
     syscalls: [
-      { names: lists.flatMap((list) => list.split(/\s+/)), action },
+      { names, action },
+      ...narrowed,
       ...SOCKET_FAMILIES.map((value) => when('socket', { op: 'SCMP_CMP_EQ', value })),
       ...PERSONALITIES.map((value) => when('personality', { op: 'SCMP_CMP_EQ', value })),
       ...(capabilities.includes('SYS_ADMIN') ? [] : cloning),

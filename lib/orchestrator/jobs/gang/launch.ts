@@ -10,7 +10,7 @@ import type { GangRun, Member } from './state.js';
 
 /** The next attempt of a run, whose tasks are held until `releases` lets them start. */
 export function gangWant(launcher: Launcher, run: GangRun, gang: GangSpec): GangWant {
-  const request = launcher.request();
+  const request = launcher.request(run);
   const needs =
     (request.needs?.protocol ?? 0) > PROTOCOL_OF_BARRIERS
       ? request.needs!
