@@ -34,10 +34,7 @@ export function addDrainVerbs(agents: Command, run: Run): void {
       '--max-grace <duration>',
       "the longest time between SIGTERM and SIGKILL (default: each task's own)",
     )
-    .option(
-      '--move-volumes',
-      'move stateful instances with their volumes to other agents',
-    )
+    .option('--move-volumes', 'move stateful instances with their volumes to other agents')
     .option('--mark-gone', 'remove the agent for good once it is empty')
     .option('--yes', `with --mark-gone: ${YES_HELP}`)
     .option('--detach', 'return as soon as the drain has begun');
