@@ -80,3 +80,4 @@ export * from './text/index.js';
 export { findTrailer, withTrailer } from './trailer.js';
 export { Shares } from './shares.js';
 export { remembered } from './remembered.js';
+export { usualOwnerOf } from './usual-ports.js';

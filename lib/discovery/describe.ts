@@ -12,6 +12,7 @@ export function describeService(world: World, name: string): api.DiscoveredServi
   const current = declaredIn(world, records, spec);
   const { earlier, indexes } = earlierVersions(world, records, view, current);
   const network = networkOf(records, view);
+  const order = records.desired()?.claimOrder;
   const earlierRole = ([taskId = '']: readonly string[]): { role?: string } => {
     const role = world.task(taskId)?.role ?? spec.role;
     return role === spec.role ? {} : { role };
@@ -20,6 +21,7 @@ export function describeService(world: World, name: string): api.DiscoveredServi
     name,
     role: spec.role,
     ...(network && { network }),
+    ...(order && { claims: { order } }),
     ...current,
     created_ms: status.created_ms,
     instances: status.instances.map(

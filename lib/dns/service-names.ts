@@ -1,5 +1,5 @@
 import { serviceLabels } from '../spec/index.js';
-import type { api } from '../wire/index.js';
+import { CLAIM_IDS, type api } from '../wire/index.js';
 import { APP_NAME, marathonLabel } from './names.js';
 import type { Endpoint } from './zone.js';
 
@@ -10,12 +10,13 @@ type Choice = (ports: readonly Port[]) => readonly Port[];
 
 /** The names that one state of the catalogue gives: see docs/reference/discovery.md. */
 export class ServiceNames {
-  /** Each spelling of the services' names. Where two services share one, the older has it. */
+  /** Each spelling of the services' names. Where two services share one, the first to claim it has it. */
   private readonly dotted: ReadonlyMap<string, Service>;
   private readonly dashed: ReadonlyMap<string, Service>;
 
   constructor(services: Iterable<Service>) {
-    const newestFirst = [...services].sort((a, b) => b.created_ms - a.created_ms);
+    const orderOf = ({ claims }: Service): number => claims?.order[CLAIM_IDS.name] ?? 0;
+    const newestFirst = [...services].sort((a, b) => orderOf(b) - orderOf(a) || b.created_ms - a.created_ms);
     this.dotted = new Map(newestFirst.map((one) => [serviceLabels(one.name), one]));
     this.dashed = new Map(newestFirst.map((one) => [marathonLabel(one.name), one]));
   }

@@ -24,7 +24,7 @@ import {
 } from '../master/index.js';
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
-import { checkMayDestroy, storedWarnings } from '../orchestrator/index.js';
+import { checkMayDestroy, storedConflicts, storedWarnings } from '../orchestrator/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { COMMAND_LEVEL, DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '../storage/index.js';
@@ -276,6 +276,7 @@ class MasterProcess {
         ...(await storedWarnings(orchestrator.view, replica.machine, access)),
         ...(await protection.certificateWarnings(orchestrator.directory, access)),
       ],
+      claimConflicts: (access) => storedConflicts(replica, orchestrator.view.claims, access),
       schedule: () => this.schedule,
     });
     this.stops.push(this.observer.start());

@@ -24,6 +24,7 @@ type MasterParts = Pick<
   | 'duplicates'
   | 'missingKeys'
   | 'specWarnings'
+  | 'claimConflicts'
 > & {
   readonly schedule: () => BackupSchedule | null;
 };

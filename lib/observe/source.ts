@@ -30,4 +30,5 @@ export interface ObservedMaster extends MasterContext {
   readonly missingKeys: () => Promise<readonly string[]>;
   /** Of the stored services and jobs that the caller may read. */
   readonly specWarnings: (access: Access) => Promise<readonly api.SpecWarning[]>;
+  readonly claimConflicts: (access: Access) => Promise<readonly api.SpecWarning[]>;
 }

@@ -1,7 +1,7 @@
 /** Keeps work whose cost a caller chooses from stalling the event loop. A process has one loop, so all its listeners share these. */
 import { TaskThread, type ThreadLimits } from './thread.js';
 
-export { filterInSlices, inSlice, mapInSlices } from './slices.js';
+export { eachInSlices, filterInSlices, inSlice, mapInSlices } from './slices.js';
 export { serveTasks, type Task } from './task.js';
 
 const MIB = 1 << 20;

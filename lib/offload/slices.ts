@@ -33,6 +33,23 @@ export async function mapInSlices<Item, Result>(
   return results;
 }
 
+const ITEMS_PER_STEP = 100;
+
+/** Unlike `mapInSlices`, it counts the time that a generator takes, and suits steps of a few microseconds. */
+export async function eachInSlices<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
+  const iterator = items[Symbol.iterator]();
+  let isDone = false;
+  const step = (): boolean => {
+    for (let i = 0; i < ITEMS_PER_STEP; i++) {
+      const next = iterator.next();
+      if (next.done === true) return true;
+      visit(next.value);
+    }
+    return false;
+  };
+  while (!isDone) isDone = await inSlice(step);
+}
+
 export async function filterInSlices<Item>(
   items: readonly Item[],
   keeps: (item: Item) => boolean,

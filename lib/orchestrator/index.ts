@@ -1,11 +1,13 @@
 /** The built-in framework as the rest of a master uses it. */
 export { DIGEST_SPEC } from './api/digest.js';
-export { orchestratorHandlers, type ApiParts } from './api/handlers.js';
+export type { ApiParts } from './api/commit.js';
+export { orchestratorHandlers } from './api/handlers.js';
 export { checkSecretIsUnused } from './api/secret-users.js';
 export { readServices } from './api/service-views.js';
 export { numberStoredApps } from './api/stored-service-ports.js';
 export { uploadsInUse } from './api/upload-users.js';
 export { storedWarnings } from './api/warnings.js';
+export { storedConflicts } from './claims/conflicts.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export type { World } from './engine/world.js';
 export { OrchestratorHost } from './host/host.js';

@@ -37,12 +37,12 @@ const ATTEMPTS = 10;
 /** Commits the writes that `change` derives from the current state, and asks it again when a record changed meanwhile. */
 export async function updateRecords(
   replica: Replica,
-  change: (machine: Machine) => readonly RecordWrite[],
+  change: (machine: Machine) => readonly RecordWrite[] | Promise<readonly RecordWrite[]>,
   attempts: number = ATTEMPTS,
 ): Promise<number> {
   for (let attempt = 1; ; attempt++) {
     const machine = await currentState(replica);
-    const writes = change(machine);
+    const writes = await change(machine);
     if (writes.length === 0) return machine.revision;
     try {
       return await commit(replica, { kind: 'records-write', term: 0, writes });

@@ -220,3 +220,4 @@ export {
 export { BORROWED_VOLUME_LABEL, borrowedVolumeIds } from './mesos/borrowed-volumes.js';
 export { SHARED_VOLUME_SUFFIX, isSharedVolumeId } from './mesos/shared-volume-id.js';
 export { USED_VOLUME_LABEL, isUsedVolume } from './mesos/used-volumes.js';
+export { CLAIM_IDS, isDnsClaim, shortPath, type ClaimOrder } from './claim-ids.js';

@@ -14,7 +14,7 @@ describe("the load balancer's plan for HTTPS", () => {
     });
     assert.deepEqual(
       [plan.https!.claims.map(({ secret }) => secret), plan.conflicts],
-      [['a'], ['the certificate of new is not served for a.test: the older old has one']],
+      [['a'], ['the certificate of new is not served for a.test: old had one first']],
     );
   });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { listenerKey, planOf } from '../../lib/discovery/balancer/plan.js';
+import { listenerKey } from '../../lib/discovery/balancer/ownership.js';
+import { planOf } from '../../lib/discovery/balancer/plan.js';
 import { instance, onAddress, routed, service, withManyHosts } from './samples.js';
 
 describe("the load balancer's plan", () => {

@@ -1,12 +1,14 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { usualOwnerOf } from '../../base/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import type { Certificates } from './certificates.js';
 import { SERVER_OPTIONS, renderConfig, serverName, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
-import { listenerKey, mayListenOn, planOf, type Plan } from './plan.js';
+import { listenerKey, mayListenOn } from './ownership.js';
+import { planOf, type Plan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
 
 export interface BalancerOptions {
@@ -32,6 +34,8 @@ export class Balancer {
   private pems: ReadonlyMap<string, string> = new Map();
   /** Servers that get no new requests, and are deleted once their last connection has ended. */
   private readonly leaving: Set<string> = new Set();
+  /** Ports of SSH or Tepui that were found in use on this host. */
+  private readonly yielded: Set<number> = new Set();
 
   constructor(options: BalancerOptions) {
     this.options = options;
@@ -98,11 +102,20 @@ export class Balancer {
       // A port that moves to another address is closed first, and can be tried at the next call.
       const why = heldPorts.has(port)
         ? 'it has that port on another address'
-        : await listenFault(address ?? host, port);
+        : await this.portFault(address ?? host, port);
       const where = address === undefined ? `port ${port}` : `port ${port} of ${address}`;
       if (why !== null) obstacles.set(key, `the load balancer cannot listen on ${where} (${why})`);
     }
     return obstacles;
+  }
+
+  /** A port of SSH or Tepui stays with its owner while that restarts. */
+  private async portFault(host: string, port: number): Promise<string | null> {
+    const fault = this.yielded.has(port) ? IN_USE : await listenFault(host, port);
+    const owner = usualOwnerOf(port);
+    if (fault !== IN_USE || owner === undefined) return fault;
+    this.yielded.add(port);
+    return `it belongs to ${owner} on this host; if that has changed, restart the load balancer`;
   }
 
   /** False if HAProxy did not take a change. */
@@ -150,8 +163,9 @@ function listenersOf({ frontends, https }: Plan): Listener[] {
   return [...frontends, ...(https === undefined ? [] : [{ port: https.port }])];
 }
 
+const IN_USE = 'another program has it';
 const LISTEN_FAULTS: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'another program has it',
+  EADDRINUSE: IN_USE,
   EACCES: 'that needs root or CAP_NET_BIND_SERVICE',
   EADDRNOTAVAIL: 'this host does not have that address',
 };

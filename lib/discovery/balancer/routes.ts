@@ -16,6 +16,8 @@ export interface Route extends Match {
   readonly portName: string;
   /** The load balancer's port. */
   readonly port: number;
+  /** The route names no port, and gets the shared one. */
+  readonly isShared: boolean;
   /** The only address on which that port is open. */
   readonly address: string | undefined;
   readonly mode: 'http' | 'tcp';
@@ -55,6 +57,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
         version,
         portName,
         port,
+        isShared: lb.port === 0,
         address: addresses.get(port),
         mode,
         host,
@@ -87,4 +90,13 @@ export function bySpecificity(a: Match, b: Match): number {
 /** An exact name goes before every wildcard, and a longer wildcard before a shorter one. */
 function hostRank(host: string): number {
   return host === '' || host.startsWith('*') ? host.length : 1000;
+}
+
+/** `web:http`, or `web:www.http` while versions differ in the port that serves a route. */
+export function backendName(
+  service: api.DiscoveredService,
+  portNames: readonly (string | undefined)[],
+): string {
+  const names = new Set(portNames).size === 1 ? portNames.slice(0, 1) : portNames;
+  return `${service.name.replaceAll('/', '_')}:${names.map((name) => name ?? '_').join('.')}`;
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { TepuiError, type AgentId } from '../../base/index.js';
-import { CATALOGUE_CHANGE, type api } from '../../wire/index.js';
+import { CATALOGUE_CHANGE, isDnsClaim, type api } from '../../wire/index.js';
 import type { ServiceDirectory } from '../directory.js';
 import type { NetworkTasks } from './network-tasks.js';
 
@@ -127,6 +127,7 @@ function entryOf(services: Service[], tasks: api.NetworkTask[]): Entry {
  */
 function neededByAgents(service: Service): Service {
   const { name, role, network, created_ms, ports, earlier, instances, vacancies } = service;
+  const order = Object.entries(service.claims?.order ?? {}).filter(([id]) => isDnsClaim(id));
   const bare = (all: Service['ports']): api.DiscoveredServiceEarlier => ({
     labels: {},
     ports: all.map(({ name, protocol, lb, address_lb }) => ({
@@ -140,6 +141,7 @@ function neededByAgents(service: Service): Service {
     name,
     role: network === undefined ? '' : role,
     ...(network && { network }),
+    ...(order.length > 0 && { claims: { order: Object.fromEntries(order) } }),
     created_ms,
     ...bare(ports),
     earlier: earlier.map((one) => bare(one.ports)),

@@ -24,7 +24,7 @@ import { missingKeyFindings } from './restores.js';
 import type { ObservedMaster } from '../source.js';
 import { observedServices } from '../services.js';
 import { serviceFindings } from './services.js';
-import { specFindings } from './specs.js';
+import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
 
 /** The newest events in which loops and flapping are looked for. */
@@ -47,6 +47,7 @@ export async function examine(
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
   const warnings = await source.specWarnings(access);
+  const conflicts = await source.claimConflicts(access);
   const services = await observedServices(source, access);
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
@@ -71,6 +72,7 @@ export async function examine(
     ...crashLoopFindings(machine, events, nowMs).filter(
       ({ subject_kind: kind, subject }) => kind !== 'service' || !diagnosed.has(subject),
     ),
+    ...claimFindings(conflicts),
     ...specFindings(warnings),
     ...distinct(masters.flatMap(({ report }) => report?.findings ?? [])),
   ];

@@ -23,3 +23,12 @@ export function specFindings(warnings: readonly api.SpecWarning[]): Finding[] {
     };
   });
 }
+
+export function claimFindings(conflicts: readonly api.SpecWarning[]): Finding[] {
+  return specFindings(conflicts).map((one) => ({
+    ...one,
+    code: 'claim-conflict',
+    summary: `The ${one.subject_kind} ${one.subject} uses a route, port or name that has another owner`,
+    remedy: 'Decide who should have each one, and apply a corrected spec for the other.',
+  }));
+}

@@ -1,15 +1,11 @@
-import { randomUUID } from 'node:crypto';
-import { TepuiError, type Clock, type Timers } from '../../base/index.js';
-import { askSilentAgents, quotaOf } from '../../master/index.js';
-import { hasSecret } from '../../master/secrets/index.js';
-import { currentState, updateRecords, type Replica } from '../../replica/index.js';
+import { TepuiError } from '../../base/index.js';
+import { askSilentAgents } from '../../master/index.js';
+import { currentState } from '../../replica/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import type { OrchestratorMethods, api } from '../../wire/index.js';
 import type { Desired, Write } from '../engine/core.js';
-import { NAMESPACE, encodeRecord, ownerOf, type Owner } from '../engine/records.js';
-import { agentFacts } from '../host/facts.js';
-import type { OrchestratorView } from '../host/view.js';
+import { ownerOf, type Owner } from '../engine/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { refusalsOf, serviceView, versionVerdicts, waitingOf } from '../services/view.js';
 import type { Spec } from '../../spec/index.js';
@@ -23,30 +19,19 @@ import {
   scaleWrites,
   undoWrites,
 } from './changes.js';
+import { commitWrites, type ApiParts } from './commit.js';
 import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
-import { mastersBelowIn } from './levels.js';
 import { keptFor, keptNotes } from './queue.js';
-import { withTargets } from './references.js';
 import { RecentApplies } from './repeats.js';
 import { findService } from './rights.js';
-import { SERVICE_PORT_LEVEL, lacksServicePorts, withServicePorts } from './service-ports.js';
 import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
-import { serviceNetwork, withVirtualNumbers } from './virtual-numbers.js';
+import { serviceNetwork } from './virtual-numbers.js';
 import { refuseWarnings, toWarning, warningFinder } from './warnings.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
-/** Calls that add a dependency on one service conflict with each other, and one of them wins each round. */
-const ATTEMPTS = 200;
-
-export interface ApiParts {
-  readonly replica: Replica;
-  readonly view: OrchestratorView;
-  readonly clock: Clock;
-  readonly timers: Timers;
-}
 
 export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMethods> {
   const { replica, view } = parts;
@@ -77,9 +62,8 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       return { services: planned.services, warnings: planned.warnings, index };
     };
   const recent = new RecentApplies();
-  const portTakers = { last: Promise.resolve() };
   return {
-    apply: (request, caller) => apply(parts, recent, portTakers, caller, request),
+    apply: (request, caller) => apply(parts, recent, caller, request),
     deleteService: change(deleteWrites),
     scaleService: change(scaleWrites),
     stopServices: switching(planStop),
@@ -173,78 +157,31 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
   };
 }
 
-/** Commits what `writesOf` derives from the current state, and asks it again if one of those records changed meanwhile. */
-export function commitWrites(
-  { replica, view, clock }: ApiParts,
-  { access, isGone }: Caller,
-  writesOf: (situation: Situation) => readonly Write[],
-): Promise<number> {
-  const change: Parameters<typeof updateRecords>[1] = (machine) => {
-    // The client may have repeated the call at another master and gone on, and this one would undo its later changes.
-    if (isGone?.() === true) throw new TepuiError('DEADLINE', 'the client left before its change was made');
-    const world = view.world();
-    // The view knows no agents before the first service or job exists.
-    const agents =
-      world.owners().length > 0
-        ? world.agents()
-        : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
-    const nowMs = clock.wallMs();
-    const changeId = randomUUID();
-    const stamped = (key: string, value: object): object =>
-      !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
-        ? { ...value, changeId }
-        : value;
-    const writes = writesOf({
-      world,
-      agents,
-      access,
-      nowMs,
-      mastersBelow: mastersBelowIn(replica),
-      hasSecret: (name) => hasSecret(machine, name),
-      quotaLimit: (role, resource) => quotaOf(machine, role)?.limits.get(resource),
-    });
-    const numbered = withVirtualNumbers(machine, world, withTargets(world, writes));
-    const ported = replica.allKnow(SERVICE_PORT_LEVEL)
-      ? withServicePorts(machine, world, numbered.writes)
-      : { writes: numbered.writes, guard: [] };
-    const own = ported.writes.map(({ key, value }) => ({
-      namespace: NAMESPACE,
-      key,
-      expectedVersion: world.record(key)?.version ?? 0,
-      value: value && encodeRecord(stamped(key, value)),
-    }));
-    return [...own, ...numbered.cursor, ...ported.guard];
-  };
-  return updateRecords(replica, change, ATTEMPTS);
-}
-
 async function apply(
   parts: ApiParts,
   recent: RecentApplies,
-  portTakers: { last: Promise<unknown> },
   caller: Caller,
   request: api.ApplyRequest,
 ): Promise<api.ApplyReply> {
   const application = await readApplication(parts.view, caller, request);
   let planned: Planned[] = [];
   let warnings: api.SpecWarning[] = [];
-  const commit = (): Promise<number> =>
-    commitWrites(parts, caller, (situation) => {
-      planned = planApply(situation, application);
-      const find = warningFinder(situation);
-      warnings = [
-        ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
-        ...application.specs.flatMap(({ spec }) => find(spec)),
-      ];
+  const plan = (situation: Situation): Write[] => {
+    planned = planApply(situation, application);
+    const find = warningFinder(situation);
+    warnings = [
+      ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
+      ...application.specs.flatMap(({ spec }) => find(spec)),
+    ];
+    return planned.flatMap(({ writes }) => writes);
+  };
+  const index = await commitWrites(parts, caller, plan, {
+    dryRun: request.dry_run,
+    review(ofClaims) {
+      warnings = [...warnings, ...ofClaims];
       if (request.strict) refuseWarnings(warnings);
-      return request.dry_run ? [] : planned.flatMap(({ writes }) => writes);
-    });
-  // Applies that need new service ports would all conflict, so on one master they take turns.
-  const world = parts.view.world();
-  const takesPorts = !request.dry_run && application.specs.some(({ spec }) => lacksServicePorts(world, spec));
-  const committed = takesPorts ? portTakers.last.then(commit) : commit();
-  if (takesPorts) portTakers.last = committed.catch(() => {});
-  const index = await committed;
+    },
+  });
   const changes = recent.report(
     request.dry_run ? '' : (request.request_id ?? ''),
     planned.map(({ change }) => change),

@@ -1,4 +1,4 @@
-// What specs say of each other: `dependsOn`, `parents`, their names, and routes of the load balancer.
+// What specs say of each other: `dependsOn` and `parents`.
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
 import { JOB_PREFIX, findCycle, prerequisitesOf, requiredJobs, type Spec } from '../../spec/index.js';
@@ -7,9 +7,8 @@ import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js
 import type { World } from '../engine/world.js';
 import { dependenciesOf } from '../jobs/dependencies.js';
 import { followedParent, type JobIdentity } from '../jobs/records.js';
-import { checkNames } from './name-rights.js';
+import { ServiceRecords } from '../services/records.js';
 import { mayWrite } from './rights.js';
-import { checkRoutes } from './route-rights.js';
 
 const KINDS: readonly Kind[] = ['service', 'job'];
 
@@ -29,20 +28,8 @@ export function referenceFaults(proposal: Proposal): string[] {
     const all = specsAfter(proposal, kind);
     const given = [...proposal.given.values()].filter((spec) => spec.kind === kind);
     for (const spec of given) checkPrerequisites(proposal, spec, all);
-    if (kind === 'service') {
-      const storedOf = ({ name }: Spec) => standing(proposal.world, ownerOf(kind, name))?.spec;
-      checkRoutes(
-        proposal.access,
-        given.map((spec) => [spec, storedOf(spec)]),
-        all.values(),
-      );
-      checkNames(
-        proposal.world,
-        proposal.access,
-        given.filter((spec) => storedOf(spec) === undefined),
-        all.values(),
-      );
-    }
+    for (const { name } of kind === 'service' ? given : [])
+      if (standing(proposal.world, ownerOf(kind, name)) === null) checkKeptVolumes(proposal, name);
     return graphFaults(proposal, all, new Set(touched.map((owner) => splitOwner(owner).name)));
   });
 }
@@ -118,6 +105,16 @@ function specsAfter({ world, given, removed }: Proposal, kind: Kind): Map<string
     if (spec !== undefined) all.set(spec.name, spec);
   }
   return all;
+}
+
+/** The owner of kept volumes could not apply its service again while another team uses the name. */
+function checkKeptVolumes({ world, access }: Proposal, name: string): void {
+  const slots = new ServiceRecords(world, name).slots();
+  if (slots.every(({ role }) => access.allows('service.write', { role, name }))) return;
+  throw new TepuiError(
+    'PERMISSION_DENIED',
+    `service ${name}: name: another team's removed service keeps its volumes under it; choose another name`,
+  );
 }
 
 function checkPrerequisites(

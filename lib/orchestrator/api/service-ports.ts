@@ -12,6 +12,7 @@ import {
   type Spec,
 } from '../../spec/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
+import { claimingVersions } from '../claims/lifetime.js';
 import type { Write } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -57,7 +58,7 @@ const namedPorts = remembered((spec: ServiceSpec): number[] => {
   ].filter((port): port is number => port !== undefined && isInRange(port));
 }, named);
 
-/** Reads labels ahead of planning, which compares the ports and routes of the given specs with those of all services in one turn. */
+/** Reads labels ahead of planning, which compares the ports of the given specs with those of all services in one turn. */
 export async function prepareLabels(world: World, given: readonly Spec[]): Promise<void> {
   const services = given.filter((spec) => spec.kind === 'service');
   const stored = services.some(({ ports }) => ports.length > 0)
@@ -190,8 +191,10 @@ class Ledger {
   constructor(world: World, writes: readonly Write[]) {
     for (const desired of [...storedServices(world), ...writes.flatMap((one) => serviceIn(one) ?? [])]) {
       const { name, ports } = desired.spec;
+      const earlier = desired.version === 1 ? [] : claimingVersions(new ServiceRecords(world, name));
+      const claimed = [...heldPorts(desired), ...earlier.flatMap(({ spec }) => namedPorts(spec))];
       // A load balancer may run on the agents.
-      for (const port of [...heldPorts(desired), ...ports.flatMap(({ hostPort }) => hostPort ?? [])])
+      for (const port of [...claimed, ...ports.flatMap(({ hostPort }) => hostPort ?? [])])
         this.holders.set(port, this.holders.has(port) && !this.isOnlyOf(port, name) ? null : name);
     }
   }

@@ -1,12 +1,14 @@
 import type { Timers } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
 import type { Machine, StateEvent } from '../../state/index.js';
+import { ClaimTable } from '../claims/table.js';
 import type { Owner } from '../engine/records.js';
 import { Mirror, type World } from '../engine/world.js';
 import { Feed, SLICE, concernsOrchestrator, isInUse } from './feed.js';
 
 /** The services and jobs as this master knows them. It needs no leader, and does nothing while there are none. */
 export class OrchestratorView {
+  readonly claims: ClaimTable = new ClaimTable(() => this.world());
   private readonly replica: Replica;
   private readonly timers: Timers;
   private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
@@ -65,7 +67,10 @@ export class OrchestratorView {
   private reset(): void {
     const { machine } = this.replica;
     this.machine = machine;
-    for (const owner of this.mirror.owners()) this.unreported.add(owner);
+    for (const owner of this.mirror.owners()) {
+      this.unreported.add(owner);
+      this.claims.changed(owner, false);
+    }
     this.mirror = new Mirror();
     this.revisions.clear();
     this.latest = machine.revision;
@@ -79,6 +84,7 @@ export class OrchestratorView {
     const { machine } = this.replica;
     for (const owner of this.mirror.apply(this.feed.take(machine, limit)).owners) {
       this.unreported.add(owner);
+      this.claims.changed(owner, this.mirror.record(owner) !== null);
       this.latest = machine.revision;
       if (this.mirror.record(owner) === null) this.revisions.delete(owner);
       else this.revisions.set(owner, machine.revision);

@@ -5,7 +5,7 @@ import { currentState } from '../../replica/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { inSlice, mapInSlices } from '../../offload/index.js';
 import type { JobsMethods } from '../../wire/index.js';
-import { commitWrites, type ApiParts } from '../api/handlers.js';
+import { commitWrites, type ApiParts } from '../api/commit.js';
 import { keptNotes, listQueue } from '../api/queue.js';
 import { checkRun } from '../api/rights.js';
 import type { Desired } from '../engine/core.js';

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { keepingReleases } from '../claims/lifetime.js';
 import type { Step } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { mayStillWrite, stopDisplaced } from '../sharing/instances.js';
@@ -79,7 +80,7 @@ export function stepService(name: string, world: World, nowMs: number): Step {
   releaseUnused(pass, spec.shared ? 1 : spec.stateful ? rollout.count : 0);
   const { deliveries, signalled } = stepSignals(rollout);
   const status = {
-    ...advance(rollout),
+    ...keepingReleases(pass.records, advance(rollout)),
     signalled,
     backoff: retries.finish(),
     volumeWaits,

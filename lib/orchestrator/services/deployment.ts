@@ -1,4 +1,5 @@
 // A deployment from its start to its end: promotion, the deadline and the rollback.
+import { rollbackTarget } from '../claims/lifetime.js';
 import { takesTasks } from '../engine/world.js';
 import { sharedSlot } from '../sharing/lookup.js';
 import { awaitsReplacement, placesAtStart, placesNow } from './absent.js';
@@ -15,7 +16,7 @@ import {
   type Status,
 } from './records.js';
 import type { Rollout } from './rollout.js';
-import { goodVersions, verdictsOf, withVerdict } from './verdicts.js';
+import { verdictsOf, withVerdict } from './verdicts.js';
 import { CANCELLED, isCancelled, revertedTo, versionWrites } from './versions.js';
 import { beginWatch, stepWatch } from './watch.js';
 
@@ -181,7 +182,7 @@ function failedWith(status: Status, message: string, nowMs: number): Status {
 /** Goes back from a version that failed, as soon as there is one that ran well. */
 function rolledBack({ pass, desired }: Rollout, status: Status): Status {
   if (!desired.spec.update.autoRollback || status.verdicts?.[desired.hash] !== 'failed') return status;
-  const [good] = goodVersions(pass.records, status);
+  const good = rollbackTarget(pass.records, status);
   if (good === undefined) return status;
   const rollback = { of: desired.version, reason: status.deployment.message };
   pass.write(

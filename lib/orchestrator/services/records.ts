@@ -5,6 +5,7 @@ import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
 import type { Share } from '../sharing/share.js';
 import type { AssignedPorts, Endpoint, ServiceSpec } from '../../spec/index.js';
+import type { ClaimOrder } from '../../wire/index.js';
 
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {
@@ -27,6 +28,7 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly virtualNumber?: number;
   /** The service ports that the masters assigned, also to the ports of earlier versions. */
   readonly servicePorts?: AssignedPorts | undefined;
+  readonly claimOrder?: ClaimOrder | undefined;
   /** The id of a change whose deployment was cancelled. */
   readonly cancelled?: string;
   /** It runs no instance, whatever the spec says. */
@@ -230,6 +232,8 @@ export interface Status {
   readonly watch?: Watch | undefined;
   /** By hash. Read it with `verdictsOf`, since an earlier release wrote none. */
   readonly verdicts?: Readonly<Record<string, Verdict>>;
+  /** Earlier versions have given up their claims, whatever the verdicts say now. See `claims/lifetime.ts`. */
+  readonly releasedBelow?: number;
   /** By hash: the builds that its instances run. See `pins.ts`. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
   /** How often instances have failed since the current hash was applied. */

@@ -36,6 +36,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     ...(before?.stopped && before.deleted !== true && { stopped: before.stopped }),
     ...(before?.virtualNumber !== undefined && { virtualNumber: before.virtualNumber }),
     ...(before?.servicePorts && before.deleted !== true && { servicePorts: before.servicePorts }),
+    ...(before?.claimOrder && { claimOrder: before.claimOrder }),
     ...(rollback && { rollback }),
     ...(jobs && { jobs }),
     ...(readable && { readable }),

@@ -7,7 +7,7 @@ import { currentState } from '../../replica/index.js';
 import { agentName } from '../../state/index.js';
 import type { VolumesMethods, api } from '../../wire/index.js';
 import type { Situation } from '../api/apply.js';
-import { commitWrites } from '../api/handlers.js';
+import { commitWrites } from '../api/commit.js';
 import { findService } from '../api/rights.js';
 import type { World } from '../engine/world.js';
 import { isPastReturn, isUnderWay, moveKey, movesOf, type Move } from '../services/move-records.js';

@@ -31,4 +31,5 @@ export const FINDING_CODES = [
   'deployment-stuck',
   'offer-hoarding',
   'spec-warning',
+  'claim-conflict',
 ] as const;

@@ -7,51 +7,50 @@ import {
   withDefaultRoles,
   type Endpoint,
 } from '../../../dns/index.js';
+import { CLAIM_IDS } from '../../../wire/index.js';
 import type { Identity, Service } from './view.js';
 
+/** One name of a service. */
 interface Entry {
-  readonly role: string;
+  readonly name: string;
+  readonly service: Service;
+  /** Its claim's place in line. */
+  readonly place: number;
   readonly endpoints: readonly Endpoint[];
 }
 
 /** The names of the cluster network, such as `db` and `db.shop`, in one state of the catalogue. */
 export class ShortNames {
-  /** By the name from anywhere. Services come before instances, those before aliases, and older ones first. */
-  private readonly entries: Map<string, Entry[]> = new Map();
+  /** By the name from anywhere. Services come before instances, those before aliases, and earlier claims first. */
+  private readonly entries: ReadonlyMap<string, Entry[]>;
   /** By name. */
   private readonly networks: Map<string, ReadonlySet<string>>;
-  /** The services that have networks, by their names within their groups. Older ones first. */
-  private readonly neighbours: Map<string, Service[]> = new Map();
+  /** The services that have networks, by their names within their groups. Earlier claims first. */
+  private readonly neighbours: ReadonlyMap<string, Entry[]>;
 
   constructor(services: readonly Service[]) {
+    // Age settles only the conflicts that release 0.2.0 stored, whose claims have no place in line.
     const oldestFirst = services.toSorted((a, b) => a.createdMs - b.createdMs || (a.name < b.name ? -1 : 1));
-    for (const one of oldestFirst) this.add(serviceLabels(one.name), one, one.virtualAddress);
-    for (const one of oldestFirst) this.addInstances(one);
-    for (const one of oldestFirst)
-      for (const alias of one.aliases) this.add(inGroup(alias, groupOf(one.name)), one, one.virtualAddress);
+    const inLine = (entriesOf: (service: Service) => Entry[]): Entry[] =>
+      oldestFirst.flatMap(entriesOf).sort((a, b) => a.place - b.place);
+    this.entries = byName([ownEntries, instanceEntries, aliasEntries].flatMap(inLine));
     this.networks = new Map(services.map(({ name, networks }) => [name, networks]));
-    for (const one of oldestFirst) this.addNeighbour(one);
+    this.neighbours = byName(inLine(neighbourEntries));
   }
 
-  /** Null: the name is for the resolvers outside. Another role's service never takes a name that looks public. */
+  /**
+   * Null: the name is for the resolvers outside. No spelling of another role's name goes before one of the client's own role,
+   * and another role's service never takes a name that looks public.
+   */
   lookup(host: string, client: Identity | undefined): readonly Endpoint[] | null {
     // RFC 6761.
     if (/(^|\.)localhost$/.test(host)) return [{ host: '127.0.0.1' }];
     const group = groupOf(client?.name.replace(/^job:/, '').toLowerCase() ?? '');
     const roles = withDefaultRoles(client === undefined ? [] : [client.role]);
-    for (const name of [inGroup(host, group), host]) {
-      const entries = this.entries.get(name) ?? [];
-      const found =
-        entries.find(({ role }) => roles.includes(role)) ?? (looksPublic(host) ? undefined : entries[0]);
-      if (found !== undefined) return found.endpoints;
-    }
-    if (client === undefined) return null;
-    const candidates = (this.neighbours.get(host) ?? []).filter(({ role }) => roles.includes(role));
-    for (const network of this.networks.get(client.name) ?? []) {
-      const neighbour = candidates.find(({ networks }) => networks.has(network));
-      if (neighbour !== undefined) return [{ host: neighbour.virtualAddress }];
-    }
-    return null;
+    const isOwn = ({ service }: Entry): boolean => roles.includes(service.role);
+    const [near = [], far = []] = [inGroup(host, group), host].map((name) => this.entries.get(name));
+    const own = near.find(isOwn) ?? far.find(isOwn) ?? this.neighbour(host, client, isOwn);
+    return (own ?? (looksPublic(host) ? undefined : foreign(near[0], far[0], client)))?.endpoints ?? null;
   }
 
   /** For the long form, which cannot be mistaken for another name. */
@@ -59,25 +58,65 @@ export class ShortNames {
     return this.entries.get(host)?.[0]?.endpoints ?? null;
   }
 
-  private addNeighbour(service: Service): void {
-    if (service.networks.size === 0) return;
-    const hosts = [service.name.slice(service.name.lastIndexOf('/') + 1), ...service.aliases];
-    for (const key of hosts)
-      if (this.neighbours.get(key)?.push(service) === undefined) this.neighbours.set(key, [service]);
-  }
-
-  /** Peers need each other's addresses before they are ready. Between two runs the name exists, and has no address. */
-  private addInstances(service: Service): void {
-    const vacant = service.vacancies.map((ordinal) => ({ ordinal, address: '' }));
-    for (const { ordinal, address } of [...service.instances.toReversed(), ...vacant]) {
-      if (ordinal === undefined) continue;
-      this.add(instanceHostName(service.name, ordinal), service, address);
-      this.add(`${ordinal}.${serviceLabels(service.name)}`, service, address);
+  private neighbour(
+    host: string,
+    client: Identity | undefined,
+    isOwn: (entry: Entry) => boolean,
+  ): Entry | undefined {
+    const candidates = (this.neighbours.get(host) ?? []).filter(isOwn);
+    for (const network of this.networks.get(client?.name ?? '') ?? []) {
+      const found = candidates.find(({ service }) => service.networks.has(network));
+      if (found !== undefined) return found;
     }
+    return undefined;
   }
+}
 
-  private add(name: string, { role }: Service, host: string): void {
-    const entry = { role, endpoints: host === '' ? [] : [{ host }] };
-    if (this.entries.get(name)?.push(entry) === undefined) this.entries.set(name, [entry]);
-  }
+/** A name in the client's group goes first, unless it would hide a third role's earlier name that the client can reach. */
+function foreign(
+  near: Entry | undefined,
+  far: Entry | undefined,
+  client: Identity | undefined,
+): Entry | undefined {
+  if (near === undefined || far === undefined) return near ?? far;
+  const isReachable = far.service.roles?.includes(client?.role ?? '') !== false;
+  const isThirdRole = !withDefaultRoles([near.service.role]).includes(far.service.role);
+  return isReachable && isThirdRole && far.place < near.place ? far : near;
+}
+
+function byName(entries: readonly Entry[]): Map<string, Entry[]> {
+  const lists = new Map<string, Entry[]>();
+  for (const one of entries) if (lists.get(one.name)?.push(one) === undefined) lists.set(one.name, [one]);
+  return lists;
+}
+
+function entryOf(service: Service, claimId: string, name: string, host = service.virtualAddress): Entry {
+  return { name, service, place: service.claimOrder[claimId] ?? 0, endpoints: host === '' ? [] : [{ host }] };
+}
+
+function ownEntries(service: Service): Entry[] {
+  return [entryOf(service, CLAIM_IDS.virtual, serviceLabels(service.name))];
+}
+
+function aliasEntries(service: Service): Entry[] {
+  const group = groupOf(service.name);
+  return service.aliases.map((alias) => entryOf(service, CLAIM_IDS.alias(alias), inGroup(alias, group)));
+}
+
+/** Peers need each other's addresses before they are ready. Between two runs the name exists, and has no address. */
+function instanceEntries(service: Service): Entry[] {
+  const vacant = service.vacancies.map((ordinal) => ({ ordinal, address: '' }));
+  return [...service.instances.toReversed(), ...vacant].flatMap(({ ordinal, address }) => {
+    if (ordinal === undefined) return [];
+    const names = [instanceHostName(service.name, ordinal), `${ordinal}.${serviceLabels(service.name)}`];
+    return names.map((name) => entryOf(service, CLAIM_IDS.instances, name, address));
+  });
+}
+
+function neighbourEntries(service: Service): Entry[] {
+  if (service.networks.size === 0) return [];
+  return [
+    entryOf(service, CLAIM_IDS.virtual, service.name.slice(service.name.lastIndexOf('/') + 1)),
+    ...service.aliases.map((alias) => entryOf(service, CLAIM_IDS.alias(alias), alias)),
+  ];
 }

@@ -2,7 +2,7 @@
 import { isIPv4 } from 'node:net';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../../base/index.js';
 import { withDefaultRoles } from '../../../dns/index.js';
-import type { api } from '../../../wire/index.js';
+import type { ClaimOrder, api } from '../../../wire/index.js';
 
 /** Who a task is. */
 export interface Identity {
@@ -42,6 +42,7 @@ export interface Group {
 
 export interface Service extends Identity, Group {
   readonly createdMs: number;
+  readonly claimOrder: ClaimOrder;
   readonly virtualAddress: string;
   readonly aliases: readonly string[];
   readonly instances: readonly Instance[];
@@ -86,6 +87,7 @@ export function clusterServices(
       name,
       role,
       createdMs: created_ms,
+      claimOrder: declared.claims?.order ?? {},
       virtualAddress: numberToIpv4(virtual.first + network.virtual_number),
       aliases: network.aliases,
       roles: network.any_role

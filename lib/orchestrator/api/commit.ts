@@ -1,0 +1,128 @@
+// The one way in which a call changes the orchestrator's records.
+import { randomUUID } from 'node:crypto';
+import { TepuiError, remembered, type Clock, type Timers } from '../../base/index.js';
+import { quotaOf } from '../../master/index.js';
+import { hasSecret } from '../../master/secrets/index.js';
+import type { Caller } from '../../net/index.js';
+import { updateRecords, type Replica } from '../../replica/index.js';
+import type { RecordWrite } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import { grantClaims, readClaimChanges } from '../claims/grant.js';
+import type { Write } from '../engine/core.js';
+import { NAMESPACE, encodeRecord } from '../engine/records.js';
+import { agentFacts } from '../host/facts.js';
+import type { OrchestratorView } from '../host/view.js';
+import type { Situation } from './apply.js';
+import { mastersBelowIn } from './levels.js';
+import { withTargets } from './references.js';
+import { SERVICE_PORT_LEVEL, withServicePorts } from './service-ports.js';
+import { withVirtualNumbers } from './virtual-numbers.js';
+
+/** Calls that add a dependency on one service conflict with each other, and one of them wins each round. */
+const ATTEMPTS = 200;
+
+export interface ApiParts {
+  readonly replica: Replica;
+  readonly view: OrchestratorView;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+interface CommitOptions {
+  /** It makes every check, and commits nothing. */
+  readonly dryRun?: boolean;
+  /** Gets the warnings about claims of each attempt, before its commit. */
+  readonly review?: (warnings: readonly api.SpecWarning[]) => void;
+}
+
+/**
+ * Calls that rewrite a guard record would all conflict, so on one master they take turns. The first in the line has the turn,
+ * and each of the others is woken by its function.
+ */
+const lineOf = remembered((_: ApiParts): (() => void)[] => []);
+
+/** Commits what `writesOf` derives from the current state, and asks it again if one of those records changed meanwhile. */
+export async function commitWrites(
+  parts: ApiParts,
+  caller: Caller,
+  writesOf: (situation: Situation) => readonly Write[],
+  { dryRun = false, review }: CommitOptions = {},
+): Promise<number> {
+  const { replica, view } = parts;
+  const line = lineOf(parts);
+  let hasTurn = false;
+  const change = async (): Promise<RecordWrite[]> => {
+    checkPresent(caller);
+    const situation = situationOf(parts, caller);
+    const { world, nowMs } = situation;
+    const { writes, guards } = withNumbers(replica, situation, writesOf(situation));
+    const versions = writes.map(({ key }) => world.record(key)?.version ?? 0);
+    const claims = await readClaimChanges(world, writes);
+    if (!dryRun && !hasTurn && (guards.length > 0 || claims.some(({ adds }) => adds))) {
+      hasTurn = true;
+      const turn = new Promise<void>((resolve) => line.push(resolve));
+      if (line.length > 1) return turn.then(change);
+    }
+    const { claimants, guard, warnings } = await grantClaims(replica, view.claims, caller.access, claims);
+    review?.(warnings);
+    if (dryRun) return [];
+    checkPresent(caller);
+    const changeId = randomUUID();
+    const stamped = (key: string, value: object): object =>
+      !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
+        ? { ...value, changeId }
+        : value;
+    const own = writes.map(({ key, value }, i) => ({
+      namespace: NAMESPACE,
+      key,
+      expectedVersion: versions[i]!,
+      value: value && encodeRecord(stamped(key, claimants.get(key) ?? value)),
+    }));
+    return [...own, ...guards, ...guard];
+  };
+  try {
+    return await updateRecords(replica, change, ATTEMPTS);
+  } finally {
+    if (hasTurn) {
+      line.shift();
+      line[0]?.();
+    }
+  }
+}
+
+/** The client may have repeated the call at another master and gone on, and this one would undo its later changes. */
+function checkPresent({ isGone }: Caller): void {
+  if (isGone?.() === true) throw new TepuiError('DEADLINE', 'the client left before its change was made');
+}
+
+function situationOf({ replica, view, clock }: ApiParts, { access }: Caller): Situation {
+  const { machine } = replica;
+  const world = view.world();
+  // The view knows no agents before the first service or job exists.
+  const agents =
+    world.owners().length > 0
+      ? world.agents()
+      : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
+  return {
+    world,
+    agents,
+    access,
+    nowMs: clock.wallMs(),
+    mastersBelow: mastersBelowIn(replica),
+    hasSecret: (name) => hasSecret(machine, name),
+    quotaLimit: (role, resource) => quotaOf(machine, role)?.limits.get(resource),
+  };
+}
+
+/** The writes with their virtual addresses and service ports, and the guards that must be committed with them. */
+function withNumbers(
+  replica: Replica,
+  { world }: Situation,
+  writes: readonly Write[],
+): { writes: readonly Write[]; guards: RecordWrite[] } {
+  const numbered = withVirtualNumbers(replica.machine, world, withTargets(world, writes));
+  const ported = replica.allKnow(SERVICE_PORT_LEVEL)
+    ? withServicePorts(replica.machine, world, numbered.writes)
+    : { writes: numbered.writes, guard: [] };
+  return { writes: ported.writes, guards: [...numbered.cursor, ...ported.guard] };
+}

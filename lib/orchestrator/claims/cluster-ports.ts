@@ -1,0 +1,50 @@
+// The ports that belong to the cluster. A load balancer would take one as soon as its real owner is down.
+import { usualOwnerOf } from '../../base/index.js';
+import { agentInfoOf } from '../../master/mesos/index.js';
+import { parseAddress } from '../../net/index.js';
+import type { Replica } from '../../replica/index.js';
+import { isSharedPort } from './keys.js';
+import type { Entry } from './table.js';
+
+const FIRST_UNPRIVILEGED = 1024;
+
+export interface ClusterPort {
+  readonly text: string;
+  /** Something is likely to listen there, so an administrator is warned too. */
+  readonly isInUse: boolean;
+}
+
+/** Returns a function for one request, since it remembers the ports of the masters and agents. */
+export function clusterPortFinder(replica: Replica): (entry: Entry) => ClusterPort | undefined {
+  let ports: ReturnType<typeof readPorts> | undefined;
+  return ({ claim, claimant }) => {
+    if (claim.kind !== 'port' || claim.port === 0) return undefined;
+    const { port } = claim;
+    if (Object.values(claimant.servicePorts ?? {}).includes(port)) return undefined;
+    const { listeners, offered } = (ports ??= readPorts(replica));
+    const program = listeners.has(port) ? 'Tepui' : usualOwnerOf(port);
+    if (program !== undefined) return { text: `port ${port} belongs to ${program}`, isInUse: true };
+    if (isSharedPort(port)) return undefined;
+    if (offered[port] === 1) return { text: `agents give port ${port} to their tasks`, isInUse: false };
+    if (port >= FIRST_UNPRIVILEGED) return undefined;
+    return { text: `port ${port} is below ${FIRST_UNPRIVILEGED}, and belongs to the hosts`, isInUse: false };
+  };
+}
+
+/** `offered` has a 1 for each port among the agents' resources. */
+function readPorts(replica: Replica): { listeners: Set<number | undefined>; offered: Uint8Array } {
+  const listeners = new Set<number | undefined>();
+  const offered = new Uint8Array(2 ** 16);
+  for (const { hello } of replica.status().members) {
+    const { http, grpc, zk, peer } = hello?.doors ?? {};
+    for (const address of [http, grpc, zk, peer]) if (address) listeners.add(parseAddress(address).port);
+  }
+  for (const agent of replica.machine.agents.list()) {
+    if (agent.status.kind === 'removed') continue;
+    listeners.add(agentInfoOf(agent)?.port);
+    for (const { name, amount } of agent.resources)
+      if (name === 'ports' && amount.type === 'RANGES')
+        for (const { begin, end } of amount.ranges) offered.fill(1, begin, end + 1);
+  }
+  return { listeners, offered };
+}
