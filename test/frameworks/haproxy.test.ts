@@ -187,6 +187,18 @@ describe('the load balancer with a real HAProxy', () => {
     assert.match(plan.conflicts.join(), /late is not routed: .*another program has it/);
   });
 
+  it("leaves a port of Tepui's to its owner while that restarts", async () => {
+    const [host, resolverPort] = ['127.0.0.55', 5055];
+    balancer = new Balancer({ haproxy, listen: `${host}:${port}`, onApplied: (applied) => (plan = applied) });
+    const taker = routed('taker', { mode: 'tcp', port: resolverPort });
+    const owner = createServer();
+    await once(owner.listen(resolverPort, host), 'listening');
+    await balancer.apply([taker]).finally(() => once(owner.close(), 'close'));
+    await balancer.apply([taker]);
+    assert.equal(await listenFault(host, resolverPort), null);
+    assert.match(plan.conflicts.join(), /taker is not routed: .*belongs to Tepui/);
+  });
+
   it('closes a port on all other addresses once its route names one, and opens it again when it does not', async () => {
     const { instances } = await backend('db');
     balancer = new Balancer({

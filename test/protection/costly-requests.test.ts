@@ -49,24 +49,34 @@ describe('a leader with the default timeouts', function () {
   }
 
   describe("and a team's token", () => {
-    let dryRun: (part: object) => Promise<{ changes: readonly object[] }>;
+    let dryRun: (
+      part: object,
+      specs?: readonly { json: string }[],
+    ) => Promise<{ changes: readonly object[] }>;
 
     before(async () => {
       await cluster.put({ name: 'a', rules: [{ actions: ['operator'], roles: ['a'] }] });
       const token = await cluster.token('a', ['a']);
-      dryRun = (part) =>
+      dryRun = (part, specs = specsOf(3, { user: 'daemon', ...part })) =>
         cluster
           .operator(token, { addresses: [cluster.grpc[Number(office.leader!.slice(1)) - 1]!] })
-          .invoke(
-            apply,
-            { specs: specsOf(3, { user: 'daemon', ...part }), dry_run: true },
-            PATIENCE_MS,
-            PATIENCE_MS,
-          );
+          .invoke(apply, { specs, dry_run: true }, PATIENCE_MS, PATIENCE_MS);
     });
 
     it('stays through a dry run of three specs with 32,000 placeholders each', async () => {
       assert.equal((await dryRun({ role: 'a', files: TEMPLATES })).changes.length, 3);
+      assert.deepEqual(await currentOffice(), office);
+    });
+
+    it('stays through a dry run with 14,400 host names of 123 labels', async () => {
+      const specs = Array.from({ length: 16 }, (_, s) => {
+        const ports = Array.from({ length: 9 }, (_, p) => {
+          const hosts = Array.from({ length: 100 }, (_, h) => `${'x.'.repeat(122)}s${s}p${p}h${h}`);
+          return { name: `p${p}`, lb: { hosts } };
+        });
+        return { json: JSON.stringify({ name: `s${s}`, role: 'a', user: 'daemon', command: 'true', ports }) };
+      });
+      assert.equal((await dryRun({}, specs)).changes.length, 16);
       assert.deepEqual(await currentOffice(), office);
     });
 

@@ -114,18 +114,16 @@ describe('the claim of a host name', () => {
     await cluster.deploy('a', routed('a', 'web', undefined, { command: 'serve v2' }));
     await cluster.deploy('b', routed('b', 'shop', SHOP));
     await cluster.apply('a', routed('a', 'web', undefined, { command: 'serve v3' }));
-    await cluster.time.sleep(SETTLE_MS);
-    // Version 3 is proven. It loses that verdict when it is deployed again after version 4, and then both fail.
-    await cluster.apply('a', routed('a', 'web', undefined, { command: 'serve for=20 exit=1' }));
     await cluster.time.sleep(15_000);
-    await cluster.undo('a', 'web', 3);
+    // Version 2 is proven. It loses that verdict when it is deployed again, and then fails during its watch, as does version 3.
+    await cluster.undo('a', 'web', 2);
     await cluster.time.sleep(15_000);
-    for (const command of ['serve v2', 'serve v3', 'serve for=20 exit=1']) cluster.missing.add(command);
+    for (const command of ['serve v2', 'serve v3']) cluster.missing.add(command);
     cluster.agent('a1').powerOff();
     cluster.agent('a1').bringBack();
     await cluster.time.sleep(10 * SETTLE_MS);
     const { cause, spec } = cluster.records('web').desired()!;
-    assert.deepEqual([cause, spec.command], ['rollback', 'serve v2']);
+    assert.deepEqual([cause, spec.command], ['rollback', 'serve v3']);
     assert.equal(servedBy(cluster.plan(), 80, 'shop.example'), 'shop');
   });
 
