@@ -192,8 +192,10 @@ describe('the load balancer with a real HAProxy', () => {
     balancer = new Balancer({ haproxy, listen: `${host}:${port}`, onApplied: (applied) => (plan = applied) });
     const taker = routed('taker', { mode: 'tcp', port: resolverPort });
     const owner = createServer();
+    servers.push(owner);
     await once(owner.listen(resolverPort, host), 'listening');
-    await balancer.apply([taker]).finally(() => once(owner.close(), 'close'));
+    await balancer.apply([taker]);
+    await once(owner.close(), 'close');
     await balancer.apply([taker]);
     assert.equal(await listenFault(host, resolverPort), null);
     assert.match(plan.conflicts.join(), /taker is not routed: .*belongs to Tepui/);
