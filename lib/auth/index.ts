@@ -13,7 +13,13 @@ export { Permissions, RULE_KEYS, mixesImagesAndHost, type Rule } from './rules.j
 export { rootInImagesHint } from './hints.js';
 export { describeTarget, type Target } from './target.js';
 export { TOKEN_DIGEST, hasHash, hashOf, newToken, tokenIdOf } from './tokens.js';
-export { checkPrincipalName, describeFault, policyFault } from './validate.js';
+export {
+  LEVEL_OF_ROOT_IN_IMAGES,
+  checkPrincipalName,
+  describeFault,
+  policyFault,
+  rootInImagesLevelFault,
+} from './validate.js';
 export { matches } from './patterns.js';
 export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } from './mesos-acls.js';
 export { checkLaunch, combinedGrant, commonGrant, isLimited, type LaunchGrant } from './launch.js';

@@ -32,6 +32,19 @@ export function policyFault(policy: Policy): PolicyFault | null {
   return rules.reduce((found, rule, i) => found ?? ruleFault(['rules', i], rule), subjects);
 }
 
+/** A master below this command level would ignore `rootInImages`, and the limits of the specs that were applied under it. */
+export const LEVEL_OF_ROOT_IN_IMAGES = 14;
+
+/** The refusal of these policies while a master is below that level; null if none of them has the key. */
+export function rootInImagesLevelFault(policies: readonly Policy[]): TepuiError | null {
+  const policy = policies.find(({ rules }) => rules.some((rule) => rule.rootInImages === true));
+  if (policy === undefined) return null;
+  return new TepuiError(
+    'UNSUPPORTED',
+    `policy ${JSON.stringify(policy.name.slice(0, 100))}: rootInImages needs command level ${LEVEL_OF_ROOT_IN_IMAGES} on every master; upgrade the masters, or remove the key`,
+  );
+}
+
 /** `rules.0.roles.1: must …` */
 export function describeFault({ path, text }: PolicyFault): string {
   return `${path.join('.')}: ${text}`;

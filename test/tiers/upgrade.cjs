@@ -1,7 +1,15 @@
 // `npm test -- upgrade`: rolling upgrades and rollbacks of each release, which it builds from the git history.
 const { common, share } = require('./options.cjs');
 
-const FILES = ['commit', 'rollback', 'rollback-services', 'rolling', 'rolling-services', 'supervisor'];
+const FILES = [
+  'commit',
+  'rollback',
+  'rollback-services',
+  'rolling',
+  'rolling-services',
+  'root-in-images',
+  'supervisor',
+];
 
 module.exports = {
   ...common,

@@ -26,6 +26,8 @@ const LAST_RELEASE: Release = {
   build: ['bin/build.js'],
 };
 
+const RELEASE_0_2: Release = { commit: 'e8c6479d', variable: 'TEPUI_RELEASE_0_2', build: ['bin/build.js'] };
+
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Builds a release from this repository's history into `directory`, with the dependencies of its own lock file. */
@@ -67,4 +69,8 @@ export function buildOldRelease(): string {
 
 export function buildLastRelease(): string {
   return programOf(LAST_RELEASE);
+}
+
+export function buildRelease02(): string {
+  return programOf(RELEASE_0_2);
 }

@@ -2,12 +2,16 @@ import type { Command } from 'commander';
 import {
   ACTIONS,
   ACTION_NAMES,
+  LEVEL_OF_ROOT_IN_IMAGES,
   RULE_KEYS,
   importMesosAcls,
   mixesImagesAndHost,
+  rootInImagesLevelFault,
   targetKindsOf,
+  type Policy,
 } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
 import { authService } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
@@ -91,7 +95,10 @@ async function showPolicy(context: Context, name: string): Promise<number> {
 
 async function applyFile(context: Context<ApplyFlags>): Promise<number> {
   const policies = (await import('./files.js')).readPolicies(context.flags.file);
-  const { index } = await withOperator(context, (operator) => operator.invoke(putPolicies, { policies }));
+  const { index } = await withOperator(context, async (operator) => {
+    await checkRootInImagesKnown(operator, policies);
+    return operator.invoke(putPolicies, { policies });
+  });
   for (const { name } of policies.filter(({ rules }) => mixesImagesAndHost(rules)))
     context.io.err(
       `warning: policy ${name} allows both rootInImages and commands on the host, which together can reach root's files. For a team that you do not trust, write \`users: ['-*']\` beside rootInImages\n`,
@@ -99,6 +106,15 @@ async function applyFile(context: Context<ApplyFlags>): Promise<number> {
   const names = policies.map(({ name }) => name);
   context.print({ index, names }, () => names.map((name) => `applied policy ${name}\n`).join(''));
   return EXIT.done;
+}
+
+/** A master of 0.2.0 would store the policy without the key, and report success. */
+async function checkRootInImagesKnown(operator: Operator, policies: readonly Policy[]): Promise<void> {
+  const fault = rootInImagesLevelFault(policies);
+  if (fault === null) return;
+  const { members } = await operator.status();
+  if (members.some(({ commandLevel }) => commandLevel > 0 && commandLevel < LEVEL_OF_ROOT_IN_IMAGES))
+    throw fault;
 }
 
 async function removePolicy(context: Context, name: string): Promise<number> {

@@ -1,4 +1,11 @@
-import { BUILT_IN_POLICIES, type Access, type Action, type Policy } from '../../auth/index.js';
+import {
+  BUILT_IN_POLICIES,
+  LEVEL_OF_ROOT_IN_IMAGES,
+  rootInImagesLevelFault,
+  type Access,
+  type Action,
+  type Policy,
+} from '../../auth/index.js';
 import { TepuiError, type Clock } from '../../base/index.js';
 import { currentState, updateRecords, type Replica } from '../../replica/index.js';
 import type { Handlers } from '../../net/index.js';
@@ -7,9 +14,6 @@ import type { Authority } from './authority.js';
 import { addToken, deletePolicy, mintToken, putPolicies, revokeTokens, tokensToRevoke } from './changes.js';
 import { customPolicies, storedTokens } from './records.js';
 import { whoAmI } from './who-am-i.js';
-
-/** A master below it would ignore `rootInImages`, and the limits of the specs that were applied under it. */
-const LEVEL_OF_ROOT_IN_IMAGES = 14;
 
 /** The gRPC service `Auth`. */
 export function authHandlers(authority: Authority, replica: Replica, clock: Clock): Handlers<AuthMethods> {
@@ -54,7 +58,8 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
     putPolicies: async ({ policies }, { access }) => {
       checkWrite(access, 'policy.write', policies.map(({ name }) => name).join(' '));
       const index = await updateRecords(replica, (machine) => {
-        checkRulesKnown(replica, policies);
+        const fault = replica.allKnow(LEVEL_OF_ROOT_IN_IMAGES) ? null : rootInImagesLevelFault(policies);
+        if (fault !== null) throw fault;
         return putPolicies(machine, policies);
       });
       return { index };
@@ -72,15 +77,6 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
       return { index: await updateRecords(replica, (machine) => deletePolicy(machine, name, nowMs())) };
     },
   };
-}
-
-function checkRulesKnown(replica: Replica, policies: readonly Policy[]): void {
-  const policy = policies.find(({ rules }) => rules.some((rule) => rule.rootInImages === true));
-  if (policy === undefined || replica.allKnow(LEVEL_OF_ROOT_IN_IMAGES)) return;
-  throw new TepuiError(
-    'UNSUPPORTED',
-    `policy ${JSON.stringify(policy.name.slice(0, 100))}: rootInImages needs command level ${LEVEL_OF_ROOT_IN_IMAGES} on every master; upgrade the masters, or remove the key`,
-  );
 }
 
 /** The encoder takes an absent field for its default. */

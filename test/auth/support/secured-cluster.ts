@@ -40,6 +40,8 @@ export class SecuredCluster extends LoopbackCluster {
   readonly grpc: readonly string[];
   readonly http: readonly string[];
   readonly admin: Operator;
+  /** The `bin/tepui` of another release, by the id of the master or agent that is to run it. */
+  readonly programs = new Map<string, string>();
   private readonly agent = new Agent({ keepAlive: true });
   private readonly peers: readonly string[];
 
@@ -198,7 +200,7 @@ export class SecuredCluster extends LoopbackCluster {
       key: this.write(`${id}.key`, key),
       ca: this.write(`${id}-ca.pem`, this.ca.cert),
     };
-    return this.launch(role, { id, tls, ...config }, { env });
+    return this.launch(role, { id, tls, ...config }, { env, program: this.programs.get(id) });
   }
 }
 
