@@ -1,0 +1,88 @@
+// Items for the lists and maps that do not take any word, or where other items cost more.
+
+/** The `item`th of a list or map, in the `spec`th spec. */
+export interface Place {
+  readonly item: number;
+  readonly spec: number;
+}
+
+export interface Sample {
+  /** Default: a word that is the same in every spec. */
+  readonly value?: (place: Place) => unknown;
+  /** For a map. The default is the same. */
+  readonly key?: (place: Place) => string;
+  /** Other keys that the spec then needs. */
+  readonly beside?: object;
+  /** A spec that must exist for the item, as its differences from a plain one. */
+  readonly target?: (place: Place) => object;
+}
+
+/** Specs with negative numbers are stored before a measurement. */
+export function specName(spec: number): string {
+  return `s${spec}`;
+}
+
+export function word({ item }: Place): string {
+  return `w${item}`;
+}
+
+/** Each spec refers to those just before it, which makes long chains of diamonds. */
+function earlier({ item, spec }: Place): string {
+  return specName(spec - 1 - item);
+}
+
+function unique({ item, spec }: Place): string {
+  return `${spec}x${item.toString(36)}`;
+}
+
+const REFERENCE: Sample = { value: earlier, target: (place) => ({ name: earlier(place) }) };
+const CAPABILITY: Sample = { value: () => 'CHOWN' };
+const ULIMITS =
+  'as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(
+    ' ',
+  );
+
+const SAMPLES: Readonly<Record<string, Sample>> = {
+  resources: { value: () => 1 },
+  envTemplates: { value: () => '{{ 1 }}' },
+  uris: { value: (place) => `http://a.test/${word(place)}` },
+  files: { value: (place) => ({ path: word(place), content: 'a' }) },
+  mounts: { value: (place) => ({ source: '/srv', path: `/${word(place)}` }) },
+  capabilities: CAPABILITY,
+  capAdd: CAPABILITY,
+  capDrop: CAPABILITY,
+  extraHosts: { value: (place) => `${word(place)}=192.0.2.1` },
+  tmpfs: { value: (place) => `/${word(place)}` },
+  ulimits: { key: (place) => ULIMITS[place.item] ?? word(place), value: () => 1 },
+  sysctls: { key: (place) => `net.ipv4.${word(place)}` },
+  sharedVolumes: {
+    value: (place) => ({ from: word(place), path: unique(place) }),
+    target: (place) => ({
+      name: word(place),
+      shared: true,
+      image: undefined,
+      network: 'host',
+      ports: [],
+      volumes: [{ path: 'data', size: 1 }],
+    }),
+  },
+  lookups: REFERENCE,
+  dependsOn: REFERENCE,
+  'job:dependsOn': { ...REFERENCE, value: (place) => `job:${earlier(place)}` },
+  'job:parents': { ...REFERENCE, beside: { manual: false } },
+  ports: { value: (place) => ({ name: word(place), lb: { hosts: ['a.test'], path: `/${unique(place)}` } }) },
+  'ports.*.lb.hosts': { value: unique },
+  constraints: { value: (place) => `${word(place)} LIKE a.*` },
+  affinity: { ...REFERENCE, value: (place) => ({ service: earlier(place) }) },
+  aliases: { value: unique },
+  'allowFrom.services': REFERENCE,
+  'ready.statuses': { value: ({ item }) => 200 + (item % 100) },
+  extraHealth: { value: () => ({ command: 'true' }), beside: { health: { command: 'true' } } },
+  sidecars: { value: (place) => ({ name: word(place), image: 'app:1' }) },
+  volumes: { value: (place) => ({ path: word(place), size: 1 }) },
+};
+
+/** By `collectionName`. A sidecar has the samples of the main container. */
+export function sampleFor(name: string): Sample {
+  return SAMPLES[name] ?? SAMPLES[name.replace(/^job:|^sidecars\.\*\./, '')] ?? {};
+}
