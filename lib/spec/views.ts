@@ -59,17 +59,21 @@ export function findCycleIn(edges: ReadonlyMap<string, readonly string[]>): stri
   const finished = new Set<string>();
   for (const start of edges.keys()) {
     const trail = [start];
-    const onTrail = new Set(trail);
+    /** For each name on the trail, how many of its edges have been followed. */
+    const followed = new Map([[start, 0]]);
     for (let name: string | undefined = start; name !== undefined; name = trail.at(-1)) {
-      const next = edges.get(name)?.find((one) => !finished.has(one));
+      const position = followed.get(name)!;
+      const next = edges.get(name)?.[position];
+      followed.set(name, position + 1);
       if (next === undefined) {
         finished.add(name);
+        followed.delete(name);
         trail.pop();
-      } else if (onTrail.has(next)) {
+      } else if (followed.has(next)) {
         return [...trail.slice(trail.indexOf(next)), next];
-      } else {
+      } else if (!finished.has(next)) {
         trail.push(next);
-        onTrail.add(next);
+        followed.set(next, 0);
       }
     }
   }

@@ -1,14 +1,16 @@
 // The `dependsOn` of jobs.
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, remembered } from '../../base/index.js';
 import { findWaitCycle, type Spec } from '../../spec/index.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import { dependenciesOf } from '../jobs/dependencies.js';
 import { standing, type Proposal } from './references.js';
 import { mayWrite } from './rights.js';
 
-function waitsOf(spec: Spec | undefined): Owner[] {
-  return spec?.kind === 'job' ? dependenciesOf(spec) : [];
+function waitsOf(spec: Spec): Owner[] {
+  return spec.kind === 'job' ? dependenciesOf(spec) : [];
 }
+
+const waitSetOf = remembered((spec: Spec) => new Set(waitsOf(spec)));
 
 /** Throws PERMISSION_DENIED for a new entry that the caller may not read. Returns the other faults. */
 export function jobWaitFaults({ world, access, given, removed }: Proposal): string[] {
@@ -31,7 +33,8 @@ export function jobWaitFaults({ world, access, given, removed }: Proposal): stri
       if (role === undefined)
         return `${at}: there is no ${kind} ${name}; apply it first, or together with this one`;
       try {
-        if (!waitsOf(standing(world, owner)?.spec).includes(target))
+        const stored = standing(world, owner);
+        if (stored === null || !waitSetOf(stored.spec).has(target))
           access.check(`${kind}.read`, { role, name });
       } catch (cause) {
         if (!(cause instanceof TepuiError)) throw cause;

@@ -1,6 +1,6 @@
 // What an apply or a deletion may not do to shared volumes.
 import { posix } from 'node:path';
-import { TepuiError, imageReferenceOf } from '../../base/index.js';
+import { TepuiError, imageReferenceOf, remembered } from '../../base/index.js';
 import type { Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -20,18 +20,22 @@ export function sharingFaults(
     ([owner, spec]) => hasPart(spec) || hasPart(standingSpec(world, owner)) || takesOver(world, spec),
   );
   if (concerned.length === 0) return [];
+  const gone = new Set(removed);
   const untouched = sharersIn(world).filter(({ kind, name }) => {
     const owner = ownerOf(kind, name);
-    return !given.has(owner) && !removed.includes(owner);
+    return !given.has(owner) && !gone.has(owner);
   });
-  const after = [...untouched, ...given.values()];
+  const mounted = new Set(
+    [...untouched, ...given.values()].flatMap(({ sharedVolumes }) => sharedVolumes.map(({ from }) => from)),
+  );
+  const findTwin = twinFinder(world, untouched, manager);
   return concerned.flatMap(([owner, spec]) => {
     const before = standingSpec(world, owner);
     const faults = [
-      ...takeoverFaults(world, spec, after),
+      ...takeoverFaults(world, spec, mounted),
       ...useFaults(proposal, spec),
-      ...(before === null ? renameFaults(world, spec, untouched, manager) : []),
-      ...(before === null || abandonVolumes === true ? [] : abandonments(spec, before, after)),
+      ...(before === null ? renameFaults(findTwin(spec)) : []),
+      ...(before === null || abandonVolumes === true ? [] : abandonments(spec, before, mounted)),
     ];
     return faults.map((fault) => `${spec.kind} ${spec.name}: ${fault}`);
   });
@@ -53,8 +57,8 @@ function takesOver(world: World, spec: Spec): boolean {
   return spec.kind === 'service' && !spec.shared && sharedSlot(world, spec.name) !== null;
 }
 
-function takeoverFaults(world: World, spec: Spec, after: readonly Spec[]): string[] {
-  return takesOver(world, spec) && after.some((one) => mounts(one, spec.name))
+function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>): string[] {
+  return takesOver(world, spec) && mounted.has(spec.name)
     ? ['name: it is that of a shared volume which is still in use; choose another name']
     : [];
 }
@@ -94,27 +98,41 @@ function volumesByTarget(spec: Spec): Map<string, string> {
   );
 }
 
-/** The old name of a renamed service stays unless it is deleted, and a database would then run twice on its directory. */
-function renameFaults(world: World, spec: Spec, untouched: readonly Spec[], manager: string): string[] {
-  const program = (one: Spec): string => {
-    const image = imageReferenceOf(one.image ?? '');
-    return JSON.stringify([image && { ...image, tag: null, digest: null }, one.command, one.args]);
+/** Each volume that a service writes to, with its path and the role. */
+const writtenPlaces = remembered((spec: Spec): string[] =>
+  (spec.kind === 'service' ? [...volumesByTarget(spec)] : [])
+    .filter(([, name]) => spec.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly))
+    .map((entry) => JSON.stringify([spec.role, ...entry])),
+);
+
+const programOf = remembered((spec: Spec): string => {
+  const image = imageReferenceOf(spec.image ?? '');
+  return JSON.stringify([image && { ...image, tag: null, digest: null }, spec.command, spec.args]);
+});
+
+/** Gives the stored service that a new one seems to be under another name. */
+function twinFinder(
+  world: World,
+  untouched: readonly Spec[],
+  manager: string,
+): (spec: Spec) => Spec | undefined {
+  // Both are by written place. An image that is built is named after its service, so the manager counts too.
+  const leftOut = new Map<string, Spec>();
+  const byProgram = new Map<string, Map<string, Spec>>();
+  for (const one of untouched) {
+    const isLeftOut = manager !== '' && standing(world, ownerOf(one.kind, one.name))?.manager === manager;
+    if (!byProgram.has(programOf(one))) byProgram.set(programOf(one), new Map());
+    const writers = isLeftOut ? leftOut : byProgram.get(programOf(one))!;
+    for (const place of writtenPlaces(one)) if (!writers.has(place)) writers.set(place, one);
+  }
+  return (spec) => {
+    const alike = byProgram.get(programOf(spec));
+    return writtenPlaces(spec).flatMap((place) => leftOut.get(place) ?? alike?.get(place) ?? [])[0];
   };
-  const written = (one: Spec): string[] =>
-    [...volumesByTarget(one)]
-      .filter(([, name]) => one.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly))
-      .map((entry) => JSON.stringify(entry));
-  // An image that is built is named after its service.
-  const isLeftOut = ({ kind, name }: Spec): boolean =>
-    manager !== '' && standing(world, ownerOf(kind, name))?.manager === manager;
-  const twin = untouched.find(
-    (one) =>
-      one.kind === 'service' &&
-      spec.kind === 'service' &&
-      one.role === spec.role &&
-      (program(one) === program(spec) || isLeftOut(one)) &&
-      written(one).some((entry) => written(spec).includes(entry)),
-  );
+}
+
+/** The old name of a renamed service stays unless it is deleted, and a database would then run twice on its directory. */
+function renameFaults(twin: Spec | undefined): string[] {
   if (twin === undefined) return [];
   return [
     `name: ${twin.name} writes to the same volume at the same path. If this is its new name, run \`tepui delete ${twin.name}\` first; the data stays. If both are to run, apply them together`,
@@ -122,14 +140,14 @@ function renameFaults(world: World, spec: Spec, untouched: readonly Spec[], mana
 }
 
 /** A service may leave a volume to its other users, and may mount it elsewhere. */
-function abandonments(spec: Spec, before: Spec, after: readonly Spec[]): string[] {
+function abandonments(spec: Spec, before: Spec, mounted: ReadonlySet<string>): string[] {
   const now = volumesByTarget(spec);
   return [...volumesByTarget(before)].flatMap(([target, name]) => {
     if (mounts(spec, name)) return [];
     const successor = now.get(target);
     if (successor !== undefined)
       return `sharedVolumes: ${target} would be the volume ${successor}, without the data in ${name}, which stays on its agent. ${CONSENT}`;
-    return after.some((one) => mounts(one, name))
+    return mounted.has(name)
       ? []
       : `sharedVolumes: nothing would use the data in ${name}, which stays on its agent. ${CONSENT}`;
   });
