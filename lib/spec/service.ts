@@ -23,6 +23,7 @@ import {
 } from './workload.js';
 
 const MOST_INSTANCES = 100_000;
+export const MOST_DEPENDENCIES = 256;
 
 const count = z.int().min(0).max(MOST_INSTANCES);
 const never = z.literal('never');
@@ -145,7 +146,7 @@ const fields = z.strictObject({
     .describe('More containers, which make each instance a pod. They share its ports, network and fate.'),
   dependsOn: z
     .array(dependency)
-    .max(256)
+    .max(MOST_DEPENDENCIES)
     .default([])
     .describe(
       'Services that must be deployed before a version of this one starts, and jobs that then run once for that version, written as `job:NAME`.',

@@ -61,10 +61,13 @@ export function composeNames(source: LoadedProject): Pick<Spec, 'kind' | 'name'>
 export function composeSpecs(source: LoadedProject, answers: Answers = {}): ComposeSpecs {
   const { group, workloads, needs, roleless, inactive, ...mapped } = mapProject(source, answers);
   const [errors, warnings] = [[...mapped.errors], [...mapped.warnings]];
+  const refused = new Set(
+    errors.flatMap(({ path }) => path.map((_, i) => JSON.stringify(path.slice(0, i + 1)))),
+  );
   const loaded = workloads.flatMap((workload): LoadedSpec[] => {
     const { at, content, originOf } = workload;
     // What the mapper has refused is missing from the spec, whose faults would only repeat that.
-    if (mapped.errors.some(({ path }) => at.every((step, i) => path[i] === step))) return [];
+    if (refused.has(JSON.stringify(at))) return [];
     const read = (name: string): string => {
       const file = path.resolve(source.directoryAt([...at, 'x-tepui']), name);
       const bytes = source.files.read(file, MAX_FILE_BYTES);

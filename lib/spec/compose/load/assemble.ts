@@ -9,10 +9,10 @@ import {
   childAt,
   derived,
   entriesOf,
-  isSection,
   itemsOf,
   mapChildren,
   mapField,
+  measure,
   textAt,
   withFields,
 } from './tree.js';
@@ -211,9 +211,4 @@ function withContext(service: Tree, directory: string): Tree {
       ? build
       : withFields(build, { context: { ...derived(build, directory), written: '.' } }),
   );
-}
-
-function measure(tree: Tree): [values: number, characters: number] {
-  const children = isSection(tree.value) ? [...tree.value.values()] : itemsOf(tree);
-  return children.map(measure).reduce(([a, b], [c, d]) => [a + c, b + d], [1, textAt(tree)?.length ?? 0]);
 }

@@ -11,12 +11,16 @@ import {
   itemsOf,
   mapChildren,
   mapField,
+  measure,
   sectionFrom,
   textAt,
   withDefaults,
   withFields,
 } from './tree.js';
 import type { Tree } from './tree.js';
+
+/** No request to the masters can apply or delete more. */
+const MAX_SERVICES = 2000;
 
 export interface Selection {
   readonly name: string;
@@ -32,6 +36,7 @@ export function completeProject(
   const empty = sectionFrom(merged, {});
   const all = childAt(merged, 'services') ?? empty;
   const inactive = new Map([...entriesOf(all)].filter(([, service]) => !isActive(service, profiles)));
+  checkSize(merged, entriesOf(all).size - inactive.size, loading);
   const offered = new Set([...entriesOf(all).values()].flatMap(profilesOf));
   for (const profile of profiles.filter((one) => one !== '*' && !offered.has(one)))
     loading.warn(
@@ -60,6 +65,19 @@ export function completeProject(
   const tree = withFields(merged, { name: named, services, ...Object.fromEntries(resources) });
   checkProject(tree, inactive, loading);
   return { tree, inactiveServices: [...inactive.keys()] };
+}
+
+function checkSize(project: Tree, serviceCount: number, loading: Loading): void {
+  if (serviceCount > MAX_SERVICES)
+    loading.abort(
+      project,
+      `the project has more than ${MAX_SERVICES} active services. Split it into several projects`,
+    );
+  const shared = childAt(project, 'x-tepui');
+  if (shared === undefined) return;
+  // Each service gets a copy.
+  const [values, characters] = measure(shared);
+  loading.count(shared, values * serviceCount, characters * serviceCount);
 }
 
 function profilesOf(service: Tree): string[] {

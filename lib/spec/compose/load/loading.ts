@@ -65,7 +65,7 @@ export class Loading {
     const excess = this.values > MAX_VALUES ? `${MAX_VALUES} values` : `${MAX_CHARACTERS} characters`;
     this.abort(
       culprit,
-      `the project has more than ${excess}, counting each use of an anchor, of \`extends\` and of a file. Split it into several projects`,
+      `the project has more than ${excess}, counting each use of an anchor, of \`extends\`, of the top-level \`x-tepui\` and of a file. Split it into several projects`,
     );
   }
 

@@ -1,10 +1,16 @@
 /** Compose's rules for a later file over an earlier one. `extends` and `include` follow them too. */
 import { entriesOf, isList, isSection, mapChildren, textAt, type Tree } from './tree.js';
 
+/** The project is settled after each of its files, most of which change a small part of it. */
+const alreadySettled = new WeakSet<Tree>();
+
 /** Removes what `!reset` marks, and the tags: they reach no further than their own file's merge. */
 export function settled(tree: Tree): Tree {
-  const result = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : settled(child)));
-  return result.tag === undefined ? result : { ...result, tag: undefined };
+  if (alreadySettled.has(tree)) return tree;
+  const kept = mapChildren(tree, (child) => (child.tag === 'reset' ? undefined : settled(child)));
+  const result = kept.tag === undefined ? kept : { ...kept, tag: undefined };
+  if (isList(result.value) || isSection(result.value)) alreadySettled.add(result);
+  return result;
 }
 
 /** The tags of `over` stay in the result, since they also hold against the files before both. */

@@ -125,3 +125,8 @@ export function toPlain({ value }: Tree): unknown {
     ? Object.fromEntries([...value].map(([key, child]) => [key, toPlain(child)]))
     : value;
 }
+
+export function measure(tree: Tree): [values: number, characters: number] {
+  const children = isSection(tree.value) ? [...tree.value.values()] : itemsOf(tree);
+  return children.map(measure).reduce(([a, b], [c, d]) => [a + c, b + d], [1, textAt(tree)?.length ?? 0]);
+}

@@ -1,13 +1,24 @@
 /** `depends_on`. A service is waited for until it is deployed, and a job until it has succeeded. */
+import { remembered } from '../../../base/index.js';
+import { MOST_DEPENDENCIES } from '../../service.js';
 import type { Frame, Workload } from './frame.js';
 import { referenceTo } from './names.js';
 
-export function mapDependencies(frame: Frame, workload: Workload): void {
+type Dependencies = (workload: Workload) => Workload[];
+
+export function mapDependencies(frame: Frame): void {
+  const direct = remembered((workload: Workload) => directOf(frame, workload));
+  for (const workload of frame.workloads.values()) mapWorkload(frame, workload, direct);
+}
+
+function mapWorkload(frame: Frame, workload: Workload, direct: Dependencies): void {
   const { service, at, kind, draft } = workload;
   // A deployment runs only the jobs that it names, in that order.
-  const awaited = kind === 'service' ? throughJobs(frame, workload, new Set()) : directOf(frame, workload);
+  const awaited = kind === 'service' ? throughJobs(direct, workload) : direct(workload);
   if (awaited.length > 0) draft.set('dependsOn', awaited.map(referenceTo), [...at, 'depends_on']);
-  const implied = [...(service.links ?? []), ...(service.volumes_from ?? [])].map((one) => one.split(':')[0]);
+  const implied = new Set(
+    [...(service.links ?? []), ...(service.volumes_from ?? [])].map((one) => one.split(':')[0]),
+  );
   for (const [key, { condition, required, restart }] of Object.entries(service.depends_on ?? {})) {
     const [other, here] = [frame.workloads.get(key)!, [...at, 'depends_on', key]];
     const { disable, test = [] } = other.service.healthcheck ?? {};
@@ -27,7 +38,7 @@ export function mapDependencies(frame: Frame, workload: Workload): void {
         [...here, 'required'],
         `${key} is part of the project, so if it fails, ${workload.key} does not start. To start regardless, remove the dependency`,
       );
-    if (restart === true && !implied.includes(key))
+    if (restart === true && !implied.has(key))
       frame.warn(
         [...here, 'restart'],
         `is ignored: ${key} keeps its address through an update, so ${workload.key} only has to connect again. Remove it, or run \`tepui services restart\``,
@@ -52,10 +63,19 @@ function directOf({ workloads }: Frame, { service: { depends_on: all = {} } }: W
     );
 }
 
-function throughJobs(frame: Frame, workload: Workload, seen: Set<Workload>): Workload[] {
-  return directOf(frame, workload).flatMap((one) => {
-    if (seen.has(one)) return [];
-    seen.add(one);
-    return [...(one.kind === 'job' ? throughJobs(frame, one, seen) : []), one];
-  });
+/** It stops once there are too many, which the schema then refuses. */
+function throughJobs(direct: Dependencies, service: Workload): Workload[] {
+  const seen = new Set<Workload>();
+  const ordered: Workload[] = [];
+  const visit = (workload: Workload): void => {
+    for (const one of direct(workload)) {
+      if (seen.size > MOST_DEPENDENCIES) return;
+      if (seen.has(one)) continue;
+      seen.add(one);
+      if (one.kind === 'job') visit(one);
+      ordered.push(one);
+    }
+  };
+  visit(service);
+  return ordered;
 }

@@ -1,4 +1,4 @@
-import type { KeyPath } from '../../../documents/index.js';
+import { isRecord, type KeyPath } from '../../../documents/index.js';
 import type { JobInput } from '../../job.js';
 import type { ServiceInput } from '../../service.js';
 
@@ -19,15 +19,16 @@ export class Draft {
   /** Does nothing for `undefined`. */
   set<K extends keyof Keys>(key: K, value: Value<K> | undefined, from: KeyPath): void {
     if (value === undefined) return;
-    this.values[key] = value;
+    // `add` and `put` change it in place.
+    this.values[key] = Array.isArray(value) ? [...value] : isRecord(value) ? { ...value } : value;
     this.origins.set(JSON.stringify([key]), from);
   }
 
   /** Appends to a list. */
   add<K extends ListKey>(key: K, item: Item<K>, from: KeyPath): void {
-    const list = (this.values[key] ?? []) as unknown[];
-    this.values[key] = [...list, item];
+    const list = (this.values[key] ??= []) as unknown[];
     this.note([key, list.length], from);
+    list.push(item);
   }
 
   /** Sets one entry of a map or a section. Does nothing for `undefined`. */
@@ -38,7 +39,13 @@ export class Draft {
     from: KeyPath,
   ): void {
     if (value === undefined) return;
-    this.values[key] = { ...(this.values[key] as object | undefined), [name]: value };
+    // An assignment would treat the name `__proto__` differently.
+    Object.defineProperty((this.values[key] ??= {}), name, {
+      value,
+      enumerable: true,
+      writable: true,
+      configurable: true,
+    });
     this.note([key, name], from);
   }
 

@@ -1,4 +1,5 @@
 /** All services are in the cluster network. Compose's networks say who may connect, and by which names. */
+import { index, remembered } from '../../../base/index.js';
 import type { KeyPath } from '../../../documents/index.js';
 import { ALIAS } from '../../names.js';
 import type { Frame, Workload } from './frame.js';
@@ -13,7 +14,8 @@ export function mapNetworks(frame: Frame): void {
   for (const one of workloads) mapMode(frame, one);
   const members = workloads.filter(({ draft }) => draft.get('network') === 'cluster');
   const servers = members.filter(({ kind }) => kind === 'service');
-  for (const one of servers) mapAccess(frame, one, members);
+  const peers = peersByNetwork(frame, members);
+  for (const one of servers) mapAccess(frame, one, peers);
   mapAliases(frame, servers);
   for (const one of members) checkAttachments(frame, one);
 }
@@ -52,25 +54,57 @@ function roleOf({ overrides, kind, draft }: Workload): string {
   return typeof role === 'string' ? role : draft.get('role')!;
 }
 
-function mapAccess(frame: Frame, server: Workload, members: readonly Workload[]): void {
+/** By network. */
+interface Peers {
+  readonly jobs: Map<string, Set<Workload>>;
+  readonly roles: Map<string, Set<string>>;
+}
+
+function peersByNetwork(frame: Frame, members: readonly Workload[]): Peers {
+  const peers: Peers = { jobs: new Map(), roles: new Map() };
+  for (const member of members)
+    for (const network of networksOf(frame, member)) {
+      index(peers.roles, network, roleOf(member));
+      if (member.kind === 'job') index(peers.jobs, network, member);
+    }
+  return peers;
+}
+
+function inAny<T>(byNetwork: ReadonlyMap<string, ReadonlySet<T>>, networks: readonly string[]): T[] {
+  const found = new Set<T>();
+  for (const network of networks) for (const one of byNetwork.get(network) ?? []) found.add(one);
+  return [...found];
+}
+
+function mapAccess(frame: Frame, server: Workload, peers: Peers): void {
   const { draft } = server;
   const at = [...server.at, 'networks'];
   const networks = networksOf(frame, server);
-  const peers = members.filter((one) => networksOf(frame, one).some((name) => networks.includes(name)));
-  const jobs = peers.filter(({ kind }) => kind === 'job').map(referenceTo);
-  const roles = [...new Set(peers.map(roleOf))].filter((role) => role !== roleOf(server)).sort();
+  const jobs = inAny(peers.jobs, networks)
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(referenceTo);
+  const ownRole = roleOf(server);
+  const roles = inAny(peers.roles, networks)
+    .filter((role) => role !== ownRole)
+    .sort();
   draft.put('allowFrom', 'networks', networks, at);
   if (jobs.length > 0) draft.put('allowFrom', 'services', jobs, at);
   if (roles.length > 0) draft.put('allowFrom', 'roles', roles, at);
 }
 
-function namesOf(frame: Frame, { key, service, at }: Workload): (readonly [string | undefined, KeyPath])[] {
-  const links = [...frame.workloads.values()].flatMap((other) =>
-    (other.service.links ?? []).flatMap((link, i) => {
-      const [target, alias] = link.split(':');
-      return target === key ? [[alias, [...other.at, 'links', i]] as const] : [];
-    }),
-  );
+type WrittenName = readonly [name: string | undefined, at: KeyPath];
+
+function linksByTarget({ workloads }: Frame): Map<string, Set<WrittenName>> {
+  const links = new Map<string, Set<WrittenName>>();
+  for (const { service, at } of workloads.values())
+    for (const [i, link] of (service.links ?? []).entries()) {
+      const [target = '', alias] = link.split(':');
+      index(links, target, [alias, [...at, 'links', i]]);
+    }
+  return links;
+}
+
+function namesOf({ key, service, at }: Workload, links: Iterable<WrittenName>): WrittenName[] {
   const aliases = Object.entries(service.networks ?? {}).flatMap(([network, attachment]) =>
     (attachment?.aliases ?? []).map((one, i) => [one, [...at, 'networks', network, 'aliases', i]] as const),
   );
@@ -85,9 +119,10 @@ function namesOf(frame: Frame, { key, service, at }: Workload): (readonly [strin
 
 /** A name means one service in the whole project, whereas Docker has names for each network. */
 function mapAliases(frame: Frame, servers: readonly Workload[]): void {
+  const links = linksByTarget(frame);
   const owners = new Map(servers.map((one) => [asLabel(one.key), one]));
   for (const server of servers) {
-    for (const [written, at] of namesOf(frame, server)) {
+    for (const [written, at] of namesOf(server, links.get(server.key) ?? [])) {
       const name = written?.toLowerCase() ?? '';
       const owner = owners.get(name);
       if (name === '' || owner === server) continue;
@@ -117,7 +152,7 @@ function checkAttachments(frame: Frame, { key, kind, name, service, at }: Worklo
     for (const field of ['ipv4_address', 'ipv6_address'] as const) {
       const address = attachment?.[field];
       if (!address) continue;
-      const user = userOfAddress(frame, address);
+      const user = usersByAddress(frame).get(address);
       const text = `addresses cannot be chosen, so reach this service as ${asLabel(key)}`;
       if (user === undefined) frame.warn([...here, field], `is ignored: ${text}`);
       else frame.error([...here, field], `${text}. The service ${user.key} uses ${address}`);
@@ -125,10 +160,14 @@ function checkAttachments(frame: Frame, { key, kind, name, service, at }: Worklo
   }
 }
 
-function userOfAddress({ workloads }: Frame, address: string): Workload | undefined {
-  return [...workloads.values()].find(({ service: { environment, command, entrypoint, extra_hosts, dns } }) =>
-    JSON.stringify([environment, command, entrypoint, extra_hosts, dns])
-      .split(address.includes(':') ? /[^\da-f:]+/i : /[^\d.]+/)
-      .includes(address),
-  );
-}
+/** For each word that may be an IP address, the first service that has it in its settings. */
+const usersByAddress = remembered(({ workloads }: Frame) => {
+  const users = new Map<string, Workload>();
+  for (const workload of workloads.values()) {
+    const { environment, command, entrypoint, extra_hosts, dns } = workload.service;
+    const text = JSON.stringify([environment, command, entrypoint, extra_hosts, dns]);
+    for (const word of [...text.split(/[^\da-f:]+/i), ...text.split(/[^\d.]+/)])
+      if (!users.has(word)) users.set(word, workload);
+  }
+  return users;
+});

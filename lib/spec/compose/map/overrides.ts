@@ -40,8 +40,9 @@ function extended(below: readonly unknown[], above: readonly unknown[]): unknown
   const identity = (item: unknown): unknown =>
     isRecord(item) ? (item['name'] ?? item['path'] ?? item) : item;
   const all = [...below];
+  const firstPlaces = new Map(below.map((item, i) => [identity(item), i] as const).reverse());
   for (const item of above) {
-    const found = below.findIndex((one) => identity(one) === identity(item));
+    const found = firstPlaces.get(identity(item)) ?? -1;
     const under = all[found];
     if (found < 0) all.push(item);
     else if (isRecord(item) && isRecord(under)) all[found] = overlaid(under, item);

@@ -17,6 +17,17 @@ interface Entry {
   readonly at: KeyPath;
 }
 
+/** The numbers of one protocol that are given out. */
+interface Taken {
+  readonly holders: Map<number, Entry>;
+  /** 1 at each of them, so that a search for a free one is quick. */
+  readonly marks: Buffer;
+}
+
+function noneTaken(): Taken {
+  return { holders: new Map(), marks: Buffer.alloc(2 ** 16) };
+}
+
 export function mapPorts(frame: Frame): void {
   const workloads = [...frame.workloads.values()];
   const entries = workloads
@@ -26,9 +37,11 @@ export function mapPorts(frame: Frame): void {
     );
   // Written numbers go first, so that no chosen one takes them.
   const isFixed = ({ port }: Entry): number => Number(/^[1-9]\d*$/.test(port.published ?? ''));
-  const taken = new Map<string, Entry>();
+  const taken = { tcp: noneTaken(), udp: noneTaken() };
   const published = new Map(
-    entries.toSorted((a, b) => isFixed(b) - isFixed(a)).map((one) => [one, publish(frame, one, taken)]),
+    entries
+      .toSorted((a, b) => isFixed(b) - isFixed(a))
+      .map((one) => [one, publish(frame, one, one.port.protocol === 'udp' ? taken.udp : taken.tcp)]),
   );
   for (const entry of entries) {
     const { workload, port, at } = entry;
@@ -79,19 +92,22 @@ function checkPort(frame: Frame, { port, at }: Entry): boolean {
   return false;
 }
 
-/** Undefined if it is not published. `taken` has the numbers that are given out, as `PORT/PROTOCOL`. */
-function publish(frame: Frame, entry: Entry, taken: Map<string, Entry>): Publication | undefined {
+/** Undefined if it is not published. */
+function publish(frame: Frame, entry: Entry, { holders, marks }: Taken): Publication | undefined {
   if (!checkPort(frame, entry)) return undefined;
   const { workload, port, at } = entry;
   const { protocol, mode } = port;
   const address = addressOf(port);
-  const candidates = numbersFor(entry);
-  const number = candidates.find((one) => !taken.has(`${one}/${protocol}`));
+  const { first, last, preferred } = numbersFor(entry);
+  const number = [preferred, first]
+    .map((from) => marks.indexOf(0, from))
+    .find((free) => free >= first && free <= last);
   if (number === undefined) {
-    refuseRepeat(frame, entry, taken.get(`${candidates[0]}/${protocol}`)!);
+    refuseRepeat(frame, entry, holders.get(preferred)!);
     return undefined;
   }
-  taken.set(`${number}/${protocol}`, entry);
+  holders.set(number, entry);
+  marks[number] = 1;
   if (protocol === 'udp' && mode !== 'host')
     frame.warn(
       at,
@@ -106,16 +122,25 @@ function publish(frame: Frame, entry: Entry, taken: Map<string, Entry>): Publica
   return { lb: { mode: 'tcp', port: number, ...(address && { address }) } };
 }
 
-/** In the order of preference. Without a written number they follow from the name, and so stay the same. */
-function numbersFor({ workload, port }: Entry): number[] {
+/** Without a written number, the preferred one follows from the name, and so stays the same. */
+function numbersFor({ workload, port }: Entry): { first: number; last: number; preferred: number } {
   const [first = 0, last = first] = (port.published || '0').split('-').map(Number);
-  if (first > 0) return Array.from({ length: Math.max(1, last - first + 1) }, (_, i) => first + i);
+  if (first > 0) return { first, last, preferred: first };
   const start = createHash('sha256').update(`${workload.name} ${port.target}`).digest().readUInt32BE();
-  return Array.from({ length: SPARE.count }, (_, i) => SPARE.first + ((start + i) % SPARE.count));
+  return {
+    first: SPARE.first,
+    last: SPARE.first + SPARE.count - 1,
+    preferred: SPARE.first + (start % SPARE.count),
+  };
 }
 
 function refuseRepeat(frame: Frame, { workload, port, at }: Entry, holder: Entry): void {
-  if (holder.workload !== workload || holder.port.target !== port.target)
+  if (!Number.parseInt(port.published ?? '', 10))
+    frame.error(
+      at,
+      `all ${SPARE.count} ports for those without a published number are taken; write a number`,
+    );
+  else if (holder.workload !== workload || holder.port.target !== port.target)
     frame.error(
       at,
       `${holder.workload.key} publishes port ${port.published} too, and a port has one use on all addresses; choose another`,
@@ -148,14 +173,17 @@ function declare(
 
 /** Other services reach every port anyway. A declared one is also there for discovery and `tepui port-forward`. */
 function mapExposed(workload: Workload): void {
+  const exposed = { tcp: new Set<number>(), udp: new Set<number>() };
   for (const [i, text] of (workload.service.expose ?? []).entries()) {
-    const [, first, last = first, protocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? [];
+    const [, first, last = first, suffix = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/i.exec(text) ?? [];
     const hasRoom = (): boolean => (workload.draft.get('ports') ?? []).length < MOST_PORTS;
-    for (let port = Number(first); port <= Number(last) && hasRoom(); port++)
-      declare(workload, port, protocol.toLowerCase() as 'tcp' | 'udp', undefined, [
-        ...workload.at,
-        'expose',
-        i,
-      ]);
+    const protocol = suffix.toLowerCase() as 'tcp' | 'udp';
+    const count = Math.min(Number(last) - Number(first) + 1, MOST_PORTS);
+    for (let step = 0; step < count && hasRoom(); step++) {
+      const port = Number(first) + step;
+      if (!exposed[protocol].has(port))
+        declare(workload, port, protocol, undefined, [...workload.at, 'expose', i]);
+      exposed[protocol].add(port);
+    }
   }
 }

@@ -1,5 +1,6 @@
 /** Local files travel with the spec in its `bundle`, and are mounted from the sandbox. */
 import { posix } from 'node:path';
+import { remembered } from '../../../../base/index.js';
 import { BUNDLE_DIRECTORY, MAX_BUNDLE_BYTES } from '../../../bundle.js';
 import type { Frame, Workload } from '../frame.js';
 import { packEntries } from '../../../archive/index.js';
@@ -53,12 +54,14 @@ function addEntries(
   }
   const isFile = (one: LocalFile): boolean =>
     typeof one.source !== 'string' || files.stat(one.source)?.kind === 'file';
+  const isInner = (path: string): boolean => path.startsWith(`${target}/`);
   const inner = [
-    ...all.map((one) => [one.target, isFile(one)] as const),
-    ...directories.toSorted().map((one) => [one, false] as const),
-  ]
-    .filter(([path]) => path.startsWith(`${target}/`))
-    .map(([path, asFile]) => [posix.relative(target, path), asFile] as const);
+    ...all.filter((one) => isInner(one.target)).map((one) => [one.target, isFile(one)] as const),
+    ...directories
+      .filter(isInner)
+      .sort()
+      .map((one) => [one, false] as const),
+  ].map(([path, asFile]) => [posix.relative(target, path), asFile] as const);
   tree.read(source, name, new Set(inner.map(([path]) => path)), mode);
   for (const [relative, asFile] of inner) {
     const path = `${name}/${relative}`;
@@ -69,9 +72,13 @@ function addEntries(
   return true;
 }
 
+const secretFiles = remembered(
+  ({ project }: Frame) => new Set(Object.values(project.secrets).map(({ file }) => file)),
+);
+
 function warnOfSecrets(frame: Frame, { at }: LocalFile, sources: readonly string[]): void {
   const { files, directory } = frame.loaded;
-  const secrets = new Set(Object.values(frame.project.secrets).map(({ file }) => file));
+  const secrets = secretFiles(frame);
   const found = sources.find(
     (path) => secrets.has(path) || posix.basename(path) === '.env' || (files.stat(path)!.mode & 0o077) === 0,
   );

@@ -1,5 +1,6 @@
 /** Decides what a bind is: a path of the agent, files that travel, or a directory for data. */
 import { posix } from 'node:path';
+import { index } from '../../../../base/index.js';
 import type { Frame } from '../frame.js';
 import { asLabel } from '../names.js';
 import { looksLikeData } from './data-paths.js';
@@ -16,8 +17,30 @@ function writtenSource({ loaded }: Frame, { at, mount }: Use): string {
   return loaded.writtenPath([...at, 'source']) ?? mount.source!;
 }
 
-/** `all` are the binds of the whole project. Undefined after an error. Throws if the local path cannot be read. */
-export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonly Use[]): Bind | undefined {
+/** What the binds of the whole project do with each source. */
+interface BindSources {
+  readonly writable: ReadonlySet<string>;
+  /** The binds that do not name a path of the agent. */
+  readonly local: ReadonlyMap<string, ReadonlySet<Use>>;
+}
+
+export function bindSources(frame: Frame, binds: readonly Use[]): BindSources {
+  const local = new Map<string, Set<Use>>();
+  for (const use of binds)
+    if (!writtenSource(frame, use).startsWith('/')) index(local, use.mount.source!, use);
+  return { local, writable: new Set(binds.flatMap((use) => (use.readOnly ? [] : use.mount.source!))) };
+}
+
+/** Another service's bind of a directory above this one. */
+function outerBind({ local }: BindSources, { mount, owner }: Use): Use | undefined {
+  for (const slash of mount.source!.matchAll(/\//g))
+    for (const other of local.get(mount.source!.slice(0, slash.index)) ?? [])
+      if (other.owner !== owner) return other;
+  return undefined;
+}
+
+/** Undefined after an error. Throws if the local path cannot be read. */
+export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: BindSources): Bind | undefined {
   const { at, mount, target, readOnly } = use;
   const [source, written] = [mount.source!, writtenSource(frame, use)];
   const refuse = (text: string): undefined => {
@@ -44,7 +67,7 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonl
   const kind = files.stat(source)?.kind;
   const key = asLabel(written.replaceAll(/^(?:~|\.\.?)(?:\/\.\.)*\/?/g, '') || posix.basename(source));
   const line = `write \`${key}:${target}\` here, and \`${key}: {}\` under the file's \`volumes\``;
-  const isWritten = all.some((one) => one.mount.source === source && !one.readOnly);
+  const isWritten = all.writable.has(source);
   const isEmpty = kind === 'directory' && files.list(source).every((name) => PLACEHOLDERS.has(name));
   if (
     kind === undefined &&
@@ -52,12 +75,7 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: readonl
   )
     return refuse(`${written} does not exist. Create it, or correct the path. If it is for data, ${line}`);
   if ((kind === undefined || isEmpty) && isWritten) {
-    const outer = all.find(
-      (one) =>
-        source.startsWith(`${one.mount.source}/`) &&
-        one.owner !== use.owner &&
-        !writtenSource(frame, one).startsWith('/'),
-    );
+    const outer = outerBind(all, use);
     if (outer !== undefined)
       return refuse(
         `${written} is for data, but ${outer.owner.key} would not see it through its bind of ${writtenSource(frame, outer)}. To share it, ${line}, and mount that in both`,

@@ -3,19 +3,20 @@ import { posix } from 'node:path';
 import { configsOf, mapLocalFiles, type LocalFile } from '../files/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
-import { judgeBind, type Bind } from './binds.js';
+import { bindSources, judgeBind, type Bind } from './binds.js';
 import { dataPathOf } from './data-paths.js';
 import { Keepers } from './keepers.js';
-import { usesOf, type Use } from './mounts.js';
+import { usesByWorkload, type Use } from './mounts.js';
 
 export function mapVolumes(frame: Frame): void {
   const keepers = new Keepers(frame);
-  const uses = new Map([...frame.workloads.values()].map((one) => [one, usesOf(frame, one)]));
+  const uses = usesByWorkload(frame);
   const binds = [...uses].flatMap(([workload, all]) =>
     all.filter((use) => use.mount.type === 'bind' && use.owner === workload),
   );
+  const sources = bindSources(frame, binds);
   const judged = new Map(
-    binds.map((use) => [use.mount, frame.attempt(use.at, () => judgeBind(frame, keepers, use, binds))]),
+    binds.map((use) => [use.mount, frame.attempt(use.at, () => judgeBind(frame, keepers, use, sources))]),
   );
   for (const [workload, all] of uses) {
     mapMounts(frame, keepers, workload, all, (use) => judged.get(use.mount));

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { remembered } from '../../../../base/index.js';
 import type { KeyPath } from '../../../../documents/index.js';
 import type { Mount } from '../../load/index.js';
 import type { Frame, Workload } from '../frame.js';
@@ -12,28 +13,34 @@ export interface Use {
   readonly readOnly: boolean;
 }
 
-/** A service's mounts and those of its `volumes_from`, by target, so that their order in the file changes no spec. */
-export function usesOf(frame: Frame, workload: Workload, trail: readonly string[] = []): Use[] {
-  const { service, at, key } = workload;
-  const inherited = (service.volumes_from ?? []).flatMap((entry, i) => {
+/** Above what a spec can hold. More are refused before they multiply through `volumes_from`. */
+const MOST_USES = 256;
+
+/** Each service's mounts and those of its `volumes_from`. The loader has refused cycles. */
+export function usesByWorkload(frame: Frame): Map<Workload, Use[]> {
+  const usesOf = remembered((workload: Workload): Use[] => collectUses(frame, workload, usesOf));
+  return new Map([...frame.workloads.values()].map((one) => [one, usesOf(one)]));
+}
+
+/** By target, so that their order in the file changes no spec. */
+function collectUses(frame: Frame, workload: Workload, usesOf: (other: Workload) => Use[]): Use[] {
+  const { service, at } = workload;
+  const byTarget = new Map<string, Use>();
+  for (const [i, entry] of (service.volumes_from ?? []).entries()) {
     const [name = '', mode] = entry.split(':');
-    const other = frame.workloads.get(name);
-    if (other === undefined && trail.length === 0)
+    const other = entry.startsWith('container:') ? undefined : frame.workloads.get(name);
+    const theirs = other === undefined ? [] : usesOf(other);
+    if (theirs.length === 0)
       frame.error(
         [...at, 'volumes_from', i],
-        'can name only a service of this project. Mount a volume with `external: true` instead',
+        other === undefined
+          ? 'can name only a service of this project. Mount a volume with `external: true` instead'
+          : `${name} lists no volumes, and those that only its image declares are not shared. Add their paths to its \`volumes\``,
       );
-    if (other === undefined || name === key || trail.includes(name)) return [];
-    const theirs = usesOf(frame, other, [...trail, key]);
-    if (theirs.length === 0 && trail.length === 0)
-      frame.error(
-        [...at, 'volumes_from', i],
-        `${name} lists no volumes, and those that only its image declares are not shared. Add their paths to its \`volumes\``,
-      );
-    return theirs
-      .filter(({ mount }) => mount.type !== 'tmpfs')
-      .map((use) => ({ ...use, readOnly: use.readOnly || mode === 'ro' }));
-  });
+    for (const use of theirs)
+      if (use.mount.type !== 'tmpfs')
+        byTarget.set(use.target, mode === 'ro' ? { ...use, readOnly: true } : use);
+  }
   const own = (service.volumes ?? []).map((mount, i) => ({
     mount,
     at: [...at, 'volumes', i],
@@ -41,6 +48,11 @@ export function usesOf(frame: Frame, workload: Workload, trail: readonly string[
     target: posix.resolve('/', mount.target),
     readOnly: mount.read_only === true,
   }));
-  const byTarget = new Map([...inherited, ...own].map((use) => [use.target, use]));
-  return [...byTarget.values()].sort((a, b) => (a.target < b.target ? -1 : 1));
+  for (const use of own) byTarget.set(use.target, use);
+  if (byTarget.size > MOST_USES)
+    frame.error(
+      at,
+      `has more than ${MOST_USES} mounts, counting those of \`volumes_from\`. Mount a directory that holds several of them`,
+    );
+  return [...byTarget.values()].slice(0, MOST_USES).sort((a, b) => (a.target < b.target ? -1 : 1));
 }
