@@ -1,18 +1,9 @@
-import {
-  LineCounter,
-  YAMLParseError,
-  isAlias,
-  isMap,
-  isNode,
-  isScalar,
-  isSeq,
-  parseAllDocuments,
-  visit,
-} from 'yaml';
-import type { Document, YAMLError } from 'yaml';
-import { TepuiError, type ErrorCode } from '../base/index.js';
+import { Composer, LineCounter, YAMLParseError, isMap, isNode, isScalar, isSeq, visit } from 'yaml';
+import type { Document, YAMLError, YAMLMap } from 'yaml';
+import { TepuiError, remembered, type ErrorCode } from '../base/index.js';
 import { withoutJsonComments } from './json-comments.js';
 import { findMisreadings, type Dialect } from './misreadings.js';
+import { inlineAliases, shallowTokens, type Refusal } from './nesting.js';
 import { readInput } from './input/index.js';
 import type { KeyPath } from './shape.js';
 
@@ -61,9 +52,9 @@ export function readDocuments(name: string, purpose: Purpose): SourceDocument[] 
 
 /** As `readDocuments`, for the content of a file. */
 export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): SourceDocument[] {
-  const { source, documents, lineAt } = parseSyntax(name, bytes, purpose);
-  const lineFinder = lineFinders(source);
-  return documents.map(({ document, warnings }, index) => {
+  const { source, documents, lineAt, refusal } = parseSyntax(name, bytes, purpose);
+  const lineFinder = lineFinders(source, refusal);
+  for (const { document } of documents) {
     visit(document, {
       Scalar(role, scalar) {
         const { value, source = '' } = scalar;
@@ -71,6 +62,12 @@ export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): S
         scalar.value = role === 'key' ? source : new Unquoted(value, source);
       },
     });
+  }
+  inlineAliases(
+    documents.map(({ document }) => document),
+    refusal,
+  );
+  return documents.map(({ document, warnings }, index) => {
     try {
       return {
         name,
@@ -81,8 +78,7 @@ export function parseDocuments(name: string, bytes: Buffer, purpose: Purpose): S
       };
     } catch (cause) {
       const offset = findBadMerge(document);
-      if (offset !== undefined)
-        throw new TepuiError(purpose.code, `${name}: line ${lineAt(offset)}: ${BAD_MERGE}`);
+      if (offset !== undefined) throw refusal(offset, BAD_MERGE);
       throw new TepuiError(purpose.code, `${name} is not YAML: ${(cause as Error).message}`, { cause });
     }
   });
@@ -96,6 +92,7 @@ interface Syntax {
   /** Every alias in them has its anchor. */
   readonly documents: readonly { readonly document: Document.Parsed; readonly warnings: readonly string[] }[];
   readonly lineAt: (offset: number) => number;
+  readonly refusal: Refusal;
 }
 
 /** As `parseDocuments`, for a reader that needs the tags and the line of every value. */
@@ -103,12 +100,12 @@ export function parseSyntax(name: string, bytes: Buffer, purpose: Purpose): Synt
   const { code } = purpose;
   const { text, lossy } = decodeText(name, bytes, purpose);
   const { source, lines, documents } = parseOrRepair(
+    name,
     withoutJsonComments(name, withPlainSpacing(text)),
     purpose,
   );
   const lineAt = (offset: number): number => lines.linePos(offset).line;
-  const refusal = (offset: number, why: string): TepuiError =>
-    new TepuiError(code, `${name}: line ${lineAt(offset)}: ${why}`);
+  const refusal = refusalIn(name, code, lines);
   const foreign = purpose.recognize?.(source);
   if (foreign !== undefined) throw refusal(foreign.offset, foreign.why);
   const [error] = documents.flatMap(({ errors }) => errors);
@@ -153,40 +150,45 @@ export function parseSyntax(name: string, bytes: Buffer, purpose: Purpose): Synt
     for (const anchor of anchors) earlierAnchors.add(anchor);
     return { document, warnings };
   });
-  return { source, documents: checked, lineAt };
+  return { source, documents: checked, lineAt, refusal };
 }
 
 /** The first document's own keys, each with an empty list or section, to see what kind of file this is. It may have faults. */
 export function parseOutline(text: string): unknown {
   const source = withoutJsonComments('', withPlainSpacing(text));
-  const { contents } = parse(source, new LineCounter()).find(isFilled) ?? {};
+  const lines = new LineCounter();
+  let contents: unknown;
+  try {
+    contents = parse(source, lines, refusalIn('', 'BAD_SPEC', lines)).find(isFilled)?.contents;
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+  }
   if (!isMap(contents)) return undefined;
   return Object.fromEntries(
     contents.items.map(({ key, value }) => [isScalar(key) ? key.source : '', isSeq(value) ? [] : {}]),
   );
 }
 
+function refusalIn(name: string, code: ErrorCode, lines: LineCounter): Refusal {
+  return (offset, why) => new TepuiError(code, `${name}: line ${lines.linePos(offset).line}: ${why}`);
+}
+
 function parseOrRepair(
+  name: string,
   source: string,
-  { repair }: Pick<Purpose, 'repair'>,
+  { code, repair }: Pick<Purpose, 'code' | 'repair'>,
 ): { readonly source: string; readonly lines: LineCounter; readonly documents: Document.Parsed[] } {
   const isValid = (all: readonly Document[]): boolean => all.every(({ errors }) => errors.length === 0);
   const lines = new LineCounter();
-  const documents = parse(source, lines);
-  const repaired = repair === undefined || isValid(documents) ? undefined : parseOrRepair(repair(source), {});
+  const documents = parse(source, lines, refusalIn(name, code, lines));
+  const repaired =
+    repair === undefined || isValid(documents) ? undefined : parseOrRepair(name, repair(source), { code });
   return repaired !== undefined && isValid(repaired.documents) ? repaired : { source, lines, documents };
 }
 
-function parse(source: string, lineCounter: LineCounter): Document.Parsed[] {
-  // The parser's own excerpts could show a password.
-  const options = {
-    lineCounter,
-    prettyErrors: false,
-    merge: true,
-    logLevel: 'error',
-    uniqueKeys: false,
-  } as const;
-  const documents = parseAllDocuments(source, options);
+function parse(source: string, lines: LineCounter, refusal: Refusal): Document.Parsed[] {
+  const composer = new Composer({ merge: true, logLevel: 'error', uniqueKeys: false });
+  const documents = [...composer.compose(shallowTokens(source, lines, refusal))];
   for (const document of documents) if (document.errors.length === 0) noteRepeatedKeys(document);
   return documents;
 }
@@ -210,16 +212,11 @@ function noteRepeatedKeys({ contents, errors }: Document.Parsed): void {
 
 /** The offset of the first `<<` whose value is neither a section nor a list of sections. */
 function findBadMerge(document: Document): number | undefined {
-  const anchored = new Map<string, unknown>();
-  const resolved = (node: unknown): unknown => (isAlias(node) ? anchored.get(node.source) : node);
   let offset: number | undefined;
   visit(document, {
-    Value: (_, node) => void (node.anchor !== undefined && anchored.set(node.anchor, node)),
     Pair(_, { key, value }) {
       if (!isScalar(key) || typeof key.value !== 'symbol') return;
-      const source = resolved(value);
-      if (!(isSeq(source) ? source.items : [source]).every((one) => isMap(resolved(one))))
-        offset ??= key.range?.[0];
+      if (!(isSeq(value) ? value.items : [value]).every(isMap)) offset ??= key.range?.[0];
     },
   });
   return offset;
@@ -230,11 +227,14 @@ function isFilled({ contents }: Document): boolean {
 }
 
 /** Parses the text again when a line is first asked for. Few are, and syntax trees that are kept slow down the collector. */
-function lineFinders(source: string): (index: number) => SourceDocument['lineOf'] {
+function lineFinders(source: string, refusal: Refusal): (index: number) => SourceDocument['lineOf'] {
   const lines = new LineCounter();
   let documents: Document[] | undefined;
   return (index) => (path) => {
-    documents ??= parse(source, lines).filter(isFilled);
+    if (documents === undefined) {
+      documents = parse(source, lines, refusal).filter(isFilled);
+      inlineAliases(documents, refusal);
+    }
     const offset = offsetOf(documents[index]!, path);
     return offset === undefined ? undefined : lines.linePos(offset).line;
   };
@@ -302,12 +302,16 @@ function syntaxProblem({ code, message }: YAMLError): string {
   return message;
 }
 
+const pairsByKey = remembered(
+  ({ items }: YAMLMap) =>
+    new Map(items.map((pair) => [isScalar(pair.key) ? pair.key.source : pair.key, pair])),
+);
+
 function offsetOf(document: Document, path: KeyPath): number | undefined {
   let node: unknown = document.contents;
   let offset: number | undefined;
   for (const step of path) {
-    if (isAlias(node)) node = node.resolve(document);
-    const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.source === step) : undefined;
+    const pair = isMap(node) ? pairsByKey(node).get(step) : undefined;
     const found: unknown = isSeq(node) ? node.items[Number(step)] : pair?.key;
     if (!isNode(found)) break;
     offset = found.range?.[0];

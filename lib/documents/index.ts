@@ -15,6 +15,7 @@ export {
   type SourceDocument,
 } from './file.js';
 export { interpolate, type Lookup } from './interpolate.js';
+export { MAX_DEPTH, isTooDeep } from './nesting.js';
 export { eitherOf, keyed, quoted, problemsOf, type Problem } from './problems.js';
 export {
   alternativeOf,

@@ -146,7 +146,7 @@ x-note: ignored
       `${WEB}files:\n  - { path: x, content: '{% for i in (1..99999999) %}{% endfor %}' }`,
       'line 4: files.0: x cannot be rendered: memory',
     ],
-    [`${WEB}env: &e\n  A: *e`, 'line 4: env.A: must be text, not a section'],
+    [`${WEB}env: &e\n  A: *e`, 'line 4: this alias is inside its own anchor'],
     ['\n\nname: web', 'line 3: needs a command or an image'],
     ['name: My_App\ncommand: x', 'line 1: name: must be lower-case letters'],
     [`${WEB}---\n${WEB}`, 'line 4: the service web is already defined in a.yaml: line 1'],

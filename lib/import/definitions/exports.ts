@@ -1,7 +1,7 @@
 // Reads files and replies. An export is far larger than a spec file may be, so plain JSON bypasses the YAML parser.
 import { existsSync } from 'node:fs';
 import { TepuiError } from '../../base/index.js';
-import { MAX_FILE_BYTES, decodeText, parseDocuments } from '../../documents/index.js';
+import { MAX_DEPTH, MAX_FILE_BYTES, decodeText, parseDocuments } from '../../documents/index.js';
 import { readInput } from '../../documents/input/index.js';
 import { listFiles, plain } from '../../spec/read/index.js';
 import type { Export } from './definition.js';
@@ -49,7 +49,10 @@ function parseExport(source: string, bytes: Buffer, maxBytes: number): Export[] 
   const values = jsonValues(body);
   if (values !== undefined) return values.map((json) => ({ source, json }));
   if (bytes.length > MAX_FILE_BYTES)
-    throw new TepuiError('USAGE', `${source} is not JSON, or was cut short; \`jq . FILE\` shows where`);
+    throw new TepuiError(
+      'USAGE',
+      `${source} is not JSON, or was cut short, or is nested more than ${MAX_DEPTH} deep; \`jq . FILE\` shows where`,
+    );
   return parseDocuments(source, bytes, PURPOSE).map(({ content }) => ({ source, json: plain(content) }));
 }
 
@@ -57,11 +60,12 @@ export function tooLarge(source: string, maxBytes: number): TepuiError {
   return new TepuiError('USAGE', `${source} is larger than ${maxBytes / 2 ** 20} MiB; raise --max-size`);
 }
 
-/** The objects or lists that follow each other in the text, as `jq '.apps[]'` prints them. Undefined if it has anything else. */
+/** The objects or lists that follow each other in the text, as `jq '.apps[]'` prints them. Undefined if it has anything else, or is too deep. */
 export function jsonValues(text: string): unknown[] | undefined {
   const values: unknown[] = [];
   let [start, depth, isInString] = [0, 0, false];
   for (let i = 0; i < text.length; i++) {
+    if (depth > MAX_DEPTH) return undefined;
     const character = text[i];
     if (character === '"') isInString = !isInString;
     else if (isInString) i += Number(character === '\\');

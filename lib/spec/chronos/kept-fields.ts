@@ -1,5 +1,5 @@
 // A job reads back as it was posted. What its spec would list in another way, or not at all, is kept in an annotation.
-import { isRecord } from '../../documents/index.js';
+import { isRecord, isTooDeep } from '../../documents/index.js';
 import { canonicalJson } from '../canonical.js';
 import type { JobSpec } from '../index.js';
 import { CHRONOS_FIELDS, type ChronosJob } from './schema.js';
@@ -67,8 +67,7 @@ export function keptFields({ annotations }: JobSpec): { respelt: object; inert: 
 function parseKept(text = '{}'): object {
   try {
     const kept: unknown = JSON.parse(text);
-    // Writing it again finds nesting that no listing could print.
-    return isRecord(kept) && canonicalJson(kept) === text ? kept : {};
+    return isRecord(kept) && !isTooDeep(kept) && canonicalJson(kept) === text ? kept : {};
   } catch {
     // Anybody who writes the spec can write the annotation.
     return {};

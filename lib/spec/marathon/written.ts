@@ -3,7 +3,7 @@
  * nothing. Each has the value that it replaces, and counts only while the spec still reads back as that value.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { isRecord, type KeyPath } from '../../documents/index.js';
+import { isRecord, isTooDeep, type KeyPath } from '../../documents/index.js';
 import { instanceHash } from '../canonical.js';
 import type { ServiceSpec } from '../service.js';
 import { isEmpty, withoutNulls } from './reading.js';
@@ -130,7 +130,7 @@ export function findWritten({ annotations }: ServiceSpec): Written | undefined {
   if (text === undefined) return undefined;
   try {
     const { hash, differences: all } = JSON.parse(text) as { hash: string; differences: unknown[] };
-    return { hash, differences: all.filter(isDifference) };
+    return isTooDeep([hash, all]) ? undefined : { hash, differences: all.filter(isDifference) };
   } catch {
     return undefined;
   }

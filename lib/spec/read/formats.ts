@@ -75,15 +75,11 @@ function under(step: string | number, { found, problems }: Contents): Contents {
   };
 }
 
-/** The values as JSON has them; undefined if a YAML alias contains itself. */
+/** The values as JSON has them. */
 export function plain(content: unknown): unknown {
-  try {
-    return JSON.parse(
-      JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
-    );
-  } catch {
-    return undefined;
-  }
+  return JSON.parse(
+    JSON.stringify(content, (_, one: unknown) => (one instanceof Unquoted ? one.value : one)),
+  );
 }
 
 /** Every command finds the warnings that the spec still shows; these are the others, such as those about older fields. */

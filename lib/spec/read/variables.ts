@@ -33,14 +33,12 @@ export class Variables {
     this.given = given;
   }
 
-  /** Changes the document's content in place, since YAML aliases share its parts. */
+  /** Changes the document's content in place. */
   fill(content: unknown): Problem[] {
     const problems: Problem[] = [];
-    const seen = new Set<unknown>();
     const visit = (node: unknown, path: KeyPath): unknown => {
       if (typeof node === 'string') return this.replace(node, (text) => problems.push({ path, text }));
-      if (!(Array.isArray(node) || isRecord(node)) || seen.has(node)) return node;
-      seen.add(node);
+      if (!(Array.isArray(node) || isRecord(node))) return node;
       for (const [key, child] of Object.entries(node)) {
         const at = [...path, Array.isArray(node) ? Number(key) : key];
         if (key.search(/(?<!\$)\$\(var\./) >= 0)

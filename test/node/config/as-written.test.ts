@@ -119,7 +119,7 @@ describe('a configuration file as people write it', () => {
     [MASTER, 'timing:\n  tickMs: 7.5', 'line 4: timing.tickMs: must be a whole number, not 7.5'],
     [MASTER, 'timing:\n  tickMs: 1', 'line 4: timing.tickMs: must be at least 5, not 1'],
     [MASTER, 'timing:\n\ttickMs: 10', 'line 4: the line is indented with a tab'],
-    [MASTER, 'timing: &self {tickMs: *self}', 'line 3: timing.tickMs: must be a number'],
+    [MASTER, 'timing: &self {tickMs: *self}', 'line 3: this alias is inside its own anchor'],
     [MASTER, 'zookeeper: {words: *all}', 'line 3: a value that begins with * must be in quotes'],
     [MASTER, 'id: m2', 'line 3: this key appears twice'],
     [MASTER, '---\nid: m2', 'line 3: a second YAML document'],
