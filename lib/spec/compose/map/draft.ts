@@ -20,7 +20,7 @@ export class Draft {
   set<K extends keyof Keys>(key: K, value: Value<K> | undefined, from: KeyPath): void {
     if (value === undefined) return;
     // `add` and `put` change it in place.
-    this.values[key] = Array.isArray(value) ? [...value] : isRecord(value) ? { ...value } : value;
+    this.values[key] = Array.isArray(value) ? Array.from(value) : isRecord(value) ? { ...value } : value;
     this.origins.set(JSON.stringify([key]), from);
   }
 
