@@ -8,7 +8,7 @@ import { findLimit } from './specs.js';
 /** With this size, 1,000 specs fit one request. */
 const SMALL_SPEC_BYTES = 4000;
 /** A cost is marked if it grows this many times faster than its input. */
-const STEEP = 3;
+const STEEP = 2;
 /** Shorter times are mostly the compiler's and the collector's. */
 const NOISE_MS = 250;
 

@@ -7,6 +7,7 @@ import { FULL_ACCESS } from '../../lib/auth/index.js';
 import { describeService } from '../../lib/discovery/describe.js';
 import { planOf, renderConfig } from '../../lib/discovery/balancer/index.js';
 import type { Caller } from '../../lib/net/index.js';
+import { parserThread } from '../../lib/offload/index.js';
 import { serviceNames } from '../../lib/orchestrator/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { Events } from '../../test/sim/services/events.js';
@@ -16,7 +17,8 @@ import { RANGES, member } from '../../test/support/cluster-catalogue.js';
 import type { Collection } from './collections.js';
 import { filledSpec, targetSpecs } from './specs.js';
 
-export const PROCESSES = ['master', 'agent', 'balancer'] as const;
+/** `parser` is the master's threads that validate specs, and `master` the rest of it. */
+export const PROCESSES = ['parser', 'master', 'agent', 'balancer'] as const;
 
 /** In milliseconds. */
 export type Costs = Record<(typeof PROCESSES)[number], number>;
@@ -40,9 +42,10 @@ const CALLER: Caller = {
 /** Rejects if the master refuses the specs. */
 export async function measure(collection: Collection, specCount: number, itemCount: number): Promise<Costs> {
   const specs = Array.from({ length: specCount }, (_, i) => filledSpec(collection, itemCount, i));
-  const { master, catalogue } = await runMaster(targetSpecs(collection, itemCount), specs);
+  const { parser, master, catalogue } = await runMaster(targetSpecs(collection, itemCount), specs);
   const running = withInstances(catalogue);
   return {
+    parser,
     master,
     agent: await processorMs(() => buildNetworkView(running)),
     balancer: await processorMs(() => renderConfig(planOf(running, { sharedPort: 80 }), '127.0.0.1', null)),
@@ -52,6 +55,10 @@ export async function measure(collection: Collection, specCount: number, itemCou
 async function processorMs(work: () => unknown): Promise<number> {
   const before = process.cpuUsage();
   await work();
+  return msSince(before);
+}
+
+function msSince(before: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(before);
   return (user + system) / 1000;
 }
@@ -60,9 +67,9 @@ async function processorMs(work: () => unknown): Promise<number> {
 async function runMaster(
   targets: readonly object[],
   specs: readonly object[],
-): Promise<{ master: number; catalogue: Catalogue }> {
+): Promise<{ parser: number; master: number; catalogue: Catalogue }> {
   const time = new Time(1, {});
-  const result = { master: 0, catalogue: [] as Catalogue };
+  const result = { parser: 0, master: 0, catalogue: [] as Catalogue };
   await time.run(async () => {
     const masters = new Masters(time, new Events((error) => time.fail(error)), 1);
     masters.elect();
@@ -75,13 +82,22 @@ async function runMaster(
       await time.sleep(SETTLE_MS);
     };
     await apply(targets, false);
-    result.master = await processorMs(async () => {
+    // `time.run` restores the method at its end.
+    const parse = parserThread.map.bind(parserThread);
+    parserThread.map = (client, task, inputs) => {
+      const before = process.cpuUsage();
+      const outputs = parse(client, task, inputs);
+      result.parser += msSince(before);
+      return outputs;
+    };
+    const totalMs = await processorMs(async () => {
       const length = Math.ceil(specs.length / APPLIES);
       for (let i = 0; i < specs.length; i += length) await apply(specs.slice(i, i + length), false);
       await apply(specs, true);
       const world = view.world();
       result.catalogue = serviceNames(world).flatMap((name) => describeService(world, name) ?? []);
     });
+    result.master = totalMs - result.parser;
   });
   if (time.violation !== null) throw time.violation;
   return result;
