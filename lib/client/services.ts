@@ -38,6 +38,8 @@ export interface ApplyOptions {
   readonly strict?: boolean | undefined;
   /** Allows changes after which a stateful instance no longer finds the data of its volumes. */
   readonly abandonVolumes?: boolean | undefined;
+  /** A service with a `restrictedAuthor`. The tasks of these specs get no more rights than its tasks have. */
+  readonly restrictedLike?: string | undefined;
 }
 
 export interface ApplyResult {
@@ -85,7 +87,16 @@ export class Services {
   /** Creates or updates services and jobs, all or none. Durations are in seconds, and sizes in megabytes. */
   async apply(
     specs: readonly (ServiceInput | JobInput)[],
-    { dryRun, prune, manager, remove, strict, abandonVolumes, basedOn = [] }: ApplyOptions = {},
+    {
+      dryRun,
+      prune,
+      manager,
+      remove,
+      strict,
+      abandonVolumes,
+      restrictedLike,
+      basedOn = [],
+    }: ApplyOptions = {},
   ): Promise<ApplyResult> {
     const request = {
       specs: specsToApply(specs, basedOn),
@@ -94,6 +105,7 @@ export class Services {
       remove: remove?.map(({ kind, name }) => ({ kind, name })),
       strict,
       abandon_volumes: abandonVolumes,
+      restricted_like: restrictedLike,
       request_id: this.newId?.(),
     };
     const checkMs =

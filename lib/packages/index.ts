@@ -7,10 +7,10 @@ export {
   fullName,
   generatedSecret,
   installationId,
-  installationsIn,
   isSameInstallation,
   managerOf,
   registrySecrets,
+  zooKeeperPath,
   zooKeeperSecrets,
   type Archive,
   type Installation,
@@ -26,5 +26,6 @@ export {
   specOf,
   stagesOf,
 } from './render.js';
+export { findRecord, recordsIn, type HeldRecord } from './records.js';
 export { NAME, type Needs, type Operations, type Step } from './schema.js';
 export { openPortsOf, type OpenPort } from './open-ports.js';

@@ -51,7 +51,11 @@ export interface Installation {
 }
 
 /** What this module reads of a service. */
-export interface Listed extends Pick<Service, 'name' | 'spec' | 'manager' | 'desired' | 'versionMs'> {
+export interface Listed extends Pick<
+  Service,
+  'name' | 'spec' | 'manager' | 'role' | 'desired' | 'versionMs'
+> {
+  readonly restrictedAuthor?: string | undefined;
   readonly state: string;
   readonly instances: readonly {
     readonly ordinal?: number | null | undefined;
@@ -77,6 +81,10 @@ export function managerOf(name: string): string {
   return `package:${name}`;
 }
 
+export function zooKeeperPath(name: string): string {
+  return `/package-${name}`;
+}
+
 export function zooKeeperSecrets(name: string): Readonly<Record<'token' | 'jaas' | 'ca', string>> {
   const prefix = `packages/${name}/zookeeper`;
   return { token: `${prefix}-token`, jaas: `${prefix}-jaas`, ca: `${prefix}-ca` };
@@ -97,18 +105,6 @@ export function generatedSecret(name: string, key: string): string {
 
 export function annotationOf(installation: Installation): string {
   return JSON.stringify(installation, (_, one: unknown) => (one instanceof Unquoted ? one.value : one));
-}
-
-/** `services` must have their details. */
-export function installationsIn(services: readonly Listed[]): Installation[] {
-  const byName = new Map<string, Installation>();
-  for (const { spec, manager, state } of services.toSorted((a, b) => a.versionMs - b.versionMs)) {
-    const text = spec?.annotations[ANNOTATION];
-    if (text === undefined || state === 'deleting' || !manager.startsWith(managerOf(''))) continue;
-    const installation = JSON.parse(text) as Installation;
-    if (manager === managerOf(installation.name)) byName.set(installation.name, installation);
-  }
-  return [...byName.values()].sort((a, b) => a.name.localeCompare(b.name));
 }
 
 /** A package's own services and jobs go by their short names, and others by `/NAME`. */

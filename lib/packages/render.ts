@@ -214,6 +214,13 @@ export function previewOf(found: Package, installation: Installation, others: Fi
   }
   if (specs[0]?.kind !== 'service')
     throw refusal(found, [{ path: ['services'], text: 'needs at least one service' }]);
+  if (!specs[0].name.startsWith(fullName(installation.name, '')))
+    throw refusal(found, [
+      {
+        path: ['services'],
+        text: "the first service keeps the installation's record, so its name must not begin with /",
+      },
+    ]);
   const { hooks, commands } = operationsOf(installation, find, found);
   for (const step of [...Object.values(hooks), ...Object.values(commands).map(({ steps }) => steps)].flat()) {
     const [kind, name] = step.run

@@ -7,6 +7,10 @@ import { ABANDON_HELP } from './change-service.js';
 import { YES_HELP } from '../volumes/confirm.js';
 
 const PACKAGE_HELP = 'a name from `tepui catalog`, or a directory with a package.yaml';
+const TRUST_FLAG = [
+  '--trust <principal>',
+  "use all your rights although this principal wrote the installation's record",
+] as const;
 const NAME_HELP = 'the name of the installation';
 
 // The schemas and templates are loaded only by the commands that need them.
@@ -27,7 +31,8 @@ function addDeployFlags(command: Command): Command {
     )
     .option('--archive <key=file|url>', 'an archive to use in place of a download; may be repeated', collect)
     .option('--dry-run', 'download the software and show the changes, and make none')
-    .option('--abandon-volumes', ABANDON_HELP);
+    .option('--abandon-volumes', ABANDON_HELP)
+    .option(...TRUST_FLAG);
   return addClientFlags(command);
 }
 
@@ -69,7 +74,8 @@ export function addCatalog(program: Command, run: Run): void {
     .argument('<name>', NAME_HELP)
     .argument('<command>', 'a command that `tepui catalog status NAME` lists')
     .argument('[arguments...]', 'its arguments, after --')
-    .option('--yes', YES_HELP);
+    .option('--yes', YES_HELP)
+    .option(...TRUST_FLAG);
   addClientFlags(command).action((name: string, which: string, args: string[]) =>
     run(command.optsWithGlobals<ClientFlags>(), async (context) =>
       (await import('../packages/steps.js')).runCommand(context, name, which, args),
@@ -98,7 +104,8 @@ export function addCatalog(program: Command, run: Run): void {
     .argument('<name>', NAME_HELP)
     .option('--volumes', 'also delete its volumes and znodes')
     .option('--yes', `with --volumes: ${YES_HELP}`)
-    .option('--no-hooks', "skip the package's beforeUninstall steps");
+    .option('--no-hooks', "skip the package's beforeUninstall steps")
+    .option(...TRUST_FLAG);
   addClientFlags(uninstall).action((name: string, flags: UninstallFlags) =>
     run(flags, async (context) => (await import('../packages/uninstall.js')).uninstall(context, name)),
   );

@@ -1,7 +1,7 @@
 /** Sees to it that a load balancer serves a project's published ports, and says where they are. */
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service, SpecChange } from '../../client/index.js';
-import { installationsIn, managerOf } from '../../packages/index.js';
+import { fullName, managerOf, recordsIn } from '../../packages/index.js';
 import type { Spec } from '../../spec/index.js';
 import { authService } from '../../wire/index.js';
 import type { Context } from '../context.js';
@@ -16,11 +16,16 @@ import { balancedPorts, findReach, hostPorts, type Published, type Reach } from 
 const PACKAGE = 'lb';
 const NEEDED_ACTIONS = ['policy.write', 'token.write', 'secret.write', 'secret.use'];
 
+/** Any team can call its service a load balancer, so those count only if no administrator has installed one. */
 function balancersIn(services: readonly Service[]): Service[] {
-  const managers = installationsIn(services).flatMap((one) =>
-    one.package === PACKAGE ? managerOf(one.name) : [],
+  const names = recordsIn(services).usable.flatMap(({ installation }) =>
+    installation.package === PACKAGE ? installation.name : [],
   );
-  return services.filter(({ manager, name }) => managers.includes(manager) && name.endsWith('/proxy'));
+  const all = services.filter(({ manager, name }) =>
+    names.some((one) => manager === managerOf(one) && name === fullName(one, 'proxy')),
+  );
+  const ofAdministrators = all.filter(({ restrictedAuthor }) => restrictedAuthor === undefined);
+  return ofAdministrators.length > 0 ? ofAdministrators : all;
 }
 
 /** Installs the package if that is safe. Resolves with what to tell the user if no load balancer is known, or else null. */

@@ -87,12 +87,23 @@ export async function findReach(
   }
 }
 
+/** A task wrote the text. Returns the fault if it is no list of outcomes. */
+function parseOutcomes(text: string): readonly Outcome[] | string {
+  const fault = 'its load balancer wrote an invalid status.json';
+  try {
+    const outcomes = JSON.parse(text) as Outcome[];
+    return outcomes.every((one) => one.fault === null || typeof one.fault === 'string') ? outcomes : fault;
+  } catch {
+    return fault;
+  }
+}
+
 function reportsOf(operator: Operator, { instances, spec }: Service): Promise<Report[]> {
   const isLocal = String(spec?.command).includes('--listen 127.0.0.1:');
   return Promise.all(
     instances.map(async ({ host, ip, taskIds: [taskId = ''] }) => {
       const outcomes = await buffer(operator.taskFiles(ORCHESTRATOR_ID, taskId).download('status.json')).then(
-        (bytes) => JSON.parse(bytes.toString()) as Outcome[],
+        (bytes) => parseOutcomes(bytes.toString()),
         (error: unknown) => {
           if (error instanceof TepuiError && error.code === 'PERMISSION_DENIED') return null;
           if (error instanceof TepuiError) return `its load balancer did not say: ${error.message}`;

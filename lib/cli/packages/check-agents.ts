@@ -33,13 +33,17 @@ export async function checkAgents(
   operator: Operator,
   installation: Installation,
   needs: Needs,
+  restrictedLike: string | undefined,
 ): Promise<number> {
   const check = agentCheckOf(installation, needs);
   if (check === null) return EXIT.done;
   report(context, 'checking the agents');
   const { spec, faults } = check;
   const { name } = spec;
-  const { changes } = await operator.services.apply([spec], { manager: managerOf(installation.name) });
+  const { changes } = await operator.services.apply([spec], {
+    manager: managerOf(installation.name),
+    restrictedLike,
+  });
   const { version } = changes[0]!;
   const interruption = new AbortController();
   const release = context.io.onInterrupt(() => interruption.abort());

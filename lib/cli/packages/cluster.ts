@@ -2,8 +2,10 @@ import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import {
   endpointsIn,
-  installationsIn,
+  findRecord,
   operationsOf,
+  recordsIn,
+  type HeldRecord,
   type Installation,
   type Operations,
 } from '../../packages/index.js';
@@ -14,10 +16,10 @@ export async function allServices(operator: Operator): Promise<Service[]> {
   return (await operator.services.list({ details: true })).items;
 }
 
-export function installed(services: readonly Service[], name: string): Installation {
-  const all = installationsIn(services);
-  const found = all.find((one) => one.name === name);
+export function installed(services: readonly Service[], name: string): HeldRecord {
+  const found = findRecord(services, name);
   if (found !== undefined) return found;
+  const all = recordsIn(services).usable.map(({ installation }) => installation);
   const others = all.length === 0 ? 'no package is' : `these are: ${all.map((one) => one.name).join(', ')}`;
   throw new TepuiError('UNKNOWN_SERVICE', `${JSON.stringify(name)} is not installed; ${others}`);
 }

@@ -6,22 +6,24 @@ import type { Spec } from '../../spec/index.js';
 import * as packages from '../../packages/index.js';
 import type { Archive, Installation, Needs, Package } from '../../packages/index.js';
 import { withOperator } from '../commands/with-operator.js';
-import type { ClientFlags, Context } from '../context.js';
+import type { Context } from '../context.js';
 import { driverJar } from '../driver/jar.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
 import { warningLines } from '../services/warnings.js';
 import { apiAccessOf, grantApiAccess } from './api-access.js';
+import { withAuthor, type Installed, type TrustFlags } from './author.js';
 import { checkAgents } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
 import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
+import { checkDeployment, checkDownload, recordedOrigin, recordedSoftwareDir } from './redeploy-checks.js';
 import { checkMayTrust, prepareRegistry, trustRegistry } from './registry.js';
 import { runSteps } from './steps.js';
 import { printInstallation } from './views.js';
 import { installationWarnings } from './warnings.js';
 import { grantZooKeeper, zooKeeperOf } from './zookeeper.js';
 
-export interface DeployFlags extends ClientFlags {
+export interface DeployFlags extends TrustFlags {
   readonly name?: string;
   readonly from?: string;
   readonly set?: readonly string[];
@@ -37,7 +39,7 @@ interface Deployment {
   readonly operator: Operator;
   readonly found: Package;
   readonly name: string;
-  readonly before: Installation | undefined;
+  readonly before: Installed | undefined;
   /** Another command installs it on the way, and prints no summary. */
   readonly isIncidental?: boolean;
 }
@@ -46,14 +48,17 @@ function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Ins
   const given = packages.pairsOf('--set', flags.set ?? [], Object.keys(packages.parametersOf(found)));
   const settings = { ...before?.settings, ...given };
   const params = packages.valuesOf(found, settings, before?.params);
-  return { settings, params, needs: packages.needsOf(found, params) };
+  return { given, settings, params, needs: packages.needsOf(found, params) };
 }
 
-async function softwareOf(context: Context<DeployFlags>, needs: Needs, before?: Installation) {
+async function softwareOf(context: Context<DeployFlags>, found: Package, record?: Installed) {
+  const before = record?.installation;
+  const { needs, given: ownSettings } = choicesOf(context, found, before);
   const { flags, io } = context;
   if (flags.softwareUrl !== undefined && !/^(https?:\/\/|\/)/.test(flags.softwareUrl))
     throw new TepuiError('USAGE', '--software-url must be an http or https URL, or an absolute path');
-  const softwareDir = flags.softwareDir === undefined ? before?.softwareDir : path.resolve(flags.softwareDir);
+  const softwareDir =
+    flags.softwareDir === undefined ? record && recordedSoftwareDir(record) : path.resolve(flags.softwareDir);
   const softwareUrl = flags.softwareUrl ?? before?.softwareUrl;
   const moved = softwareDir !== before?.softwareDir || softwareUrl !== before?.softwareUrl;
   const given = packages.pairsOf('--archive', flags.archive ?? [], Object.keys(needs.software));
@@ -69,13 +74,17 @@ async function softwareOf(context: Context<DeployFlags>, needs: Needs, before?: 
     const [named, kept] = [given[key], before?.archives[key]];
     if (named !== undefined) archives[key] = await packages.givenArchive(software, named);
     else if (!moved && kept?.id === packages.softwareId(software)) archives[key] = kept;
-    else archives[key] = await packages.resolveArchive(key, software, options);
+    else {
+      if (record?.author)
+        checkDownload(record.author, found, ownSettings, key, packages.softwareId(software));
+      archives[key] = await packages.resolveArchive(key, software, options);
+    }
   }
   return { archives, softwareDir, softwareUrl };
 }
 
 export async function fetchSoftware(context: Context<DeployFlags>, given: string): Promise<number> {
-  const { archives } = await softwareOf(context, choicesOf(context, packages.loadPackage(given)).needs);
+  const { archives } = await softwareOf(context, packages.loadPackage(given));
   const items = Object.entries(archives).map(([key, { uri }]) => ({ key, uri }));
   context.print({ items }, () => items.map(({ key, uri }) => `${key}=${uri}\n`).join(''));
   return EXIT.done;
@@ -88,8 +97,10 @@ export function install(context: Context<DeployFlags>, given: string): Promise<n
     throw new TepuiError('USAGE', '--name must be lower-case letters, digits and dashes, at most 40');
   const { params } = choicesOf(context, found);
   return withOperator(context, async (operator) => {
-    const before = packages.installationsIn(await allServices(operator)).find((one) => one.name === name);
-    if (before !== undefined && !packages.isSameInstallation(before, found, params))
+    const services = await allServices(operator);
+    const record = packages.findRecord(services, name);
+    const before = record && (await withAuthor(context, operator, services, record));
+    if (before !== undefined && !packages.isSameInstallation(before.installation, found, params))
       throw new TepuiError(
         'USAGE',
         `${name} is already installed. Change it with \`tepui upgrade ${name}\`, or install another with --name`,
@@ -99,22 +110,29 @@ export function install(context: Context<DeployFlags>, given: string): Promise<n
 }
 
 /** Installs a package of the catalogue with its defaults, for another command. */
-export function installDefault(context: Context, operator: Operator, name: string): Promise<number> {
+export async function installDefault(context: Context, operator: Operator, name: string): Promise<number> {
+  if (packages.findRecord(await allServices(operator), name) !== undefined)
+    throw new TepuiError('USAGE', `another installation has the name ${name}; uninstall it`);
   const found = packages.loadPackage(name);
   return deploy({ context, operator, found, name, before: undefined, isIncidental: true }, false);
 }
 
 export function upgrade(context: Context<DeployFlags>, name: string): Promise<number> {
   return withOperator(context, async (operator) => {
-    const before = installed(await allServices(operator), name);
-    const found = packages.loadPackage(context.flags.from ?? before.origin);
-    if (found.name !== before.package)
-      throw new TepuiError('USAGE', `${name} is an installation of ${before.package}, not of ${found.name}`);
+    const services = await allServices(operator);
+    const before = await withAuthor(context, operator, services, installed(services, name));
+    const found = packages.loadPackage(context.flags.from ?? recordedOrigin(before));
+    if (found.name !== before.installation.package)
+      throw new TepuiError(
+        'USAGE',
+        `${name} is an installation of ${before.installation.package}, not of ${found.name}`,
+      );
     return deploy({ context, operator, found, name, before }, true);
   });
 }
 
-async function prepare({ context, operator, found, name, before }: Deployment) {
+async function prepare({ context, operator, found, name, before: record }: Deployment) {
+  const before = record?.installation;
   const { settings, params, needs } = choicesOf(context, found, before);
   const status = await operator.statusOnceLed();
   const zookeeper = needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined;
@@ -132,7 +150,7 @@ async function prepare({ context, operator, found, name, before }: Deployment) {
     registry: needs.registry,
     generatedSecrets: generatedSecretNames(name, needs, before),
     operations: packages.operationsSection(found),
-    ...(await softwareOf(context, needs, before)),
+    ...(await softwareOf(context, found, record)),
   };
   return { installation, needs };
 }
@@ -155,10 +173,12 @@ async function checkOwnership(
 }
 
 async function deploy(deployment: Deployment, upgrading: boolean): Promise<number> {
-  const { context, operator, found, name } = deployment;
+  const { context, operator, found, name, before } = deployment;
+  const author = before?.author ?? null;
   const { installation, needs } = await prepare(deployment);
   const services = await allServices(operator);
   const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
+  if (author !== null) checkDeployment(author, installation, needs, preview);
   await checkOwnership(operator, services, preview, name);
   const { abandonVolumes } = context.flags;
   const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
@@ -176,11 +196,12 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   }
   if (warnings.length > 0) context.print({ warnings }, () => '');
   const hook = async (which: 'afterInstall' | 'beforeUpgrade' | 'afterUpgrade'): Promise<number> => {
-    const of = which === 'beforeUpgrade' ? deployment.before! : installation;
-    return runSteps(context, operator, name, operationsIn(await allServices(operator), of).hooks[which], []);
+    const present = await allServices(operator);
+    const record = which === 'beforeUpgrade' ? before! : { installation, holder: preview[0]!, author };
+    return runSteps(context, operator, record, operationsIn(present, record.installation).hooks[which], []);
   };
   const stages = [
-    () => checkAgents(context, operator, installation, needs),
+    () => checkAgents(context, operator, installation, needs, author?.holder),
     ...(upgrading ? [() => hook('beforeUpgrade')] : []),
     () => applyInOrder(deployment, installation, needs),
     () => trustRegistry(context, operator, installation),
@@ -202,7 +223,7 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
 }
 
 async function applyInOrder(
-  { context, operator, found, name }: Deployment,
+  { context, operator, found, name, before }: Deployment,
   installation: Installation,
   needs: Needs,
 ): Promise<number> {
@@ -214,18 +235,23 @@ async function applyInOrder(
     await grantZooKeeper(context, operator, name, installation.zookeeper);
   const manager = packages.managerOf(name);
   const { abandonVolumes } = context.flags;
+  const restrictedLike = before?.author?.holder;
   let services = await allServices(operator);
   const stages = packages.stagesOf(found, installation, (service, port) =>
     packages.endpointsIn(services, name, true)(service, port),
   );
   let stage = stages.next();
   for (; stage.done !== true; stage = stages.next()) {
-    const { changes } = await operator.services.apply(stage.value, { manager, abandonVolumes });
+    const { changes } = await operator.services.apply(stage.value, {
+      manager,
+      abandonVolumes,
+      restrictedLike,
+    });
     const code = await follow(context, operator, changes.slice(0, 1));
     if (code !== EXIT.done) return code;
     services = await allServices(operator);
   }
-  const { changes } = await operator.services.apply(stage.value, { manager, prune: true });
+  const { changes } = await operator.services.apply(stage.value, { manager, prune: true, restrictedLike });
   const removed = changes.filter(({ kind, action }) => kind === 'service' && action === 'delete');
   return follow(
     context,

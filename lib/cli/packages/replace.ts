@@ -5,7 +5,8 @@ import * as packages from '../../packages/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
-import { allServices, installed, report } from './cluster.js';
+import type { Installed } from './author.js';
+import { allServices, report } from './cluster.js';
 
 const MAX_FAILURES = 3;
 
@@ -47,13 +48,12 @@ function samePackage({
   }
 }
 
-/** Gives the package's jobs the new address, which restarts nothing. False if the package has changed or is gone. */
-async function refreshJobs(operator: Operator, name: string): Promise<boolean> {
-  const services = await allServices(operator);
-  const installation = installed(services, name);
-  const found = samePackage(installation);
+/** Gives the package's jobs the new address, which restarts nothing. False if the package has changed, is gone or is another principal's choice. */
+async function refreshJobs(operator: Operator, { installation, author }: Installed): Promise<boolean> {
+  const { name } = installation;
+  const found = author === null ? samePackage(installation) : undefined;
   if (found === undefined) return false;
-  const find = packages.endpointsIn(services, name, true);
+  const find = packages.endpointsIn(await allServices(operator), name, true);
   const manager = packages.managerOf(name);
   const stored = (await operator.jobs.list(`${name}/`)).items;
   const foreign = new Set(stored.filter((job) => job.manager !== manager).map((job) => job.name));
@@ -68,7 +68,7 @@ async function refreshJobs(operator: Operator, name: string): Promise<boolean> {
 export async function replace(
   context: Context,
   operator: Operator,
-  installation: string,
+  installed: Installed,
   name: string,
   args: readonly string[],
 ): Promise<number> {
@@ -76,7 +76,7 @@ export async function replace(
     throw new TepuiError('USAGE', 'give the ordinal of one instance to replace, such as 2');
   const ordinal = Number(args[0]);
   if (!(await becomesReady(context, operator, name, ordinal))) return EXIT.endedBadly;
-  const stale = (await refreshJobs(operator, installation)) ? 'services' : 'services or jobs';
+  const stale = (await refreshJobs(operator, installed)) ? 'services' : 'services or jobs';
   report(
     context,
     `${name}: instance ${ordinal} is ready. If other ${stale} have its address, \`tepui upgrade\` gives them the new one.`,

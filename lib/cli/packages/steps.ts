@@ -1,7 +1,7 @@
 /** Runs the steps of a package's hooks and commands. */
 import { TepuiError } from '../../base/index.js';
-import type { Operator } from '../../client/index.js';
-import { fullName, type Step } from '../../packages/index.js';
+import type { JobStatus, Operator, Service } from '../../client/index.js';
+import { fullName, managerOf, type Step } from '../../packages/index.js';
 import { execInTask } from '../commands/exec.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
@@ -9,19 +9,34 @@ import { EXIT } from '../exit.js';
 import { outcomeLine } from '../jobs/output.js';
 import { follow } from '../services/follow.js';
 import { confirmReplacement, type ConfirmFlags } from '../volumes/confirm.js';
+import { checkRights, rightsUsedBy, withAuthor, type Installed, type TrustFlags } from './author.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
 import { replace } from './replace.js';
 
 const FRAMEWORK_ID = 'tepui-orchestrator';
 
+/** Throws PERMISSION_DENIED unless the record may name this service or job in a step. */
+function checkTarget({ installation, holder, author }: Installed, target: Service | JobStatus): void {
+  const { name, role, manager, spec } = target;
+  // An edit with `tepui apply` changes the manager.
+  const isMember =
+    manager === managerOf(installation.name) ||
+    (name.startsWith(fullName(installation.name, '')) && role === holder.role);
+  if (!isMember)
+    throw new TepuiError(
+      'PERMISSION_DENIED',
+      `a step names ${name}, which is not part of the installation ${installation.name}. Check who changed it or the service ${holder.name} with \`tepui audit\``,
+    );
+  if (author !== null) checkRights(author, name, rightsUsedBy(spec!));
+}
+
 async function exec(
   context: Context,
   operator: Operator,
-  name: string,
+  { name, instances, desired }: Service,
   step: Step,
   args: readonly string[],
 ): Promise<number> {
-  const { instances, desired } = await operator.services.get(name);
   const ready = instances.filter((one) => one.ready).sort((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
   if (ready.length < (step.on === 'each' ? desired : 1))
     throw new TepuiError(
@@ -59,15 +74,23 @@ async function restart(context: Context, operator: Operator, name: string): Prom
 export async function runSteps(
   context: Context,
   operator: Operator,
-  installation: string,
+  record: Installed,
   steps: readonly Step[],
   args: readonly string[],
 ): Promise<number> {
-  const runStep = (step: Step): Promise<number> => {
-    const name = fullName(installation, (step.exec ?? step.run ?? step.restart ?? step.replace)!);
-    if (step.exec !== undefined) return exec(context, operator, name, step, args);
-    if (step.replace !== undefined) return replace(context, operator, installation, name, args);
-    return (step.run === undefined ? restart : runJob)(context, operator, name);
+  const runStep = async (step: Step): Promise<number> => {
+    const name = fullName(record.installation.name, (step.exec ?? step.run ?? step.restart ?? step.replace)!);
+    if (step.run !== undefined) {
+      checkTarget(record, await operator.jobs.get(name));
+      return runJob(context, operator, name);
+    }
+    const service = await operator.services.get(name);
+    checkTarget(record, service);
+    if (step.restart !== undefined) return restart(context, operator, name);
+    if (step.replace !== undefined) return replace(context, operator, record, name, args);
+    // An instance of an earlier version may have more rights than the spec that was checked.
+    const instances = service.instances.filter(({ current }) => current || record.author === null);
+    return exec(context, operator, { ...service, instances }, step, args);
   };
   for (const step of steps) {
     const code = await runStep(step);
@@ -77,14 +100,15 @@ export async function runSteps(
 }
 
 export function runCommand(
-  context: Context<ConfirmFlags>,
+  context: Context<ConfirmFlags & TrustFlags>,
   name: string,
   command: string,
   args: readonly string[],
 ): Promise<number> {
   return withOperator(context, async (operator) => {
     const services = await allServices(operator);
-    const { commands } = operationsIn(services, installed(services, name));
+    const record = await withAuthor(context, operator, services, installed(services, name));
+    const { commands } = operationsIn(services, record.installation);
     if (!Object.hasOwn(commands, command))
       throw new TepuiError(
         'USAGE',
@@ -97,6 +121,6 @@ export function runCommand(
     for (const step of /^\d+$/.test(args.join(' ')) ? steps : [])
       if (step.replace !== undefined)
         await confirmReplacement(context, operator, fullName(name, step.replace), args[0]!);
-    return runSteps(context, operator, name, steps, args);
+    return runSteps(context, operator, record, steps, args);
   });
 }

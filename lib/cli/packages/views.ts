@@ -2,11 +2,11 @@
 import type { Service } from '../../client/index.js';
 import {
   catalogNames,
-  installationsIn,
   loadPackage,
   managerOf,
   openPortsOf,
   parametersOf,
+  recordsIn,
   type Installation,
   type OpenPort,
   type Package,
@@ -103,10 +103,17 @@ export function showInstalled(context: Context, name: string | undefined): Promi
   return withOperator(context, async (operator) => {
     const services = await allServices(operator);
     if (name !== undefined) {
-      printInstallation(context, services, installed(services, name));
+      const { installation, holder } = installed(services, name);
+      if (holder.restrictedAuthor !== undefined && !context.json)
+        context.io.err(
+          `${printable(`${holder.restrictedAuthor} wrote this record, in the role ${holder.role}.`)}\n`,
+        );
+      printInstallation(context, services, installation);
       return EXIT.done;
     }
-    const items = installationsIn(services).map((one) => summaryOf(services, one));
+    const { usable, faults } = recordsIn(services);
+    for (const fault of faults.values()) context.io.err(`tepui: warning: ${printable(fault)}\n`);
+    const items = usable.map(({ installation }) => summaryOf(services, installation));
     const rows = items.map((one) => [one.name, one.package, one.version, one.state]);
     context.print({ items }, () =>
       items.length === 0

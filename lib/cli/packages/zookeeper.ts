@@ -1,7 +1,7 @@
 /** An installation's subtree on the ZooKeeper port, and its credentials for it. */
 import { TepuiError, type ErrorCode } from '../../base/index.js';
 import { Tree, type ClusterStatus, type Operator } from '../../client/index.js';
-import { zooKeeperSecrets, type Installation } from '../../packages/index.js';
+import { zooKeeperPath, zooKeeperSecrets, type Installation } from '../../packages/index.js';
 import { authService } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import {
@@ -17,7 +17,7 @@ type ZooKeeper = NonNullable<Installation['zookeeper']>;
 
 const auth = authService.methods;
 
-/** The name of its policy, its principal and its znode. */
+/** The name of its policy and its principal. */
 const principalOf = (name: string): string => `package-${name}`;
 
 function unless(code: ErrorCode): (error: unknown) => undefined {
@@ -36,7 +36,7 @@ export async function zooKeeperOf(
   if (servers === '')
     throw new TepuiError('USAGE', 'the package needs the ZooKeeper port, but no master has listen.zookeeper');
   const { mode } = await operator.invoke(auth.whoAmI, {});
-  return { servers, path: `/${principalOf(name)}`, secure: mode !== 'off', tls: context.tls !== null };
+  return { servers, path: zooKeeperPath(name), secure: mode !== 'off', tls: context.tls !== null };
 }
 
 async function withTree(context: Context, action: (tree: Tree) => Promise<unknown>): Promise<void> {

@@ -28,7 +28,7 @@ import {
   standing,
   type Proposal,
 } from './references.js';
-import { checkRun, checkWrite, mayWrite, renewedGrant } from './rights.js';
+import { checkRun, checkWrite, inheritedGrant, mayWrite, narrowedGrant, renewedGrant } from './rights.js';
 import { servicePortFaults, withoutEchoedPorts } from './service-ports.js';
 import { sharingFaults } from './sharing-faults.js';
 import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
@@ -47,6 +47,7 @@ export interface Application {
   readonly prune: boolean;
   readonly manager: string;
   readonly abandonVolumes?: boolean;
+  readonly restrictedLike?: string | undefined;
   /** The version that an undo goes back to. */
   readonly undoTo?: number;
 }
@@ -85,7 +86,10 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
     given.set(owner, spec);
     const stored = world.record<Desired<Spec>>(owner)?.value;
     if (stored !== undefined) checkWrite(access, stored.spec);
-    grants.set(spec, checkRun(access, spec));
+    grants.set(
+      spec,
+      narrowedGrant(inheritedGrant(world, access, sent.restrictedLike), checkRun(access, spec)),
+    );
     checkExpected(spec, before, expectation);
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
     checkKeysKnown(spec, situation.mastersBelow);

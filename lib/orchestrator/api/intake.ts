@@ -48,7 +48,14 @@ export async function readApplication(
     expectedChangeId: request.specs[i]!.expected_change_id,
     keepManager: request.specs[i]!.keep_manager,
   }));
-  const application = { specs, remove, prune, manager, abandonVolumes: request.abandon_volumes };
+  const application = {
+    specs,
+    remove,
+    prune,
+    manager,
+    abandonVolumes: request.abandon_volumes,
+    restrictedLike: request.restricted_like,
+  };
   await prepareStored(view, access, application);
   refuseUnlaunchable(view, digests);
   await prepareLabels(

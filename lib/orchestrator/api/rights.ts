@@ -72,6 +72,22 @@ export function narrowedGrant(
   return named && { ...commonGrant(before, own), principal: named.principal };
 }
 
+/** See `ApplyRequest.restricted_like`. A principal trusts what it is said to have written, so not everyone may name it. */
+export function inheritedGrant(
+  world: World,
+  access: Access,
+  service: string | undefined,
+): SpecGrant | undefined {
+  if (service === undefined) return undefined;
+  const { grant } = findService(world, access, 'service.write', service).desired;
+  if (grant === undefined)
+    throw new TepuiError(
+      'BAD_VERSION',
+      `service ${service} has no restricted author; read it again, and repeat the change`,
+    );
+  return access.allows('principal.impersonate') ? grant : { ...grant, principal: access.principal.name };
+}
+
 /** Throws UNKNOWN_SERVICE, or PERMISSION_DENIED. One that is being deleted can only be read. */
 export function findService(
   world: World,

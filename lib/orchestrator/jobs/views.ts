@@ -55,6 +55,7 @@ export class JobView {
       version: desired.version,
       spec_json: details ? JSON.stringify(withoutLaterDefaults(spec)) : '',
       manager: desired.manager,
+      ...(desired.grant && { restricted_author: desired.grant.principal }),
       role: spec.role,
       state: this.stateName(active, paused),
       schedule: spec.schedule ?? '',

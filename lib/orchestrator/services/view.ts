@@ -70,6 +70,7 @@ export function serviceView(
     name,
     version: desired.version,
     manager: desired.manager,
+    ...(desired.grant && { restricted_author: desired.grant.principal }),
     role: spec.role,
     desired: count,
     running: known.filter(({ state }) => state === 'running' || state === 'draining').length,

@@ -17,7 +17,7 @@ export const TASK_USER = process.getuid?.() === 0 ? 'nobody' : userInfo().userna
 /** A framework over gRPC that asks for an offer only when it has a task. */
 export class TeamFramework {
   readonly framework: Framework;
-  private readonly updates: TaskStatus[] = [];
+  readonly updates: TaskStatus[] = [];
   private waiting: ((offer: Offer) => void) | null = null;
 
   constructor(options: Omit<FrameworkOptions, 'handlers'>) {

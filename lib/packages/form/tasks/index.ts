@@ -8,7 +8,6 @@ import { softwareId } from '../../archives.js';
 import {
   endpointsIn,
   installationId,
-  installationsIn,
   isSameInstallation,
   managerOf,
   type Installation,
@@ -16,6 +15,7 @@ import {
 } from '../../installation.js';
 import { catalogNames, loadPackage, type Package } from '../../package.js';
 import { pairsOf, parametersOf, valuesOf } from '../../parameters.js';
+import { findRecord } from '../../records.js';
 import { needsOf, operationsOf, operationsSection, previewOf, stagesOf } from '../../render.js';
 import { NAME, type Needs } from '../../schema.js';
 
@@ -87,6 +87,7 @@ function plan({ request, clusterId, services: statuses }: PlanInput): Partial<ap
     ...one,
     spec: decodeSpec(one.spec_json) as Listed['spec'],
     versionMs: one.version_ms,
+    restrictedAuthor: one.restricted_author,
   }));
   const installation: Installation = {
     name,
@@ -99,7 +100,7 @@ function plan({ request, clusterId, services: statuses }: PlanInput): Partial<ap
     operations: operationsSection(found),
     archives,
   };
-  const before = installationsIn(services).find((one) => one.name === name);
+  const before = findRecord(services, name)?.installation;
   if (before !== undefined && !isSameInstallation(before, found, params))
     refuse(`${name} is already installed. Change it with \`tepui upgrade ${name}\`, or choose another name`);
   const common = { software, manager: managerOf(name) };

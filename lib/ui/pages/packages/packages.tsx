@@ -13,26 +13,45 @@ const MANAGER = 'package:';
 
 interface Installed {
   readonly title: string;
-  readonly settings: readonly string[];
+  readonly settings?: readonly string[];
+  /** The role and the author of the record. */
+  readonly writer: string;
 }
 
 /** One service has the record of the installation, except while it begins or ends. */
-function recordOf(services: readonly api.ServiceStatus[]): Installed | undefined {
-  for (const { spec_json } of services) {
-    try {
-      const { annotations } = JSON.parse(spec_json) as { annotations: Record<string, string> };
-      const record = JSON.parse(annotations['tepui.package']!) as {
-        package: string;
-        version: string;
-        settings: Record<string, string>;
-      };
-      const settings = Object.entries(record.settings).map(([key, value]) => `${key}=${value}`);
-      return { title: `${record.package} ${record.version}`, settings };
-    } catch {
-      continue;
-    }
+function recordOf(name: string, services: readonly api.ServiceStatus[]): Installed | undefined {
+  const records = services
+    .filter((one) => one.name.startsWith(`${name}/`))
+    .flatMap((one) => readRecord(one) ?? []);
+  const writers = [...new Set(records.map(({ writer }) => writer))];
+  if (writers.length <= 1) return records[0];
+  return {
+    title: 'Unknown, since several services have a record. The command below names them.',
+    writer: writers.join('; '),
+  };
+}
+
+function readRecord({
+  spec_json,
+  role,
+  restricted_author: author,
+}: api.ServiceStatus): Installed | undefined {
+  try {
+    const { annotations } = JSON.parse(spec_json) as { annotations: Record<string, string> };
+    const record = JSON.parse(annotations['tepui.package']!) as {
+      package: string;
+      version: string;
+      settings: Record<string, string>;
+    };
+    const settings = Object.entries(record.settings).map(([key, value]) => `${key}=${value}`);
+    return {
+      title: `${record.package} ${record.version}`,
+      settings,
+      writer: author === undefined ? role : `${role}, by ${author}`,
+    };
+  } catch {
+    return undefined;
   }
-  return undefined;
 }
 
 interface InstallationProps {
@@ -42,7 +61,7 @@ interface InstallationProps {
 }
 
 function Installation({ name, services, jobs }: InstallationProps) {
-  const { title, settings = [] } = recordOf(services) ?? {};
+  const { title, settings, writer } = recordOf(name, services) ?? {};
   const jobLinks = jobs.map((job) => <a href={links.job(job.name)}>{job.name}</a>);
   return (
     <Card title={name} flush>
@@ -51,7 +70,8 @@ function Installation({ name, services, jobs }: InstallationProps) {
           wide
           of={[
             ['Package', title],
-            ['Settings', settings.length === 0 ? 'the defaults' : <Tags of={settings} />],
+            ['Role', writer],
+            ['Settings', settings && (settings.length === 0 ? 'the defaults' : <Tags of={settings} />)],
             ['Jobs', jobs.length > 0 && <span class="tags">{jobLinks}</span>],
             ['Endpoints', <Copyable text={`tepui catalog status ${name}`} />],
           ]}
