@@ -74,11 +74,23 @@ describe('a Compose project on a cluster with auth', () => {
     assert.equal(first.code, 0, first.stderr);
     const again = await apply(cluster.bootstrap.token, FILE);
     assert.doesNotMatch(again.stdout, /update|secret/);
+    assert.match(again.stderr, /gets the role team from shop\/\S+, which "alice" applied/);
     const all = [...(await cluster.admin.services.list()).items, ...(await cluster.admin.jobs.list()).items];
     assert.deepEqual(
       [all.map(({ role }) => role), await secrets()],
       [['team', 'team', 'team'], ['shop/key']],
     );
+  });
+
+  it('keeps its role when a team has taken the name of its next service', async () => {
+    const file = 'name: mine\nservices:\n  web: {image: app}';
+    await apply(cluster.bootstrap.token, file);
+    await cluster
+      .operator(token)
+      .services.apply([{ name: 'mine/cache', role: 'team', command: 'true' }], { manager: 'compose:mine' });
+    const { code, stderr } = await apply(cluster.bootstrap.token, `${file}\n  cache: {image: app}`);
+    assert.equal(code, 0, stderr);
+    assert.equal((await cluster.admin.services.get('mine/web')).role, 'services');
   });
 
   it('compares a secret only for a caller who may use it', () =>

@@ -1,13 +1,14 @@
 /** Chooses the project's role: the one that it has, or else one in which the caller may write. */
 import { TepuiError } from '../../base/index.js';
-import type { Operator } from '../../client/index.js';
+import type { JobStatus, Operator, Service } from '../../client/index.js';
 import { DEFAULT_ROLE } from '../../spec/read/index.js';
 import { authService } from '../../wire/index.js';
+import { printable } from '../table.js';
 import type { Step } from './steps.js';
 
 const MOST_ASKED = 1000;
 
-export const roleStep: Step = async ({ operator, project }) => {
+export const roleStep: Step = async ({ context, operator, project }) => {
   // The others have a role from the flag or from x-tepui.
   const open = project.loaded.map(({ spec }) => spec).filter(({ name }) => project.roleless.includes(name));
   if (project.answers.role !== undefined || open.length === 0) return {};
@@ -16,9 +17,32 @@ export const roleStep: Step = async ({ operator, project }) => {
     ...(await operator.services.list({ prefix })).items,
     ...(await operator.jobs.list(prefix).then(({ items }) => items, withoutRight)),
   ].filter(({ manager }) => manager.startsWith('compose:') || manager === project.manager);
-  const kept = stored.find(({ name }) => project.roleless.includes(name));
-  return { answers: { role: kept?.role ?? (await writableRole(operator, project.group, open[0]!.name)) } };
+  // Any team can take a free name in the group, with any manager, so the oldest decides.
+  const kept = stored
+    .sort((a, b) => a.createdMs - b.createdMs)
+    .find(({ name }) => project.roleless.includes(name));
+  if (kept === undefined)
+    return { answers: { role: await writableRole(operator, project.group, open[0]!.name) } };
+  // It is no fault of the files, so --strict does not count it.
+  for (const line of await inheritanceWarnings(operator, kept))
+    context.io.err(`tepui: warning: ${printable(line)}\n`);
+  return { answers: { role: kept.role } };
 };
+
+/** For a caller whose project would otherwise get the default role. */
+async function inheritanceWarnings(
+  operator: Operator,
+  { name, role, restrictedAuthor: author }: Service | JobStatus,
+): Promise<string[]> {
+  if (author === undefined || role === DEFAULT_ROLE) return [];
+  const { principal, answers } = await operator.invoke(authService.methods.whoAmI, {
+    questions: [{ action: 'service.write', target: { roles: [DEFAULT_ROLE], name } }],
+  });
+  if (principal === author || answers[0] !== true) return [];
+  return [
+    `the project gets the role ${role} from ${name}, which ${JSON.stringify(author)} applied. Whoever may write in that role controls the project; --role chooses the role`,
+  ];
+}
 
 export function withoutRight(error: unknown): never[] {
   if (error instanceof TepuiError && error.code === 'PERMISSION_DENIED') return [];
