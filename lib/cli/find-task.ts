@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { ORCHESTRATOR_ID, TepuiError } from '../base/index.js';
 import { editDistance } from '../base/text/index.js';
 import { hasEnded, type Operator, type Service, type TaskState, type TaskSummary } from '../client/index.js';
+import { authService } from '../wire/index.js';
 import { addClientFlags, type ClientFlags } from './context.js';
 import { called, frameworksCalled } from './names.js';
 import { printable } from './table.js';
@@ -12,6 +13,7 @@ export interface TaskFlags extends ClientFlags {
 
 const MAX_LISTED = 5;
 const NO_SERVICE: readonly string[] = ['UNKNOWN_SERVICE', 'PERMISSION_DENIED', 'INVALID_ARGUMENT'];
+const ABSENT: readonly string[] = [...NO_SERVICE, 'UNSUPPORTED'];
 
 export const FRAMEWORK_FLAG = [
   '--framework <framework>',
@@ -36,7 +38,7 @@ export async function findServiceOrTask(
 ): Promise<Service | TaskSummary> {
   const all = await listTasks(operator, flags);
   const found = called(all, text);
-  if (isTaskMeant(found, text, flags)) return oneTask(found, text);
+  if (await isTaskMeant(operator, found, text, flags)) return oneTask(found, text);
   return operator.services.get(text).catch((error: unknown) => {
     const isNoService = error instanceof TepuiError && NO_SERVICE.includes(error.code);
     if (!isNoService) throw error;
@@ -70,10 +72,40 @@ export async function listTasks(operator: Operator, { framework }: TaskFlags): P
 }
 
 /** An id, a framework, or an active task of another framework wins over a service or job of the same name. */
-export function isTaskMeant(found: readonly TaskSummary[], text: string, { framework }: TaskFlags): boolean {
-  return (
-    framework !== undefined ||
-    found.some((task) => task.id === text || (task.frameworkId !== ORCHESTRATOR_ID && isActive(task)))
+export async function isTaskMeant(
+  operator: Operator,
+  found: readonly TaskSummary[],
+  text: string,
+  { framework }: TaskFlags,
+): Promise<boolean> {
+  if (framework !== undefined) return true;
+  const winners = found.filter(
+    (task) => task.id === text || (task.frameworkId !== ORCHESTRATOR_ID && isActive(task)),
+  );
+  const foreign = winners.filter(({ frameworkId }) => frameworkId !== ORCHESTRATOR_ID);
+  if (foreign.length > 0) await checkSameRole(operator, foreign, text);
+  return winners.length > 0;
+}
+
+function ignoreAbsence(error: unknown): undefined {
+  if (!(error instanceof TepuiError && ABSENT.includes(error.code))) throw error;
+}
+
+/** A framework chooses the names and ids of its tasks. It must not get the input that is meant for another role's service or job. */
+async function checkSameRole(operator: Operator, tasks: readonly TaskSummary[], text: string): Promise<void> {
+  const caller = await operator.invoke(authService.methods.whoAmI, {}).catch(ignoreAbsence);
+  if (caller?.mode !== 'enforce') return;
+  const workload =
+    (await operator.services.get(text).catch(ignoreAbsence)) ??
+    (await operator.jobs.get(text).catch(ignoreAbsence));
+  if (workload === undefined) return;
+  const frameworks = (await operator.frameworks().catch(ignoreAbsence))?.items ?? [];
+  const inRole = frameworks.filter(({ roles }) => roles.length === 1 && roles[0] === workload.role);
+  const rival = tasks.find(({ frameworkId }) => !inRole.some(({ id }) => id === frameworkId));
+  if (rival === undefined) return;
+  throw new TepuiError(
+    'USAGE',
+    `${JSON.stringify(text)} is a service or job of the role ${workload.role}, and also a task of a framework with other roles. Add --framework ${ORCHESTRATOR_ID} for the former, or --framework ${printable(rival.frameworkId)} for the task`,
   );
 }
 

@@ -133,7 +133,6 @@ export {
   hasHttpsCheck,
 } from './mesos/check-labels.js';
 export {
-  BARRIER_LABEL,
   PROTOCOL_OF_BARRIERS,
   barrierLabel,
   findPrepared,
@@ -144,7 +143,6 @@ export {
 } from './mesos/barrier-labels.js';
 export { IMAGE_CHECK_LABEL, findImageCheck } from './mesos/image-check-label.js';
 export {
-  FILLED_MOUNT_LABEL,
   filledMountLabel,
   findFilledMounts,
   findImageDigest,
@@ -196,7 +194,6 @@ export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';
 export {
   PROTOCOL_OF_RESTARTS,
-  RESTART_POLICY_LABEL,
   findRestartPolicy,
   findRestartReport,
   restartPolicyLabel,
@@ -212,12 +209,12 @@ export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';
 export {
   PROTOCOL_OF_SHARED_VOLUMES,
-  SHARED_VOLUME_LABEL,
   findSharedVolumes,
   sharedVolumeLabel,
   type SharedVolumeUse,
 } from './mesos/shared-volumes.js';
 export { BORROWED_VOLUME_LABEL, borrowedVolumeIds } from './mesos/borrowed-volumes.js';
+export { INSTRUCTION_LABELS, withoutForeignInstructions } from './mesos/instruction-labels.js';
 export { SHARED_VOLUME_SUFFIX, isSharedVolumeId } from './mesos/shared-volume-id.js';
 export { USED_VOLUME_LABEL, isUsedVolume } from './mesos/used-volumes.js';
 export { CLAIM_IDS, isDnsClaim, shortPath, type ClaimOrder } from './claim-ids.js';

@@ -7,6 +7,7 @@ import {
   hasHttpsCheck,
   isServiceTask,
   mesosCodecs,
+  withoutForeignInstructions,
   type mesos,
 } from '../../wire/index.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
@@ -54,9 +55,12 @@ export class Checks {
 
   /** The task's process runs. After a restart of the agent, delay and grace period begin anew. */
   start(task: AgentTask): void {
-    const { info, checked: wanted } = task.record.task;
+    const { info, frameworkId, checked: wanted } = task.record.task;
     if (wanted !== true || info === undefined || task.record.killGraceMs !== null) return;
-    const decoded = mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64'));
+    const decoded = withoutForeignInstructions(
+      frameworkId,
+      mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64')),
+    );
     const { check, health_check: health } = decoded;
     const checked: Checked = {
       checkers: [],

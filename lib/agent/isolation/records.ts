@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mesosCodecs, type mesos } from '../../wire/index.js';
+import { mesosCodecs, withoutForeignInstructions, type mesos } from '../../wire/index.js';
 import type { AgentModel, ExecutorRecord } from '../checkpoint/model.js';
 import type { SpawnOrder } from '../holder/port.js';
 import { executorSandboxOf, sandboxOf } from '../names.js';
@@ -102,7 +102,7 @@ export class ContainerRecords {
       executorId: runOfTask(task)?.executorId ?? task.taskId,
       role: task.role,
       sandbox: sandboxOf(folder, task),
-      ...(info === undefined ? {} : { task: info }),
+      ...(info === undefined ? {} : { task: withoutForeignInstructions(task.frameworkId, info) }),
       ...(task.restartPolicy && { restartable: true }),
       ...(task.held && { held: true }),
       pid: null,
@@ -121,7 +121,11 @@ export class ContainerRecords {
       executorId: executor.executorId,
       role: executor.role,
       sandbox: executorSandboxOf(this.context.folder, executor),
-      ...(info.length === 0 ? {} : { executor: mesosCodecs.executorInfo.decode(info) }),
+      ...(info.length === 0
+        ? {}
+        : {
+            executor: withoutForeignInstructions(executor.frameworkId, mesosCodecs.executorInfo.decode(info)),
+          }),
       pid: null,
       tasks: () =>
         [...this.model.tasks.values()]

@@ -18,7 +18,7 @@ export type LogTarget =
 export async function findLogTarget(operator: Operator, name: string, flags: TaskFlags): Promise<LogTarget> {
   const all = await listTasks(operator, flags);
   const found = called(all, name);
-  if (!isTaskMeant(found, name, flags)) {
+  if (!(await isTaskMeant(operator, found, name, flags))) {
     if (name.endsWith('/') || (await operator.logs.exists(name))) return { kind: 'workload' };
     const own = all.filter(({ frameworkId }) => frameworkId === ORCHESTRATOR_ID);
     // The sidecars of one name, or the containers of one pod.

@@ -1,24 +1,19 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
 import {
-  BARRIER_LABEL,
   BORROWED_VOLUME_LABEL,
-  EXTRA_HEALTH_LABEL,
-  FILLED_MOUNT_LABEL,
   USED_VOLUME_LABEL,
   JOB_LABEL,
   barrierLabel,
   filledMountLabel,
   nanosecondsOf,
   PROTOCOL_OF_RESTARTS,
-  RESTART_POLICY_LABEL,
   restartPolicyLabel,
   SERVICE_LABEL,
-  SHARED_VOLUME_LABEL,
   sharedVolumeLabel,
   type SharedVolumeUse,
   HTTPS_CHECK_LABEL,
-  IMAGE_CHECK_LABEL,
+  INSTRUCTION_LABELS,
   WORKING_DIR_LABEL,
   uploadUri,
   type DelegatedTask,
@@ -266,22 +261,7 @@ function ownerLabel({ kind, name }: Spec): mesos.Label {
 }
 
 function labelsOf(spec: Spec, { borrowed = [], shared = [], held, launcherPort }: Identity): mesos.Label[] {
-  const own = Object.entries(spec.labels).filter(
-    ([key]) =>
-      ![
-        SERVICE_LABEL,
-        BARRIER_LABEL,
-        RESTART_POLICY_LABEL,
-        BORROWED_VOLUME_LABEL,
-        SHARED_VOLUME_LABEL,
-        FILLED_MOUNT_LABEL,
-        USED_VOLUME_LABEL,
-        IMAGE_CHECK_LABEL,
-        EXTRA_HEALTH_LABEL,
-        HTTPS_CHECK_LABEL,
-        WORKING_DIR_LABEL,
-      ].includes(key),
-  );
+  const own = Object.entries(spec.labels).filter(([key]) => !INSTRUCTION_LABELS.has(key));
   return [
     ...own.map(([key, value]) => ({ key, value })),
     ownerLabel(spec),

@@ -54,8 +54,11 @@ export function volumeSizes(world: World, slots: readonly Slot[]): Map<string, n
   return sizes;
 }
 
+/** Whoever reserves can set any label, but only its own principal. */
 export function reservationLabel({ traits }: Resource): string | undefined {
-  return traits?.reservations.at(-1)?.labels.find(({ key }) => key === RESERVATION_LABEL)?.value ?? undefined;
+  const last = traits?.reservations.at(-1);
+  if (last?.principal !== PRINCIPAL) return undefined;
+  return last.labels.find(({ key }) => key === RESERVATION_LABEL)?.value ?? undefined;
 }
 
 export function reserved(resources: Resources, { role, reservation }: Release): Resources {

@@ -9,6 +9,7 @@ import type { Launch } from '../../../lib/agent/link.js';
 import { LOG_SETTINGS } from '../../../lib/agent/logs/settings.js';
 import { readControl, readCounters } from '../../../lib/agent/platform/cgroup-files.js';
 import type { StatusUpdate } from '../../../lib/agent/types.js';
+import { ORCHESTRATOR_ID } from '../../../lib/base/index.js';
 import { filledMountLabel, type mesos } from '../../../lib/wire/index.js';
 import { runTool } from '../../frameworks/install.js';
 import { AgentRig } from '../../support/agent/agent-process.js';
@@ -592,9 +593,15 @@ describe('an agent with images', () => {
           resources: resources('cpus:1;mem:64'),
         };
         const volumes = [{ volume: { id, instance: 1, root: '' }, containerPath: 'data', readOnly: false }];
-        const { state, message } = await ending(rig, launch(rig.master, `t${++launches}`, { task, volumes }));
+        const { state, message } = await ending(
+          rig,
+          launch(rig.master, `t${++launches}`, { task, volumes, frameworkId: ORCHESTRATOR_ID }),
+        );
         assert.equal(state, 'FINISHED', message);
-        return rig.read(`t${launches}`, 'stdout');
+        return fs.readFileSync(
+          path.join(rig.folder, 'tasks', ORCHESTRATOR_ID, `t${launches}`, 'stdout'),
+          'utf8',
+        );
       };
       assert.equal(
         await run(
