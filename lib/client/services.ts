@@ -38,7 +38,7 @@ export interface ApplyOptions {
   readonly strict?: boolean | undefined;
   /** Allows changes after which a stateful instance no longer finds the data of its volumes. */
   readonly abandonVolumes?: boolean | undefined;
-  /** A service with a `restrictedAuthor`. The tasks of these specs get no more rights than its tasks have. */
+  /** A service with a `restrictedAuthor`. The tasks of these specs keep that author's limits. */
   readonly restrictedLike?: string | undefined;
 }
 

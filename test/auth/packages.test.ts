@@ -154,6 +154,20 @@ describe('the record of an installation on a cluster with two teams', () => {
     assert.match(await refusal('install', demo, '--name', 'first'), /"ann" wrote the record/);
   });
 
+  it('shows no right to root on the host by a spec that rootInImages allows', async () => {
+    await cluster.put({
+      name: 'images',
+      principals: ['ann'],
+      rules: [{ actions: ['task.launch'], roles: ['a'], users: [TASK_USER], rootInImages: true }],
+    });
+    await forge('boxed', { params: { role: 'a', user: 'root' } }, { user: 'root', image: 'app' });
+    await ann.services.apply(
+      [{ name: 'boxed/files', role: 'a', user: 'root', shared: true, volumes: [{ path: 'data', size: 1 }] }],
+      { manager: 'package:boxed' },
+    );
+    assert.match(await refusal('upgrade', 'boxed', '--from', demo), /will not use the user "root"/);
+  });
+
   it('cannot get a token, or the trust of agents', async () => {
     await forge('lb', { package: 'lb', origin: 'lb' });
     assert.match(await refusal('upgrade', 'lb', '--dry-run'), /will not give it a token/);

@@ -6,7 +6,7 @@ import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import { managerOf, type HeldRecord } from '../../packages/index.js';
 import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
-import { authService } from '../../wire/index.js';
+import { authService, isHostFileUri } from '../../wire/index.js';
 import { withoutRight } from '../compose/role.js';
 import type { ClientFlags, Context } from '../context.js';
 
@@ -36,10 +36,14 @@ export function secretRight(name: string): string {
   return `the secret ${name}`;
 }
 
-function containerRights(role: string, container: ContainerSpec): string[] {
+function containerRights(spec: Spec, container: ContainerSpec): string[] {
   const { user, image, privileged, capabilities = [], capAdd, mounts, secrets, secretFiles = {} } = container;
+  // `rootInImages` allows any user in these cases, so they show no right to that user on the host.
+  const isImageOnly =
+    (image !== undefined || (spec.kind === 'service' && spec.shared)) &&
+    !container.uris.some(({ uri }) => isHostFileUri(uri));
   return [
-    launchRight(role, user, image !== undefined),
+    launchRight(spec.role, user, isImageOnly),
     ...(privileged ? ['a privileged container'] : []),
     ...[...capabilities, ...capAdd].map((one) => `the capability ${one}`),
     ...mounts.flatMap(({ source }) => (source.startsWith('/') ? `the host path ${source}` : [])),
@@ -55,7 +59,7 @@ export function rightsUsedBy(spec: Spec): string[] {
     ...(spec.kind === 'service' ? spec.dependsOn : spec.parents),
   ];
   return [
-    ...containersOf(spec).flatMap((one) => containerRights(spec.role, one)),
+    ...containersOf(spec).flatMap((one) => containerRights(spec, one)),
     `the name ${group === '' ? spec.name : `${group}*`}`,
     ...(spec.preempt ? ['preemption'] : []),
     ...spec.ports.flatMap(({ lb }) => (lb === undefined ? [] : `the route ${JSON.stringify(lb)}`)),

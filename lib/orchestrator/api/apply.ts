@@ -77,6 +77,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
   const application = { ...sent, specs };
   const given = new Map<Owner, Spec>();
   const grants = new Map<Spec, SpecGrant | undefined>();
+  const inherited = inheritedGrant(world, access, sent.restrictedLike);
   const faults: string[] = [];
   const gangFaults = gangFaultFinder(situation);
   for (const { spec, ...expectation } of application.specs) {
@@ -86,10 +87,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
     given.set(owner, spec);
     const stored = world.record<Desired<Spec>>(owner)?.value;
     if (stored !== undefined) checkWrite(access, stored.spec);
-    grants.set(
-      spec,
-      narrowedGrant(inheritedGrant(world, access, sent.restrictedLike), checkRun(access, spec)),
-    );
+    grants.set(spec, narrowedGrant(inherited, checkRun(access, spec)));
     checkExpected(spec, before, expectation);
     if (jsonOf(spec) === (before && jsonOf(before.spec))) continue;
     checkKeysKnown(spec, situation.mastersBelow);

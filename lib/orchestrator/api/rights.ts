@@ -8,7 +8,7 @@ import {
 } from '../../auth/index.js';
 import { DEFAULT_CAPABILITIES, TepuiError, parseCapability } from '../../base/index.js';
 import { isHostFileUri, secretName } from '../../wire/index.js';
-import type { SpecGrant } from '../engine/core.js';
+import type { Desired, SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
 import { certificateSecrets, containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
@@ -79,13 +79,19 @@ export function inheritedGrant(
   service: string | undefined,
 ): SpecGrant | undefined {
   if (service === undefined) return undefined;
-  const { grant } = findService(world, access, 'service.write', service).desired;
+  const { grant, manager } = findService(world, access, 'service.write', service).desired;
   if (grant === undefined)
     throw new TepuiError(
       'BAD_VERSION',
       `service ${service} has no restricted author; read it again, and repeat the change`,
     );
-  return access.allows('principal.impersonate') ? grant : { ...grant, principal: access.principal.name };
+  // Each grant has only the image users of its own spec.
+  const ofAuthor = world.owners().flatMap((owner) => {
+    const other = world.record<Desired<Spec>>(owner)?.value;
+    return other?.manager === manager && other.grant?.principal === grant.principal ? other.grant : [];
+  });
+  const principal = access.allows('principal.impersonate') ? grant.principal : access.principal.name;
+  return { ...combinedGrant(ofAuthor), principal };
 }
 
 /** Throws UNKNOWN_SERVICE, or PERMISSION_DENIED. One that is being deleted can only be read. */
