@@ -57,7 +57,8 @@ const REMEDIES: Partial<Record<ErrorCode, string>> = {
   UNKNOWN_TASK: '`tepui tasks` lists those that exist.',
   OUTCOME_UNKNOWN: 'Look at `tepui tasks`, `frameworks`, `status` or `zk stat` before you repeat it.',
   DEADLINE: 'Look at `tepui tasks`, `frameworks`, `status` or `zk stat` before you repeat it.',
-  UNREACHABLE: 'Check the addresses, that the masters are running, and whether they need TLS (--ca).',
+  UNREACHABLE:
+    'Check the addresses, that the masters are running, and whether they need TLS (--ca). `tepui context add` saves these for a cluster.',
   FRAMEWORK_REMOVED: 'Run it again if that was not intended.',
 };
 

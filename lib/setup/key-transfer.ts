@@ -1,4 +1,5 @@
 // `tepui keys export` and `import` work on a master's files. No API hands out the keys to a token of a person.
+import { existsSync } from 'node:fs';
 import { TepuiError } from '../base/index.js';
 import { read, type CliIo } from '../cli/index.js';
 import { KeyFile, formatKeySet, importable, parseKeySet, replaceFile, type KeySet } from '../pki/index.js';
@@ -15,6 +16,11 @@ export interface TransferFlags extends JsonFlag {
 function keyFileOf(flags: TransferFlags, io: CliIo): KeyFile {
   if (flags.keysDir !== undefined) return new KeyFile(flags.keysDir);
   const { configFile } = layoutOf('master', flags, io.env);
+  if (flags.config === undefined && !existsSync(configFile))
+    throw new TepuiError(
+      'CONFIG',
+      `there is no ${configFile} that you can read; run this command on a master's host, or give --config or --keys-dir`,
+    );
   return new KeyFile(keysDirOf(loadConfig(masterSchema, configFile, {}, surroundingsOf(io))));
 }
 

@@ -59,7 +59,17 @@ function remove(context: Context<ConfirmFlags>, id: string): Promise<number> {
     const { index } = await byIdOrName(
       [id],
       async () => [await agentId(operator, id)],
-      (one) => confirmRemoval(context, operator, one).then(() => operator.removeAgent(one)),
+      async (one) => {
+        await confirmRemoval(context, operator, one);
+        // A caller may be allowed to remove agents, and not to list them.
+        const listed = await operator.agents().catch(() => null);
+        const removed = await operator.removeAgent(one);
+        if (!context.json && listed?.items.some((agent) => agent.id === one && agent.state === 'registered'))
+          context.io.err(
+            'tepui: warning: the agent was still connected. Stop it on its host, or it registers again under a new id and gets tasks\n',
+          );
+        return removed;
+      },
     );
     context.print({ index }, () => `agent ${id} is removed\n`);
     return EXIT.done;
