@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { TepuiError } from '../../lib/base/index.js';
 import { wholeNumber } from '../../lib/cli/index.js';
 import { report } from '../support/report.js';
 import { collectionName, specCollections, type Collection } from './collections.js';
@@ -36,9 +37,14 @@ async function measureRows(collection: Collection, specCount: number): Promise<R
   await point(1, tenth(alone));
   const single = { key, from: await point(1, tenth(alone)), to: await point(1, alone) };
   if (specCount === 1) return [single];
-  const each = findLimit(collection, specCount - 1, SMALL_SPEC_BYTES);
-  const smaller = [await point(specCount, tenth(each)), await point(tenth(specCount), each)];
-  const to = await point(specCount, each);
+  // Stored records can be much larger than their specs, and a commit has a limit too.
+  const largest = (items: number): Promise<Point> =>
+    point(specCount, items).catch((error: unknown) => {
+      if (!(error instanceof TepuiError) || error.code !== 'TOO_LARGE' || items === 1) throw error;
+      return largest(Math.ceil(items / 2));
+    });
+  const to = await largest(findLimit(collection, specCount - 1, SMALL_SPEC_BYTES));
+  const smaller = [await point(specCount, tenth(to.items)), await point(tenth(specCount), to.items)];
   return [single, ...smaller.map((from) => ({ key, from, to }))];
 }
 

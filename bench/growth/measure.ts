@@ -70,7 +70,7 @@ async function runMaster(
 ): Promise<{ parser: number; master: number; catalogue: Catalogue }> {
   const time = new Time(1, {});
   const result = { parser: 0, master: 0, catalogue: [] as Catalogue };
-  await time.run(async () => {
+  const script = async (): Promise<void> => {
     const masters = new Masters(time, new Events((error) => time.fail(error)), 1);
     masters.elect();
     await time.sleep(SETTLE_MS);
@@ -98,8 +98,12 @@ async function runMaster(
       result.catalogue = serviceNames(world).flatMap((name) => describeService(world, name) ?? []);
     });
     result.master = totalMs - result.parser;
-  });
+  };
+  // The simulator would turn a refusal into a crash.
+  let outcome: Promise<void> | undefined;
+  await time.run(() => (outcome = script()).catch(() => {}));
   if (time.violation !== null) throw time.violation;
+  await outcome;
   return result;
 }
 
