@@ -82,6 +82,31 @@ describe('the dependencies of a service', () => {
     await cluster.healthy(name);
   }
 
+  describe('when they are many', () => {
+    const names = Array.from({ length: 60 }, (_, i) => `d${i}`);
+    /** Each waits for the one before it, and the first for the job. */
+    const chain = names.map((one, i) =>
+      service(one, { instances: 0, dependsOn: [names[i - 1] ?? 'job:migrate'] }),
+    );
+
+    it('do not each cause a write of its status', async () => {
+      apply([migrate(1), ...chain, web(1, { dependsOn: names })]);
+      const messages = new Set<string | undefined>();
+      cluster.observers.push(() => messages.add(cluster.service(name).deployment?.message));
+      await migration();
+      await cluster.healthy(name);
+      assert.ok(names.every((one) => deployment(one).state === 'complete'));
+      assert.ok(messages.size < 20, [...messages].join('\n'));
+    });
+
+    it('fail it as soon as any of them fails', async () => {
+      apply([migrate(1), ...chain, service('db', CRASH), web(1, { dependsOn: [...names, 'db'] })]);
+      await fails('db');
+      await cluster.run(1000);
+      assert.match(deployment().message, /^its dependency db failed/);
+    });
+  });
+
   describe("and a job's own", () => {
     const SICK = { env: { FAULT: 'sick' }, update: { deadline: 100 } };
     const seed = (more: object): object => migrate(9, { name: 'seed', ...more });

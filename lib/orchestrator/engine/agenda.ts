@@ -49,7 +49,8 @@ export class Agenda {
     return taken;
   }
 
-  stepped(owner: Owner, { wakeAtMs = null, watches = [] }: Step): void {
+  stepped(owner: Owner, { wakeAtMs = null, watches = [], alerts = false }: Step): void {
+    if (alerts) for (const watcher of this.watchers.get(`alerts:${owner}`) ?? []) this.add(watcher);
     for (const subject of this.watches.get(owner) ?? []) unindex(this.watchers, subject, owner);
     for (const subject of watches) index(this.watchers, subject, owner);
     if (watches.length === 0) this.watches.delete(owner);

@@ -27,7 +27,9 @@ export interface Step {
   readonly partial?: boolean;
   readonly wakeAtMs?: number | null;
   /** Also step when one of these changes. `agents` stands for any agent. */
-  readonly watches?: readonly (Owner | 'agents')[];
+  readonly watches?: readonly Subject[];
+  /** Steps the owners that watch `alerts:` and this owner. */
+  readonly alerts?: boolean;
   /** Agents whose usage the engine samples, stepping the owner after each sample. */
   readonly measures?: readonly string[];
   /** They stand until the next step, and the owner is stepped after each attempt. See `World.delivery`. */
@@ -194,3 +196,6 @@ export interface AgentRefusal {
 }
 
 export const WAITING_PART = 'waiting';
+
+/** What a step can watch: every change of an owner, only its steps with `alerts`, or the agents. */
+export type Subject = Owner | `alerts:${Owner}` | 'agents';

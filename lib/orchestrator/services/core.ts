@@ -7,6 +7,7 @@ import { stepSharedVolume } from '../sharing/keeper.js';
 import { volumeOwners } from '../sharing/lookup.js';
 import { autoscale } from './autoscale.js';
 import { withFailures } from './blame.js';
+import { concernsDependants } from './dependencies.js';
 import { advance, begin, unlessCancelled } from './deployment.js';
 import { Inputs } from './inputs.js';
 import { stepMoves } from './moves.js';
@@ -30,6 +31,12 @@ const NOTES_KEPT = 20;
 /** The core of services. */
 export function stepService(name: string, world: World, nowMs: number): Step {
   const pass = new Pass(name, world, nowMs);
+  const step = runPass(pass);
+  return concernsDependants(pass.records) ? { ...step, alerts: true } : step;
+}
+
+function runPass(pass: Pass): Step {
+  const { world } = pass;
   const desired = pass.records.desired();
   const failed = observe(pass);
   // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume must be waited for.

@@ -1,5 +1,6 @@
 // What a deployment waits for before it starts an instance: first the services of `dependsOn`, then its jobs.
 import { prerequisitesOf, requiredJobs } from '../../spec/index.js';
+import { ownerOf } from '../engine/records.js';
 import type { Pass } from './pass.js';
 import { codeHash, jobsDone, type Obstacle } from './prerequisites.js';
 import {
@@ -14,6 +15,8 @@ import { runJobs } from './required-jobs.js';
 
 /** More than the versions that a service keeps. */
 const PREPARED_KEPT = 30;
+/** A deployment that waits for more services follows only one of them, and the alerts of the others. */
+const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
 export function unblocked(pass: Pass, desired: DesiredService, status: Status): Status {
@@ -76,9 +79,9 @@ function prerequisitesFor(
 function awaitServices(pass: Pass, { cause }: DesiredService, { services }: Prerequisites): Obstacle | null {
   const pending: string[] = [];
   let promotionOf: string | undefined;
+  const follow = (name: string): void => void pass.watches.push(ownerOf('service', name));
   for (const [name, sinceVersion] of services) {
     const other = new ServiceRecords(pass.world, name);
-    pass.watches.push(other.key);
     const [desired, status] = [other.desired(), other.status()];
     const current = desired !== null && isOf(status?.deployment, desired) ? status : null;
     const fault = dependencyFault(name, desired, current, sinceVersion);
@@ -88,10 +91,42 @@ function awaitServices(pass: Pass, { cause }: DesiredService, { services }: Prer
     if (current?.deployment.state === 'complete') continue;
     pending.push(name);
     const isGated = current?.deployment.state === 'awaiting-promotion' && desired!.promoted !== true;
-    promotionOf ??= isGated ? name : current?.prerequisites?.promotionOf;
+    const gate = isGated ? name : current?.prerequisites?.promotionOf;
+    if (promotionOf === undefined && gate !== undefined) follow(name);
+    promotionOf ??= gate;
   }
-  if (pending.length === 0) return null;
-  return { message: `waiting for ${pending.join(', ')} to be deployed`, fails: false, promotionOf };
+  const names = services.map(([name]) => name);
+  if (pending.length <= MOST_FOLLOWED) {
+    for (const name of names) follow(name);
+    if (pending.length === 0) return null;
+    return { message: `waiting for ${pending.join(', ')} to be deployed`, fails: false, promotionOf };
+  }
+  const followed = bisect(names, new Set(pending))!;
+  follow(followed);
+  for (const name of names) pass.watches.push(`alerts:${ownerOf('service', name)}`);
+  return {
+    message: `waiting for ${followed} and the rest of dependsOn to be deployed`,
+    fails: false,
+    promotionOf,
+  };
+}
+
+/** The first pending name in the order of a binary search. It changes only a few times while they are deployed one by one. */
+function bisect(names: readonly string[], pending: ReadonlySet<string>): string | undefined {
+  if (names.length === 0) return undefined;
+  const middle = Math.floor(names.length / 2);
+  if (pending.has(names[middle]!)) return names[middle];
+  return bisect(names.slice(0, middle), pending) ?? bisect(names.slice(middle + 1), pending);
+}
+
+/** Whether the service may fail a deployment that waits for it, or make it wait for a promotion. */
+export function concernsDependants(records: ServiceRecords): boolean {
+  const status = records.status();
+  return (
+    dependencyFault(records.name, records.desired(), status, 0) !== null ||
+    status?.deployment.state === 'awaiting-promotion' ||
+    status?.prerequisites?.promotionOf !== undefined
+  );
 }
 
 /** It gives no reason for a failure, since the dependency may be another team's. */

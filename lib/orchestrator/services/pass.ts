@@ -1,5 +1,4 @@
-import type { Step, Want, Write } from '../engine/core.js';
-import type { Owner } from '../engine/records.js';
+import type { Step, Subject, Want, Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { conditionOf, type Condition } from './condition.js';
 import { ServiceRecords, type Instance } from './records.js';
@@ -20,7 +19,7 @@ export class Pass {
   readonly wants: Want[] = [];
   readonly kills: string[] = [];
   readonly notes: string[] = [];
-  readonly watches: (Owner | 'agents')[] = [];
+  readonly watches: Subject[] = [];
   readonly uncounted: Set<string> = new Set();
   readonly outcomes: NonNullable<Step['outcomes']>[number][] = [];
   /** Oldest first. */
