@@ -1,5 +1,5 @@
 import { Composer, LineCounter, YAMLParseError, isMap, isNode, isScalar, isSeq, visit } from 'yaml';
-import type { Document, YAMLError, YAMLMap } from 'yaml';
+import type { CollectionTag, Document, YAMLError, YAMLMap } from 'yaml';
 import { TepuiError, remembered, type ErrorCode } from '../base/index.js';
 import { withoutJsonComments } from './json-comments.js';
 import { findMisreadings, type Dialect } from './misreadings.js';
@@ -186,8 +186,20 @@ function parseOrRepair(
   return repaired !== undefined && isValid(repaired.documents) ? repaired : { source, lines, documents };
 }
 
+/** Read as the list that it is written as. No format of ours takes one, and the library compares each key with all others. */
+const ORDERED_MAP: CollectionTag = {
+  tag: 'tag:yaml.org,2002:omap',
+  collection: 'seq',
+  resolve: (list) => list,
+};
+
 function parse(source: string, lines: LineCounter, refusal: Refusal): Document.Parsed[] {
-  const composer = new Composer({ merge: true, logLevel: 'error', uniqueKeys: false });
+  const composer = new Composer({
+    merge: true,
+    logLevel: 'error',
+    uniqueKeys: false,
+    customTags: (tags) => [ORDERED_MAP, ...tags],
+  });
   const documents = [...composer.compose(shallowTokens(source, lines, refusal))];
   for (const document of documents) if (document.errors.length === 0) noteRepeatedKeys(document);
   return documents;

@@ -70,6 +70,8 @@ export function inlineAliases(documents: readonly Document[], refusal: Refusal):
     if (!isNode(node)) return node;
     const anchored: Anchored = { node };
     if (node.anchor !== undefined) anchors.set(node.anchor, anchored);
+    // The library would copy all anchors for each key that is a list or a section.
+    delete node.anchor;
     const before = { values, characters, deepest };
     deepest = depth;
     values++;

@@ -27,9 +27,11 @@ export function mapSecrets(frame: Frame): void {
     if (used.some(({ name, value }) => value === null || !name.startsWith(`${frame.group}/`)))
       draft.put('onChange', 'secrets', 'restart', [...at, 'secrets']);
   }
+  const byName = new Map<string, SecretNeed>();
   for (const need of needs.values()) {
     if (need === undefined) continue;
-    const same = frame.needs.secrets.find(({ name }) => name === need.name);
+    const same = byName.get(need.name);
+    byName.set(need.name, same ?? need);
     if (same === undefined) frame.needs.secrets.push(need);
     else if ((same.value ?? need.value) !== null)
       frame.error(need.at, `the secret ${String(same.at.at(-1))} has the name ${need.name} too. Rename one`);
