@@ -100,6 +100,14 @@ export function quantityOf(resources: Resources, name: string): number {
   return milli;
 }
 
+/** `quantityOf` for each name that has a scalar. */
+export function quantitiesByName(resources: Resources): Map<string, number> {
+  const sums = new Map<string, number>();
+  for (const { name, amount } of resources)
+    if (amount.type === 'SCALAR') sums.set(name, (sums.get(name) ?? 0) + amount.milli);
+  return sums;
+}
+
 /** How many numbers or items it has. */
 export function countOf(amount: Exclude<Amount, { type: 'SCALAR' }>): number {
   return amount.type === 'RANGES' ? countOfRanges(amount.ranges) : amount.items.length;

@@ -8,6 +8,7 @@ export {
   normalize,
   overlaps,
   quantities,
+  quantitiesByName,
   quantityOf,
   scalars,
   subtract,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { planApply } from '../../lib/orchestrator/api/apply.js';
+import { faultsOf } from '../../lib/orchestrator/api/faults.js';
 import { parseSpec } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
@@ -23,6 +24,24 @@ function readsPerSpec(inputs: readonly object[], key: string): number {
 }
 
 describe('the work of an apply for each spec', () => {
+  it('is the same for 10 and for 1,000 kinds of resource that the stored spec has too', () => {
+    const [few, many] = [10, 1000].map((count) => {
+      const resources = Object.fromEntries(Array.from({ length: count }, (_, i) => [`r${i}`, 1]));
+      const spec = parseSpec({ name: 'web', command: 'run', resources });
+      let reads = 0;
+      const stored = {
+        ...spec,
+        get resources() {
+          reads++;
+          return resources;
+        },
+      };
+      assert.deepEqual(faultsOf(spec, stored, new ModelCluster(1, 1).truth.agents()), []);
+      return reads;
+    });
+    assert.equal(many, few);
+  });
+
   it('is the same for 100 and for 1,000 services with 16 lookups', () => {
     const names = Array.from({ length: 1000 }, (_, i) => `s${i}`);
     const services = names.map((name, i) => {

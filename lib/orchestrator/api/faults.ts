@@ -1,7 +1,7 @@
 // What is wrong with specs that are valid by themselves, in this cluster. Each fault names its key.
 import { TepuiError } from '../../base/index.js';
 import { acceptTaskOf, groupTasksOf } from '../../master/index.js';
-import { add, quantityOf, scalars } from '../../resources/index.js';
+import { add, quantitiesByName, quantityOf, scalars } from '../../resources/index.js';
 import { ORCHESTRATOR_ID } from '../../state/index.js';
 import type { AgentFacts } from '../engine/world.js';
 import { demandOf, launchOperation, requestOf } from '../launch/index.js';
@@ -13,6 +13,9 @@ import {
   type ServiceSpec,
   type Spec,
 } from '../../spec/index.js';
+
+/** No more are shown, and each costs a look at every agent. */
+const MOST_EXCESSES = 20;
 
 const SAMPLE_AGENT: AgentFacts = {
   id: 'agent',
@@ -55,16 +58,22 @@ export function sizeWarnings(spec: Spec, agents: readonly AgentFacts[]): Problem
 
 /** A cluster without agents takes any size, and a spec may keep the size that it has. */
 function sizeProblems(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): Problem[] {
-  const needsOf = (one: Spec): ReturnType<typeof demandOf> =>
-    add(
-      demandOf(one),
-      scalars({ disk: one.kind === 'job' ? 0 : one.volumes.reduce((sum, { size }) => sum + size, 0) }),
+  const needsOf = (one: Spec): Map<string, number> =>
+    quantitiesByName(
+      add(
+        demandOf(one),
+        scalars({ disk: one.kind === 'job' ? 0 : one.volumes.reduce((sum, { size }) => sum + size, 0) }),
+      ),
     );
-  const needs = agents.length === 0 ? [] : needsOf(spec);
-  return needs.flatMap(({ name }) => {
-    const wanted = quantityOf(needs, name);
-    if (before !== null && wanted <= quantityOf(needsOf(before), name)) return [];
-    if (agents.some(({ resources }) => quantityOf(resources, name) >= wanted)) return [];
+  if (agents.length === 0) return [];
+  const had = before && needsOf(before);
+  const excesses: [name: string, wanted: number][] = [];
+  for (const [name, wanted] of needsOf(spec)) {
+    if (excesses.length === MOST_EXCESSES) break;
+    if (wanted <= (had?.get(name) ?? 0)) continue;
+    if (!agents.some(({ resources }) => quantityOf(resources, name) >= wanted)) excesses.push([name, wanted]);
+  }
+  return excesses.map(([name, wanted]) => {
     const most = agents.reduce((max, { resources }) => Math.max(max, quantityOf(resources, name)), 0);
     const unit = name === 'mem' || name === 'disk' ? ' MB' : '';
     const own = name === 'disk' && spec.disk === 0 ? 'volumes' : name;

@@ -4,7 +4,7 @@ import {
   add,
   makeResource,
   normalize,
-  quantityOf,
+  quantitiesByName,
   reservedRole,
   scalars,
   subtract,
@@ -42,10 +42,10 @@ export function taker(pool: Resources): Grant['take'] {
 /** Resources as the placer counts them. */
 export function footprintOf(resources: Resources): Pick<PlacedTask, 'cpus' | 'memMb' | 'scalars' | 'ports'> {
   const scalars: Record<string, number> = {};
+  for (const [name, milli] of quantitiesByName(resources)) scalars[name] = milli / 1000;
   const ports: number[] = [];
   for (const { name, amount } of resources) {
-    if (amount.type === 'SCALAR') scalars[name] = quantityOf(resources, name) / 1000;
-    else if (amount.type === 'RANGES' && name === 'ports')
+    if (amount.type === 'RANGES' && name === 'ports')
       for (const { begin, end } of amount.ranges)
         for (let port = begin; port <= end; port++) ports.push(port);
   }

@@ -1,4 +1,5 @@
 // Who uses a shared volume. These look at every service and job, so the cores ask only while something changes.
+import { index } from '../../base/index.js';
 import type { ServiceSpec, Spec } from '../../spec/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
@@ -55,10 +56,13 @@ export function mounts({ sharedVolumes }: Spec, name: string): boolean {
 
 /** The volumes that must be on one agent with `name`, the nearest first and itself before all, and the specs that cause that. */
 export function companionsOf(world: World, name: string, role: string): { volumes: string[]; users: Spec[] } {
-  const sharers = sharersIn(world).filter((spec) => spec.role === role);
+  const sharers = new Map<string, Set<Spec>>();
+  for (const spec of sharersIn(world))
+    if (spec.role === role) for (const { from } of spec.sharedVolumes) index(sharers, from, spec);
   const [volumes, users] = [new Set([name]), new Set<Spec>()];
   for (const volume of volumes)
-    for (const spec of sharers.filter((one) => mounts(one, volume))) {
+    for (const spec of sharers.get(volume) ?? []) {
+      if (users.has(spec)) continue;
       users.add(spec);
       for (const { from } of spec.sharedVolumes) volumes.add(from);
     }
