@@ -6,7 +6,7 @@ import { readDocuments } from '../../lib/documents/index.js';
 import { readExports } from '../../lib/import/definitions/exports.js';
 import { parseSpec, type ServiceSpec, type Spec } from '../../lib/spec/index.js';
 import { WRITTEN_ANNOTATION, findWritten } from '../../lib/spec/marathon/written.js';
-import { loadSpecFiles } from '../../lib/spec/read/index.js';
+import { loadSpecFiles, loadSpecNames } from '../../lib/spec/read/index.js';
 import { tempFolder } from '../support/temp-folder.js';
 
 function times<T>(count: number, make: (i: number) => T): T[] {
@@ -48,6 +48,13 @@ describe('a file whose parts multiply', () => {
       specs.get('shop/s61')!.mounts.map((one) => one.path),
       ['/data'],
     );
+  });
+
+  it('passes a volume along a chain of 2,000 services', () => {
+    const text = project(2000, (i) =>
+      i === 1999 ? { volumes: ['/data'] } : { volumes_from: [`s${i + 1}`] },
+    );
+    assert.equal(loadSpecNames([put(text)], {}).defined.length, 2001);
   });
 
   it('orders the jobs of 60 diamonds of depends_on', () => {

@@ -25,6 +25,7 @@ const SAMPLE = [
   'processes/volume-guard',
   'processes/zk',
   'protection/limits',
+  'spec/costly-files',
   'storage/log-damage',
   'upgrade/fixture',
   'upgrade/services-fixture',

@@ -1,5 +1,4 @@
 import { posix } from 'node:path';
-import { remembered } from '../../../../base/index.js';
 import type { KeyPath } from '../../../../documents/index.js';
 import type { Mount } from '../../load/index.js';
 import type { Frame, Workload } from '../frame.js';
@@ -18,18 +17,34 @@ const MOST_USES = 256;
 
 /** Each service's mounts and those of its `volumes_from`. The loader has refused cycles. */
 export function usesByWorkload(frame: Frame): Map<Workload, Use[]> {
-  const usesOf = remembered((workload: Workload): Use[] => collectUses(frame, workload, usesOf));
-  return new Map([...frame.workloads.values()].map((one) => [one, usesOf(one)]));
+  const workloads = [...frame.workloads.values()];
+  const known = new Map<Workload, Use[]>();
+  // A chain can be too long for recursion.
+  const pending = workloads.toReversed();
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    if (known.has(next)) continue;
+    const lenders = new Set(
+      (next.service.volumes_from ?? []).flatMap((entry) => lenderOf(frame, entry) ?? []),
+    );
+    const unknown = [...lenders].filter((one) => !known.has(one));
+    if (unknown.length > 0) pending.push(next, ...unknown);
+    else known.set(next, collectUses(frame, next, known));
+  }
+  return new Map(workloads.map((one) => [one, known.get(one)!]));
+}
+
+function lenderOf({ workloads }: Frame, entry: string): Workload | undefined {
+  return entry.startsWith('container:') ? undefined : workloads.get(entry.split(':')[0]!);
 }
 
 /** By target, so that their order in the file changes no spec. */
-function collectUses(frame: Frame, workload: Workload, usesOf: (other: Workload) => Use[]): Use[] {
+function collectUses(frame: Frame, workload: Workload, known: ReadonlyMap<Workload, Use[]>): Use[] {
   const { service, at } = workload;
   const byTarget = new Map<string, Use>();
   for (const [i, entry] of (service.volumes_from ?? []).entries()) {
     const [name = '', mode] = entry.split(':');
-    const other = entry.startsWith('container:') ? undefined : frame.workloads.get(name);
-    const theirs = other === undefined ? [] : usesOf(other);
+    const other = lenderOf(frame, entry);
+    const theirs = other === undefined ? [] : known.get(other)!;
     if (theirs.length === 0)
       frame.error(
         [...at, 'volumes_from', i],
