@@ -47,9 +47,14 @@ export async function measure(collection: Collection, specCount: number, itemCou
   return {
     parser,
     master,
-    agent: await processorMs(() => buildNetworkView(running)),
-    balancer: await processorMs(() => renderConfig(planOf(running, { sharedPort: 80 }), '127.0.0.1', null)),
+    agent: await leastMs(() => buildNetworkView(running)),
+    balancer: await leastMs(() => renderConfig(planOf(running, { sharedPort: 80 }), '127.0.0.1', null)),
   };
+}
+
+/** The best of three, since one run may have to collect the master's garbage. */
+async function leastMs(work: () => unknown): Promise<number> {
+  return Math.min(await processorMs(work), await processorMs(work), await processorMs(work));
 }
 
 async function processorMs(work: () => unknown): Promise<number> {
