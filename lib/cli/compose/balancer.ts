@@ -14,6 +14,7 @@ import { printable } from '../table.js';
 import { balancedPorts, findReach, hostPorts, type Published, type Reach } from './reach.js';
 
 const PACKAGE = 'lb';
+const UNSEEN = `Your token may not show it; if the port does not answer, ask an administrator to run \`tepui install ${PACKAGE}\``;
 const NEEDED_ACTIONS = ['policy.write', 'token.write', 'secret.write', 'secret.use'];
 
 /** Any team can call its service a load balancer, so those count only if no administrator has installed one. */
@@ -61,11 +62,14 @@ export async function showPorts(
   for (const { service, port, faults } of reach)
     for (const { hosts, fault } of faults)
       warn(`port ${port} of ${service} is not served on ${hosts.join(', ')}: ${fault}`);
-  if (absence !== null) warn(`${unserved(balanced)}, unless you run \`tepui lb\` yourself. ${absence}`);
+  if (absence === UNSEEN)
+    warn(`${listPorts(balanced)} is served only if the cluster has a load balancer. ${UNSEEN}`);
+  else if (absence !== null)
+    warn(`nothing serves ${listPorts(balanced)}, unless you run \`tepui lb\` yourself. ${absence}`);
 }
 
-function unserved(ports: readonly Published[]): string {
-  return `nothing serves port ${ports.map(({ port, service }) => `${port} of ${service}`).join(', ')}`;
+function listPorts(ports: readonly Published[]): string {
+  return `port ${ports.map(({ port, service }) => `${port} of ${service}`).join(', ')}`;
 }
 
 function reachLine({ service, containerPort, protocol, addresses, isLocal, isConfirmed }: Reach): string {
@@ -85,8 +89,7 @@ async function whyNotInstall(
 ): Promise<string | null> {
   const command = `\`tepui install ${PACKAGE}\``;
   const { mode, actions } = await operator.invoke(authService.methods.whoAmI, {});
-  if (mode === 'enforce' && !NEEDED_ACTIONS.every((one) => actions.includes(one)))
-    return `No load balancer that you may see is installed. An administrator starts one on each agent with ${command}`;
+  if (mode === 'enforce' && !NEEDED_ACTIONS.every((one) => actions.includes(one))) return UNSEEN;
   const isRouted = (spec: Spec | null | undefined): boolean =>
     spec?.ports.some(({ lb }) => lb !== undefined) === true;
   const applied = new Set(changes.flatMap(({ kind, name }) => (kind === 'service' ? name : [])));
