@@ -205,6 +205,12 @@ export class Services {
     return this.invoke(methods.deleteService, { name, delete_volumes: deleteVolumes });
   }
 
+  /** The service's routes, ports and names that have another owner. */
+  async conflicts(name: string): Promise<readonly SpecWarning[]> {
+    return (await this.invoke(methods.explainWaiting, { kind: 'service', name, with_conflicts: true }))
+      .conflicts;
+  }
+
   /** Why tasks of a service or job are not launched. */
   async explain(kind: Spec['kind'], name: string): Promise<WaitingTasks[]> {
     return camel((await this.invoke(methods.explainWaiting, { kind, name })).waiting);

@@ -197,6 +197,12 @@ describe("references to another team's services and jobs", () => {
     const api = routed('a', 'api', { ...shop, path: '/api' });
     await cluster.admin.services.apply([api]);
     await a!.services.apply([{ ...api, mem: 64 }]);
+    await cluster.admin.services.apply([routed('a', 'second', shop)]);
+    assert.deepEqual(await a!.services.conflicts('api'), []);
+    assert.match(
+      (await a!.services.conflicts('second'))[0]!.message,
+      /^another team's service has the route/,
+    );
   });
 
   it("cannot take another team's route with marathon-lb's labels, or a route that those labels make", async () => {
@@ -244,7 +250,7 @@ describe("references to another team's services and jobs", () => {
       { mode: 'tcp', port: 8080 },
       { port: 5672, hosts: ['beside.example'] },
     ])
-      await assert.rejects(a!.services.apply([routed('a', 'beside', lb)]), /use another lb.port/);
+      await assert.rejects(a!.services.apply([routed('a', 'beside', lb)]), /publish another port/);
   });
 
   it("cannot take the names of another team's instances, ports or kept volumes", async () => {

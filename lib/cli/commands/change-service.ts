@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { ServiceChange, Services } from '../../client/index.js';
 import { addClientFlags, type ClientFlags, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
+import { warnOfConflicts } from '../services/conflicts.js';
 import { follow } from '../services/follow.js';
 import { withOperator } from './with-operator.js';
 
@@ -43,6 +44,7 @@ export function changing(
       return withOperator(context, async (operator) => {
         const change = await make(operator.services);
         context.print({ name, ...change }, () => `${name}: ${begun}\n`);
+        await warnOfConflicts(context, operator.services, name);
         if (context.flags.detach === true) return EXIT.done;
         return follow(context, operator, [{ name, version: change.version }]);
       });

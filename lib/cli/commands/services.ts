@@ -11,6 +11,7 @@ import {
 } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList } from '../nouns.js';
+import { warnOfConflicts } from '../services/conflicts.js';
 import { instances } from '../services/progress.js';
 import { describeService, servicesTable, versionsTable } from '../services/views.js';
 import { YES_HELP, confirmReplacement, type ConfirmFlags } from '../volumes/confirm.js';
@@ -65,6 +66,7 @@ async function show(context: Context<ShowFlags>, services: Services, name: strin
   const service = await services.get(name);
   if (wantsSpec !== true && at === undefined) {
     context.print(service, () => describeService(service, Date.now()));
+    await warnOfConflicts(context, services, name);
     // Marathon's API has no place for warnings. The schemas take long to load, so other services do without.
     if (service.spec?.annotations['marathon'] === undefined || context.json) return;
     const [{ keyed, specWarnings }, { warningLines }] = await Promise.all([

@@ -4,6 +4,7 @@ import { currentState } from '../../replica/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import type { OrchestratorMethods, api } from '../../wire/index.js';
+import { storedConflicts } from '../claims/conflicts.js';
 import type { Desired, Write } from '../engine/core.js';
 import { ownerOf, type Owner } from '../engine/records.js';
 import { ServiceRecords } from '../services/records.js';
@@ -147,6 +148,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
           waiting: waitingOf(world, owner),
           ...refusalsOf(world, owner),
           kept_for: keptFor(world, access, owner),
+          conflicts: request.with_conflicts ? await storedConflicts(replica, view.claims, access, owner) : [],
         };
       }
       throw new TepuiError(

@@ -28,6 +28,8 @@ export type Claim = { readonly id: string; readonly at: Problem['path'] } & (
   | { readonly kind: 'port'; readonly port: number; readonly use: PortUse }
   | { readonly kind: 'route'; readonly port: number; readonly host: string; readonly path: Path }
   | { readonly kind: 'certificate'; readonly host: string; readonly secret: string }
+  /** The rest of a host whose certificate comes with a path. Whoever serves it answers under that certificate. */
+  | { readonly kind: 'other-paths'; readonly host: string }
   | { readonly kind: NameKind; readonly name: string }
 );
 
@@ -86,6 +88,8 @@ function* routeClaims(
   yield { kind: 'port', id: CLAIM_IDS.https, at, port: 0, use: 'https' };
   const secret = certificate.replace(/^\//, '');
   for (const host of hosts) yield { kind: 'certificate', id: CLAIM_IDS.certificate(host), at, host, secret };
+  for (const host of path.text === '' ? [] : hosts)
+    yield { kind: 'other-paths', id: `other-paths ${host}`, at, host };
 }
 
 function parsePath(written: string): Path {

@@ -3,7 +3,7 @@ import { usualOwnerOf } from '../../base/index.js';
 import { agentInfoOf } from '../../master/mesos/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { Replica } from '../../replica/index.js';
-import { isSharedPort } from './keys.js';
+import { SHARED_PORTS, isSharedPort } from './keys.js';
 import type { Entry } from './table.js';
 
 const FIRST_UNPRIVILEGED = 1024;
@@ -24,6 +24,11 @@ export function clusterPortFinder(replica: Replica): (entry: Entry) => ClusterPo
     const { listeners, offered } = (ports ??= readPorts(replica));
     const program = listeners.has(port) ? 'Tepui' : usualOwnerOf(port);
     if (program !== undefined) return { text: `port ${port} belongs to ${program}`, isInUse: true };
+    if (port === SHARED_PORTS.https && claim.use === 'http')
+      return {
+        text: `plain HTTP on port ${port} would keep HTTPS from every route with lb.certificate`,
+        isInUse: false,
+      };
     if (isSharedPort(port)) return undefined;
     if (offered[port] === 1) return { text: `agents give port ${port} to their tasks`, isInUse: false };
     if (port >= FIRST_UNPRIVILEGED) return undefined;

@@ -4,6 +4,7 @@ import { eachInSlices } from '../../offload/index.js';
 import type { Replica } from '../../replica/index.js';
 import { withDefaultRoles } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
+import type { Owner } from '../engine/records.js';
 import { clusterPortFinder } from './cluster-ports.js';
 import { overlapsOf, portNumberOf, rivalKeysOf } from './keys.js';
 import type { ClaimTable, Entry } from './table.js';
@@ -18,16 +19,17 @@ interface Summary {
   readonly earlier: ReadonlyMap<string, Entry>;
 }
 
-/** Of the services and jobs that the caller may read. */
+/** Of the services and jobs that the caller may read, or of `only` one. */
 export async function storedConflicts(
   replica: Replica,
   table: ClaimTable,
   access: Access,
+  only?: Owner,
 ): Promise<api.SpecWarning[]> {
   await table.catchUp();
   const finder = new ConflictFinder(replica, access, (key) => table.index.at(key));
   const found: api.SpecWarning[] = [];
-  for (const owner of table.owners().sort()) {
+  for (const owner of only === undefined ? table.owners().sort() : [only]) {
     const entries = table.entriesOf(owner);
     if (entries.length === 0) continue;
     const { kind, role, name } = entries[0]!.claimant.spec;
@@ -67,7 +69,7 @@ export class ConflictFinder {
     // A port that an administrator has granted has a place in line.
     const isGranted = orderOf(entry) > 0 || entry.claimant.grant?.root !== false;
     if (found === undefined || (isGranted && !found.isInUse)) return undefined;
-    return `${found.text}. A load balancer that opens it first keeps it from its owner on that host; use another lb.port`;
+    return `${found.text}. A load balancer that opens it first keeps it from its owner on that host; publish another port`;
   }
 
   private ofRival(entry: Entry): string | undefined {
@@ -80,7 +82,7 @@ export class ConflictFinder {
     if (claim.kind === 'port' && claim.port === 0)
       return (
         `${holder} has the whole of port ${portNumberOf(claim)}, so the package lb with its default ports does not serve this route. ` +
-        'That service needs another lb.port, or a route by host name'
+        'Ask its owner to publish another port, or to route by host name without lb.port'
       );
     return `${holder} has ${describeClaim(claim)} too, and goes first; remove it there, or ${remedyFor(claim)}`;
   }
@@ -91,7 +93,7 @@ export class ConflictFinder {
         if (!withDefaultRoles([role]).includes(claimant.spec.role))
           return (
             `an earlier version of ${describeClaimant(this.access, other)} still has ${describeClaim(other.claim)}, ` +
-            'and can get requests that are meant for this service. That service must finish its deployment, or be removed'
+            'and can get requests that are meant for this service. This ends once its new version is deployed and has run for `update.watchFor`, or when it is removed'
           );
     return undefined;
   }

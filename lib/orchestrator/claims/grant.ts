@@ -12,7 +12,7 @@ import type { World } from '../engine/world.js';
 import type { Claim } from './claim.js';
 import { clusterPortFinder } from './cluster-ports.js';
 import { ConflictFinder } from './conflicts.js';
-import { overlapsOf, type Overlap } from './keys.js';
+import { overlapsOf } from './keys.js';
 import {
   ClaimIndex,
   ownerOfClaimant,
@@ -157,21 +157,23 @@ class Checker {
       new TepuiError('PERMISSION_DENIED', `${kind} ${name}: ${keyed({ path: claim.at, text })}`);
     const port = this.clusterPort(entry);
     if (port !== undefined && !this.access.allows('task.launch', { role, user: 'root', privileged: false }))
-      throw refusal(`${port.text}; use another lb.port, or have someone apply it who may run tasks as root`);
-    let isContested = false;
+      throw refusal(`${port.text}; publish another port, or have someone apply it who may run tasks as root`);
+    let [isContested, isCovered] = [false, false];
     for (const overlap of overlapsOf(claim)) {
-      const found = this.holdersOf(overlap);
+      if (isCovered && overlap.covered !== undefined) continue;
+      const found = this.holdersOf(overlap.key);
       if (found === undefined) continue;
       // Whoever may run a package's jobs need not be allowed to change its services.
       for (const [otherRole, other] of found.foreign)
         if (claim.kind !== 'package' || otherRole !== role)
           throw refusal(describeRefusal(this.access, claim, overlap, other));
       isContested ||= found.owners.size > 1 || !found.owners.has(ownerOfClaimant(claimant));
+      isCovered ||= overlap.covered !== undefined && this.holdersOf(overlap.covered) !== undefined;
     }
     return { isContested: isContested && claim.kind !== 'package' };
   }
 
-  private holdersOf({ key }: Overlap): Holders | undefined {
+  private holdersOf(key: string): Holders | undefined {
     const known = this.holders.get(key);
     if (known !== undefined) return known;
     const entries = [...this.table.index.at(key)];

@@ -3,7 +3,7 @@ import { marathonLabel } from '../../dns/index.js';
 import type { Claim, PortUse } from './claim.js';
 
 /** Masters do not know a load balancer's shared ports, and assume those of the package. On others, the first claim wins. */
-const SHARED_PORTS = { http: 80, https: 443 };
+export const SHARED_PORTS = { http: 80, https: 443 };
 const USES: readonly PortUse[] = ['http', 'tcp', 'https'];
 /** A longer wildcard counts as one for its last labels. This and the next bound the keys of one claim. */
 const DOMAIN_LABELS = 8;
@@ -12,6 +12,8 @@ const NUMBERS_IN_NAME = 4;
 export interface Overlap {
   readonly key: string;
   readonly reason: 'port' | 'route' | 'certificate' | 'name' | 'instance' | 'package';
+  /** A route under this key has the requests already, so the shorter paths that follow lose none. */
+  readonly covered?: string;
 }
 
 export function portNumberOf({ port, use }: Extract<Claim, { kind: 'port' }>): number {
@@ -34,6 +36,8 @@ export function keysOf(claim: Claim): string[] {
     }
     case 'certificate':
       return hostKeys('certified', claim.host);
+    case 'other-paths':
+      return [];
     case 'marathon-name':
       return [`marathon-name ${marathonLabel(claim.name)}`];
     case 'alias':
@@ -54,7 +58,9 @@ export function overlapsOf(claim: Claim): Overlap[] {
     case 'route':
       return routeOverlaps(claim);
     case 'certificate':
-      return because('certificate', matchingHostKeys('routed', claim.host));
+      return because('certificate', matchedHostKeys('routed', claim.host));
+    case 'other-paths':
+      return because('certificate', wildcardKeys('routed', claim.host));
     case 'name':
       return [
         ...because('name', [`name ${claim.name}`, `alias ${claim.name}`]),
@@ -103,12 +109,13 @@ function routeOverlaps({ port, host, path: { prefixes } }: Extract<Claim, { kind
   const taken = because(isSharedPort(port) ? 'route' : 'port', onPort);
   if (host === '') return taken;
   // A host name has one owner on all ports. A certificate speaks for the whole host, whatever the path.
-  const onHost = prefixes.map((prefix) => `path ${host} ${prefix}`);
-  return [
-    ...taken,
-    ...because('route', onHost),
-    ...because('certificate', matchingHostKeys('certified', host)),
-  ];
+  const onHost = prefixes.map((prefix): Overlap => ({
+    key: `path ${host} ${prefix}`,
+    reason: 'route',
+    covered: routeKey(port, host, prefix),
+  }));
+  const certified = [...matchedHostKeys('certified', host), ...wildcardKeys('certified', host)];
+  return [...taken, ...onHost, ...because('certificate', certified)];
 }
 
 function because(reason: Overlap['reason'], keys: readonly string[]): Overlap[] {
@@ -125,11 +132,15 @@ function hostKeys(set: string, host: string): string[] {
   return [`${set} host ${host}`, ...wildcard, ...domains.map((domain) => `${set} below ${domain}`)];
 }
 
-/** Finds the same host, the wildcards that match it, and for a wildcard the hosts that it matches. */
-function matchingHostKeys(set: string, host: string): string[] {
-  const domains = domainsAbove(host);
-  const below = host.startsWith('*') ? [`${set} below ${domains.at(-1)}`] : [];
-  return [`${set} host ${host}`, ...below, ...domains.map((domain) => `${set} wildcard ${domain}`)];
+/** Finds the same host, and for a wildcard the hosts that it matches. */
+function matchedHostKeys(set: string, host: string): string[] {
+  const below = host.startsWith('*') ? [`${set} below ${domainsAbove(host).at(-1)}`] : [];
+  return [`${set} host ${host}`, ...below];
+}
+
+/** Finds the wildcards that match the host. */
+function wildcardKeys(set: string, host: string): string[] {
+  return domainsAbove(host).map((domain) => `${set} wildcard ${domain}`);
 }
 
 /** `com` and `example.com` for `www.example.com`. */

@@ -12,6 +12,7 @@ export function describeClaim(claim: Claim): string {
     case 'route':
       return `the route ${claim.host || '*'}${claim.port === 0 ? '' : `:${claim.port}`}${claim.path.text || '/'}`;
     case 'certificate':
+    case 'other-paths':
       return `the certificate for ${claim.host}`;
     case 'package':
       return `the package name ${JSON.stringify(claim.name)}`;
@@ -29,10 +30,12 @@ export function describeClaimant(access: Access, entry: Entry): string {
 export function remedyFor(claim: Claim): string {
   switch (claim.kind) {
     case 'port':
-      return 'use another lb.port';
+      return 'publish another port';
     case 'route':
     case 'certificate':
-      return claim.host === '' ? 'name your hosts in lb.hosts' : 'use other lb.hosts';
+      return claim.host === '' ? 'name your hosts in lb.hosts' : 'use another host name';
+    case 'other-paths':
+      return 'give the certificate to a route without lb.path';
     case 'package':
       return 'install it under another name';
     case 'alias':
@@ -54,7 +57,7 @@ export function describeRefusal(access: Access, claim: Claim, { reason }: Overla
     instance: `in DNS it stands for an instance or a port of ${holder}`,
     package: `${subject} belongs to ${holder}`,
   }[reason];
-  const remedy = reason === 'port' ? 'use another lb.port' : remedyFor(claim);
+  const remedy = reason === 'port' ? 'publish another port' : remedyFor(claim);
   if (other.isCurrent) return `${cause}; ${remedy}, or have someone apply it who may change both`;
   const until =
     other.claimant.deleted === true

@@ -19,11 +19,8 @@ describe('a port of the load balancer', () => {
   check("cannot be taken from another team's web sites by an older service", async (cluster) => {
     await cluster.deploy('a', routed('a', 'old', undefined));
     await cluster.deploy('b', routed('b', 'shop', SECURED));
-    for (const lb of [tcp(80), tcp(443), { port: 443 }])
-      await assert.rejects(
-        cluster.apply('a', routed('a', 'old', lb)),
-        /would take requests.*another lb.port/,
-      );
+    for (const lb of [tcp(80), tcp(443)])
+      await assert.rejects(cluster.apply('a', routed('a', 'old', lb)), /would take requests.*another port/);
   });
 
   check(
@@ -54,10 +51,7 @@ describe('a port of the load balancer', () => {
   check('that serves any host is not refined by another team', async (cluster) => {
     await cluster.apply('b', routed('b', 'api', { port: 9000 }));
     for (const lb of [{ path: '/login' }, SHOP])
-      await assert.rejects(
-        cluster.apply('a', routed('a', 'taker', { ...lb, port: 9000 })),
-        /another lb.port/,
-      );
+      await assert.rejects(cluster.apply('a', routed('a', 'taker', { ...lb, port: 9000 })), /another port/);
   });
 
   check("needs root if it is Tepui's, the host's or in an agent's range", async (cluster) => {
@@ -72,6 +66,10 @@ describe('a port of the load balancer', () => {
       const labels = { HAPROXY_GROUP: 'external', HAPROXY_0_PORT: String(port) };
       await assert.rejects(cluster.apply('a', routed('a', 'taker', undefined, { labels })), why);
     }
+    await assert.rejects(
+      cluster.apply('a', routed('a', 'taker', { ...SHOP, port: 443 })),
+      /would keep HTTPS/,
+    );
     assert.match(await cluster.apply('admin', routed('a', 'git', tcp(22))), /belongs to SSH/);
     assert.equal(await cluster.apply('admin', routed('a', 'mail', tcp(25))), '');
     await cluster.apply('a', routed('a', 'mail', tcp(25), { mem: 64 }));
@@ -134,6 +132,33 @@ describe('the claim of a host name', () => {
     await cluster.time.sleep(SETTLE_MS);
     await cluster.apply('b', routed('b', 'shop', SHOP));
   });
+
+  check(
+    "may have a certificate below another team's wildcard, if it leaves that no path",
+    async (cluster) => {
+      await cluster.apply('a', routed('a', 'wild', { hosts: ['*.example'] }));
+      await cluster.apply('b', routed('b', 'shop', SECURED));
+      assert.equal(servedBy(cluster.plan(), 443, 'shop.example'), 'shop');
+      await assert.rejects(
+        cluster.apply('b', routed('b', 'shop', { ...SECURED, path: '/api' })),
+        /a route without lb.path/,
+      );
+    },
+  );
+
+  check(
+    'covers the paths below its own, after another team has taken the rest of the host',
+    async (cluster) => {
+      await cluster.apply('a', routed('a', 'api', { ...SHOP, path: '/api' }));
+      await cluster.apply('b', routed('b', 'shop', SHOP));
+      assert.equal(await cluster.apply('a', routed('a', 'v2', { ...SHOP, path: '/api/v2' })), '');
+      for (const lb of [{ path: '/apiary' }, { path: '/api/v3', port: 9000 }])
+        await assert.rejects(
+          cluster.apply('a', routed('a', 'taker', { ...SHOP, ...lb })),
+          /would take requests/,
+        );
+    },
+  );
 
   check('goes to one of two teams that apply at once', async (cluster) => {
     const results = await Promise.allSettled(

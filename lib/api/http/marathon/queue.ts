@@ -84,7 +84,13 @@ function itemOf(entry: Entry, why: api.ExplainWaitingReply, withOffers: boolean)
   };
 }
 
-const NO_REFUSALS: api.ExplainWaitingReply = { kind: 'service', waiting: [], refusals: [], kept_for: [] };
+const NO_REFUSALS: api.ExplainWaitingReply = {
+  kind: 'service',
+  waiting: [],
+  refusals: [],
+  kept_for: [],
+  conflicts: [],
+};
 
 export async function listQueue(request: MarathonRequest): Promise<Answer> {
   const withOffers = embedsOf(request).has('lastUnusedOffers');
