@@ -49,8 +49,12 @@ function coded<T>(name: string, convert: () => T): T {
 }
 
 /** The codec of a message of protos/tepui/v1, by its full name: also for records. The schema is read at the first use. */
-export function ownCodec<T>(name: string, limitBytes: number = CLIENT_MESSAGE_LIMIT_BYTES): MessageCodec<T> {
-  return schemaCodec(name, { limitBytes, isInput: false });
+export function ownCodec<T>(
+  name: string,
+  limitBytes: number = CLIENT_MESSAGE_LIMIT_BYTES,
+  file?: string,
+): MessageCodec<T> {
+  return schemaCodec(name, { limitBytes, isInput: false }, file);
 }
 
 interface CodecOptions {

@@ -126,30 +126,6 @@ export {
 } from './containers/network.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from '../base/index.js';
 export { IMAGE_PROBE, PROTOCOL_OF_DOCKER_OPTIONS, addsCapabilities } from './containers/parameters.js';
-export {
-  EXTRA_HEALTH_LABEL,
-  HTTPS_CHECK_LABEL,
-  findExtraHealth,
-  hasHttpsCheck,
-} from './mesos/check-labels.js';
-export {
-  PROTOCOL_OF_BARRIERS,
-  barrierLabel,
-  findPrepared,
-  hasBarrier,
-  needsLauncher,
-  preparedLabel,
-  type Prepared,
-} from './mesos/barrier-labels.js';
-export { IMAGE_CHECK_LABEL, findImageCheck } from './mesos/image-check-label.js';
-export {
-  filledMountLabel,
-  findFilledMounts,
-  findImageDigest,
-  findUnkeptVolumes,
-  imageDigestLabel,
-  unkeptVolumeLabel,
-} from './mesos/image-labels.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
 export {
   isSecretVolume,
@@ -168,14 +144,39 @@ export type {
   Subject,
 } from './services/agent-questions.js';
 export {
-  decodeTaskSpec,
   IMAGE_ONLY_LAUNCH,
-  PROTOCOL_OF_ROOT_IN_IMAGES,
+  decodeTaskSpec,
   findAuthorizedLaunch,
   withAuthorizedLaunch,
   type AuthorizedLaunch,
-  type DelegatedTask,
-} from './mesos/authorized-launch.js';
+  type LaunchFormat,
+} from './launch/authorized-launch.js';
+export { taskForAgent } from './launch/for-agent.js';
+export { visibleLabels } from './launch/release-0-2.js';
+export {
+  restartPolicyOf,
+  restartReportOf,
+  restartsMessage,
+  type RestartPolicy,
+  type RestartReport,
+} from './launch/restarts.js';
+export { readStatusDetails, withStatusDetails } from './launch/status-details.js';
+export {
+  emptyLaunch,
+  ownerName,
+  readTaskLaunch,
+  withOldLabels,
+  withTaskLaunch,
+  type Delegated,
+} from './launch/task-launch.js';
+export {
+  LEVEL_OF_TYPED_LAUNCHES,
+  PROTOCOL_OF_BARRIERS,
+  PROTOCOL_OF_RESTARTS,
+  PROTOCOL_OF_ROOT_IN_IMAGES,
+  PROTOCOL_OF_SHARED_VOLUMES,
+  PROTOCOL_OF_WORKING_DIRS,
+} from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';
 export { systemMetrics } from './mesos/system-metrics.js';
 export type * as api from './generated/tepui.js';
@@ -184,37 +185,16 @@ export { methodJson, ownCodec, type Given, type MethodJson } from './generated-s
 export { Undecoded, requestFor, takingSameAs, takingUndecoded } from './undecoded.js';
 export { hostReport } from './services/host-report.js';
 export { FINDING_CODES } from './services/finding-codes.js';
-export { isServiceTask } from './mesos/service-label.js';
 export { checkPassed } from './mesos/check-status.js';
 export { checkSize, decodeError } from './codec.js';
 export { HARD_LIMIT_FACTOR } from './limits.js';
-export { JOB_LABEL, SERVICE_LABEL, ownerIn } from './mesos/service-label.js';
 export { required, unknownMember } from './message/values.js';
 export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';
-export {
-  PROTOCOL_OF_RESTARTS,
-  findRestartPolicy,
-  findRestartReport,
-  restartPolicyLabel,
-  restartReportLabels,
-  type RestartPolicy,
-  type RestartReport,
-} from './mesos/restart-labels.js';
 export { earlyExitStatus } from './mesos/early-exit-status.js';
 export { isHostFileUri } from './mesos/host-file-uri.js';
 export { UPLOAD_DIRECTORY, UPLOAD_ID, UPLOAD_LIMITS, hasUpload, uploadUri } from './mesos/upload-uri.js';
-export { PROTOCOL_OF_WORKING_DIRS, WORKING_DIR_LABEL, findWorkingDir } from './mesos/working-dir-label.js';
 export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';
-export {
-  PROTOCOL_OF_SHARED_VOLUMES,
-  findSharedVolumes,
-  sharedVolumeLabel,
-  type SharedVolumeUse,
-} from './mesos/shared-volumes.js';
-export { BORROWED_VOLUME_LABEL, borrowedVolumeIds } from './mesos/borrowed-volumes.js';
-export { INSTRUCTION_LABELS, withoutForeignInstructions } from './mesos/instruction-labels.js';
 export { SHARED_VOLUME_SUFFIX, isSharedVolumeId } from './mesos/shared-volume-id.js';
-export { USED_VOLUME_LABEL, isUsedVolume } from './mesos/used-volumes.js';
 export { CLAIM_IDS, isDnsClaim, shortPath, type ClaimOrder } from './claim-ids.js';

@@ -7,7 +7,7 @@ import { NamesTable } from '../../lib/agent/network/names/table.js';
 import { clusterServices, type LocalTask } from '../../lib/agent/network/names/view.js';
 import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
 import { Responder } from '../../lib/dns/responder.js';
-import type { api } from '../../lib/wire/index.js';
+import { readTaskLaunch, type api, type mesos } from '../../lib/wire/index.js';
 import { RANGES, inNetwork, manyServices, member, routerWith } from '../support/cluster-catalogue.js';
 import { quiet } from '../support/quiet.js';
 
@@ -114,7 +114,8 @@ describe('the identity of a task in the cluster network', () => {
   const identity = (frameworkId: string, ...labels: [string, string][]) => {
     const resources = [{ name: 'cpus', allocation_info: { role: 'shop' } }];
     const task = { resources, labels: { labels: labels.map(([key, value]) => ({ key, value })) } };
-    const container = { frameworkId, executorId: 'i', task, tasks: () => [] } as unknown as Container;
+    const launch = readTaskLaunch(frameworkId, task as unknown as mesos.TaskInfo);
+    const container = { frameworkId, executorId: 'i', task, launch, tasks: () => [] } as unknown as Container;
     const { role, name } = localTask(container, '10.208.1.3');
     return `${role} ${name}`;
   };

@@ -6,6 +6,7 @@ import type { Quantities } from '../../lib/agent/revocable/estimator.js';
 import { Oversubscription } from '../../lib/agent/revocable/oversubscription.js';
 import type { FrameworkId, TaskId } from '../../lib/base/index.js';
 import { formatResources, fromMesos, parseMesosResources, scalars } from '../../lib/resources/index.js';
+import { emptyLaunch } from '../../lib/wire/index.js';
 import { quiet } from '../support/quiet.js';
 import { VirtualTime } from '../support/virtual-time.js';
 
@@ -19,6 +20,7 @@ function container(id: string, revocable: string): Container {
     frameworkId: name.frameworkId,
     executorId: id,
     sandbox: '',
+    launch: emptyLaunch(),
     pid: 1,
     tasks: () => [task],
   };

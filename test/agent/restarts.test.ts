@@ -5,7 +5,7 @@ import { taskProcess } from '../../lib/agent/processes/names.js';
 import type { Outcome } from '../../lib/agent/holder/port.js';
 import { restartWaitMs } from '../../lib/agent/tasks/restarts.js';
 import { ORCHESTRATOR_ID, type FrameworkId } from '../../lib/base/index.js';
-import { restartPolicyLabel } from '../../lib/wire/index.js';
+import { emptyLaunch, withTaskLaunch } from '../../lib/wire/index.js';
 import { AgentHarness } from '../support/agent/agent-harness.js';
 import { launch } from '../support/agent/launches.js';
 import { eventually } from '../support/eventually.js';
@@ -19,12 +19,13 @@ describe('a restart policy', () => {
       launchOf({
         kind: 'launch',
         frameworkId,
-        task: {
-          name: 'n',
-          task_id: { value: 't' },
-          agent_id: { value: 'a' },
-          labels: { labels: [restartPolicyLabel(POLICY)] },
-        },
+        task: withTaskLaunch(
+          { name: 'n', task_id: { value: 't' }, agent_id: { value: 'a' } },
+          {
+            ...emptyLaunch(),
+            restart: { delay_ms: 1000, factor: 2, max_delay_ms: 5000, may_finish: false, stateful: false },
+          },
+        ),
         revision: 1,
         frameworkUser: '',
         framework: null,

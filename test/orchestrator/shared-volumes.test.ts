@@ -7,7 +7,6 @@ import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { lastMove, sharedSlot } from '../../lib/orchestrator/sharing/lookup.js';
 import { volumeId } from '../../lib/resources/index.js';
 import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
-import { findSharedVolumes } from '../../lib/wire/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 /** `SEEDS=FIRST-LAST` replays or widens the search. */
@@ -48,7 +47,7 @@ describe('shared volumes', () => {
     for (const id of cluster.agents.keys()) cluster.changeAgent(id, { protocol: 2, attributes: { id } });
     cluster.observers.push(() => {
       for (const { info, facts } of cluster.live())
-        for (const { id } of findSharedVolumes(info))
+        for (const { id } of info.launch!.shared_volumes)
           assert.ok(volumeIds(facts.agentId).includes(id), `${facts.id} runs without its volume`);
     });
   }
@@ -176,7 +175,7 @@ describe('shared volumes', () => {
     await cluster.until(() => cluster.records.size === 1);
     await deploy(volume('v'), user('db', ['v']));
     assert.deepEqual(
-      findSharedVolumes(cluster.live()[0]!.info).map(({ id }) => id),
+      cluster.live()[0]!.info.launch!.shared_volumes.map(({ id }) => id),
       ids,
     );
     remove('db');
@@ -186,11 +185,11 @@ describe('shared volumes', () => {
   });
 
   it('give their users the new volume after a replacement, and the new limit after a growth', async () => {
-    const use = () => findSharedVolumes(cluster.live()[0]?.info ?? {})[0];
+    const use = () => cluster.live()[0]?.info.launch?.shared_volumes[0];
     await deploy(volume('v'), user('db', ['v']));
     const { id } = use()!;
     cluster.apply(volume('v', 20));
-    await cluster.until(() => use()?.limitMb === 20);
+    await cluster.until(() => use()?.limit_mb === 20);
     assert.equal(use()!.id, id);
     cluster.call((situation) =>
       killWrites(situation, { name: 'v', instance: '0', replace: true, scale: false }),

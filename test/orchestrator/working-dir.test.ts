@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { workHash } from '../../lib/orchestrator/jobs/triggers.js';
 import { parseSpec, type JobSpec } from '../../lib/spec/index.js';
-import { findWorkingDir } from '../../lib/wire/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 describe('a working directory', () => {
@@ -14,7 +13,7 @@ describe('a working directory', () => {
       cluster.changeAgent('a1', { protocol: 2 });
       await cluster.healthy('web');
       assert.deepEqual(
-        cluster.live().map(({ facts, info }) => [facts.agentId, findWorkingDir(info)]),
+        cluster.live().map(({ facts, info }) => [facts.agentId, info.launch?.working_dir]),
         [['a1', 'app']],
       );
     });

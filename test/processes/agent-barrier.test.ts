@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Launch } from '../../lib/agent/link.js';
 import type { StatusUpdate } from '../../lib/agent/types.js';
 import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
-import { agentRequest, barrierLabel, rewriteCall, type api } from '../../lib/wire/index.js';
+import { agentRequest, rewriteCall, type api } from '../../lib/wire/index.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { launch } from '../support/agent/launches.js';
 import { WAIT_MS, ending } from '../support/agent/limited-tasks.js';
@@ -19,8 +19,12 @@ describe('the start barrier of an agent', () => {
   after(() => rig.close());
 
   function hold(id: string, value: string, isMpi = false): Launch {
-    const task = { command: { value }, labels: { labels: [barrierLabel(isMpi)] } };
-    return launch(rig.master, id, { frameworkId: ORCHESTRATOR_ID, task });
+    const task = { command: { value } };
+    return launch(rig.master, id, {
+      frameworkId: ORCHESTRATOR_ID,
+      task,
+      launch: { barrier: { mpi: isMpi } },
+    });
   }
 
   function prepared({ task }: Launch, times = 1): Promise<StatusUpdate> {
@@ -113,7 +117,7 @@ describe('the start barrier of an agent', () => {
   });
 
   it('holds no task of another framework', async () => {
-    const other = launch(rig.master, 'g', { task: { labels: { labels: [barrierLabel(false)] } } });
+    const other = launch(rig.master, 'g', { launch: { barrier: { mpi: false } } });
     assert.equal((await ending(rig, other)).state, 'FINISHED');
   });
 });

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { Launch } from '../../lib/agent/link.js';
 import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
-import { sharedVolumeLabel, type VolumeUse } from '../../lib/wire/index.js';
+import type { VolumeUse } from '../../lib/wire/index.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { launch, statesOf, type LaunchOptions } from '../support/agent/launches.js';
 import { WAIT_MS, ending, linesOf, restarted, written } from '../support/agent/limited-tasks.js';
@@ -63,8 +63,8 @@ describe('a launch whose volume has a user', () => {
 
   it('waits for a user of a shared volume only if that has the same lock, and fails if the volume is gone', async () => {
     const share = (id: string, lock: string, volumes = volume('s')): Launch => {
-      const labels = { labels: [sharedVolumeLabel({ id: 's', path: 'data', readOnly: false, lock })] };
-      return write(id, { volumes, frameworkId: ORCHESTRATOR_ID, task: { labels } });
+      const shared = [{ id: 's', path: 'data', read_only: false, lock }];
+      return write(id, { volumes, frameworkId: ORCHESTRATOR_ID, launch: { shared_volumes: shared } });
     };
     for (const one of [share('s1', 'db'), share('s2', 'web')])
       await eventually(() => statesOf(rig.master, one).includes('RUNNING'), WAIT_MS);

@@ -25,6 +25,7 @@ const SEPARATE = [
   built('upgrade/rolling-services'),
   built('upgrade/root-in-images'),
   built('upgrade/supervisor'),
+  built('upgrade/typed-launches'),
 ];
 
 const common = {

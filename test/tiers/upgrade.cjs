@@ -9,6 +9,7 @@ const FILES = [
   'rolling-services',
   'root-in-images',
   'supervisor',
+  'typed-launches',
 ];
 
 module.exports = {

@@ -59,7 +59,9 @@ describe('rootInImages beside release 0.2.0', () => {
     const agent = (await load(
       'agent/processes/identity.js',
     )) as typeof import('../../lib/agent/processes/identity.js');
-    const authorized = wire.findAuthorizedLaunch(withAuthorizedLaunch(new Uint8Array(), IMAGE_ONLY_LAUNCH))!;
+    const authorized = wire.findAuthorizedLaunch(
+      withAuthorizedLaunch(new Uint8Array(), IMAGE_ONLY_LAUNCH, 'release-0.2'),
+    )!;
     for (const user of [undefined, '', 'root', 'daemon']) {
       const identity = agent.identityFor({ switchesUsers: true, userIds: unixUser }, user, { authorized });
       assert.ok(identity !== undefined && 'problem' in identity, user);

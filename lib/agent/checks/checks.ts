@@ -1,15 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timers } from '../../base/index.js';
-import {
-  checkPassed,
-  findExtraHealth,
-  findImageCheck,
-  hasHttpsCheck,
-  isServiceTask,
-  mesosCodecs,
-  withoutForeignInstructions,
-  type mesos,
-} from '../../wire/index.js';
+import { checkPassed, mesosCodecs, readTaskLaunch, type mesos } from '../../wire/index.js';
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { Status, TaskToRun } from '../types.js';
 import { Checker } from './checker.js';
@@ -57,15 +48,13 @@ export class Checks {
   start(task: AgentTask): void {
     const { info, frameworkId, checked: wanted } = task.record.task;
     if (wanted !== true || info === undefined || task.record.killGraceMs !== null) return;
-    const decoded = withoutForeignInstructions(
-      frameworkId,
-      mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64')),
-    );
+    const decoded = mesosCodecs.taskInfo.decode(Buffer.from(info, 'base64'));
+    const launch = readTaskLaunch(frameworkId, decoded);
     const { check, health_check: health } = decoded;
     const checked: Checked = {
       checkers: [],
       notPassing: new Set(),
-      hurried: isServiceTask(decoded),
+      hurried: launch.service !== undefined,
       results: {
         ...(check && { check_status: emptyStatus(check) }),
         // The masters may never hear that it was down, and must not go by the last process's health.
@@ -73,13 +62,13 @@ export class Checks {
       },
       fatal: null,
     };
-    const scheme = checked.hurried && hasHttpsCheck(decoded) ? 'https' : 'http';
+    const scheme = launch.https_check ? 'https' : 'http';
     if (check !== undefined) checked.checkers.push(this.checker(task, checked, check, scheme));
-    const source = checked.hurried ? findImageCheck(decoded) : undefined;
+    const source = launch.image_check && (launch.image_check.own_command ? 'command' : 'image');
     if (health !== undefined && source !== undefined)
       checked.checkers.push(this.imageChecker(task, checked, health, source));
     else if (health !== undefined) checked.checkers.push(this.healthChecker(task, checked, health, 'kill'));
-    for (const extra of checked.hurried && health !== undefined ? findExtraHealth(decoded) : [])
+    for (const extra of health === undefined ? [] : launch.extra_health)
       checked.checkers.push(this.healthChecker(task, checked, extra, 'kill'));
     this.checked.set(task, checked);
     for (const checker of checked.checkers) checker.start();

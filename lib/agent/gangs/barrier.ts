@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
-import { needsLauncher, type api } from '../../wire/index.js';
+import type { api } from '../../wire/index.js';
 import { makeRoot, removeFile, rewriteFile } from '../confined/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
@@ -86,7 +86,7 @@ export class Barrier implements Isolator {
   private async wait(container: Container, signal: AbortSignal): Promise<api.RewriteCall> {
     signal.throwIfAborted();
     const { launchers, onPrepared } = this.options;
-    const key = needsLauncher(container.task!) ? launchers.keys.publicKey(container.id) : undefined;
+    const key = container.launch.barrier?.mpi ? launchers.keys.publicKey(container.id) : undefined;
     try {
       return await new Promise((resolve, reject) => {
         signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });

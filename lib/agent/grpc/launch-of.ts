@@ -1,21 +1,20 @@
-import { ORCHESTRATOR_ID, type ExecutorId, type TaskId } from '../../base/index.js';
+import type { ExecutorId, TaskId } from '../../base/index.js';
 import {
   UPLOAD_DIRECTORY,
   decodeTaskSpec,
   findAuthorizedLaunch,
-  findRestartPolicy,
-  findSharedVolumes,
-  findWorkingDir,
-  hasBarrier,
   hasImage,
   hasUpload,
   isSecretVolume,
   mesosCodecs,
   millisecondsOf,
+  readTaskLaunch,
+  restartPolicyOf,
   splitPodTask,
+  withOldLabels,
   type MasterMessage,
-  type SharedVolumeUse,
   type VolumeUse,
+  type api,
   type mesos,
 } from '../../wire/index.js';
 import { SANDBOX } from '../images/process.js';
@@ -46,7 +45,7 @@ export function launchOf(given: WireLaunch): Launch {
   // Masters of release 0.1.0 send no framework, and know no executor runs.
   if (info.executor === undefined || framework === null)
     return { kind: 'launch', task: commandTaskOf(message), revision };
-  const executor = executorOf(message, info.executor, framework);
+  const executor = executorOf(message, withOldLabels(message.frameworkId, info.executor), framework);
   if (info.executor.type === 'DEFAULT') return podLaunchOf(message, executor);
   const task = taskOf(message);
   const run = runOf(executor);
@@ -68,16 +67,17 @@ export function clampGrace(graceMs: number): number {
 function commandTaskOf(message: WireLaunch): TaskToRun {
   const { data: _, ...kept } = message.task;
   const checked = (kept.check ?? kept.health_check) !== undefined;
-  const restartPolicy = message.frameworkId === ORCHESTRATOR_ID ? findRestartPolicy(kept) : null;
-  const workingDir =
-    (message.frameworkId === ORCHESTRATOR_ID ? findWorkingDir(kept) : undefined) ?? uploadDir(kept);
+  const launch = readTaskLaunch(message.frameworkId, kept);
+  const restartPolicy = restartPolicyOf(launch);
+  const workingDir = launch.working_dir ?? uploadDir(kept);
   return {
-    ...taskOf(message),
-    info: mesosCodecs.taskInfo.encode(kept).toString('base64'),
+    ...taskOf(message, launch.shared_volumes),
+    // After a rollback, release 0.2.0 reads this from the agent's log.
+    info: mesosCodecs.taskInfo.encode(withOldLabels(message.frameworkId, kept)).toString('base64'),
     ...(checked ? { checked } : {}),
     ...(restartPolicy && { restartPolicy }),
     ...(workingDir !== undefined && { workingDir }),
-    ...(message.frameworkId === ORCHESTRATOR_ID && hasBarrier(kept) && { held: true }),
+    ...(launch.barrier && { held: true }),
   };
 }
 
@@ -107,10 +107,9 @@ function podLaunchOf(message: WireLaunch, given: ExecutorToRun): Launch {
   };
 }
 
-function taskOf(message: WireLaunch): TaskToRun {
+function taskOf(message: WireLaunch, shared: readonly api.TaskLaunchSharedVolume[] = []): TaskToRun {
   const { task: info, framework } = message;
   const grace = info.kill_policy?.grace_period;
-  const shared = message.frameworkId === ORCHESTRATOR_ID ? findSharedVolumes(info) : [];
   // Its mount would otherwise be an empty directory of the sandbox.
   const missing = shared.find(({ id }) => !message.volumes.some(({ volume }) => volume.id === id));
   return {
@@ -156,12 +155,12 @@ function executorOf(
 function attachedVolumes(
   uses: readonly VolumeUse[],
   resources: readonly mesos.Resource[] = [],
-  shared: readonly SharedVolumeUse[] = [],
+  shared: readonly api.TaskLaunchSharedVolume[] = [],
 ): AttachedVolume[] {
   return uses.map((use): AttachedVolume => {
     const sharing = shared.find(({ id }) => id === use.volume.id);
     if (sharing !== undefined) {
-      const { lock, limitMb } = sharing;
+      const { lock, limit_mb: limitMb } = sharing;
       const limit = !use.readOnly && limitMb !== undefined && { limitMb };
       return { ...use, shared: true, keepsOwner: true, ...(lock !== undefined && { lock }), ...limit };
     }

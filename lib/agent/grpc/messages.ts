@@ -1,12 +1,5 @@
 import type { ErrorCode, TepuiError } from '../../base/index.js';
-import {
-  AGENT_PROTOCOL,
-  imageDigestLabel,
-  preparedLabel,
-  unkeptVolumeLabel,
-  mesosCodecs,
-  restartReportLabels,
-} from '../../wire/index.js';
+import { AGENT_PROTOCOL, mesosCodecs, restartsMessage, withStatusDetails } from '../../wire/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, MasterMessage } from '../link.js';
 import { runOf, type Exit, type Registration, type StatusUpdate } from '../types.js';
@@ -63,10 +56,22 @@ function updateMessage(update: StatusUpdate): wire.AgentMessage {
     frameworkId,
     taskId,
     sequence,
-    status: withContainer(statusOf(update), update),
+    status: withDetails(withContainer(statusOf(update), update), update),
     exit: exit === undefined ? null : wireExit(exit),
     launchRevision,
   };
+}
+
+function withDetails(status: wire.mesos.TaskStatus, update: StatusUpdate): wire.mesos.TaskStatus {
+  if (update.encoded !== undefined) return status;
+  const { frameworkId, sequence, restarts, imageDigest, unkeptVolumes = [], prepared } = update;
+  const key = prepared?.launcherKey;
+  return withStatusDetails(frameworkId, status, {
+    unkept_volumes: unkeptVolumes,
+    ...(restarts && { restarts: restartsMessage(restarts) }),
+    ...(imageDigest !== undefined && { image_digest: imageDigest }),
+    ...(prepared && { prepared: { sequence, ...(key !== undefined && { launcher_key: key }) } }),
+  });
 }
 
 /** An executor's status that is near the masters' limit on size stays as it is. */
@@ -88,12 +93,6 @@ function withContainer(
 function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
   if (update.encoded !== undefined)
     return mesosCodecs.taskStatus.decode(Buffer.from(update.encoded, 'base64'));
-  const labels = [
-    ...((update.restarts && restartReportLabels(update.restarts).labels) ?? []),
-    ...(update.imageDigest === undefined ? [] : [imageDigestLabel(update.imageDigest)]),
-    ...(update.unkeptVolumes ?? []).map(unkeptVolumeLabel),
-    ...(update.prepared ? [preparedLabel({ ...update.prepared, sequence: update.sequence })] : []),
-  ];
   return {
     task_id: { value: update.taskId },
     state: `TASK_${update.state}`,
@@ -104,7 +103,6 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
     uuid: Buffer.from(update.uuid, 'hex'),
     timestamp: update.timestampMs / 1000,
     ...update.results,
-    ...(labels.length > 0 && { labels: { labels } }),
     ...(update.reason === undefined ? {} : { reason: `REASON_${update.reason}` as const }),
   };
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mesosCodecs, withoutForeignInstructions, type mesos } from '../../wire/index.js';
+import { mesosCodecs, readTaskLaunch, type mesos } from '../../wire/index.js';
 import type { AgentModel, ExecutorRecord } from '../checkpoint/model.js';
 import type { SpawnOrder } from '../holder/port.js';
 import { executorSandboxOf, sandboxOf } from '../names.js';
@@ -102,7 +102,8 @@ export class ContainerRecords {
       executorId: runOfTask(task)?.executorId ?? task.taskId,
       role: task.role,
       sandbox: sandboxOf(folder, task),
-      ...(info === undefined ? {} : { task: withoutForeignInstructions(task.frameworkId, info) }),
+      ...(info === undefined ? {} : { task: info }),
+      launch: readTaskLaunch(task.frameworkId, info),
       ...(task.restartPolicy && { restartable: true }),
       ...(task.held && { held: true }),
       pid: null,
@@ -113,7 +114,8 @@ export class ContainerRecords {
   private ofExecutor({ executor, containerId }: ExecutorRecord): Container {
     const isOwn = (run: RunRef | undefined): boolean =>
       run?.revision === executor.revision && runKey(run) === runKey(executor);
-    const info = Buffer.from(executor.executorInfo, 'base64');
+    const encoded = Buffer.from(executor.executorInfo, 'base64');
+    const info = encoded.length === 0 ? undefined : mesosCodecs.executorInfo.decode(encoded);
     return {
       id: containerId,
       name: executorProcess(executor),
@@ -121,11 +123,8 @@ export class ContainerRecords {
       executorId: executor.executorId,
       role: executor.role,
       sandbox: executorSandboxOf(this.context.folder, executor),
-      ...(info.length === 0
-        ? {}
-        : {
-            executor: withoutForeignInstructions(executor.frameworkId, mesosCodecs.executorInfo.decode(info)),
-          }),
+      ...(info && { executor: info }),
+      launch: readTaskLaunch(executor.frameworkId, info),
       pid: null,
       tasks: () =>
         [...this.model.tasks.values()]

@@ -1,6 +1,6 @@
 import type { ImageHealthcheck } from '../checks/image-check.js';
 import type { FrameworkId } from '../../base/index.js';
-import type { mesos } from '../../wire/index.js';
+import type { api, mesos } from '../../wire/index.js';
 import type { Limitation, SpawnOrder } from '../holder/port.js';
 import type { TaskRef } from '../types.js';
 
@@ -19,6 +19,8 @@ export interface Container {
   /** Of a command task, without `data`. Absent if release 0.1.0 launched it. */
   readonly task?: mesos.TaskInfo;
   readonly executor?: mesos.ExecutorInfo;
+  /** What the orchestrator asks for. Empty for every other framework. */
+  readonly launch: api.TaskLaunch;
   /** It outlives its process, which is started again in it, and lasts until its task ends. */
   readonly restartable?: true;
   /** It waits at the barrier before its start. */

@@ -1,6 +1,5 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { findFilledMounts } from '../../wire/index.js';
 import { giveRoot } from '../confined/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { VolumeLimit } from '../isolation/disk.js';
@@ -37,7 +36,7 @@ export class VolumeFiller implements Isolator {
       await this.inTurn(directory, () => {
         if (hasEntries(directory)) endFreshness(directory);
       });
-    for (const mount of findFilledMounts(container.task ?? {})) {
+    for (const mount of container.task === undefined ? [] : container.launch.filled_mounts) {
       const volume = volumesOf(podExecutorOf(container) ?? container).find(
         ({ containerPath }) => path.relative(`/${containerPath}`, `/${mount.source}`) === '',
       );

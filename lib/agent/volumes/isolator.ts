@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { findFilledMounts, hasImage, isUsedVolume } from '../../wire/index.js';
+import { hasImage } from '../../wire/index.js';
 import { addEntry, giveRoot, makeRoot, removeLink, statEntry } from '../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
@@ -103,11 +103,11 @@ export class VolumeIsolator implements Isolator {
   private attach(container: Container, use: AttachedVolume, mounted: boolean, owner?: Owner): string | null {
     const { volume, containerPath } = use;
     if (this.of(container).get(containerPath) === this.store.pathOf(volume)) return null;
-    if (isUsedVolume(container.task ?? container.executor ?? {}, containerPath) && !this.store.exists(volume))
+    if (container.launch.used_volume_paths.includes(containerPath) && !this.store.exists(volume))
       throw new Error(
         `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui volumes import\`, or start empty with \`tepui services replace\``,
       );
-    const mounts = findFilledMounts(container.task ?? container.executor ?? {});
+    const mounts = container.launch.filled_mounts;
     // The first user of a shared volume may be one that fills nothing.
     const isShared = use.keepsOwner === true;
     const directory = this.store.open(volume, isShared || mounts.length > 0);

@@ -3,7 +3,7 @@ import { TepuiError, shellLine, type AgentId, type FrameworkId, type TaskId } fr
 import { VisibleState, mapListing, seesTask, taskMessage, taskTarget } from '../../master/index.js';
 import { formatAmount, isSubrole, quantityOf } from '../../resources/index.js';
 import type { FrameworkView, Machine, TaskView } from '../../state/index.js';
-import { decodeTaskSpec, type Listing, type api, type mesos } from '../../wire/index.js';
+import { decodeTaskSpec, readTaskLaunch, type Listing, type api, type mesos } from '../../wire/index.js';
 import { Tally, naturalKey, wantedPage, type Orders } from './paging.js';
 import { agentNameById, phaseOf, taskRow } from './rows.js';
 import { SharedList } from './shared-list.js';
@@ -74,6 +74,7 @@ export class TaskViews {
       throw new TepuiError('UNKNOWN_TASK', 'the framework has no such task; old tasks leave the history');
     access.check('task.read', taskTarget(machine, task));
     const { statuses: [status] = [], labels, container, user = '' } = taskMessage(task);
+    const { service = '', job = '' } = readTaskLaunch(frameworkId, decodeTaskSpec(task.spec));
     const ports = task.resources.filter(({ name }) => name === 'ports');
     return {
       task: taskRow(machine, task),
@@ -87,6 +88,8 @@ export class TaskViews {
       image: container?.docker?.image ?? container?.mesos?.image?.docker?.name ?? '',
       user,
       labels: (labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
+      service,
+      job,
     };
   }
 }

@@ -4,8 +4,8 @@ import type { FrameworkId, TaskId } from '../../base/index.js';
 import { taskMessage } from '../../master/index.js';
 import { networkSettings } from '../../master/network/index.js';
 import type { Replica } from '../../replica/index.js';
-import { ORCHESTRATOR_ID, isTerminal, type StateEvent, type TaskView } from '../../state/index.js';
-import { CLUSTER_NETWORK, decodeTaskSpec, ownerIn, type api } from '../../wire/index.js';
+import { isTerminal, type StateEvent, type TaskView } from '../../state/index.js';
+import { CLUSTER_NETWORK, decodeTaskSpec, ownerName, readTaskLaunch, type api } from '../../wire/index.js';
 
 const TASKS_PER_TURN = 200;
 /** Changes are gathered for this long before the watcher hears of them. */
@@ -104,9 +104,9 @@ function describeTask(task: TaskView): Omit<api.NetworkTask, 'key'> | null {
   const container = (info?.executor ?? info)?.container;
   const isConnected = container?.type !== 'DOCKER' || container.docker?.network === 'USER';
   if (!isConnected || container?.network_infos?.[0]?.name !== CLUSTER_NETWORK) return null;
-  const name = task.frameworkId === ORCHESTRATOR_ID ? ownerIn(info?.labels) : '';
+  const launch = readTaskLaunch(task.frameworkId, info);
   const [network] = taskMessage(task).statuses?.[0]?.container_status?.network_infos ?? [];
   const address = network?.ip_addresses?.[0]?.ip_address;
-  const isOfService = name !== '' && !name.startsWith('job:');
-  return address === undefined || isOfService ? null : { role: task.role, name, address };
+  const isOfService = launch.service !== undefined;
+  return address === undefined || isOfService ? null : { role: task.role, name: ownerName(launch), address };
 }

@@ -15,7 +15,7 @@ import {
   type TaskView,
 } from '../../state/index.js';
 import { asTepuiError } from '../../net/index.js';
-import { mesosCodecs, type AgentMessage, type RegisterAgent, type StatusUpdate } from '../../wire/index.js';
+import { taskForAgent, type AgentMessage, type RegisterAgent, type StatusUpdate } from '../../wire/index.js';
 import { proposeCommand, proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LivenessReporter } from '../liveness/index.js';
@@ -334,7 +334,7 @@ export class AgentService {
     const { agents, frameworks, executors } = this.machine;
     const framework = frameworks.get(frameworkId);
     const executor = executorId === null ? null : executors.get({ agentId, frameworkId, executorId });
-    const task = mesosCodecs.taskInfo.decode(spec);
+    const task = taskForAgent(frameworkId, spec, stream.protocol);
     const agent = agents.get(agentId);
     stream.write({
       kind: 'launch',

@@ -1,7 +1,7 @@
 import type { AgentId, TimerHandle } from '../../base/index.js';
 import { reservedRole, volumeId, type Resources } from '../../resources/index.js';
 import { ORCHESTRATOR_ID, isVolume, type AgentView, type TaskView } from '../../state/index.js';
-import { borrowedVolumeIds, findSharedVolumes, type VolumeUse, type mesos } from '../../wire/index.js';
+import { readTaskLaunch, type VolumeUse, type mesos } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import type { AgentStream } from './stream.js';
 
@@ -27,16 +27,15 @@ export function borrowedUses(
   task: mesos.TaskInfo,
 ): VolumeUse[] {
   if (agent === null || frameworkId !== ORCHESTRATOR_ID) return [];
+  const launch = readTaskLaunch(frameworkId, task);
   const usesOf = (id: string): VolumeUse[] =>
     volumeUses(
       agent,
       agent.resources.filter((one) => volumeId(one) === id && reservedRole(one) === role),
     );
   return [
-    ...borrowedVolumeIds(task)
-      .flatMap(usesOf)
-      .map((use) => ({ ...use, readOnly: true })),
-    ...findSharedVolumes(task).flatMap(({ id, path, readOnly }) =>
+    ...launch.borrowed_volume_ids.flatMap(usesOf).map((use) => ({ ...use, readOnly: true })),
+    ...launch.shared_volumes.flatMap(({ id, path, read_only: readOnly }) =>
       usesOf(id).map(({ volume }) => ({ volume, containerPath: path, readOnly })),
     ),
   ];

@@ -9,7 +9,7 @@ import {
   type PlainCommand,
   type TaskView,
 } from '../../state/index.js';
-import { isServiceTask, mesosCodecs, type master, type mesos } from '../../wire/index.js';
+import { decodeTaskSpec, readTaskLaunch, type master, type mesos } from '../../wire/index.js';
 
 type Drain = Extract<AgentMode, { readonly kind: 'draining' }>;
 
@@ -84,7 +84,7 @@ export function drainSteps(machine: Machine, { agentId, mode }: AgentView, nowMs
 /** The orchestrator moves a service's instances within its disruption budget. Only a deadline overrules that. */
 function isLeftToService({ frameworkId, kill, spec }: TaskView, { deadlineMs }: Drain): boolean {
   if (frameworkId !== ORCHESTRATOR_ID || kill !== null || deadlineMs > 0) return false;
-  return isServiceTask(mesosCodecs.taskInfo.decode(spec));
+  return readTaskLaunch(frameworkId, decodeTaskSpec(spec)).service !== undefined;
 }
 
 function waitsForService(machine: Machine, agentId: AgentId, mode: Drain): boolean {

@@ -1,7 +1,14 @@
 // An ACCEPT as a list of steps, each of which succeeds or fails by itself: one task, one group, or one other operation.
-import { TepuiError, type FrameworkId } from '../../base/index.js';
+import { ORCHESTRATOR_ID, TepuiError, type FrameworkId } from '../../base/index.js';
 import type { AcceptOperation } from '../../state/index.js';
-import type { mesos } from '../../wire/index.js';
+import {
+  LEVEL_OF_TYPED_LAUNCHES,
+  withOldLabels,
+  withTaskLaunch,
+  type Delegated,
+  type LaunchFormat,
+  type mesos,
+} from '../../wire/index.js';
 import { randomBytes16, type MasterContext } from '../context.js';
 import { authorizeStep } from './authorize.js';
 import type { Job } from './job.js';
@@ -31,12 +38,15 @@ export function validated(
   step: Step,
 ): AcceptOperation | TepuiError {
   try {
-    const operation = operationOf(context, frameworkId, step);
+    const format = context.replica.allKnow(LEVEL_OF_TYPED_LAUNCHES) ? 'typed' : 'release-0.2';
+    const stored = frameworkId === ORCHESTRATOR_ID ? withEncodedLaunches(step, format) : step;
+    const operation = operationOf(context, frameworkId, stored);
     const allowed = authorizeStep(
       access,
       context.replica.machine.frameworks.get(frameworkId),
       step,
       operation,
+      format,
     );
     if (allowed.type === 'convert' && step.kind === 'operation' && step.operation.type === 'DESTROY')
       context.checkDestroy?.(allowed.consumed);
@@ -45,6 +55,17 @@ export function validated(
     if (error instanceof TepuiError) return error;
     throw error;
   }
+}
+
+function withEncodedLaunches(step: Step, format: LaunchFormat): Step {
+  const encoded = <T extends mesos.TaskInfo | mesos.ExecutorInfo>(info: Delegated<T>): T => {
+    const typed = info.launch === undefined ? info : withTaskLaunch(info, info.launch);
+    return format === 'typed' ? typed : withOldLabels(ORCHESTRATOR_ID, typed);
+  };
+  if (step.kind === 'operation') return step;
+  if (step.kind === 'task') return { kind: 'task', info: encoded(step.info) };
+  const tasks = taskInfosOf(step).map(encoded);
+  return { kind: 'group', group: { executor: encoded(step.group.executor), task_group: { tasks } } };
 }
 
 function operationOf(context: MasterContext, frameworkId: FrameworkId, step: Step): AcceptOperation {

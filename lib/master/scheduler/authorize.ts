@@ -14,7 +14,8 @@ import {
   secretNamesOf,
   withAuthorizedLaunch,
   type AuthorizedLaunch,
-  type DelegatedTask,
+  type Delegated,
+  type LaunchFormat,
   type mesos,
 } from '../../wire/index.js';
 import { checkConversion, checkNamed, type ConversionKind } from '../access/conversions.js';
@@ -78,6 +79,7 @@ export function authorizeStep(
   framework: FrameworkView | null,
   step: Step,
   operation: AcceptOperation,
+  format: LaunchFormat,
 ): AcceptOperation {
   // Without a framework, `checkOwnFramework` has refused the call unless its caller acts for all.
   if (framework !== null && step.kind === 'operation' && operation.type === 'convert')
@@ -88,13 +90,18 @@ export function authorizeStep(
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
   const tasks = operation.tasks.map((task, i) =>
-    recordLaunch(task, authorizeTask(access, framework, infos[i]!), step.kind !== 'task'),
+    recordLaunch(task, authorizeTask(access, framework, infos[i]!), step.kind !== 'task', format),
   );
   return { type: operation.type, tasks };
 }
 
-function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean): AcceptTask {
-  const spec = withAuthorizedLaunch(task.spec, launch);
+function recordLaunch(
+  task: AcceptTask,
+  launch: AuthorizedLaunch,
+  inPod: boolean,
+  format: LaunchFormat,
+): AcceptTask {
+  const spec = withAuthorizedLaunch(task.spec, launch, format);
   if (launch.imageOnly !== true) return { ...task, spec };
   // A task joins only an executor with the same spec, so this keeps it out of one that was launched with more rights.
   const executor =
@@ -108,7 +115,7 @@ function recordLaunch(task: AcceptTask, launch: AuthorizedLaunch, inPod: boolean
 function authorizeTask(
   access: Access,
   framework: FrameworkView | null,
-  task: DelegatedTask,
+  task: Delegated<mesos.TaskInfo>,
 ): AuthorizedLaunch {
   const { user, privileged } = rightsOf(task, framework?.user ?? '');
   const fault = userFault(user);

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { reasonName, taskStateName } from '../../master/mesos/index.js';
 import { NO_REASON, TASK_STATE, type Machine, type TaskState, type TaskView } from '../../state/index.js';
-import { findRestartReport, mesosCodecs, type RestartReport } from '../../wire/index.js';
+import { mesosCodecs, readStatusDetails, restartReportOf, type RestartReport } from '../../wire/index.js';
 import { ORCHESTRATOR, agentName } from '../names.js';
 import { shortened, type Event, type Happening, type Severity } from './event.js';
 
@@ -86,7 +86,7 @@ export function updateEvent(task: TaskView): Event {
 /** What a running task's agent says of its restarts in place. The first update is the start, and is not decoded. */
 export function restartReport({ frameworkId, state, sequence, status }: TaskView): RestartReport | null {
   if (frameworkId !== ORCHESTRATOR || state !== RUNNING || sequence < 2) return null;
-  return findRestartReport(mesosCodecs.taskStatus.decode(status));
+  return restartReportOf(readStatusDetails(mesosCodecs.taskStatus.decode(status)));
 }
 
 function happeningOf(task: TaskView): Happening {

@@ -2,7 +2,7 @@
 import { index, unindex } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
-import type { Prepared, mesos } from '../../wire/index.js';
+import type { api, mesos } from '../../wire/index.js';
 import { decodeRecord, ownerOfKey, type Owner } from './records.js';
 import { Stopwatch } from './stopwatch.js';
 
@@ -35,7 +35,7 @@ export interface TaskFacts {
   /** Where that image declares a volume, and nothing is mounted. */
   readonly unkeptVolumes?: readonly string[];
   /** Only while its agent holds it, in TASK_STARTING: see `launch/release.ts`. It has its `address` by then. */
-  readonly prepared?: Prepared;
+  readonly prepared?: api.StatusDetailsPrepared;
 }
 
 export interface Restarts {

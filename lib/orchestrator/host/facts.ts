@@ -6,11 +6,9 @@ import { membershipOf } from '../../master/network/index.js';
 import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js';
 import {
   checkPassed,
-  findImageDigest,
-  findPrepared,
-  findRestartReport,
-  findUnkeptVolumes,
   mesosCodecs,
+  readStatusDetails,
+  restartReportOf,
   type mesos,
 } from '../../wire/index.js';
 import type { AgentFacts, TaskFacts } from '../engine/world.js';
@@ -22,10 +20,10 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
   const { healthy = null, check_status: check, container_status: container } = status;
   const { agentId, role, resources, launchedMs, stateMs, exit, message } = task;
   const network = container?.network_infos?.find(({ name }) => name !== undefined);
-  const imageDigest = findImageDigest(status);
-  const unkeptVolumes = findUnkeptVolumes(status);
+  const details = readStatusDetails(status);
+  const { image_digest: imageDigest = '', unkept_volumes: unkeptVolumes } = details;
   const state = taskStateName(task.state);
-  const prepared = state === 'TASK_STARTING' ? findPrepared(status) : undefined;
+  const prepared = state === 'TASK_STARTING' ? details.prepared : undefined;
   return {
     id,
     agentId,
@@ -43,8 +41,8 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     exit,
     reason: reasonName(task.reason),
     message,
-    restarts: findRestartReport(status),
-    ...(imageDigest !== undefined && { imageDigest }),
+    restarts: restartReportOf(details),
+    ...(/^sha256:[0-9a-f]{64}$/.test(imageDigest) && { imageDigest }),
     ...(unkeptVolumes.length > 0 && { unkeptVolumes }),
     ...(prepared && { prepared }),
   };

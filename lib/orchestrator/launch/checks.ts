@@ -1,10 +1,10 @@
-import { EXTRA_HEALTH_LABEL, IMAGE_CHECK_LABEL, type mesos } from '../../wire/index.js';
+import type { mesos } from '../../wire/index.js';
 import type { ContainerSpec, HealthCheck, ReadinessCheck, Spec } from '../../spec/index.js';
 
 const NEVER = 2 ** 31 - 1;
 
 type Periods = Record<'delay_seconds' | 'interval_seconds' | 'timeout_seconds', number>;
-type PortOf = (name: string | undefined) => number;
+export type PortOf = (name: string | undefined) => number;
 
 /** A line for the shell, or a program with its arguments, the first of which is its name. */
 export function commandOf(command: string | readonly string[]): mesos.CommandInfo {
@@ -23,31 +23,18 @@ export function checksOf(
   };
 }
 
-/** For the main container. */
-export function extraHealthLabels(spec: Spec, portOf: PortOf): mesos.Label[] {
-  return (spec.kind === 'job' ? [] : spec.extraHealth).map((check) => ({
-    key: EXTRA_HEALTH_LABEL,
-    value: JSON.stringify(healthCheckOf(check, portOf)),
-  }));
-}
-
 /** For the main container. What is left out here, its agent takes from the image. */
-export function imageCheckOf(
-  spec: Spec,
-): { health_check: mesos.HealthCheck; label: mesos.Label } | undefined {
+export function imageCheckOf(spec: Spec): mesos.HealthCheck | undefined {
   if (spec.kind === 'job' || spec.imageCheck === undefined) return undefined;
   const { command, interval, timeout, grace, failures } = spec.imageCheck;
   return {
-    label: { key: IMAGE_CHECK_LABEL, value: command === undefined ? 'image' : 'command' },
-    health_check: {
-      type: 'COMMAND',
-      // Mesos's rules want one.
-      command: commandOf(command ?? 'true'),
-      ...(interval !== undefined && { interval_seconds: interval }),
-      ...(timeout !== undefined && { timeout_seconds: timeout }),
-      ...(grace !== undefined && { grace_period_seconds: grace }),
-      ...(failures !== undefined && { consecutive_failures: failures }),
-    },
+    type: 'COMMAND',
+    // Mesos's rules want one.
+    command: commandOf(command ?? 'true'),
+    ...(interval !== undefined && { interval_seconds: interval }),
+    ...(timeout !== undefined && { timeout_seconds: timeout }),
+    ...(grace !== undefined && { grace_period_seconds: grace }),
+    ...(failures !== undefined && { consecutive_failures: failures }),
   };
 }
 
@@ -55,12 +42,12 @@ function periodsOf({ delay, interval, timeout }: HealthCheck | ReadinessCheck): 
   return { delay_seconds: delay, interval_seconds: interval, timeout_seconds: timeout };
 }
 
-function healthCheckOf(check: HealthCheck, portOf: PortOf): mesos.HealthCheck {
+export function healthCheckOf(check: HealthCheck, portOf: PortOf): mesos.HealthCheck {
   const { type, command, path = '/', grace, failures } = check;
   const common = {
     ...periodsOf(check),
     grace_period_seconds: grace,
-    consecutive_failures: failures === 0 ? NEVER : failures,
+    consecutive_failures: failures === 0 ? NEVER : Math.min(failures, NEVER),
   };
   if (command !== undefined) return { ...common, type: 'COMMAND', command: commandOf(command) };
   const port = check.portNumber ?? portOf(check.port);

@@ -1,23 +1,11 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import { add, scalars, type Resources } from '../../resources/index.js';
-import {
-  CLUSTER_NETWORK,
-  PROTOCOL_OF_DOCKER_OPTIONS,
-  PROTOCOL_OF_REWRITES,
-  PROTOCOL_OF_ROOT_IN_IMAGES,
-  PROTOCOL_OF_SHARED_VOLUMES,
-  PROTOCOL_OF_WORKING_DIRS,
-} from '../../wire/index.js';
+import { CLUSTER_NETWORK } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
 import { footprintOf } from '../engine/amounts.js';
 import { ownerOf } from '../engine/records.js';
-import {
-  containersOf,
-  dockerKeysInUse,
-  onChangeOf,
-  type ContainerSpec,
-  type Spec,
-} from '../../spec/index.js';
+import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import { agentNeeds } from './task-launch.js';
 
 export { portResources } from '../engine/amounts.js';
 
@@ -57,26 +45,6 @@ export function requestOf(spec: Spec, allowed?: LaunchGrant): Want['request'] {
     ...agentNeeds(spec, allowed),
     ...networkNeeds(spec),
   };
-}
-
-/** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
-export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
-  if (allowed?.imageUsers !== undefined)
-    return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
-  if (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.shared))
-    return { needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' } };
-  const { lookups, secrets } = onChangeOf(spec);
-  if (lookups === 'signal' || secrets === 'signal')
-    return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };
-  const checks = spec.kind === 'service' && spec.imageCheck !== undefined ? ['imageCheck'] : [];
-  if (spec.kind === 'service' && spec.extraHealth.length > 0) checks.push('extraHealth');
-  if (containersOf(spec).some(({ ready }) => ready?.type === 'https')) checks.push('ready.type');
-  const [key] = [...containersOf(spec).flatMap(dockerKeysInUse), ...checks];
-  if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
-  if (spec.kind === 'job' && spec.upload !== undefined)
-    return { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'upload' } };
-  const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);
-  return isNeeded ? { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'workingDir' } } : {};
 }
 
 export function networkNeeds({ network }: Spec): Pick<Want['request'], 'clusterNetwork'> {

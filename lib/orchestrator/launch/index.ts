@@ -1,5 +1,6 @@
 /** From a spec to what the placer and the masters take. Services and jobs share it. */
 export { isInClusterNetwork, reachablePeer, reachablePorts } from './network.js';
-export { agentNeeds, demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
+export { agentNeeds } from './task-launch.js';
+export { demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
 export { releaseTask, type Release } from './release.js';
 export { launchOperation, renderFor, taskIdsOf, type Identity, type Peer } from './operation.js';

@@ -1,40 +1,22 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
-import {
-  BORROWED_VOLUME_LABEL,
-  USED_VOLUME_LABEL,
-  JOB_LABEL,
-  barrierLabel,
-  filledMountLabel,
-  nanosecondsOf,
-  PROTOCOL_OF_RESTARTS,
-  restartPolicyLabel,
-  SERVICE_LABEL,
-  sharedVolumeLabel,
-  type SharedVolumeUse,
-  HTTPS_CHECK_LABEL,
-  INSTRUCTION_LABELS,
-  WORKING_DIR_LABEL,
-  uploadUri,
-  type DelegatedTask,
-  type mesos,
-} from '../../wire/index.js';
+import { nanosecondsOf, uploadUri, visibleLabels, type Delegated, type mesos } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
 import {
   BUNDLE_DIRECTORY,
-  podVariables,
-  renderSpec,
   containersOf,
+  podVariables,
   portVariable,
-  writesSharedVolume,
+  renderSpec,
   type ContainerSpec,
   type Endpoint,
   type Spec,
 } from '../../spec/index.js';
-import { checksOf, commandOf, extraHealthLabels, imageCheckOf } from './checks.js';
+import { checksOf, commandOf, imageCheckOf } from './checks.js';
 import { networkContainer, pinned, podContainer, taskContainer, withUlimits } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
-import { isInClusterNetwork, publishedPorts, reachablePorts } from './network.js';
+import { publishedPorts, reachablePorts } from './network.js';
+import { podLaunch, taskLaunch, type LaunchFacts } from './task-launch.js';
 
 export interface Peer {
   readonly ordinal: number;
@@ -45,7 +27,7 @@ export interface Peer {
 }
 
 /** What sets one instance or run apart from the others of its spec. */
-export interface Identity {
+export interface Identity extends LaunchFacts {
   /** The task id, or a pod's executor id. */
   readonly id: string;
   /** The spec's own variables win over these. */
@@ -58,19 +40,10 @@ export interface Identity {
   /** By the names in the spec's `lookups`. */
   readonly lookups?: Readonly<Record<string, readonly Endpoint[]>>;
   readonly volumes?: Resources;
-  /** The paths of those that an instance has run with. */
-  readonly used?: readonly string[] | undefined;
-  /** The ids of volumes that it reads without holding them. */
-  readonly borrowed?: readonly string[] | undefined;
-  readonly shared?: readonly SharedVolumeUse[] | undefined;
   /** The digests to which tags are pinned, by the spec's name of the image. */
   readonly pins?: Readonly<Record<string, string>> | undefined;
   /** What whoever wrote the spec may launch. Absent: everything. */
   readonly allowed?: LaunchGrant | undefined;
-  /** Its agent prepares it, and then waits for `releaseTask`. Needs `PROTOCOL_OF_BARRIERS`. */
-  readonly held?: boolean | undefined;
-  /** Of a rank of an MPI job. Its task holds it. */
-  readonly launcherPort?: number | undefined;
 }
 
 type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
@@ -124,17 +97,18 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const containers = containersOf(spec).map((one) => pinned(one, identity.pins ?? {}));
   const isPod = containers.length > 1;
   const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
-  const used = (identity.used ?? []).map((value) => ({ key: USED_VOLUME_LABEL, value }));
   const heldPorts = new Set(Object.values(hostPorts));
   if (masterPort !== undefined && self?.ordinal === 0) heldPorts.add(masterPort);
   if (identity.launcherPort !== undefined) heldPorts.add(identity.launcherPort);
   const taskIds = taskIdsOf(spec, id);
-  const tasks = containers.map((one, i): DelegatedTask => {
+  const ownLabels = Object.entries(spec.labels).map(([key, value]) => ({ key, value }));
+  const tasks = containers.map((one, i): Delegated<mesos.TaskInfo> => {
     const own = add(containerDemand(one), i === 0 ? portResources([...heldPorts]) : []);
     const container = withSecretFiles(
       one,
       withUlimits(one, isPod ? podContainer(one, paths) : taskContainer(published, one, hostPorts)),
     );
+    const launch = taskLaunch(spec, one, identity, { agent, isMain: i === 0, isPod, portOf });
     const imageCheck = i === 0 ? imageCheckOf(spec) : undefined;
     return {
       name: i === 0 ? spec.name : `${spec.name}.${one.name}`,
@@ -143,38 +117,25 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       resources: allocated(add(grant.take(own), isPod ? [] : volumes)),
       command: processOf(one, { ...env, ...podVariables(spec, one, onHost) }, i === 0 ? spec : {}),
       kill_policy: { grace_period: nanosecondsOf(one.stopGrace * 1000) },
-      labels: {
-        labels: [
-          ...labelsOf(spec, identity),
-          ...restartLabels(spec, agent, i > 0),
-          ...(isPod ? [] : used),
-          ...fillLabels(spec, one),
-          ...(imageCheck ? [imageCheck.label] : []),
-          ...(one.ready?.type === 'https' ? [{ key: HTTPS_CHECK_LABEL, value: 'true' }] : []),
-          ...(i === 0 ? extraHealthLabels(spec, portOf) : []),
-          ...(one.workingDir === undefined ? [] : [{ key: WORKING_DIR_LABEL, value: one.workingDir }]),
-        ],
-      },
+      labels: { labels: visibleLabels(ownLabels, launch) },
+      launch,
       ...(container && { container }),
       ...(i === 0 && { discovery: discoveryOf(spec, ports) }),
       ...checksOf(one, portOf),
-      ...(imageCheck && { health_check: imageCheck.health_check }),
+      ...(imageCheck && { health_check: imageCheck }),
       ...limitsOf(one),
       ...(identity.allowed && { grant: identity.allowed }),
     };
   });
   if (!isPod) return { type: 'LAUNCH', launch: { task_infos: tasks } };
   const container = networkContainer(published, hostPorts);
-  // The agent must know whose pod it is before the tasks start.
-  const labels = [
-    ...used,
-    ...(isInClusterNetwork(spec, agent) ? [ownerLabel(spec)] : []),
-    ...containers.flatMap((one) => fillLabels(spec, one)),
-  ];
-  const executor: mesos.ExecutorInfo = {
+  const launch = podLaunch(spec, identity, agent);
+  const labels = visibleLabels([], launch);
+  const executor: Delegated<mesos.ExecutorInfo> = {
     type: 'DEFAULT',
     executor_id: { value: id },
     resources: allocated(add(grant.take(POD_OVERHEAD), volumes)),
+    launch,
     ...(labels.length > 0 && { labels: { labels } }),
     ...(container && { container }),
   };
@@ -254,44 +215,6 @@ function portVariables(spec: Spec, ports: Readonly<Record<string, number>>): Rec
   return numbers.length === 0
     ? {}
     : { ...Object.fromEntries(entries), PORT: numbers[0], PORTS: numbers.join(',') };
-}
-
-function ownerLabel({ kind, name }: Spec): mesos.Label {
-  return { key: kind === 'service' ? SERVICE_LABEL : JOB_LABEL, value: name };
-}
-
-function labelsOf(spec: Spec, { borrowed = [], shared = [], held, launcherPort }: Identity): mesos.Label[] {
-  const own = Object.entries(spec.labels).filter(([key]) => !INSTRUCTION_LABELS.has(key));
-  return [
-    ...own.map(([key, value]) => ({ key, value })),
-    ownerLabel(spec),
-    ...borrowed.map((value) => ({ key: BORROWED_VOLUME_LABEL, value })),
-    ...shared.map(sharedVolumeLabel),
-    ...(held ? [barrierLabel(launcherPort !== undefined)] : []),
-  ];
-}
-
-function fillLabels(spec: Spec, { image, mounts }: ContainerSpec): mesos.Label[] {
-  const mayFill =
-    image !== undefined &&
-    (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.volumes.length > 0));
-  return mounts
-    .filter(({ source, noCopy }) => mayFill && !noCopy && !source.startsWith('/'))
-    .map(filledMountLabel);
-}
-
-/** A job's task runs at most once. On an older agent, a service's task ends with its process and is replaced. */
-function restartLabels(spec: Spec, { protocol = 0 }: Place['agent'], isSidecar: boolean): mesos.Label[] {
-  if (spec.kind !== 'service' || protocol < PROTOCOL_OF_RESTARTS) return [];
-  const { restart, stateful } = spec;
-  const delays = {
-    delayMs: restart.delay * 1000,
-    factor: restart.factor,
-    maxDelayMs: restart.maxDelay * 1000,
-  };
-  return [
-    restartPolicyLabel({ ...delays, mayFinish: isSidecar, stateful: stateful || writesSharedVolume(spec) }),
-  ];
 }
 
 function discoveryOf(spec: Spec, ports: Readonly<Record<string, number>>): mesos.DiscoveryInfo {

@@ -25,7 +25,7 @@ export function instanceWant(
   if (located !== null && 'obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
   // The agent keeps an only instance from running twice even if the masters have forgotten its predecessor.
   const shared = located?.shared.map((use) =>
-    use.readOnly || rollout.count > 1 ? use : { ...use, lock: spec.name },
+    use.read_only || rollout.count > 1 ? use : { ...use, lock: spec.name },
   );
   return {
     request: { agentId: located?.agentId ?? agentId, ...requestOf(spec, version.grant) },

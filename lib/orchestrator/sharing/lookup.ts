@@ -1,7 +1,7 @@
 // Where the shared volumes of a spec are, and whether a task may start with them now.
 import { volumeId } from '../../resources/index.js';
 import type { Spec } from '../../spec/index.js';
-import type { SharedVolumeUse } from '../../wire/index.js';
+import type { api } from '../../wire/index.js';
 import { ownerOf, type Owner } from '../engine/records.js';
 import { takesTasks, type World } from '../engine/world.js';
 import { whyUnusable } from '../services/absent.js';
@@ -15,7 +15,7 @@ export interface Located {
   /** For the task's record. */
   readonly shares: readonly Share[];
   /** For the task's `Identity`. */
-  readonly shared: readonly SharedVolumeUse[];
+  readonly shared: readonly api.TaskLaunchSharedVolume[];
   readonly used: readonly string[];
 }
 
@@ -72,8 +72,8 @@ export function locateShared(world: World, spec: Spec): Located | Unavailable | 
     shared: found.map(({ id, path, readOnly, slot }) => ({
       id,
       path,
-      readOnly,
-      limitMb: slot.shared?.limitMb,
+      read_only: readOnly,
+      ...(slot.shared?.limitMb !== undefined && { limit_mb: slot.shared.limitMb }),
     })),
     used: found.flatMap(({ path, slot }) => (slot.used === undefined ? [] : path)),
   };

@@ -76,6 +76,15 @@ function keepUnknown(
   message[UNKNOWN_FIELDS] = Buffer.concat(ranges.map(([start, end]) => bytes.subarray(start, end)));
 }
 
+export function unknownFieldsOf(message: object): Uint8Array | undefined {
+  return (message as WithUnknownFields)[UNKNOWN_FIELDS];
+}
+
+/** A copy that is encoded with `fields` at its end, in place of the unknown fields that it had. */
+export function withUnknownFields<T extends object>(message: T, fields: Uint8Array): T {
+  return { ...message, [UNKNOWN_FIELDS]: fields };
+}
+
 export function dropUnknownFields(message: Message): void {
   delete (message as WithUnknownFields)[UNKNOWN_FIELDS];
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { GangWant, Step } from '../../../lib/orchestrator/engine/core.js';
 import type { AgentFacts, TaskFacts } from '../../../lib/orchestrator/engine/world.js';
-import { hasBarrier, type api, type mesos } from '../../../lib/wire/index.js';
+import type { Delegated, api, mesos } from '../../../lib/wire/index.js';
 import { AGENT, JobRig, type Reach, type Started } from './rig.js';
 
 export const MASTER_PORT = 31_999;
@@ -93,10 +93,10 @@ export class GangRig extends JobRig {
       this.launch(launch!.task_infos![0]!);
   }
 
-  protected override launch(task: mesos.TaskInfo): void {
+  protected override launch(task: Delegated<mesos.TaskInfo>): void {
     super.launch(task);
     this.launches.push(task);
-    if (hasBarrier(task)) this.report(task.task_id.value, { state: 'TASK_STAGING' });
+    if (task.launch?.barrier) this.report(task.task_id.value, { state: 'TASK_STAGING' });
   }
 
   private seats({ count, request }: GangWant): Parameters<GangWant['grant']>[0]['members'] {

@@ -21,8 +21,8 @@ import {
 import {
   PROTOCOL_OF_BARRIERS,
   mesosCodecs,
-  preparedLabel,
   rewriteCall,
+  withStatusDetails,
   type api,
 } from '../../../lib/wire/index.js';
 import { addAgent } from '../../master/allocation/teams.js';
@@ -178,12 +178,13 @@ export class AllocatedCluster {
       };
       if (this.mirror.claimOf(taskId)?.value.gang === undefined) return start();
       this.held.set(taskId, start);
-      const labels = { labels: [preparedLabel({ sequence: 1 })] };
-      const status = mesosCodecs.taskStatus.encode({
-        task_id: { value: taskId },
-        state: 'TASK_STARTING',
-        labels,
-      });
+      const status = mesosCodecs.taskStatus.encode(
+        withStatusDetails(
+          ORCHESTRATOR_ID,
+          { task_id: { value: taskId }, state: 'TASK_STARTING' },
+          { unkept_volumes: [], prepared: { sequence: 1 } },
+        ),
+      );
       time.after(10, () => this.report(agentId, taskId, TASK_STATE.STARTING, status));
     });
   }

@@ -15,7 +15,7 @@ import {
 import { serviceView } from '../../../lib/orchestrator/services/view.js';
 import { parseSpec, type ServiceInput } from '../../../lib/spec/index.js';
 import { add, fromMesos, parseResources, subtract, type Resources } from '../../../lib/resources/index.js';
-import type { api, mesos } from '../../../lib/wire/index.js';
+import type { Delegated, api, mesos } from '../../../lib/wire/index.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { ModelLeader } from './model-leader.js';
 
@@ -23,7 +23,7 @@ export interface ModelTask {
   facts: TaskFacts;
   /** Its state on its agent while that is unreachable. */
   hidden: TaskFacts | null;
-  readonly info: mesos.TaskInfo;
+  readonly info: Delegated<mesos.TaskInfo>;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly held: Resources;
   acknowledged: boolean;

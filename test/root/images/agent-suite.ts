@@ -10,7 +10,7 @@ import { LOG_SETTINGS } from '../../../lib/agent/logs/settings.js';
 import { readControl, readCounters } from '../../../lib/agent/platform/cgroup-files.js';
 import type { StatusUpdate } from '../../../lib/agent/types.js';
 import { ORCHESTRATOR_ID } from '../../../lib/base/index.js';
-import { filledMountLabel, type mesos } from '../../../lib/wire/index.js';
+import type { mesos } from '../../../lib/wire/index.js';
 import { runTool } from '../../frameworks/install.js';
 import { AgentRig } from '../../support/agent/agent-process.js';
 import { launch } from '../../support/agent/launches.js';
@@ -589,13 +589,17 @@ describe('an agent with images', () => {
         const task = {
           container: docker(plain, { volumes: mounts }),
           command: { value: `cd $MESOS_SANDBOX/data; ${value}` },
-          labels: { labels: [filledMountLabel({ source: 'data', path: target })] },
           resources: resources('cpus:1;mem:64'),
         };
         const volumes = [{ volume: { id, instance: 1, root: '' }, containerPath: 'data', readOnly: false }];
         const { state, message } = await ending(
           rig,
-          launch(rig.master, `t${++launches}`, { task, volumes, frameworkId: ORCHESTRATOR_ID }),
+          launch(rig.master, `t${++launches}`, {
+            task,
+            volumes,
+            frameworkId: ORCHESTRATOR_ID,
+            launch: { filled_mounts: [{ source: 'data', path: target }] },
+          }),
         );
         assert.equal(state, 'FINISHED', message);
         return fs.readFileSync(

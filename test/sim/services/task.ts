@@ -1,14 +1,15 @@
 import type { FrameworkId, TaskId, TimerHandle } from '../../../lib/base/index.js';
 import { restartWaitMs } from '../../../lib/agent/tasks/restarts.js';
 import {
-  findRestartPolicy,
-  hasBarrier,
-  preparedLabel,
-  restartReportLabels,
+  readTaskLaunch,
+  restartPolicyOf,
+  restartsMessage,
+  withStatusDetails,
   type MasterMessage,
   type RestartPolicy,
   type RestartReport,
   type StatusUpdate,
+  type api,
   type mesos,
 } from '../../../lib/wire/index.js';
 import type { HostState } from './host-state.js';
@@ -80,7 +81,7 @@ export class Task {
     this.program = parseProgram(task.command?.value);
     this.release = release;
     this.launchedMs = ports.time.nowMs;
-    this.policy = agent.plan.old === true ? null : findRestartPolicy(task);
+    this.policy = agent.plan.old === true ? null : restartPolicyOf(readTaskLaunch(launch.frameworkId, task));
   }
 
   /** The one that exists now. */
@@ -111,7 +112,8 @@ export class Task {
         : null;
     this.after(SPAWN_MS, () => {
       if (obstacle !== null) this.end('TASK_FAILED', obstacle, { reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
-      else if (hasBarrier(this.launch.task) && this.agent.plan.old !== true) this.prepare();
+      else if (readTaskLaunch(this.frameworkId, this.launch.task).barrier && this.agent.plan.old !== true)
+        this.prepare();
       else this.spawn();
     });
   }
@@ -154,8 +156,7 @@ export class Task {
     this.after(this.program.fetchMs * share, () => {
       this.preparedMs = this.ports.time.nowMs;
       this.note(() => 'is prepared');
-      const labels = [preparedLabel({ sequence: this.updates.length + 1 })];
-      this.update('TASK_STARTING', 'Prepared', { labels: { labels } });
+      this.update('TASK_STARTING', 'Prepared', {}, { sequence: this.updates.length + 1 });
     });
   }
 
@@ -271,8 +272,13 @@ export class Task {
     this.update('TASK_RUNNING', text);
   }
 
-  private update(state: mesos.TaskState, message: string, more: Partial<mesos.TaskStatus> = {}): void {
-    const status: mesos.TaskStatus = {
+  private update(
+    state: mesos.TaskState,
+    message: string,
+    more: Partial<mesos.TaskStatus> = {},
+    prepared?: api.StatusDetailsPrepared,
+  ): void {
+    const plain: mesos.TaskStatus = {
       task_id: { value: this.id },
       state,
       message,
@@ -280,9 +286,13 @@ export class Task {
       timestamp: this.ports.time.wallMs / 1000,
       source: 'SOURCE_EXECUTOR',
       ...this.results,
-      ...(this.restarts && { labels: restartReportLabels(this.restarts) }),
       ...more,
     };
+    const status = withStatusDetails(this.frameworkId, plain, {
+      unkept_volumes: [],
+      ...(this.restarts && { restarts: restartsMessage(this.restarts) }),
+      ...(prepared && { prepared }),
+    });
     const { frameworkId, id: taskId, updates } = this;
     const sequence = updates.length + 1;
     updates.push({ frameworkId, taskId, sequence, status, exit: null, launchRevision: this.launch.revision });

@@ -2,11 +2,14 @@ import { launchOf } from '../../../lib/agent/grpc/launch-of.js';
 import type { Launch } from '../../../lib/agent/link.js';
 import type { FrameworkId } from '../../../lib/base/index.js';
 import {
+  emptyLaunch,
   mesosCodecs,
   withAuthorizedLaunch,
+  withTaskLaunch,
   type AuthorizedLaunch,
   type RestartPolicy,
   type VolumeUse,
+  type api,
   type mesos,
 } from '../../../lib/wire/index.js';
 import type { MasterDouble } from './master-double.js';
@@ -19,6 +22,7 @@ export interface LaunchOptions {
   readonly volumes?: readonly VolumeUse[];
   readonly executorVolumes?: readonly VolumeUse[];
   readonly authorized?: AuthorizedLaunch;
+  readonly launch?: Partial<api.TaskLaunch>;
   readonly group?: string;
   readonly frameworkId?: FrameworkId;
   readonly reportStarting?: boolean;
@@ -32,13 +36,14 @@ export interface LaunchOptions {
 export function launch(master: MasterDouble, taskId: string, options: LaunchOptions = {}): Launch {
   const revision = ++master.revision;
   const command = options.task?.executor === undefined ? { command: { value: 'true' } } : {};
-  const task = {
+  const info = {
     name: 'n',
     task_id: { value: taskId },
     agent_id: { value: 'A1' },
     ...command,
     ...options.task,
   };
+  const task = options.launch ? withTaskLaunch(info, { ...emptyLaunch(), ...options.launch }) : info;
   const { authorized } = options;
   const { taskInfo } = mesosCodecs;
   const plain = launchOf({

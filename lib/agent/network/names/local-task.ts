@@ -1,5 +1,5 @@
 import { ORCHESTRATOR_ID } from '../../../base/index.js';
-import { ownerIn } from '../../../wire/index.js';
+import { ownerName } from '../../../wire/index.js';
 import type { Container } from '../../isolation/types.js';
 import type { Identity, LocalTask } from './view.js';
 
@@ -8,7 +8,7 @@ export function identityOf(container: Container): Identity {
   if (container.frameworkId !== ORCHESTRATOR_ID) return { role: container.role ?? '', name: '' };
   const info = container.task ?? container.executor;
   const role = container.role ?? info?.resources?.[0]?.allocation_info?.role ?? '';
-  return { role, name: ownerIn(info?.labels) };
+  return { role, name: ownerName(container.launch) };
 }
 
 export function localTask(container: Container, address: string): LocalTask {

@@ -125,7 +125,7 @@ export class GangAttempt {
     if (state.phase === 'stopping' && !task!.killRequested) this.effects.kills.push(task!.id);
     const address = member.address ?? (state.phase === 'running' ? task!.address : null) ?? undefined;
     const launcherKey =
-      member.launcherKey ?? (state.phase === 'running' ? task!.prepared?.launcherKey : undefined);
+      member.launcherKey ?? (state.phase === 'running' ? task!.prepared?.launcher_key : undefined);
     const isSame =
       member.lostMs === lostMs && member.address === address && member.launcherKey === launcherKey;
     if (member.launched && isSame) return member;

@@ -25,7 +25,7 @@ export interface Member extends TaskRecord {
   readonly version?: number;
   /** Its task's address in a container network, from the commit of the phase `running` on. */
   readonly address?: string;
-  /** See `Prepared.launcherKey`. It is committed with the phase `running` too. */
+  /** See `StatusDetails.Prepared.launcher_key`. It is committed with the phase `running` too. */
   readonly launcherKey?: string;
   readonly ended?: Attempt;
 }

@@ -9,7 +9,7 @@ import { megabytes, message, number, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
-import { ORCHESTRATOR, links } from '../../shell/links.js';
+import { links } from '../../shell/links.js';
 import { Files } from './files.js';
 import { Logs } from './logs.js';
 import { ACTIVE_PHASES } from './tasks.js';
@@ -68,14 +68,10 @@ export function TaskPage({ frameworkId, id, tab, file }: TaskPageProps) {
 }
 
 function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boolean }) {
-  const { reason, message: said, command, labels, healthy } = details;
+  const { reason, message: said, command, labels, healthy, service, job } = details;
   const task = details.task!;
   const { cpus, mem_mb: memMb, disk_mb: diskMb, gpus } = task.resources!;
   const active = ACTIVE_PHASES.includes(task.phase);
-  const own = task.framework_id === ORCHESTRATOR ? labels : [];
-  const [service, job] = ['tepui.service', 'tepui.job'].map(
-    (key) => own.find(({ name }) => name === key)?.value,
-  );
   const wrong = task.phase === 'failed' || task.phase === 'unreachable';
   return (
     <>
@@ -103,8 +99,8 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
       <Card title="Details">
         <Facts
           of={[
-            ['Service', service !== undefined && <a href={links.service(service)}>{service}</a>],
-            ['Job', job !== undefined && <a href={links.job(job)}>{job}</a>],
+            ['Service', service !== '' && <a href={links.service(service)}>{service}</a>],
+            ['Job', job !== '' && <a href={links.job(job)}>{job}</a>],
             [
               'Framework',
               <a href={links.framework(task.framework_id)}>{task.framework_name || task.framework_id}</a>,

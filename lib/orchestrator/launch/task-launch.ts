@@ -1,0 +1,125 @@
+// What a spec asks of an agent beyond Mesos's messages, and which agents understand that.
+import type { LaunchGrant } from '../../auth/index.js';
+import {
+  containersOf,
+  dockerKeysInUse,
+  onChangeOf,
+  writesSharedVolume,
+  type ContainerSpec,
+  type ServiceSpec,
+  type Spec,
+} from '../../spec/index.js';
+import {
+  PROTOCOL_OF_DOCKER_OPTIONS,
+  PROTOCOL_OF_RESTARTS,
+  PROTOCOL_OF_REWRITES,
+  PROTOCOL_OF_ROOT_IN_IMAGES,
+  PROTOCOL_OF_SHARED_VOLUMES,
+  PROTOCOL_OF_WORKING_DIRS,
+  emptyLaunch,
+  type api,
+} from '../../wire/index.js';
+import type { Grant, Want } from '../engine/core.js';
+import { healthCheckOf, type PortOf } from './checks.js';
+import { isInClusterNetwork } from './network.js';
+
+/** What a TaskLaunch says of an instance or run that its spec does not. */
+export interface LaunchFacts {
+  /** The paths of the volumes that an instance has run with. */
+  readonly used?: readonly string[] | undefined;
+  /** The ids of volumes that it reads without holding them. */
+  readonly borrowed?: readonly string[] | undefined;
+  readonly shared?: readonly api.TaskLaunchSharedVolume[] | undefined;
+  /** Its agent prepares it, and then waits for `releaseTask`. Needs `PROTOCOL_OF_BARRIERS`. */
+  readonly held?: boolean | undefined;
+  /** Of a rank of an MPI job. Its task holds it. */
+  readonly launcherPort?: number | undefined;
+}
+
+interface Setting {
+  readonly agent: Grant['agent'];
+  /** False for a sidecar. */
+  readonly isMain: boolean;
+  readonly isPod: boolean;
+  readonly portOf: PortOf;
+}
+
+export function taskLaunch(
+  spec: Spec,
+  container: ContainerSpec,
+  { used = [], borrowed = [], shared = [], held, launcherPort }: LaunchFacts,
+  { agent, isMain, isPod, portOf }: Setting,
+): api.TaskLaunch {
+  const isService = spec.kind === 'service';
+  const imageCheck = isService && isMain ? spec.imageCheck : undefined;
+  // A job's task runs at most once. On an older agent, a service's task ends with its process and is replaced.
+  const restarts = isService && (agent.protocol ?? 0) >= PROTOCOL_OF_RESTARTS;
+  return {
+    ...launchOwner(spec),
+    ...(restarts && { restart: restartPolicy(spec, isMain) }),
+    ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
+    ...(held && { barrier: { mpi: launcherPort !== undefined } }),
+    extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
+    https_check: container.ready?.type === 'https',
+    ...(imageCheck && { image_check: { own_command: imageCheck.command !== undefined } }),
+    filled_mounts: filledMounts(spec, container),
+    used_volume_paths: isPod ? [] : used,
+    borrowed_volume_ids: borrowed,
+    shared_volumes: shared,
+  };
+}
+
+/** For a pod's executor, which holds the pod's network and volumes. */
+export function podLaunch(spec: Spec, { used = [] }: LaunchFacts, agent: Grant['agent']): api.TaskLaunch {
+  return {
+    ...emptyLaunch(),
+    // The agent must know whose pod it is before the tasks start.
+    ...(isInClusterNetwork(spec, agent) && launchOwner(spec)),
+    filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),
+    used_volume_paths: used,
+  };
+}
+
+/** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
+export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
+  if (allowed?.imageUsers !== undefined)
+    return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
+  if (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.shared))
+    return { needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' } };
+  const { lookups, secrets } = onChangeOf(spec);
+  if (lookups === 'signal' || secrets === 'signal')
+    return { needs: { protocol: PROTOCOL_OF_REWRITES, key: 'onChange' } };
+  const checks = spec.kind === 'service' && spec.imageCheck !== undefined ? ['imageCheck'] : [];
+  if (spec.kind === 'service' && spec.extraHealth.length > 0) checks.push('extraHealth');
+  if (containersOf(spec).some(({ ready }) => ready?.type === 'https')) checks.push('ready.type');
+  const [key] = [...containersOf(spec).flatMap(dockerKeysInUse), ...checks];
+  if (key !== undefined) return { needs: { protocol: PROTOCOL_OF_DOCKER_OPTIONS, key } };
+  if (spec.kind === 'job' && spec.upload !== undefined)
+    return { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'upload' } };
+  const isNeeded = containersOf(spec).some(({ workingDir }) => workingDir !== undefined);
+  return isNeeded ? { needs: { protocol: PROTOCOL_OF_WORKING_DIRS, key: 'workingDir' } } : {};
+}
+
+function launchOwner({ kind, name }: Spec): Pick<api.TaskLaunch, 'service' | 'job'> {
+  return kind === 'service' ? { service: name } : { job: name };
+}
+
+function restartPolicy(spec: ServiceSpec, isMain: boolean): api.TaskLaunchRestart {
+  const { delay, factor, maxDelay } = spec.restart;
+  return {
+    delay_ms: delay * 1000,
+    factor,
+    max_delay_ms: maxDelay * 1000,
+    may_finish: !isMain,
+    stateful: spec.stateful || writesSharedVolume(spec),
+  };
+}
+
+function filledMounts(spec: Spec, { image, mounts }: ContainerSpec): api.TaskLaunchFilledMount[] {
+  const mayFill =
+    image !== undefined &&
+    (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.volumes.length > 0));
+  return mounts
+    .filter(({ source, noCopy }) => mayFill && !noCopy && !source.startsWith('/'))
+    .map(({ source, path }) => ({ source, path }));
+}

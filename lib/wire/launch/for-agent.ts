@@ -1,0 +1,14 @@
+import type * as mesos from '../mesos/index.js';
+import { mesosCodecs } from '../mesos/mesos-codecs.js';
+import { withPackedTrailer } from './authorized-launch.js';
+import { withOldLabels } from './task-launch.js';
+import { PROTOCOL_OF_TYPED_LAUNCHES } from './versions.js';
+
+/** A stored task in the form that an agent of this protocol reads. The agent may have been rolled back since the launch. */
+export function taskForAgent(frameworkId: string, spec: Uint8Array, protocol: number): mesos.TaskInfo {
+  if (protocol >= PROTOCOL_OF_TYPED_LAUNCHES) return mesosCodecs.taskInfo.decode(spec);
+  const task = withOldLabels(frameworkId, mesosCodecs.taskInfo.decode(withPackedTrailer(spec)));
+  return task.executor === undefined
+    ? task
+    : { ...task, executor: withOldLabels(frameworkId, task.executor) };
+}

@@ -1,0 +1,52 @@
+// Restarts in place, between their messages and the form that agents keep in their logs.
+import type * as api from '../generated/tepui.js';
+
+/** Characters. Masters keep a task's last status only if it is small. */
+const LONGEST_MESSAGE = 300;
+
+/** See `TaskLaunch.Restart` in launch.proto. */
+export interface RestartPolicy {
+  readonly delayMs: number;
+  readonly factor: number;
+  readonly maxDelayMs: number;
+  readonly mayFinish: boolean;
+  readonly stateful: boolean;
+}
+
+/** See `StatusDetails.Restarts` in launch.proto. */
+export interface RestartReport {
+  readonly count: number;
+  readonly down: boolean;
+  readonly message: string;
+  readonly exitStatus?: number;
+  readonly dueMs?: number;
+}
+
+export function restartPolicyOf({ restart }: api.TaskLaunch): RestartPolicy | null {
+  if (restart === undefined) return null;
+  const { delay_ms: delayMs, factor, max_delay_ms: maxDelayMs, may_finish: mayFinish, stateful } = restart;
+  return { delayMs, factor, maxDelayMs, mayFinish, stateful };
+}
+
+export function restartReportOf({ restarts }: api.StatusDetails): RestartReport | null {
+  if (restarts === undefined) return null;
+  const { count, down, message, exit_status: exitStatus, due_ms: dueMs } = restarts;
+  return {
+    count,
+    down,
+    message,
+    ...(exitStatus !== undefined && { exitStatus }),
+    ...(dueMs !== undefined && { dueMs }),
+  };
+}
+
+export function restartsMessage(report: RestartReport): api.StatusDetailsRestarts {
+  const { count, down, message, exitStatus, dueMs } = report;
+  return {
+    count,
+    down,
+    message: Array.from(message).slice(0, LONGEST_MESSAGE).join(''),
+    ...(exitStatus !== undefined && { exit_status: exitStatus }),
+    ...(dueMs !== undefined && { due_ms: Math.round(dueMs) }),
+  };
+}

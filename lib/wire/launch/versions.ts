@@ -1,0 +1,10 @@
+// The first agent protocol that has each feature of a launch. See `Register.protocol` in agent.proto.
+export const PROTOCOL_OF_BARRIERS = 2;
+export const PROTOCOL_OF_RESTARTS = 2;
+export const PROTOCOL_OF_SHARED_VOLUMES = 2;
+export const PROTOCOL_OF_WORKING_DIRS = 2;
+export const PROTOCOL_OF_ROOT_IN_IMAGES = 3;
+export const PROTOCOL_OF_TYPED_LAUNCHES = 3;
+
+/** Masters below this command level read only the formats of `release-0-2.ts`. */
+export const LEVEL_OF_TYPED_LAUNCHES = 14;
