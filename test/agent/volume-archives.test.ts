@@ -85,8 +85,8 @@ describe('a volume as a tar file', () => {
 
   async function unpack(chunks: readonly Buffer[], maxBytes = Infinity) {
     const directory = fresh();
-    const writer = new TreeWriter(directory, { keepSetId: false, maxBytes });
-    await writer.write(unpackTar(Readable.from(chunks)));
+    const writer = new TreeWriter(directory, { keepsPrivileges: () => false, maxBytes });
+    await writer.write(unpackTar(Readable.from(chunks), (text) => assert.fail(text)));
     return { directory, warnings: writer.notes.lines() };
   }
 

@@ -29,12 +29,20 @@ describe('a move whose copy is finished', () => {
     write({ id: 'move', ordinal: 0, state: 'placing', message: '', startedMs: 0, from });
     await cluster.until(() => move().state === 'copying');
     cluster.leader.die();
-    write((copied = { ...move(), state: 'copied' }));
+    write((copied = { ...move(), state: 'copied', xattrsVerified: true }));
   });
 
   it('is completed by the next leader', async () => {
     cluster.failOver();
     assert.deepEqual(await outcome(), ['done', copied.to, 0]);
+  });
+
+  it('keeps the old copy, and says so, if a leader of 0.2.0 made the new one', async () => {
+    const { xattrsVerified: _, ...ofOldLeader } = copied;
+    write(ofOldLeader);
+    cluster.failOver();
+    assert.deepEqual(await outcome(), ['done', copied.to, 1]);
+    assert.match(move().message, /may lack extended attributes and ACLs, so the original stays/);
   });
 
   it('keeps the old copy after a restore, until the copier has compared the two', async () => {

@@ -202,10 +202,10 @@ describe('shared volumes', () => {
     const from = agentOf('v1');
     beginMove(['v1', 'v2']);
     await cluster.until(() => stateOfMove('v1') === 'copying' && stateOfMove('v2') === 'copying');
-    changeMove('v1', { state: 'copied' });
+    changeMove('v1', { state: 'copied', xattrsVerified: true });
     await cluster.run(5000);
     assert.deepEqual([cluster.live(), agentOf('v1')], [[], from]);
-    changeMove('v2', { state: 'copied' });
+    changeMove('v2', { state: 'copied', xattrsVerified: true });
     await cluster.until(() => cluster.live().length === 4 && volumeIds(from).length === 0);
     assert.deepEqual(agentsOfTasks(), [agentOf('v2')]);
   });
@@ -215,7 +215,7 @@ describe('shared volumes', () => {
     const from = agentOf('v1');
     beginMove(['v1', 'v2']);
     await cluster.until(() => stateOfMove('v1') === 'copying' && stateOfMove('v2') === 'copying');
-    changeMove('v1', { state: 'copied' });
+    changeMove('v1', { state: 'copied', xattrsVerified: true });
     changeMove('v2', { abort: 'the disk is full' });
     await cluster.until(() => cluster.live().length === 4);
     assert.deepEqual(
@@ -263,7 +263,7 @@ describe('shared volumes', () => {
           ),
         () => [undefined, 'done', 'failed'].includes(stateOfMove('v')) && beginMove(['v'], `move-${turn}`),
       ])();
-      if (stateOfMove('v') === 'copying') changeMove('v', { state: 'copied' });
+      if (stateOfMove('v') === 'copying') changeMove('v', { state: 'copied', xattrsVerified: true });
     }
     for (const { id, status } of cluster.truth.agents()) {
       if (status === 'unreachable') cluster.setReachable(id, true);

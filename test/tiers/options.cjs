@@ -26,6 +26,7 @@ const SEPARATE = [
   built('upgrade/root-in-images'),
   built('upgrade/supervisor'),
   built('upgrade/typed-launches'),
+  built('upgrade/volume-xattrs'),
 ];
 
 const common = {

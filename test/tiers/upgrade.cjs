@@ -10,6 +10,7 @@ const FILES = [
   'root-in-images',
   'supervisor',
   'typed-launches',
+  'volume-xattrs',
 ];
 
 module.exports = {

@@ -1,21 +1,11 @@
 import fs from 'node:fs';
-import { libc } from '../platform/libc.js';
+import { ACCESS_ACL, NO_ID, TAG, decodeAcl, encodeAcl, type AclEntry } from '../platform/posix-acl.js';
 import { hasCode } from './directory.js';
+import { HAS_XATTRS, getXattr, setXattr } from './xattrs.js';
 
-// The POSIX access control list of a tree's top directory, in the layout of linux/posix_acl_xattr.h.
+// The POSIX access control list of a tree's top directory.
 
-const ATTRIBUTE = 'system.posix_acl_access';
-const VERSION = 2;
-const TAG = { OWNER: 1, USER: 2, OWNING_GROUP: 4, MASK: 0x10, OTHER: 0x20 };
-const NO_ID = 0xffffffff;
 const READ_AND_SEARCH = 5;
-const [HEADER_BYTES, ENTRY_BYTES, MAX_BYTES] = [4, 8, 65_536];
-
-interface AclEntry {
-  readonly tag: number;
-  readonly permissions: number;
-  readonly id: number;
-}
 
 /** Lets these users list and enter `root`. Returns false if the platform or the file system has no access control lists. */
 export function admit(root: string, uids: readonly number[]): boolean {
@@ -53,19 +43,19 @@ export function closeToOthers(root: string): void {
   );
 }
 
+/** The entries for named users and groups that `admit` cannot have made. */
+export function entriesBeyondAdmission(acl: Buffer): AclEntry[] {
+  return decodeAcl(acl).filter(
+    // A chmod between two admissions leaves the earlier users with fewer permissions.
+    ({ tag, permissions }) =>
+      tag === TAG.GROUP || (tag === TAG.USER && (permissions & ~READ_AND_SEARCH) !== 0),
+  );
+}
+
 function readAcl(root: string, mode: number): AclEntry[] | undefined {
-  if (process.platform !== 'linux') return undefined;
-  const bytes = Buffer.allocUnsafe(MAX_BYTES);
+  if (!HAS_XATTRS) return undefined;
   try {
-    const length = libc('getxattr', root, ATTRIBUTE, bytes, bytes.length);
-    return Array.from({ length: (length - HEADER_BYTES) / ENTRY_BYTES }, (_, i) => {
-      const at = HEADER_BYTES + i * ENTRY_BYTES;
-      return {
-        tag: bytes.readUInt16LE(at),
-        permissions: bytes.readUInt16LE(at + 2),
-        id: bytes.readUInt32LE(at + 4),
-      };
-    });
+    return decodeAcl(getXattr({ path: Buffer.from(root) }, ACCESS_ACL));
   } catch (error) {
     if (hasCode(error, 'ENOTSUP')) return undefined;
     if (!hasCode(error, 'ENODATA')) throw error;
@@ -75,12 +65,8 @@ function readAcl(root: string, mode: number): AclEntry[] | undefined {
 }
 
 function writeAcl(root: string, entries: readonly AclEntry[]): boolean {
-  const bytes = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES);
-  let at = bytes.writeUInt32LE(VERSION);
-  for (const { tag, permissions, id } of entries.toSorted((a, b) => a.tag - b.tag || a.id - b.id))
-    at = bytes.writeUInt32LE(id, bytes.writeUInt16LE(permissions, bytes.writeUInt16LE(tag, at)));
   try {
-    libc('setxattr', root, ATTRIBUTE, bytes, bytes.length, 0);
+    setXattr({ path: Buffer.from(root) }, ACCESS_ACL, encodeAcl(entries));
     return true;
   } catch (error) {
     if (hasCode(error, 'ENOTSUP')) return false;

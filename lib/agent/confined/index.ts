@@ -16,6 +16,6 @@ export { enterOwnMountNamespace, mountFrom, mountInto } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeTree } from './remove.js';
 export { giveRoot, makeRoot, moveEntries, openToAll } from './roots.js';
-export type { TreeEntry } from './tree.js';
+export type { TreeEntry, Xattrs } from './tree.js';
 export { TreeReader } from './tree-reader.js';
-export { TreeWriter, type WriteOptions } from './tree-writer.js';
+export { TreeWriter } from './tree-writer.js';

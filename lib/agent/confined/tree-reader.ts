@@ -1,15 +1,20 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
-import { Directory, hasCode } from './directory.js';
+import { ACCESS_ACL, encodeAcl } from '../platform/posix-acl.js';
+import { entriesBeyondAdmission } from './acl.js';
+import { Directory, hasCode, pathOfDescriptor } from './directory.js';
 import { mayBeForeign, protectsHardLinks } from './read.js';
-import { MAX_TREE_DEPTH, Notes, shown, type TreeEntry } from './tree.js';
+import { MAX_TREE_DEPTH, Notes, shown, type TreeEntry, type Xattrs } from './tree.js';
+import { HAS_XATTRS, NOT_PORTABLE_NOTE, getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
 const READ_BYTES = 64 << 10;
 /** Beyond so many files whose other names are yet to come, a hard link is read as a file of its own. */
 const MAX_LINKED_FILES = 200_000;
+/** Of the values of one entry. With their names and the text of ACLs, they fit into the header that an import accepts. */
+const MAX_XATTRS_BYTES = 512 << 10;
 /** What a rename or deletion during the walk causes. */
-const CHANGED = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL'];
+const CHANGED = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENODATA'];
 
 const read = promisify(fs.read);
 
@@ -24,18 +29,25 @@ export class TreeReader {
   readonly notes: Notes = new Notes();
   /** Whether something was seen to change during the walk. */
   changed = false;
+  /** Whether an entry had more extended attributes than a copy can hold. */
+  isIncomplete = false;
   private readonly root: string;
+  private readonly readsXattrs: boolean;
   private readonly linked: Map<string, Linked> = new Map();
   private sum = 0n;
   private mountId = '';
   /** Set where a task can make a hard link to a file that it may not read. */
   private linker: fs.Stats | null = null;
 
-  constructor(root: string) {
+  constructor(root: string, { xattrs = true }: { readonly xattrs?: boolean } = {}) {
+    this.readsXattrs = xattrs;
     this.root = root;
   }
 
-  /** Of the names, modes and contents below the root that were read so far, in whichever order. */
+  /**
+   * Of the names, modes, contents and extended attributes that were read so far, in whichever order. Release 0.2.0 computes
+   * the same digest only for a tree without such attributes, so it refuses a move that would lose them.
+   */
   get digest(): string {
     return BigInt.asUintN(256, this.sum).toString(16);
   }
@@ -46,7 +58,11 @@ export class TreeReader {
     try {
       this.mountId = top.mountId();
       this.linker = protectsHardLinks() ? null : top.stat();
-      yield { ...attributes('', top.exactStat()), type: 'directory' };
+      if (!HAS_XATTRS) this.notes.add('left out any extended attributes and ACLs, which need Linux', '');
+      const xattrs = this.readXattrs(top, '');
+      const fingerprint = hashXattrs(xattrs && withoutAgentsAccess(xattrs));
+      if (fingerprint !== '') this.add('', fingerprint);
+      yield { ...attributes('', top.exactStat()), xattrs, type: 'directory' };
       yield* this.below(top, '', 1);
     } finally {
       top.close();
@@ -63,8 +79,9 @@ export class TreeReader {
       else if (stats.isSymbolicLink()) {
         const target = this.unlessChanged(path, () => fs.readlinkSync(directory.entry(bytes), 'latin1'));
         if (target === null) continue;
-        this.add(path, `link ${target}`);
-        yield { ...attributes(path, stats), type: 'symlink', target };
+        const xattrs = this.readXattrs({ path: directory.entry(bytes), isSymlink: true }, path);
+        this.add(path, `link ${target}${hashXattrs(xattrs)}`);
+        yield { ...attributes(path, stats), xattrs, type: 'symlink', target };
       } else this.notes.add('left out a socket, named pipe or device', path);
     }
   }
@@ -82,8 +99,9 @@ export class TreeReader {
     try {
       if (directory.mountId() !== this.mountId) return this.notes.add('left out a mount point', path);
       const own = attributes(path, directory.exactStat());
-      this.add(path, `directory ${own.mode}`);
-      yield { ...own, type: 'directory' };
+      const xattrs = this.readXattrs(directory, path);
+      this.add(path, `directory ${own.mode}${hashXattrs(xattrs)}`);
+      yield { ...own, xattrs, type: 'directory' };
       yield* this.below(directory, `${path}/`, depth + 1);
     } finally {
       directory.close();
@@ -110,16 +128,37 @@ export class TreeReader {
       }
       const hash = createHash('sha256');
       const size = Number(stats.size);
-      yield { ...own, type: 'file', size, data: dataOf(fd, size, (part) => hash.update(part)) };
+      const xattrs = this.readXattrs({ path: pathOfDescriptor(fd) }, path);
+      yield { ...own, xattrs, type: 'file', size, data: dataOf(fd, size, (part) => hash.update(part)) };
       const after = fs.fstatSync(fd, { bigint: true });
       if (after.size !== stats.size || after.mtimeNs !== stats.mtimeNs) this.noteChange(path);
-      const content = `file ${own.mode} ${hash.digest('hex')}`;
+      const content = `file ${own.mode} ${hash.digest('hex')}${hashXattrs(xattrs)}`;
       this.add(path, content);
       if (stats.nlink > 1 && this.linked.size < MAX_LINKED_FILES)
         this.linked.set(key, { path, content, namesLeft: Number(stats.nlink) - 1 });
     } finally {
       fs.closeSync(fd);
     }
+  }
+
+  private readXattrs(inode: Inode, path: string): Xattrs | undefined {
+    if (!this.readsXattrs) return undefined;
+    const names = this.unlessChanged(path, () => listXattrs(inode)) ?? [];
+    if (!names.every(isPortable)) this.notes.add(NOT_PORTABLE_NOTE, path);
+    const xattrs = new Map<string, Buffer>();
+    let bytes = 0;
+    for (const name of names.filter(isPortable)) {
+      const value = this.unlessChanged(path, () => getXattr(inode, name));
+      if (value === null) continue;
+      bytes += value.length;
+      if (bytes > MAX_XATTRS_BYTES) {
+        this.isIncomplete = true;
+        this.notes.add(`left out a file's extended attributes beyond ${MAX_XATTRS_BYTES >> 10} KiB`, path);
+        break;
+      }
+      xattrs.set(name, value);
+    }
+    return xattrs;
   }
 
   private unlessChanged<T>(path: string, action: () => T): T | null {
@@ -145,6 +184,23 @@ export class TreeReader {
 
 function attributes(path: string, { mode, uid, gid, mtimeNs }: fs.BigIntStats) {
   return { path, mode: Number(mode) & 0o7777, uid: Number(uid), gid: Number(gid), mtimeNs };
+}
+
+/** Empty if there are none. */
+function hashXattrs(xattrs: Xattrs | undefined): string {
+  if (xattrs === undefined || xattrs.size === 0) return '';
+  const hash = createHash('sha256');
+  for (const [name, value] of xattrs) hash.update(`${name}\0${value.length}\0`, 'latin1').update(value);
+  return `\0${hash.digest('hex')}`;
+}
+
+/** Each agent sets a root's mode and admits users to it, so two good copies may differ in that. */
+function withoutAgentsAccess(xattrs: Xattrs): Xattrs {
+  const rest = new Map(xattrs);
+  const entries = entriesBeyondAdmission(xattrs.get(ACCESS_ACL) ?? Buffer.alloc(0));
+  if (entries.length === 0) rest.delete(ACCESS_ACL);
+  else rest.set(ACCESS_ACL, encodeAcl(entries));
+  return rest;
 }
 
 /** Exactly `size` bytes: zeros stand for what was cut off meanwhile. */

@@ -1,7 +1,9 @@
 import fs from 'node:fs';
 import { promisify } from 'node:util';
-import { Directory, hasCode, isRoot } from './directory.js';
-import { MAX_TREE_DEPTH, Notes, shown, type Attributes, type TreeEntry } from './tree.js';
+import { isAcl } from '../platform/posix-acl.js';
+import { Directory, hasCode, isRoot, pathOfDescriptor } from './directory.js';
+import { MAX_TREE_DEPTH, Notes, shown, type Attributes, type TreeEntry, type WriteOptions } from './tree.js';
+import { XattrWriter } from './xattr-writer.js';
 
 const { O_CREAT, O_EXCL, O_WRONLY } = fs.constants;
 const SET_ID = 0o6000;
@@ -12,17 +14,11 @@ const ENTRY_BYTES = 256;
 
 const write = promisify(fs.write);
 
-export interface WriteOptions {
-  /** Otherwise files lose their set-uid and set-gid bits. */
-  readonly keepSetId: boolean;
-  readonly maxBytes: number;
-}
-
 /** An open directory on the way to the current entry. It gets its attributes when it is left. */
 interface Level {
   readonly name: string;
   readonly directory: Directory;
-  attributes: Omit<Attributes, 'path'>;
+  attributes: Attributes;
 }
 
 /**
@@ -34,11 +30,13 @@ export class TreeWriter {
   private readonly root: string;
   private readonly options: WriteOptions;
   private readonly levels: Level[] = [];
+  private readonly xattrs: XattrWriter;
   private bytes = 0;
 
   constructor(root: string, options: WriteOptions) {
     this.root = root;
     this.options = options;
+    this.xattrs = new XattrWriter(options, this.notes);
   }
 
   async write(entries: AsyncIterable<TreeEntry>): Promise<void> {
@@ -58,7 +56,8 @@ export class TreeWriter {
     const parts = partsInside(entry.path);
     this.count(ENTRY_BYTES);
     if (entry.type === 'special') return this.notes.add('left out a named pipe or device', entry.path);
-    if (entry.type === 'directory') return void (this.enter(parts).attributes = entry);
+    for (const [name, value] of entry.xattrs ?? []) this.count(name.length + value.length);
+    if (entry.type === 'directory') return this.addDirectory(parts, entry);
     const name = parts.pop();
     if (name === undefined) throw new Error('the top of the archive is not a directory');
     const file = this.enter(parts).directory.entry(Buffer.from(name, 'latin1'));
@@ -73,8 +72,17 @@ export class TreeWriter {
     else if (entry.type === 'symlink') {
       fs.symlinkSync(Buffer.from(entry.target, 'latin1'), file);
       if (isRoot()) fs.lchownSync(file, entry.uid, entry.gid);
+      this.xattrs.writePlain({ path: file, isSymlink: true }, entry);
       fs.lutimesSync(file, seconds(entry), seconds(entry));
     }
+  }
+
+  /** Its ACLs wait with its mode, since they may let others in. */
+  private addDirectory(parts: readonly string[], entry: Attributes): void {
+    const level = this.enter(parts);
+    this.xattrs.writePlain(level.directory, entry);
+    const acls = entry.xattrs && new Map([...entry.xattrs].filter(([name]) => isAcl(name)));
+    level.attributes = { ...entry, path: parts.length === 0 ? '' : entry.path, xattrs: acls };
   }
 
   private async writeFile(file: Buffer, entry: TreeEntry & { type: 'file' }): Promise<void> {
@@ -90,10 +98,12 @@ export class TreeWriter {
         offset += part.length;
       }
       fs.ftruncateSync(fd, offset);
-      const mode = this.options.keepSetId ? entry.mode : entry.mode & ~SET_ID;
+      const mode = this.options.keepsPrivileges() ? entry.mode : entry.mode & ~SET_ID;
       if (mode !== entry.mode) this.notes.add('removed a set-uid or set-gid bit', entry.path);
       if (isRoot()) fs.fchownSync(fd, entry.uid, entry.gid);
-      fs.fchmodSync(fd, mode);
+      const inode = { path: pathOfDescriptor(fd) };
+      this.xattrs.writePlain(inode, entry);
+      fs.fchmodSync(fd, this.xattrs.writeAcls(inode, { ...entry, mode }));
       fs.futimesSync(fd, seconds(entry), seconds(entry));
     } finally {
       fs.closeSync(fd);
@@ -142,7 +152,13 @@ export class TreeWriter {
 
   private push(name: string, directory: Directory): Level {
     const { mode, uid, gid, mtimeNs } = directory.exactStat();
-    const attributes = { mode: Number(mode) & 0o7777, uid: Number(uid), gid: Number(gid), mtimeNs };
+    const attributes = {
+      path: name,
+      mode: Number(mode) & 0o7777,
+      uid: Number(uid),
+      gid: Number(gid),
+      mtimeNs,
+    };
     this.levels.push({ name, directory, attributes });
     if (!isRoot()) fs.chmodSync(directory.path, 0o700);
     return this.levels.at(-1)!;
@@ -151,7 +167,7 @@ export class TreeWriter {
   private leave(): void {
     const { directory, attributes } = this.levels.at(-1)!;
     if (isRoot()) fs.chownSync(directory.path, attributes.uid, attributes.gid);
-    fs.chmodSync(directory.path, attributes.mode);
+    fs.chmodSync(directory.path, this.xattrs.writeAcls(directory, attributes));
     fs.utimesSync(directory.path, seconds(attributes), seconds(attributes));
     this.levels.pop()!.directory.close();
   }

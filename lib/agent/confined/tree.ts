@@ -3,6 +3,9 @@
 /** A walk holds two descriptors for each level. */
 export const MAX_TREE_DEPTH = 200;
 
+/** Extended attributes by name, POSIX ACLs included. */
+export type Xattrs = ReadonlyMap<string, Buffer>;
+
 export interface Attributes {
   /** From the root, whose own path is empty. */
   readonly path: string;
@@ -10,6 +13,8 @@ export interface Attributes {
   readonly uid: number;
   readonly gid: number;
   readonly mtimeNs: bigint;
+  /** Absent if they were not read. */
+  readonly xattrs?: Xattrs | undefined;
 }
 
 export type TreeEntry = Attributes &
@@ -19,9 +24,21 @@ export type TreeEntry = Attributes &
     | { readonly type: 'file'; readonly size: number; readonly data: AsyncIterable<Buffer> }
   );
 
+export interface WriteOptions {
+  /** Asked for each entry. If not, it loses its `security.*` and `trusted.*` attributes, and a file its set-id bits. */
+  readonly keepsPrivileges: () => boolean;
+  /** An extended attribute that cannot be set is an error, and not only a warning. */
+  readonly exact?: boolean;
+  readonly maxBytes: number;
+}
+
 /** A path for a message. */
 export function shown(path: string): string {
-  return JSON.stringify(Buffer.from(path, 'latin1').toString().slice(0, 200));
+  return JSON.stringify(
+    Buffer.from(path || '.', 'latin1')
+      .toString()
+      .slice(0, 200),
+  );
 }
 
 /** Warnings about the entries of a tree: one line for each kind. */

@@ -46,6 +46,10 @@ export class Export {
       .then((result) => {
         if (this.exact && this.reader.changed)
           throw new Error(`a process still writes to the volume: ${this.reader.notes.lines().join('; ')}`);
+        if (this.exact && this.reader.isIncomplete)
+          throw new Error(
+            `the copy is incomplete: ${this.reader.notes.lines().join('; ')}; remove those attributes first`,
+          );
         return result;
       })
       .catch((error: unknown) => Promise.reject(copyFailure(error)));

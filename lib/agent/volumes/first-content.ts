@@ -55,8 +55,8 @@ export async function fill(volume: string, source: string, options: FillOptions)
   makeRoot(staging);
   makeRoot(path.join(staging, TOP));
   try {
-    const writer = new TreeWriter(path.join(staging, TOP), { keepSetId: false, maxBytes });
-    await writer.write(untilAborted(new TreeReader(source).entries(), signal));
+    const writer = new TreeWriter(path.join(staging, TOP), { keepsPrivileges: () => false, maxBytes });
+    await writer.write(untilAborted(new TreeReader(source, { xattrs: false }).entries(), signal));
     if (isPrivate) closeToOthers(path.join(staging, TOP));
     await promisify(execFile)('sync', ['-f', staging], { env: { PATH: '/usr/bin:/bin' }, signal });
     fs.renameSync(staging, volume + COPIED);

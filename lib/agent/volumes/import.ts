@@ -4,11 +4,15 @@ import { PassThrough } from 'node:stream';
 import { promisify } from 'node:util';
 import { TepuiError } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
-import { TreeReader, TreeWriter, removeTree, type WriteOptions } from '../confined/index.js';
+import { TreeReader, TreeWriter, removeTree } from '../confined/index.js';
 import { unpackTar } from './tar.js';
 import { copyFailure, unlessAborted } from './waiting.js';
 
 const BUFFER_BYTES = 256 << 10;
+
+export interface ImportOptions extends Pick<api.VolumeCall, 'exact' | 'privileged'> {
+  readonly maxBytes: number;
+}
 
 /** One unpacking of a tar file into a staging directory beside its volume. */
 export class Import {
@@ -21,10 +25,16 @@ export class Import {
   private readonly work: Promise<void>;
   private failure: TepuiError | null = null;
   private digest = '';
+  private privileged: boolean;
 
-  constructor(staging: string, options: WriteOptions) {
+  constructor(staging: string, { exact, privileged, maxBytes }: ImportOptions) {
+    this.privileged = privileged;
     this.staging = staging;
-    this.writer = new TreeWriter(staging, options);
+    this.writer = new TreeWriter(staging, {
+      exact,
+      maxBytes,
+      keepsPrivileges: () => exact || this.privileged,
+    });
     this.work = this.stage().catch(async (error: unknown) => {
       this.failure = copyFailure(error);
       this.closed.abort();
@@ -39,6 +49,8 @@ export class Import {
         () => {},
       );
     if (this.state === 'receiving' && call.offset === this.offset && !this.input.writableNeedDrain) {
+      // Whoever knows the transfer's id can add to the archive.
+      this.privileged &&= call.privileged;
       this.offset += call.data.length;
       this.input.write(Buffer.from(call.data));
       if (call.last) {
@@ -61,7 +73,7 @@ export class Import {
   }
 
   private async stage(): Promise<void> {
-    await this.writer.write(unpackTar(this.input));
+    await this.writer.write(unpackTar(this.input, (text, path) => this.writer.notes.add(text, path)));
     // One flush of the file system costs far less than one for each file.
     await promisify(execFile)('sync', process.platform === 'linux' ? ['-f', this.staging] : [], {
       env: { PATH: '/usr/bin:/bin' },

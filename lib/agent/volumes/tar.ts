@@ -2,9 +2,12 @@
 // for UTF-8, drops those with a line break, and rounds times.
 import { Header } from 'tar/header';
 import type { TreeEntry } from '../confined/index.js';
+import { isXattrRecord, parseXattrs, xattrRecords } from './tar-xattrs.js';
 
 const BLOCK = 512;
-const MAX_EXTENDED_BYTES = 1 << 20;
+const MAX_EXTENDED_BYTES = 2 << 20;
+/** Enough for the name of an extended attribute with every byte escaped. */
+const MAX_KEY_BYTES = 1024;
 const LARGEST_ID = 2 ** 32 - 2;
 const NANOS = 1_000_000_000n;
 const PART_BYTES = 64 << 10;
@@ -39,13 +42,19 @@ async function* piecesOf(
     const path = `./${entry.path}${entry.type === 'directory' && entry.path !== '' ? '/' : ''}`;
     const target = 'target' in entry ? `${entry.type === 'hardlink' ? './' : ''}${entry.target}` : '';
     const size = entry.type === 'file' ? entry.size : 0;
+    const xattrs = xattrRecords(entry.xattrs).map(([key, value]) => record(key, value));
     const records = Buffer.from(
-      record('path', path) + (target && record('linkpath', target)) + record('mtime', decimal(mtimeNs)),
+      record('path', path) +
+        (target && record('linkpath', target)) +
+        record('mtime', decimal(mtimeNs)) +
+        xattrs.join(''),
       'latin1',
     );
     const mtime = new Date(Math.max(0, Number(mtimeNs / NANOS)) * 1000);
     const extended = block({ path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, size: records.length });
-    yield { bytes: Buffer.concat([extended, records]), promised: true };
+    const whole = Buffer.concat([extended, records]);
+    for (let at = 0; at < whole.length; at += PART_BYTES)
+      yield { bytes: whole.subarray(at, at + PART_BYTES), promised: true };
     const names = { path: plain(path), linkpath: plain(target) };
     const header = block({ ...names, type: TYPES[entry.type], mode, uid, gid, size, mtime });
     yield { bytes: Buffer.concat([padding(records.length), header]), promised: false };
@@ -85,10 +94,14 @@ function padding(size: number): Buffer {
 }
 
 /** Reads POSIX and GNU archives. Throws unless the input is one whole archive, with its end mark. */
-export async function* unpackTar(chunks: AsyncIterable<Buffer>): AsyncGenerator<TreeEntry> {
+export async function* unpackTar(
+  chunks: AsyncIterable<Buffer>,
+  warn: (text: string, path: string) => void,
+): AsyncGenerator<TreeEntry> {
   const input = new Input(chunks);
   const global = new Map<string, string>();
   let next = new Map<string, string>();
+  let xattrs = new Map<string, string>();
   let entries = 0;
   for (;;) {
     const bytes = await input.exactly(BLOCK);
@@ -97,7 +110,9 @@ export async function* unpackTar(chunks: AsyncIterable<Buffer>): AsyncGenerator<
     const flag = bytes.toString('latin1', 156, 157);
     if ('xgLK'.includes(flag)) {
       const text = await input.text(header.size ?? 0);
-      if (flag === 'x' || flag === 'g') readRecords(text, flag === 'g' ? global : next);
+      // Only an entry's last extended header gives it attributes, which limits their size.
+      if (flag === 'x') xattrs = readRecords(text, next);
+      else if (flag === 'g') readRecords(text, global);
       else next.set(flag === 'L' ? 'path' : 'linkpath', untilNul(text));
       continue;
     }
@@ -106,8 +121,9 @@ export async function* unpackTar(chunks: AsyncIterable<Buffer>): AsyncGenerator<
     const end = input.offset + (entry?.type === 'file' ? entry.size + padding(entry.size).length : 0);
     if (entry !== null) {
       entries++;
-      yield entry;
+      yield { ...entry, xattrs: parseXattrs(xattrs, (text) => warn(text, entry.path)) };
     }
+    xattrs.clear();
     for await (const _ of input.parts(end - input.offset));
   }
   if (!isZero(await input.exactly(BLOCK)) || !(await input.restIsZero()))
@@ -170,17 +186,21 @@ function entryOf(header: Header, bytes: Buffer, more: Map<string, string>, input
   );
 }
 
-function readRecords(text: string, into: Map<string, string>): void {
+/** Returns the records of extended attributes, which do not go `into` the others. */
+function readRecords(text: string, into: Map<string, string>): Map<string, string> {
+  const xattrs = new Map<string, string>();
   for (let at = 0; at < text.length;) {
-    const [head, length, key] = /^(\d+) ([^=]+)=/.exec(text.slice(at, at + BLOCK)) ?? [];
+    const [head, length, key] = /^(\d+) ([^=]+)=/.exec(text.slice(at, at + MAX_KEY_BYTES)) ?? [];
     const end = at + Number(length);
     if (head === undefined || key === undefined || end <= at + head.length || text[end - 1] !== '\n')
       throw new Error('the archive has a damaged extended header');
     // Only these are kept, so that many headers cannot fill the memory.
     if (/^(?:path|linkpath|size|uid|gid|mtime|GNU\.sparse\.(?:major|size))$/.test(key))
       into.set(key, text.slice(at + head.length, end - 1));
+    else if (isXattrRecord(key)) xattrs.set(key, text.slice(at + head.length, end - 1));
     at = end;
   }
+  return xattrs;
 }
 
 function untilNul(text: string): string {

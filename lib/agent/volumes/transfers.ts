@@ -104,7 +104,11 @@ export class VolumeTransfers {
     if (!call.replace && !store.isEmpty(volume))
       throw new TepuiError('INVALID_ARGUMENT', `volume ${volume.id} has files; set \`replace\` to lose them`);
     const maxBytes = enforcesSize ? call.size_mb * MEGABYTE : Infinity;
-    const work = new Import(store.stage(volume), { keepSetId: call.exact, maxBytes });
+    const work = new Import(store.stage(volume), {
+      exact: call.exact,
+      privileged: call.privileged,
+      maxBytes,
+    });
     return { work, release: users.hold(directory, 'replace') };
   }
 

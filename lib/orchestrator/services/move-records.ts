@@ -32,6 +32,8 @@ export interface Move {
   /** Why it is to be given up. */
   readonly abort?: string;
   readonly copiedBytes?: number;
+  /** Both agents compared extended attributes and ACLs. Release 0.2.0 neither does that nor writes this. */
+  readonly xattrsVerified?: boolean;
 }
 
 export interface MovedVolume {

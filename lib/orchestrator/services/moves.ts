@@ -142,8 +142,13 @@ function switchOver(pass: Pass, move: Move, slot: Slot): Move {
     key: pass.records.keyOf('slot', slot.ordinal),
     value: { ...slot, reservation, agentId, host, ip, ports },
   });
-  release(pass, slot);
-  return over(move, 'done', move.message);
+  if (move.adoption === true || move.xattrsVerified === true) {
+    release(pass, slot);
+    return over(move, 'done', move.message);
+  }
+  release(pass, slot, 'kept');
+  const warning = `release 0.2.0 took part in the copy, which may lack extended attributes and ACLs, so the original stays on ${slot.host}; delete it with \`tepui volumes remove\``;
+  return over(move, 'done', move.message === '' ? warning : `${move.message}; ${warning}`);
 }
 
 function advance(rollout: Rollout, move: Move, target: Slot): Move {

@@ -154,7 +154,8 @@ export interface Slot {
 export interface Release extends Pick<Slot, 'reservation' | 'role' | 'agentId'> {
   /**
    * The volumes stay, as the target of a move that was given up: after a restore they may be the only copy. `abandoned`:
-   * until their agent says that they are empty. `kept`: it has found files.
+   * until their agent says that they are empty. `kept`: it has found files, or they are the source of a move that could not
+   * verify extended attributes.
    */
   readonly hold?: 'abandoned' | 'kept' | undefined;
 }

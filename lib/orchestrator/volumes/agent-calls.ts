@@ -5,6 +5,8 @@ import { agentReply, volumeAnswer, volumeCall, type Given, type api } from '../.
 import type { ApiParts } from '../api/commit.js';
 import { PROTOCOL_OF_COPIES } from '../services/move-records.js';
 
+const PROTOCOL_OF_XATTRS = 3;
+
 export interface VolumeParts extends ApiParts {
   readonly relay: AgentService['relay'];
 }
@@ -16,6 +18,11 @@ export function checkCopies(agent: AgentView): void {
       'UNSUPPORTED',
       `upgrade agent ${agentName(agent)} and all masters to copy its volumes`,
     );
+}
+
+/** Whether the agent's copies have extended attributes and ACLs. */
+export function copiesXattrs(agent: AgentView): boolean {
+  return agent.protocol >= PROTOCOL_OF_XATTRS;
 }
 
 export async function callVolumes(

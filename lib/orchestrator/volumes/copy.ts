@@ -7,7 +7,7 @@ import type { Given, api } from '../../wire/index.js';
 import { NAMESPACE, encodeRecord } from '../engine/records.js';
 import { moveKey, type Move } from '../services/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
-import { callVolumes, type VolumeParts } from './agent-calls.js';
+import { callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { limitMbOf, volumesOn, type KnownVolume } from './inventory.js';
 
 const LIMITS = { patienceMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;
@@ -28,6 +28,8 @@ export class MoveCopy {
   private readonly move: Move;
   private readonly term: number;
   private readonly warnings: Set<string> = new Set();
+  /** The names of the agents that were too old for extended attributes at some call. */
+  private readonly oldAgents: Set<string> = new Set();
   private bytes = 0;
   private reportedMs = -Infinity;
 
@@ -48,11 +50,19 @@ export class MoveCopy {
           await this.call(this.volumeAt(target!, path), { verb: 'ADOPT', directory });
       }
     } catch (error) {
-      const { message } = asTepuiError(error);
+      const { code, message } = asTepuiError(error);
       // An adoption is tried again, since some of its volumes may be in their new place.
-      return this.record(adoption === true ? { message } : { abort: message });
+      if (adoption === true) return this.record({ message });
+      const names = [...this.oldAgents].join(' and ');
+      const advice = `; if the volume has extended attributes or ACLs, upgrade ${names} first`;
+      return this.record({ abort: code === 'COPY_FAILED' && names !== '' ? message + advice : message });
     }
-    await this.record({ state: 'copied', message: [...this.warnings].join('; '), copiedBytes: this.bytes });
+    await this.record({
+      state: 'copied',
+      message: [...this.warnings].join('; '),
+      copiedBytes: this.bytes,
+      xattrsVerified: this.oldAgents.size === 0,
+    });
   }
 
   private async copy(source: KnownVolume, target: KnownVolume): Promise<void> {
@@ -150,6 +160,8 @@ export class MoveCopy {
   }
 
   private send({ agent, name }: KnownVolume, call: Given<api.VolumeCall>): Promise<api.VolumeAnswer> {
+    const present = this.parts.replica.machine.agents.get(agent.agentId) ?? agent;
+    if (!copiesXattrs(present)) this.oldAgents.add(agentName(agent));
     return callVolumes(this.parts, agent, {
       ...call,
       volume: name,

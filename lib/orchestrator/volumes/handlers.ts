@@ -5,7 +5,7 @@ import { currentState } from '../../replica/index.js';
 import { agentName, type Machine } from '../../state/index.js';
 import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '../../wire/index.js';
 import { borrowersIn } from '../sharing/users.js';
-import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
+import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { checkMayExport, partsInMoves } from './in-move.js';
 import { limitMbOf, tenantsIn, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
@@ -33,7 +33,8 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       if (verb === 'START_IMPORT' && (isShared || isAllocated(parts.replica.machine, volume)))
         throw new TepuiError('VOLUME_IN_USE', `a task uses volume ${volume.name.id}`);
       const sizeMb = limitMbOf(tenantsIn(world).get(volume.reservation)?.slot, volume);
-      return send(volume, request, { verb, replace: request.replace, size_mb: sizeMb });
+      const privileged = verb === 'START_IMPORT' && mayImportPrivileges(access, volume);
+      return send(volume, request, { verb, replace: request.replace, size_mb: sizeMb, privileged });
     };
   const part =
     (verb: api.VolumeCallVerb, ...actions: [CopyAction, ...CopyAction[]]) =>
@@ -43,7 +44,11 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       const target = volumeTarget(volume);
       if (!actions.some((one) => access.allows(one, target))) access.check(action, target);
       const { offset, data, last } = request;
-      return send(volume, request, { verb, offset, data, last });
+      const privileged = verb === 'WRITE' && mayImportPrivileges(access, volume);
+      const reply = await send(volume, request, { verb, offset, data, last, privileged });
+      if (!reply.done || copiesXattrs(volume.agent)) return reply;
+      const warning = `left out any extended attributes and ACLs; upgrade agent ${agentName(volume.agent)} to keep them`;
+      return { ...reply, warnings: [...reply.warnings, warning] };
     };
   return {
     listVolumes: (request, { access }) => listVolumes(parts, access, request),
@@ -56,6 +61,11 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
     listOrphans: (request, { access }) => listOrphans(parts, access, request),
     ...moveHandlers(parts),
   };
+}
+
+/** Such a caller could make the same files with a task. */
+function mayImportPrivileges(access: Access, { role }: KnownVolume): boolean {
+  return access.allows('task.launch', { role, user: 'root', privileged: true });
 }
 
 function findVolume(
