@@ -70,6 +70,7 @@ const SCRIPTS = {
   sim: {
     default: [built('test/sim/main')],
     services: [built('test/sim/services/main')],
+    autoscaling: [built('test/sim/autoscaling/main')],
     speed: [built('test/sim/speed')],
     mutants: [built('test/sim/mutate')],
   },

@@ -88,6 +88,15 @@ describe('a change of a stored service', () => {
     assert.deepEqual([...counts], [5]);
   });
 
+  it('overrules autoscaling if it has a condition and changes only the number', async () => {
+    const autoscale = { max: 5, cpu: 0.5 };
+    apply({ spec: web({ autoscale, instances: 4 }) });
+    await cluster.healthy(name);
+    apply({ spec: web({ autoscale, instances: 1 }), expectedVersion: 2 });
+    await cluster.run(1_000);
+    assert.equal(cluster.service(name).desired, 1);
+  });
+
   it("through Marathon's API is bound to the change that was listed", async () => {
     const { spec } = stored();
     const listed = { ...cluster.service(name), spec, spec_json: encodeSpec(spec) };

@@ -128,6 +128,7 @@ const NIGHTLY_ONLY = [
   'protection/tree',
   'raft/lease-schedule',
   'replica/membership-changes',
+  'sim/autoscaling/autoscaling',
   'sim/node/overload',
   'sim/node/run',
   'storage/blobs',

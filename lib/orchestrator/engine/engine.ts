@@ -68,7 +68,7 @@ export class Engine {
     this.granter = new Granter(ports, this.world.stopwatch);
     this.pauses = new Pauses(ports.timers, (owner) => this.agenda.add(owner));
     this.deliveries = new Deliveries(ports, this.world.deliveries, (owner) => this.agenda.add(owner));
-    this.sampler = new UsageSampler(ports, (usages, owners) => {
+    this.sampler = new UsageSampler(ports, this.world.stopwatch, (usages, owners) => {
       this.world.usages = usages;
       for (const owner of owners) this.agenda.add(owner);
     });

@@ -1,6 +1,7 @@
 import type { TimerHandle } from '../../base/index.js';
 import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
+import type { Stopwatch } from './stopwatch.js';
 import type { Usage } from './world.js';
 
 const INTERVAL_MS = 5_000;
@@ -15,13 +16,16 @@ interface Sample {
 /** Samples the containers of the agents that some owner measures. It does nothing while there is none. */
 export class UsageSampler {
   private readonly ports: EnginePorts;
+  private readonly stopwatch: Stopwatch;
   private readonly onSample: (usages: ReadonlyMap<string, Usage>, owners: readonly Owner[]) => void;
   private readonly agents: Map<Owner, readonly string[]> = new Map();
   private samples: Map<string, Sample> = new Map();
+  private askedMs = 0;
   private timer: TimerHandle | null = null;
 
-  constructor(ports: EnginePorts, onSample: UsageSampler['onSample']) {
+  constructor(ports: EnginePorts, stopwatch: Stopwatch, onSample: UsageSampler['onSample']) {
     this.ports = ports;
+    this.stopwatch = stopwatch;
     this.onSample = onSample;
   }
 
@@ -36,6 +40,8 @@ export class UsageSampler {
   }
 
   private async round(): Promise<void> {
+    const sinceMs = this.askedMs;
+    this.askedMs = this.stopwatch.read(this.ports.clock);
     const samples = new Map<string, Sample>();
     const queue = new Set([...this.agents.values()].flat()).values();
     const work = async (): Promise<void> => {
@@ -47,6 +53,7 @@ export class UsageSampler {
       const before = this.samples.get(id);
       if (before === undefined || !(seconds > before.seconds)) continue;
       usages.set(id, {
+        sinceMs,
         cpus: Math.max(0, cpuSeconds - before.cpuSeconds) / (seconds - before.seconds),
         memMb,
       });

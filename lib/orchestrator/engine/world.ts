@@ -78,6 +78,8 @@ export function takesTasks(agent: AgentFacts | null): boolean {
 
 /** What a command task or a pod used between the last two samples. */
 export interface Usage {
+  /** When the leader asked for the first of the two. */
+  readonly sinceMs: number;
   readonly cpus: number;
   readonly memMb: number;
 }

@@ -3,8 +3,9 @@ import type { ServiceSpec } from '../../spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey } from '../engine/records.js';
 import { takesTasks, type AgentFacts } from '../engine/world.js';
+import { countToResume } from './autoscale.js';
 import { isActive, type Member, type Pass } from './pass.js';
-import type { Deployment, Status } from './records.js';
+import type { Deployment, DesiredService, Scaling, Status } from './records.js';
 
 function isPresent(member: Member): boolean {
   return isActive(member) && member.phase !== 'unreachable';
@@ -12,12 +13,21 @@ function isPresent(member: Member): boolean {
 
 type Places = Required<Pick<Deployment, 'placed' | 'vacant' | 'lost'>>;
 
-export function placesAtStart(pass: Pass, spec: ServiceSpec, before: Status | null): Places {
+export function placesAtStart(pass: Pass, desired: DesiredService, before: Status | null): Places {
   const { state, placed = 0, vacant = 0, lost = [] } = before?.deployment ?? {};
   if (before === null || state !== 'complete') return { placed, vacant, lost };
-  const had = typeof spec.instances === 'number' ? Math.min(before.count, spec.instances) : 0;
+  const had = Math.min(before.count, countToResume(desired, before));
   const missing = had - pass.members.filter(isPresent).length - pass.records.retries().length;
   return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
+}
+
+/** A version is not to blame if the instances that autoscaling adds during its deployment fit on no agent. */
+export function withAutoscaledPlaces({ deployment, autoscale }: Status, next: Scaling | null): Deployment {
+  if (next === null || autoscale?.from !== next.from || deployment.state === 'complete') return deployment;
+  const added = next.count - autoscale.count;
+  if (added === 0) return deployment;
+  const { placed = 0, vacant = 0 } = deployment;
+  return { ...deployment, placed: placed + Math.max(0, added), vacant: Math.max(0, vacant + added) };
 }
 
 /** With the instances that have been placed since, and those whose agents have become unreachable or are being drained. */

@@ -1,62 +1,78 @@
-import { quantityOf } from '../../resources/index.js';
-import { demandOf } from '../launch/index.js';
+// When, and how fast, the number of instances follows the load.
 import type { ServiceSpec } from '../../spec/index.js';
-import { isActive, type Pass } from './pass.js';
-import type { Scaling } from './records.js';
+import { measureLoad, neededInstances } from './load.js';
+import type { Pass } from './pass.js';
+import type { DesiredService, LowNeed, Scaling, Status } from './records.js';
 
-/** Use within this share of the target changes nothing. */
-const TOLERANCE = 0.1;
+/** As in Kubernetes, one change doubles the number or adds four, whichever is more. */
+const GROWTH = { factor: 2, instances: 4 } as const;
+/** A further fall is noted once there is space for it, which only delays scaling down. */
+const LOW_NEEDS_KEPT = 64;
 
-/** Scales up at once, and down to the most that were needed during the cooldown. Null without autoscaling. */
-export function autoscale(
-  pass: Pass,
-  spec: ServiceSpec,
-  before: Scaling | null,
-  paused: boolean,
-): Scaling | null {
+/** Scales up at once, and down to the most that were needed during the last cooldown. Null without autoscaling. */
+export function autoscale(pass: Pass, desired: DesiredService, status: Status): Scaling | null {
+  const { spec } = desired;
   const { autoscale: policy, instances: from } = spec;
   if (policy === undefined || typeof from !== 'number' || from === 0) return null;
   const { world, nowMs } = pass;
-  const clamp = (count: number): number => Math.min(policy.max, Math.max(policy.min, count));
-  const scaledTo = (count: number): Scaling => ({ from, count: clamp(count), changedMs: nowMs, low: null });
-  if (before?.from !== from) return scaledTo(from);
-  if (clamp(before.count) !== before.count) return scaledTo(before.count);
-  const needed =
-    paused || world.ageMs(before.changedMs, nowMs) < policy.interval * 1000
-      ? null
-      : neededBy(pass, spec, before.count);
-  if (needed === null) return before;
-  const count = clamp(needed);
-  if (count > before.count) return scaledTo(count);
-  if (count === before.count) return { ...before, low: null };
-  const low = { sinceMs: before.low?.sinceMs ?? nowMs, count: Math.max(count, before.low?.count ?? 0) };
-  return world.ageMs(low.sinceMs, nowMs) >= policy.cooldown * 1000 ? scaledTo(low.count) : { ...before, low };
+  const before = status.autoscale;
+  const count = countToResume(desired, pass.records.status());
+  if (before?.from !== from || before.count !== count) return { from, count, changedMs: nowMs, low: null };
+
+  // A new ordinal that finds no agent would hold up the update.
+  const isPaused = spec.stateful && pass.members.some(({ instance }) => instance.hash !== desired.hash);
+  const load = isPaused ? null : measureLoad(pass, spec, status.idle);
+  if (load === null) return { ...before, low: null };
+  const unchangedMs = world.ageMs(before.changedMs, nowMs);
+  // The load was shared by another number of instances then.
+  if (load.ageMs > unchangedMs) return before;
+
+  const needed = withinLimits(policy, neededInstances(load, spec, count));
+  const mayChange = unchangedMs >= policy.interval * 1000;
+  if (needed > count && mayChange) {
+    const most = Math.max(count * GROWTH.factor, count + GROWTH.instances);
+    return { from, count: Math.min(needed, most), changedMs: nowMs, low: null };
+  }
+  const needs = needed < count ? withNeed(before.low, needed, nowMs) : [];
+  const due = needs.findLast(({ sinceMs }) => world.ageMs(sinceMs, nowMs) >= policy.cooldown * 1000);
+  if (due === undefined || !mayChange) return { ...before, low: toLow(needs) };
+  return {
+    from,
+    count: due.count,
+    changedMs: nowMs,
+    low: toLow(needs.filter((one) => one.count < due.count)),
+  };
 }
 
-/** How many instances would bring the average use to its target; null without measurements. */
-function neededBy(pass: Pass, spec: ServiceSpec, count: number): number | null {
-  const ready = pass.members.filter((one) => isActive(one) && one.passing);
-  const usages = ready.flatMap(({ instance }) => {
-    const parts = [...new Set([instance.id, ...instance.taskIds])].flatMap(
-      (id) => pass.world.usage(id) ?? [],
-    );
-    return parts.length === 0 ? [] : [parts];
-  });
-  if (usages.length === 0) return null;
-  const demand = demandOf(spec);
-  const needs = (
-    [
-      ['cpus', 'cpus', spec.autoscale?.cpu],
-      ['memMb', 'mem', spec.autoscale?.mem],
-    ] as const
-  ).flatMap(([field, name, target]) => {
-    if (target === undefined) return [];
-    const full =
-      usages.flat().reduce((sum, one) => sum + one[field], 0) / ((target * quantityOf(demand, name)) / 1000);
-    // Instances without a measurement count as idle when scaling up, and as on target when scaling down.
-    if (full > count * (1 + TOLERANCE)) return Math.ceil(full);
-    const cautious = full + Math.max(0, count - usages.length);
-    return cautious < count * (1 - TOLERANCE) ? Math.ceil(cautious) : count;
-  });
-  return Math.max(...needs);
+/** The number of instances that a spec has after the stored status, before any load is measured. 0 for `per-agent`. */
+export function countToResume({ spec, version, scaledFrom }: DesiredService, stored: Status | null): number {
+  const { autoscale: policy, instances } = spec;
+  if (instances === 'per-agent') return 0;
+  if (policy === undefined || instances === 0) return instances;
+  // A spec that leaves `instances` out has 1, which is no order to scale down. An apply with a condition that
+  // changes only the number is such an order: Marathon's API scales that way.
+  const isExplicit = instances > policy.min || scaledFrom?.length === 0;
+  const setsCount = instances !== stored?.autoscale?.from && isExplicit;
+  if (stored === null || setsCount) return withinLimits(policy, instances);
+  if (stored.autoscale !== null) return withinLimits(policy, stored.autoscale.count);
+  // Either `services scale` has overruled autoscaling, or a new version turns it on.
+  return withinLimits(policy, stored.deployment.version === version ? instances : stored.count);
+}
+
+function withinLimits({ min, max }: NonNullable<ServiceSpec['autoscale']>, count: number): number {
+  return Math.min(max, Math.max(min, count));
+}
+
+/** A rolling maximum, largest and oldest first. It changes only when the need does, so a steady load commits nothing. */
+function withNeed(low: Scaling['low'], needed: number, nowMs: number): LowNeed[] {
+  const needs = low === null ? [] : [{ sinceMs: low.sinceMs, count: low.count }, ...(low.lower ?? [])];
+  const sinceMs = needs.find(({ count }) => count <= needed)?.sinceMs ?? nowMs;
+  return [...needs.filter(({ count }) => count > needed), { sinceMs, count: needed }].slice(
+    0,
+    LOW_NEEDS_KEPT,
+  );
+}
+
+function toLow([first, ...lower]: readonly LowNeed[]): Scaling['low'] {
+  return first === undefined ? null : { ...first, ...(lower.length > 0 && { lower }) };
 }

@@ -5,6 +5,7 @@ import type { World } from '../engine/world.js';
 import { mayStillWrite, stopDisplaced } from '../sharing/instances.js';
 import { stepSharedVolume } from '../sharing/keeper.js';
 import { volumeOwners } from '../sharing/lookup.js';
+import { withAutoscaledPlaces } from './absent.js';
 import { autoscale } from './autoscale.js';
 import { withFailures } from './blame.js';
 import { concernsDependants } from './dependencies.js';
@@ -111,15 +112,16 @@ function setNotes(pass: Pass, notes: readonly string[]): void {
     pass.write({ key: pass.records.statusKey, value: { ...status, notes } });
 }
 
-function counted(pass: Pass, { spec, stopped }: DesiredService, status: Status): Status {
+function counted(pass: Pass, desired: DesiredService, status: Status): Status {
+  const { spec, stopped } = desired;
   // Autoscaling goes on from its last number at the start.
   if (stopped !== undefined)
     return { ...status, autoscale: status.autoscale && { ...status.autoscale, low: null }, count: 0 };
-  const replacing = pass.members.some(({ instance }) => instance.hash !== status.deployment.hash);
-  const scaling = autoscale(pass, spec, status.autoscale, replacing);
+  const scaling = autoscale(pass, desired, status);
+  const deployment = withAutoscaledPlaces(status, scaling);
   const count =
     spec.instances === 'per-agent' ? agentsFor(pass.world, spec, pass.members).length : spec.instances;
-  return { ...status, autoscale: scaling, count: scaling?.count ?? count };
+  return { ...status, deployment, autoscale: scaling, count: scaling?.count ?? count };
 }
 
 /** Stops the instances, gives back what they had reserved, and then deletes the records. Those of kept volumes stay. */

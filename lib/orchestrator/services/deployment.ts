@@ -26,7 +26,7 @@ type Stall = Pick<Deployment, 'progressMs' | 'stalledMs'>;
 
 /** The status with a deployment for the current version. */
 export function begin(pass: Pass, desired: DesiredService, before: Status | null): Status {
-  const { version, hash, spec } = desired;
+  const { version, hash } = desired;
   const { nowMs } = pass;
   if (before !== null && isOf(before.deployment, desired))
     return unblocked(pass, desired, { ...before, verdicts: verdictsOf(pass.records, before) });
@@ -44,7 +44,7 @@ export function begin(pass: Pass, desired: DesiredService, before: Status | null
     best: 0,
     progressMs: nowMs,
     failures: last?.version === version && last.finishedMs === 0 ? last.failures : 0,
-    ...placesAtStart(pass, spec, before),
+    ...placesAtStart(pass, desired, before),
   };
   // Scaling does not give a version that failed another chance.
   const deployment = last?.version === version && last.state === 'failed' ? { ...last, instances } : fresh;

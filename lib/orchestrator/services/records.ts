@@ -292,12 +292,18 @@ export interface Watch {
 }
 
 export interface Scaling {
-  /** The spec's number when autoscaling began. Another number starts it anew. */
+  /** The spec's number when autoscaling began. See `countToResume` for what another number does. */
   readonly from: number;
   readonly count: number;
   readonly changedMs: number;
-  /** Since when fewer instances would do, and the most that were needed in that time. */
-  readonly low: { readonly sinceMs: number; readonly count: number } | null;
+  /** Present while fewer instances would do. `lower` has the later, smaller needs; release 0.2.0 ignores and drops it. */
+  readonly low: (LowNeed & { readonly lower?: readonly LowNeed[] }) | null;
+}
+
+/** At most `count` instances have been needed since then. */
+export interface LowNeed {
+  readonly sinceMs: number;
+  readonly count: number;
 }
 
 /** The name as a part of task ids and labels. No service has an underscore in its own name. */

@@ -4,6 +4,7 @@ import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey, splitOwner, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
+import { countToResume } from './autoscale.js';
 import { conditionOf } from './condition.js';
 import { agentName, serviceProblems } from './problems.js';
 import {
@@ -109,19 +110,11 @@ export function serviceView(
   };
 }
 
-function stopView(
-  { spec, stopped, deleted }: DesiredService,
-  status: Status | null,
-): api.ServiceStop | undefined {
+function stopView(desired: DesiredService, status: Status | null): api.ServiceStop | undefined {
+  const { spec, stopped, deleted } = desired;
   if (stopped === undefined || deleted === true) return undefined;
-  const { instances, autoscale } = spec;
-  if (instances === 'per-agent') return { since_ms: stopped.sinceMs };
-  const last = status?.autoscale?.from === instances ? status.autoscale.count : instances;
-  const isScaled = autoscale !== undefined && instances > 0;
-  return {
-    since_ms: stopped.sinceMs,
-    instances: isScaled ? Math.min(autoscale.max, Math.max(autoscale.min, last)) : instances,
-  };
+  if (spec.instances === 'per-agent') return { since_ms: stopped.sinceMs };
+  return { since_ms: stopped.sinceMs, instances: countToResume(desired, status) };
 }
 
 /** Whatever holds up the version of a stopped service, clients have only the end of its instances to wait for. */

@@ -53,7 +53,7 @@ export class ModelCluster {
   onWarning?: (fields: object, message: string) => void;
   /** While it is set, the allocator refuses every request with this reason. */
   refusal: string | null = null;
-  usage: Usage = { cpus: 0, memMb: 0 };
+  usage: Omit<Usage, 'sinceMs'> = { cpus: 0, memMb: 0 };
   leader: ModelLeader;
   historyStart = 0;
   private revision = 0;

@@ -52,6 +52,8 @@ export class Agent extends HostState {
   private report: { report?: Uint8Array } = {};
   private boots = 1;
   private uuids = 0;
+  /** Lets another simulator answer further calls. */
+  answer?: (call: RelayedCall) => Uint8Array | undefined;
 
   constructor(cluster: Parts, plan: AgentPlan, number: number) {
     super(plan, `10.0.0.${number}`);
@@ -201,8 +203,11 @@ export class Agent extends HostState {
         return this.confirmed(this.tasks.get(message.taskId), message.sequence);
       case 'deleteVolume':
         return this.link?.send({ ...message, kind: 'volumeDeleted' });
-      case 'relayedCall':
-        return this.serve(message);
+      case 'relayedCall': {
+        const body = this.answer?.(message);
+        if (body === undefined) return this.serve(message);
+        return this.link?.send({ ...message, kind: 'relayedReply', body, refused: null });
+      }
       default:
     }
   }
