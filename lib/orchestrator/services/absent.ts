@@ -31,7 +31,8 @@ export function withAutoscaledPlaces({ deployment, autoscale }: Status, next: Sc
 }
 
 /** With the instances that have been placed since, and those whose agents have become unreachable or are being drained. */
-export function placesNow(pass: Pass, { hash, placed = 0, vacant = 0, lost = [] }: Deployment): Places {
+export function placesNow(pass: Pass, deployment: Deployment): Places {
+  const { hash, placed = 0, lost = [] } = deployment;
   const { world, members, found } = pass;
   const earlier = lost.filter(([agentId]) => isAway(world.agent(agentId)));
   const latest = placesOf(
@@ -49,9 +50,19 @@ export function placesNow(pass: Pass, { hash, placed = 0, vacant = 0, lost = [] 
   );
   return {
     placed: Math.max(placed, staying.length),
-    vacant,
+    vacant: stillVacant(pass, deployment),
     lost: sum(latest) > sum(earlier) ? latest : earlier,
   };
+}
+
+/** A place that was vacant at the start is no longer lost once an instance of any version has become ready in it. */
+function stillVacant({ members }: Pass, { instances, placed = 0, vacant = 0 }: Deployment): number {
+  if (vacant === 0) return 0;
+  const ready = members.filter(
+    (one) => isPresent(one) && one.instance.readyMs !== undefined && one.instance.evictedMs === undefined,
+  );
+  const places = typeof instances === 'number' ? Math.min(placed, instances) : placed;
+  return Math.min(vacant, Math.max(0, places - sum(placesOf(ready))));
 }
 
 /** Not one that is only disconnected: it may be restarting, or moving to another master. */

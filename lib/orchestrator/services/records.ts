@@ -178,7 +178,7 @@ export interface Deployment {
   readonly failures: number;
   /** It failed because a dependency did. It starts no instance, and its version is not to blame. */
   readonly unmet?: true | undefined;
-  /** The most instances that the service has had a place for, and how many of those places it had lost at the start. */
+  /** The most instances that the service has had a place for, and how many of those places it has lacked since the start. */
   readonly placed?: number;
   readonly vacant?: number;
   /** The places on agents that are still away. Their instances may be forgotten. */

@@ -219,4 +219,28 @@ describe('what the simulator of services and jobs found', () => {
     },
     (cluster) => assert.equal(cluster.tasksOf('web').length, 2),
   );
+
+  pin(
+    'an update that began while an agent was lost keeps minHealthy once that agent is back',
+    {
+      agents: agents(2),
+      steps: [
+        [1, 'apply', { ...web, instances: 2, cpus: 3 }],
+        [10, 'power-off', 'a1'],
+        [
+          40,
+          'apply',
+          {
+            ...web,
+            instances: 2,
+            cpus: 3,
+            command: 'serve v2',
+            update: { deadline: 30, autoRollback: false },
+          },
+        ],
+        [44, 'bring-back', 'a1'],
+      ],
+    },
+    (cluster) => assert.deepEqual(new Set(serving(cluster, 'web')), new Set(['serve v1', 'serve v2'])),
+  );
 });
