@@ -17,7 +17,7 @@ export function perform(cluster: Cluster, action: Action): void {
 
 function act(cluster: Cluster, action: Action): Promise<unknown> | void {
   const { operator, masters, neighbour } = cluster;
-  const { services, jobs } = operator;
+  const { services, jobs, volumes } = operator;
   const running = (name: string, index: number): Task | undefined => {
     const all = cluster.tasksOf(name).filter(({ process }) => process?.signalledMs === Infinity);
     return all[index % all.length];
@@ -33,8 +33,25 @@ function act(cluster: Cluster, action: Action): Promise<unknown> | void {
     case 'promote':
     case 'restart':
       return operator.change(action[0], action[1], services[action[0]](action[1]));
-    case 'remove':
-      return operator.change('remove', action[1], services.remove(action[1], { deleteVolumes: action[2] }));
+    case 'stop':
+    case 'start':
+      return operator.stopOrStart(action[0], action.slice(1));
+    case 'remove': {
+      const [, name, deleteVolumes] = action;
+      const call = services.remove(name, { deleteVolumes });
+      return operator.change('remove', name, deleteVolumes ? volumes.deleting(name, null, call) : call);
+    }
+    case 'move':
+      return volumes.move(action[1], action[2], action[3] && cluster.agent(action[3]).id!);
+    case 'cancel-move':
+      return volumes.client.cancelMove(action[1], action[2]);
+    case 'replace': {
+      const [, name, ordinal] = action;
+      const task = cluster.tasksOf(name).findLast((one) => one.ordinal === ordinal);
+      if (task === undefined) return;
+      operator.killed.add(task.id);
+      return volumes.deleting(name, ordinal, services.replace(name, String(ordinal)));
+    }
     case 'kill': {
       const task = running(action[1], action[2]);
       if (task === undefined) return;

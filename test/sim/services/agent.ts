@@ -1,16 +1,19 @@
-import { between, type ClusterId, type Random } from '../../../lib/base/index.js';
+import { TepuiError, between, type ClusterId, type Random } from '../../../lib/base/index.js';
 import {
   AGENT_PROTOCOL,
   agentReply,
   agentRequest,
   hostReport,
   rewriteCall,
+  volumeAnswer,
+  volumeCall,
   type AgentMessage,
   type api,
   type MasterMessage,
   type mesos,
   type RelayedCall,
 } from '../../../lib/wire/index.js';
+import { Disk } from './disk.js';
 import type { Events } from './events.js';
 import { HostState } from './host-state.js';
 import type { Masters } from './masters.js';
@@ -18,9 +21,12 @@ import type { Releases } from './releases.js';
 import type { AgentPlan } from './scenario.js';
 import { Task, type TaskPorts } from './task.js';
 import type { Time } from './time.js';
+import { Transfers } from './transfers.js';
 
 const HEARTBEAT_MS = 3_000;
 const RECONNECT_MS = 500;
+/** The longest time that a call about a volume takes. */
+const DISK_MS = 300;
 
 interface Parts {
   readonly time: Time;
@@ -33,6 +39,8 @@ interface Parts {
   add(task: Task): void;
 }
 
+type RelayedReply = Extract<AgentMessage, { kind: 'relayedReply' }>;
+
 interface Link {
   send(message: AgentMessage): void;
   close(): void;
@@ -42,6 +50,8 @@ interface Link {
 export class Agent extends HostState {
   /** A task is dropped when its end is committed. */
   readonly tasks = new Map<string, Task>();
+  readonly disk: Disk;
+  private readonly transfers: Transfers;
   private readonly cluster: Parts;
   private readonly random: Random;
   private readonly number: number;
@@ -60,6 +70,8 @@ export class Agent extends HostState {
     this.cluster = cluster;
     this.number = number;
     this.random = cluster.time.random();
+    this.disk = new Disk(this.tasks, cluster.events);
+    this.transfers = new Transfers(this.disk);
   }
 
   start(): void {
@@ -81,6 +93,7 @@ export class Agent extends HostState {
   powerOff(): void {
     this.cutOff();
     this.boots++;
+    this.transfers.loseAll();
     for (const task of this.tasks.values()) task.loseWithHost();
   }
 
@@ -202,6 +215,9 @@ export class Agent extends HostState {
       case 'updateCommitted':
         return this.confirmed(this.tasks.get(message.taskId), message.sequence);
       case 'deleteVolume':
+        if (this.disk.isUsed(message)) return;
+        this.cluster.time.note(this.name, () => `deletes the volume ${message.id}`);
+        this.disk.replace(message, '');
         return this.link?.send({ ...message, kind: 'volumeDeleted' });
       case 'relayedCall': {
         const body = this.answer?.(message);
@@ -212,9 +228,10 @@ export class Agent extends HostState {
     }
   }
 
-  /** Only the release of a held task is answered. */
+  /** Only calls about volumes, and the release of a held task, are answered. */
   private serve(call: RelayedCall): void {
     const request = agentRequest.decode(call.body);
+    if (request.volume) return this.serveVolume(call, volumeCall.decode(request.volume));
     const rewrite = request.rewrite && rewriteCall.decode(request.rewrite);
     if (!rewrite?.release) return;
     const isReleased = this.tasks.get(rewrite.task_id)?.letStart() === true;
@@ -228,6 +245,30 @@ export class Agent extends HostState {
     });
   }
 
+  private serveVolume(call: RelayedCall, request: api.VolumeCall): void {
+    const { link } = this;
+    const { time } = this.cluster;
+    const reply = (body: Uint8Array, refused: RelayedReply['refused']): void => {
+      time.note(this.name, () => `${request.verb} ${request.volume?.id} ${refused?.message ?? ''}`);
+      time.after(between(this.random, 1, DISK_MS), () => {
+        if (this.link === link) link?.send({ ...call, kind: 'relayedReply', body, refused });
+      });
+    };
+    try {
+      const data = volumeAnswer.encode(this.transfers.serve(request) as api.VolumeAnswer);
+      reply(
+        agentReply.encode({
+          busy: false,
+          output: { data, cursor: '', more: false, ended: true, skipped: false },
+        }),
+        null,
+      );
+    } catch (error) {
+      if (!(error instanceof TepuiError)) throw error;
+      reply(new Uint8Array(0), { code: error.code, message: error.message, outcomeUnknown: false });
+    }
+  }
+
   private taskPorts(): TaskPorts {
     const { time, events, missing, spoiled } = this.cluster;
     return {
@@ -236,9 +277,15 @@ export class Agent extends HostState {
       isSpoiled: ({ release, ordinal }) => spoiled.has(`${release?.spec.name}/${ordinal}`),
       uuid: () => new Uint8Array(new Uint32Array([0, 0, this.number, ++this.uuids]).buffer),
       sendUpdate: (task) => this.sendUpdate(task),
-      started: (process) => events.emit('started', process),
+      started: (process) => {
+        events.emit('started', process);
+        this.disk.append(process.task, 'starts');
+      },
       killed: (task) => events.emit('killed', task),
-      exited: (process) => events.emit('exited', process),
+      exited: (process) => {
+        this.disk.append(process.task, 'exits');
+        events.emit('exited', process);
+      },
     };
   }
 

@@ -44,9 +44,26 @@ export class Capacity implements Observer {
 
   /** The agents that were fit, and had room for one more task of the spec, at every moment since then. */
   takers(spec: Spec, sinceMs: number): HostState[] {
-    return this.cluster.agents.filter(
-      (agent) => agent.troubledMs < sinceMs && matches(agent, spec) && this.hadRoom(agent, spec, sinceMs),
+    return this.eligible(spec).filter(
+      (agent) => agent.troubledMs < sinceMs && this.hadRoom(agent, spec, sinceMs),
     );
+  }
+
+  /** The agents that the spec's constraints and shared volumes allow. None while such a volume has two copies. */
+  eligible(spec: Spec): HostState[] {
+    const homes = spec.sharedVolumes.map(({ from }) => this.homesOf(from, 0));
+    return this.cluster.agents.filter(
+      (agent) => matches(agent, spec) && homes.every((all) => all.length === 1 && all[0] === agent),
+    );
+  }
+
+  /** The agents that have set space aside for a volume of the ordinal. */
+  homesOf(name: string, ordinal: number): HostState[] {
+    const { agents, masters } = this.cluster;
+    return agents.filter((agent) => {
+      const volumes = (agent.id && masters.log.machine.agents.get(agent.id)?.volumes) ?? [];
+      return volumes.some(({ id, destroyed }) => !destroyed && id.startsWith(`${name}-${ordinal}.`));
+    });
   }
 
   /** Those of `takers` that the spec's constraints allow beside these tasks. */

@@ -1,5 +1,6 @@
 import { Balancer } from './balancer.js';
 import { Capacity } from './capacity.js';
+import { Cases } from './cases.js';
 import { Fleet } from './fleet.js';
 import { Neighbour } from './neighbour.js';
 import { Operator } from './operator.js';
@@ -12,9 +13,11 @@ export class Cluster extends Fleet {
   readonly capacity = new Capacity(this);
   readonly neighbour = new Neighbour(this);
   readonly operator = new Operator(this);
+  readonly cases: Cases;
 
   constructor(scenario: Scenario, options: RunOptions) {
     super(scenario, options);
+    this.cases = options.cases ?? new Cases();
     this.events.observers.push(this.balancer, this.capacity, this.neighbour);
   }
 }

@@ -14,8 +14,8 @@ const CRASHING = [
 /** Only a check can tell these from a good one. */
 const UNREADY = [' start=never', ' start=never', ' flap=3', ' start=1 flap=7'];
 
-/** What a plot needs of a stateless service. */
-export type Shape = Pick<ServiceInput, 'instances' | 'constraints'>;
+/** What a plot needs of a service, which is stateless unless this has `volumes`. */
+export type Shape = Partial<ServiceInput>;
 
 /** One service of a scenario: its first spec, and what people do to it. */
 export class ServiceDraw {
@@ -37,7 +37,9 @@ export class ServiceDraw {
     this.migrates = earlier.length === 0 && chance(random, 0.15);
     const kind =
       shape !== undefined
-        ? 'stateless'
+        ? shape.volumes === undefined
+          ? 'stateless'
+          : 'stateful'
         : pick(random, ['stateless', 'stateless', 'stateless', 'stateful', 'stateful', 'per-agent']);
     const checks = pick(random, [
       {},
@@ -71,12 +73,16 @@ export class ServiceDraw {
       }),
       ...this.sometimes(0.3, { role: pick(random, ['shop', 'data']) }),
       ...this.sometimes(earlier.length > 0 ? 0.3 : 0, { dependsOn: earlier.slice(-1) }),
+      ...this.sometimes(earlier.length > 0 ? 0.4 : 0, {
+        lookups: { peer: earlier[0]! },
+        envTemplates: { PEER: '{{ lookups.peer.address }}' },
+      }),
       ...(this.migrates && { dependsOn: ['job:migrate'] }),
       ...this.sometimes(0.3, { drainDelay: pick(random, [0, 6]) }),
       ...this.sometimes(0.2, { maxUnavailable: 2 }),
       update: {
         deadline: pick(random, [30, 60]),
-        ...this.sometimes(kind === 'stateless' ? 0.4 : 0, {
+        ...this.sometimes(kind === 'stateless' && shape?.sharedVolumes === undefined ? 0.4 : 0, {
           strategy: pick(random, ['canary', 'blue-green'] as const),
           autoPromote: chance(random, 0.4),
         }),
@@ -100,6 +106,8 @@ export class ServiceDraw {
 
   change(): Action {
     const { random, name } = this;
+    if (this.spec.volumes !== undefined && chance(random, 0.1))
+      return ['replace', name, between(random, 0, 1)];
     const roll = between(random, 1, 20);
     if (roll <= 9) return ['apply', this.build(0.4)];
     if (roll <= 12) return ['scale', name, pick(random, [0, 0, 1, 2, 3, 5])];

@@ -2,7 +2,8 @@
 import { SeededRandom, between, chance, pick, type Random } from '../../../lib/base/index.js';
 import { drawGangs } from './draw-gangs.js';
 import { drawJobs, drawMigration } from './draw-jobs.js';
-import { ServiceDraw } from './draw-services.js';
+import { ServiceDraw, type Shape } from './draw-services.js';
+import { SHARED_VOLUMES, drawMoves, drawVolumeUser } from './draw-volumes.js';
 import type { Action, AgentPlan, Scenario, Step } from './scenario.js';
 
 /** An action, and perhaps the one that undoes it after some seconds. */
@@ -38,6 +39,11 @@ const FAULTS: readonly Fault[] = [
   ],
 ];
 
+/** Situations that chance alone would seldom bring about. Their number and 5 have no common factor, so seeds take them in turn. */
+const PLOTS = ['none', 'moved', 'shared', 'none', 'halved', 'none', 'full', 'none', 'host-lost'] as const;
+
+type Plot = (typeof PLOTS)[number];
+
 /** Every fifth seed is about gangs. */
 export function drawScenario(seed: number): Scenario {
   return seed % 5 === 4 ? drawGangScenario(seed) : drawServiceScenario(seed);
@@ -60,31 +66,46 @@ function drawGangScenario(seed: number): Scenario {
 
 function drawServiceScenario(seed: number): Scenario {
   const random = new SeededRandom(seed);
-  const agents = drawAgents(random);
+  const plot = PLOTS[seed % PLOTS.length]!;
+  const agents = drawAgents(random).map((agent) => ({
+    ...agent,
+    ...(plot === 'full' && { cpus: 4 }),
+    ...((plot === 'moved' || plot === 'shared') && { old: false }),
+  }));
   const calmAt = between(random, 50, 130);
   const second = (from: number): number => between(random, from * 10, calmAt * 10) / 10;
   const jobs = chance(random, 0.3) ? drawJobs(random, second) : null;
   const names = ['web', 'db', 'cache'].slice(0, pick(random, jobs === null ? [1, 1, 1, 2, 2, 3] : [1]));
-  const plot = pick(random, ['none', 'none', 'none', 'none', 'none', 'none', 'halved', 'host-lost'] as const);
-  const shape = {
-    none: undefined,
-    halved: { instances: 2 * Math.min(3, agents.length) },
-    'host-lost': { instances: agents.length, constraints: ['hostname UNIQUE'] },
-  }[plot];
-  const services = names.map(
-    (name, i) => new ServiceDraw(random, name, names.slice(0, i), agents, i === 0 ? shape : undefined),
-  );
-  const steps: Step[] = [[1, 'apply', ...services.map((one) => one.next()), ...(jobs?.specs ?? [])]];
+  const services = names.map((name, i) => {
+    const shape = i === 0 || (i === 1 && plot === 'shared') ? drawShape(random, plot, agents) : undefined;
+    return new ServiceDraw(random, name, names.slice(0, i), agents, shape);
+  });
+  const specs = services.map((one) => one.next());
+  const volumes = plot === 'shared' ? SHARED_VOLUMES : [];
+  const steps: Step[] = [[1, 'apply', ...volumes, ...specs, ...(jobs?.specs ?? [])]];
+  for (const spec of [...volumes.slice(0, 1), ...specs])
+    if (spec.volumes !== undefined && (plot !== 'none' || chance(random, 0.3)))
+      steps.push(...drawMoves(random, spec, agents, second));
+  if (chance(random, 0.3)) steps.push(...drawStop(random, names, second(2)));
   if (services.some(({ migrates }) => migrates)) steps.unshift([0.8, 'apply', drawMigration(random)]);
-  // Chance alone would seldom bring these about.
-  if (plot === 'halved') steps.push([25, 'scale', 'web', shape!.instances / 2]);
+  if (plot === 'halved')
+    steps.push([25, 'scale', 'web', Number(specs[0]!.instances) / 2], [40, 'crash', 'web', 0]);
   if (plot === 'host-lost')
     steps.push(
       [between(random, 10, 20), pick(random, ['cut-off', 'power-off'] as const), 'a1'],
       [between(random, 15, 40), 'apply', services[0]!.next()],
     );
-  const changes = Array.from({ length: between(random, 1, plot === 'none' ? 5 : 2) }, () =>
-    second(plot === 'none' ? 2 : 45),
+  if (plot === 'full') {
+    const lostAt = between(random, 10, 30);
+    steps.push(
+      [lostAt, pick(random, ['cut-off', 'power-off'] as const), 'a1'],
+      [between(random, 15, 40), 'apply', services[0]!.next()],
+      [lostAt + between(random, 5, 35), 'bring-back', 'a1'],
+    );
+  }
+  const isScripted = ['halved', 'host-lost', 'full'].includes(plot);
+  const changes = Array.from({ length: between(random, 1, isScripted ? 2 : 5) }, () =>
+    second(isScripted ? 45 : 2),
   );
   // A change often follows another at once, in the middle of its rollout.
   const hasty = changes.filter(() => chance(random, 0.3)).map((at) => at + pick(random, [0.02, 0.3, 1, 3]));
@@ -96,6 +117,31 @@ function drawServiceScenario(seed: number): Scenario {
   steps.push(...drawFaults(random, agents, names, changes, calmAt));
   const neglected = plot === 'host-lost' ? ['a1'] : chance(random, 0.3) ? [pick(random, agents).name] : [];
   return arrange(random, { seed, agents, steps: [...steps, ...(jobs?.steps ?? [])], calmAt, neglected });
+}
+
+function drawShape(random: Random, plot: Plot, agents: readonly AgentPlan[]): Shape | undefined {
+  switch (plot) {
+    case 'none':
+      return undefined;
+    case 'halved':
+      return { instances: 2 * Math.min(3, agents.length) };
+    case 'host-lost':
+      return { instances: agents.length, constraints: ['hostname UNIQUE'] };
+    case 'full':
+      return { instances: agents.length, constraints: [], cpus: 2.5 };
+    case 'moved':
+      return { volumes: ['data', 'wal'].slice(0, between(random, 1, 2)).map((path) => ({ path, size: 10 })) };
+    case 'shared':
+      return drawVolumeUser(random);
+  }
+}
+
+function drawStop(random: Random, names: readonly string[], at: number): Step[] {
+  const stopped = chance(random, 0.5) ? names : [pick(random, names)];
+  return [
+    [at, 'stop', ...stopped],
+    [at + pick(random, [0.1, 1, 5, 20]), 'start', ...stopped],
+  ];
 }
 
 /** Many come close to one of the `changes`. */

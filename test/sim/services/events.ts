@@ -1,5 +1,6 @@
 import type { Awaited, Progress } from '../../../lib/cli/services/progress.js';
 import type { StateEvent } from '../../../lib/state/index.js';
+import type { VolumeName, VolumeUse } from '../../../lib/wire/index.js';
 import type { Leader } from './leader.js';
 import type { Release } from './release.js';
 import type { Process, Task } from './task.js';
@@ -28,6 +29,10 @@ export interface Observer {
   /** An agent has got the masters' order to kill a task. */
   killed?(task: Task): void;
   exited?(process: Process): void;
+  /** A task has written to a volume, which now has this content. */
+  written?(task: Task, use: VolumeUse, content: string): void;
+  /** An agent has deleted or replaced this content of a volume. */
+  erased?(volume: VolumeName, content: string): void;
   /** The load balancer has other servers for a service. `gone` get no more requests. */
   rerouted?(service: string, gone: readonly Task[]): void;
   /** A command such as `tepui apply` has printed a line. */
@@ -36,6 +41,8 @@ export interface Observer {
   tick?(leader: Leader): void;
   /** What has yet to happen after the faults have stopped. At the end of the run that is a violation. */
   awaits?(leader: Leader): Open | undefined;
+  /** The run ends, since nothing is awaited any more. */
+  settled?(leader: Leader): void;
 }
 
 export interface Open {

@@ -6,6 +6,7 @@ import type {
   OrchestratorView,
   jobsHandlers,
   orchestratorHandlers,
+  volumesHandlers,
 } from '../../../lib/orchestrator/index.js';
 import type { Host } from '../node/host.js';
 import type { LoneReplica } from './replica.js';
@@ -17,7 +18,9 @@ export interface Leader {
   readonly master: Master;
   readonly agents: AgentService;
   readonly view: OrchestratorView;
-  readonly api: ReturnType<typeof orchestratorHandlers> & ReturnType<typeof jobsHandlers>;
+  readonly api: ReturnType<typeof orchestratorHandlers> &
+    ReturnType<typeof jobsHandlers> &
+    ReturnType<typeof volumesHandlers>;
   readonly directory: ServiceDirectory;
   readonly names: ClusterNames;
   /** Called when the process ends. */

@@ -1,4 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
+import { Cases } from './cases.js';
 import { drawScenario } from './draw.js';
 import { huntMutants } from './hunt.js';
 import { simulate } from './run.js';
@@ -32,8 +33,9 @@ async function trace(seed: number, { shrink: shrinks, rule: only }: Flags): Prom
 
 async function search({ seeds: [from, to], rule, bail }: Flags): Promise<boolean> {
   let [failed, tasks, simulatedMs] = [0, 0, 0];
+  const cases = new Cases();
   for (let seed = from; seed <= to; seed++) {
-    const cluster = await simulate(drawScenario(seed), { rule });
+    const cluster = await simulate(drawScenario(seed), { rule, cases });
     const { violation, nowMs } = cluster.time;
     tasks += cluster.tasks.size;
     simulatedMs += nowMs;
@@ -47,8 +49,10 @@ async function search({ seeds: [from, to], rule, bail }: Flags): Promise<boolean
   console.log(
     `${to - from + 1 - failed} of ${to - from + 1} seeds passed: ${tasks} tasks, ${hours} simulated hours, ${cpuSeconds} s of CPU`,
   );
+  const shortfalls = cases.shortfalls(to - from + 1);
+  console.log([cases.format(), ...shortfalls].join('\n'));
   if (failed > 0) console.log('To see why: npm run sim -- services --seed N --shrink');
-  return failed === 0;
+  return failed === 0 && shortfalls.length === 0;
 }
 
 const flags = new Command('npm run sim -- services')

@@ -8,8 +8,10 @@ import type { Spawned } from '../../../lib/orchestrator/host/thread.js';
 import {
   OrchestratorHost,
   OrchestratorView,
+  VolumeMover,
   jobsHandlers,
   orchestratorHandlers,
+  volumesHandlers,
 } from '../../../lib/orchestrator/index.js';
 
 import { runOrchestrator } from '../../../lib/orchestrator/worker/run.js';
@@ -114,9 +116,10 @@ export class Masters {
     });
     const directory = new ServiceDirectory(view);
     const names = new ClusterNames(replica, directory);
-    for (const part of [master, agents, view, orchestrator, names]) part.start();
-    const parts = { ...context, view };
-    const api = { ...orchestratorHandlers(parts), ...jobsHandlers(parts) };
+    const parts = { ...context, view, relay: agents.relay };
+    const mover = new VolumeMover(parts, context.logger);
+    for (const part of [master, agents, view, orchestrator, mover, names]) part.start();
+    const api = { ...orchestratorHandlers(parts), ...jobsHandlers(parts), ...volumesHandlers(parts) };
     return { host, replica, master, agents, view, api, directory, names, endings };
   }
 

@@ -14,6 +14,7 @@ import type { HostState } from './host-state.js';
 import type { Fleet } from './fleet.js';
 import type { Answer } from './events.js';
 import type { Leader } from './leader.js';
+import { VolumeRequests } from './volume-requests.js';
 
 const RETRY_MS = 200;
 const CALLER = { access: FULL_ACCESS } as Caller;
@@ -22,6 +23,7 @@ const CALLER = { access: FULL_ACCESS } as Caller;
 export class Operator {
   readonly services: Services;
   readonly jobs: Jobs;
+  readonly volumes: VolumeRequests;
   readonly answers: Answer[] = [];
   /** The ids of the instances that a person stopped. */
   readonly killed = new Set<string>();
@@ -34,6 +36,7 @@ export class Operator {
   constructor(cluster: Fleet) {
     this.cluster = cluster;
     this.services = new Services(this.invoke);
+    this.volumes = new VolumeRequests(cluster, this.invoke);
     this.jobs = new Jobs(
       { invoke: this.invoke },
       (ms) => cluster.time.sleep(ms),
@@ -46,7 +49,11 @@ export class Operator {
   /** A service gets a port behind the load balancer, unless it names its ports. */
   async apply(specs: readonly (ServiceInput | JobInput)[]): Promise<void> {
     const { changes } = await this.services.apply(
-      specs.map((spec) => (spec.kind === 'job' ? spec : { ports: [routedPort(spec.name, 'http')], ...spec })),
+      specs.map((spec) =>
+        spec.kind === 'job' || spec.shared === true
+          ? spec
+          : { ports: [routedPort(spec.name, 'http')], ...spec },
+      ),
     );
     await this.follow(
       'apply',
@@ -58,6 +65,14 @@ export class Operator {
   async change(command: string, name: string, change: Promise<{ readonly version: number }>): Promise<void> {
     const { version } = await change;
     await this.follow(command, [{ name, version: command === 'remove' ? null : version }]);
+  }
+
+  async stopOrStart(command: 'stop' | 'start', names: readonly string[]): Promise<void> {
+    const { services } = await this.services[command](names);
+    await this.follow(
+      command,
+      services.filter(({ changed }) => changed),
+    );
   }
 
   async drain(agent: HostState, seconds: number): Promise<void> {

@@ -8,6 +8,8 @@ export interface Release<S extends Spec = Spec> extends Desired<S> {
   readonly hash?: string;
   readonly cause?: Version['cause'];
   readonly promoted?: true;
+  /** The `spec` of a stopped service has 0 instances here. */
+  readonly stopped?: DesiredService['stopped'];
   readonly rollback?: DesiredService['rollback'];
   readonly program: Program;
   readonly fromMs: number;

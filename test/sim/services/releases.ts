@@ -35,8 +35,9 @@ export class Releases implements Observer {
     return this.of(name).filter(({ untilMs }) => untilMs >= fromMs);
   }
 
+  /** Without the shared volumes, which run nothing. */
   services(): Release<ServiceSpec>[] {
-    return this.current('service');
+    return this.current<ServiceSpec>('service').filter(({ spec }) => !spec.shared);
   }
 
   jobs(): Release<JobSpec>[] {
@@ -69,6 +70,7 @@ export class Releases implements Observer {
     const before = this.history.get(name)?.at(-1);
     const release: Release = {
       ...desired,
+      ...('stopped' in desired && { spec: { ...(desired.spec as ServiceSpec), instances: 0 } }),
       program: parseProgram(desired.spec.command),
       fromMs: time.nowMs,
       untilMs: Infinity,

@@ -26,6 +26,7 @@ export async function simulate(scenario: Scenario, options: RunOptions = {}): Pr
     await time.sleep(calmAt * 1000 + 1);
     stopFaults(cluster, neglected);
     await settle(cluster, neglected);
+    events.emit('settled', masters.leader!);
   });
   return cluster;
 }

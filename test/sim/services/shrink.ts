@@ -40,11 +40,11 @@ function smaller(scenario: Scenario): Scenario[] {
       : []
     ).map((name) => editSpecs((spec) => (spec.name === name ? [] : [spec]))),
     ...steps.map((_, i) => ({ ...scenario, steps: steps.toSpliced(steps.length - 1 - i, 1) })),
-    ...(agents.length > 1 && !steps.some((step) => step[2] === last)
+    ...(agents.length > 1 && !steps.some((step) => (step as readonly unknown[]).includes(last))
       ? [{ ...scenario, agents: agents.slice(0, -1) }]
       : []),
     ...[...new Set(keys)]
-      .filter((key) => !/ (?:name|kind|command|update|restart|timeLimit|lostAfter)$/.test(key))
+      .filter((key) => !/ (?:name|kind|command|update|restart|timeLimit|lostAfter|envTemplates)$/.test(key))
       .map((key) => editSpecs((spec) => [without(spec, key.replace(`${spec.name} `, ''))])),
     ...['neglected', 'commitMs', 'seed', 'calmAt']
       .filter((key) => key in scenario)

@@ -6,12 +6,15 @@ import { Host, MachineClock } from '../node/host.js';
 import { Loop } from '../node/loop.js';
 import { MS, Schedule } from '../schedule.js';
 import { Violation } from '../violation.js';
+import type { Cases } from './cases.js';
 
 export interface RunOptions {
   /** Takes the lines of the trace. */
   readonly print?: (line: string) => void;
   /** Other rules may be broken. */
   readonly rule?: string | undefined;
+  /** The checkers add their cases to it. */
+  readonly cases?: Cases;
 }
 
 /** As `Date.now`, it has no fractions. */

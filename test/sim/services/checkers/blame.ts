@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../../../lib/spec/index.js';
+import { prerequisitesOf, requiredJobs, type ServiceSpec } from '../../../../lib/spec/index.js';
 import { matches } from '../capacity.js';
 import type { Observer } from '../events.js';
 import type { Leader } from '../leader.js';
@@ -6,13 +6,14 @@ import { AGENT_TIMEOUT_MS } from '../masters.js';
 import type { Release } from '../release.js';
 import type { Cluster } from '../cluster.js';
 import { Violation } from '../../violation.js';
-import { failuresOf, isReplicated, shown } from './facts.js';
+import { answeredThroughout, failuresOf, isReplicated, peerOf, shown } from './facts.js';
 
 /** The deployment of a good program fails only for a reason. One broken or lost agent is none, and neither is a clock. */
 export class Blame implements Observer {
   private readonly cluster: Cluster;
   /** The versions whose failure has been judged, by `createdMs`, name and number. */
   private readonly judged = new Set<string>();
+  private readonly completed: Set<string> = new Set();
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
@@ -27,31 +28,90 @@ export class Blame implements Observer {
     for (const release of this.cluster.releases.services()) {
       const deployment = shown(leader, release.spec.name)?.deployment;
       if (deployment?.state === 'failed') this.judge(release, deployment.message);
+      if (deployment?.state === 'complete') this.countSuccess(release);
     }
   }
 
   private judge(release: Release<ServiceSpec>, reason: string): void {
-    const { spec, program, version, createdMs } = release;
-    const key = `${createdMs} ${spec.name} ${version}`;
-    if (this.judged.has(key)) return;
-    this.judged.add(key);
-    if (!program.isGood || spec.dependsOn.length > 0) return;
-    const { agents, capacity, releases, masters } = this.cluster;
-    const { fromMs } = releases
-      .of(spec.name)
-      .find((one) => one.version === version && one.createdMs === createdMs)!;
-    const eligible = agents.filter((one) => matches(one, spec));
-    const troubled = eligible.filter(
-      (one) => Math.max(one.cutMs, one.brokenMs, one.drainedMs) > fromMs - AGENT_TIMEOUT_MS,
-    );
-    const failed = this.cluster.tasksRunning(release).filter((task) => failuresOf(task).length > 0);
-    const isCramped = eligible.some((one) => !troubled.includes(one) && !capacity.hadRoom(one, spec, fromMs));
-    if (isCramped || troubled.length > 1 || failed.some(({ agent }) => !troubled.includes(agent))) return;
-    if (!this.fits(release, troubled[0], fromMs)) return;
-    const rule = failed.length > 0 ? 'local-failure' : masters.steppedMs > fromMs ? 'durations' : 'progress';
+    const { spec, program, version } = release;
+    const { releases, masters, cases } = this.cluster;
+    if (this.judged.has(versionKey(release))) return;
+    this.judged.add(versionKey(release));
+    if (!program.isGood) return;
+    const fromMs = beginningOf(releases.of(spec.name), release);
+    const excuse = this.excuseFor(release, fromMs);
+    if (excuse !== null) return cases.excuse('blame', excuse);
+    const hasFailures = this.cluster.tasksRunning(release).flatMap(failuresOf).length > 0;
+    const rule = hasFailures ? 'local-failure' : masters.steppedMs > fromMs ? 'durations' : 'progress';
     throw new Violation(
       rule,
       `version ${version} of ${spec.name} is good and had room, but failed: ${reason}`,
+    );
+  }
+
+  /** A deployment that succeeds counts as judged only if its failure would not have been excused. */
+  private countSuccess(release: Release<ServiceSpec>): void {
+    const { releases, cases } = this.cluster;
+    if (!release.program.isGood || this.completed.has(versionKey(release))) return;
+    this.completed.add(versionKey(release));
+    const excuse = this.excuseFor(release, beginningOf(releases.of(release.spec.name), release));
+    if (excuse === null) cases.judge('blame');
+    else cases.excuse('blame', excuse);
+  }
+
+  private excuseFor(release: Release<ServiceSpec>, fromMs: number): string | null {
+    const { spec } = release;
+    const { capacity, operator } = this.cluster;
+    const tasks = this.cluster.tasksRunning(release);
+    const hasBegun = tasks.some((task) => task.release!.version === release.version);
+    if (!hasBegun && this.lackedDependency(spec, fromMs)) return 'a dependency failed';
+    if (!hasBegun && this.lackedAddress(spec)) return 'a lookup was empty';
+    if (operator.volumes.movesOf(spec, fromMs).length > 0) return 'a move';
+    const eligible = capacity.eligible(spec);
+    const sinceMs = fromMs - AGENT_TIMEOUT_MS;
+    const faulty = eligible.filter((one) => Math.max(one.cutMs, one.brokenMs) > sinceMs);
+    const troubled = eligible.filter((one) => faulty.includes(one) || one.drainedMs > sinceMs);
+    const roomy = eligible.filter((one) => !troubled.includes(one) && capacity.hadRoom(one, spec, fromMs));
+    const isFailing = tasks.some((task) => !faulty.includes(task.agent) && failuresOf(task).length > 0);
+    if (isFailing && tasks.flatMap(failuresOf).length >= spec.update.maxFailures) return 'injected crashes';
+    if (faulty.length > 1) return 'several agents failed';
+    if (roomy.length === 0) return 'no space';
+    // One agent with space can take all its instances.
+    if (isReplicated(spec) && spec.constraints.every(({ operator: kind }) => kind === 'LIKE')) return null;
+    if (roomy.length + troubled.length < eligible.length) return 'no space';
+    return troubled.length <= 1 && this.fits(release, troubled[0], fromMs) ? null : 'too few agents';
+  }
+
+  /** Whether a service of `dependsOn` has failed, gone back or been taken away since then, or a job's task has not finished. */
+  private lackedDependency(spec: ServiceSpec, fromMs: number): boolean {
+    const { releases, agents } = this.cluster;
+    const services = prerequisitesOf(spec).flatMap((name) => releases.since(name, fromMs));
+    return (
+      services.some(
+        (one) =>
+          one.deleted === true ||
+          one.stopped !== undefined ||
+          this.judged.has(versionKey(one)) ||
+          (one.cause === 'undo' && one.fromMs >= fromMs),
+      ) ||
+      requiredJobs(spec).some(
+        (name) =>
+          // A launch on a lost agent never arrives.
+          agents.some(({ cutMs }) => cutMs > fromMs) ||
+          this.cluster
+            .tasksOf(name)
+            .some(({ endedMs, processes }) => endedMs > fromMs && processes[0]?.ending !== 'finished'),
+      )
+    );
+  }
+
+  /** Whether no instance of the service that it looks up has been ready for the last seconds. */
+  private lackedAddress(spec: ServiceSpec): boolean {
+    const { balancer, nowMs } = this.cluster;
+    const peer = peerOf(spec);
+    return (
+      peer !== undefined &&
+      !balancer.routed(peer).some((task) => answeredThroughout(task, nowMs - 5_000, nowMs))
     );
   }
 
@@ -86,4 +146,12 @@ export class Blame implements Observer {
       had.every((one) => one.program.isGood && one.release!.hash === had[0]!.release!.hash);
     return lost !== undefined && lost.brokenMs < 0 && wasWhole && wanted <= each * (left.length + 1);
   }
+}
+
+function versionKey({ createdMs, spec, version }: Release): string {
+  return `${createdMs} ${spec.name} ${version}`;
+}
+
+function beginningOf(history: readonly Release[], release: Release): number {
+  return history.find((one) => versionKey(one) === versionKey(release))!.fromMs;
 }

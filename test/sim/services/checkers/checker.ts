@@ -1,3 +1,4 @@
+import type { Check } from '../cases.js';
 import type { Cluster } from '../cluster.js';
 import type { Open } from '../events.js';
 import { check } from '../../violation.js';
@@ -14,7 +15,8 @@ export type Rule =
   | 'truth'
   | 'durations'
   | 'gangs'
-  | 'gang-queue';
+  | 'gang-queue'
+  | 'volumes';
 
 export abstract class Checker {
   protected abstract readonly rule: Rule;
@@ -24,8 +26,14 @@ export abstract class Checker {
     this.cluster = cluster;
   }
 
-  protected expect(holds: boolean, otherwise: () => string): void {
+  protected expect(holds: boolean, otherwise: () => string, countAs: Check = this.rule): void {
+    this.cluster.cases.judge(countAs);
     check(holds, this.rule, otherwise);
+  }
+
+  /** Counts a case that the promise is about, but that cannot be judged. */
+  protected excuse(reason: string, countAs: Check = this.rule): void {
+    this.cluster.cases.excuse(countAs, reason);
   }
 
   protected open(what: string | undefined): Open | undefined {

@@ -38,12 +38,10 @@ export class Durations extends Checker implements Observer {
   launched(task: Task): void {
     const job = jobOf(task);
     const last = job && earlierAttempts(this.cluster, task).at(-1);
-    if (
-      !last?.failed ||
-      !this.isReliable(last.endedMs) ||
-      Math.max(last.agent.cutMs, task.agent.cutMs) > last.launchedMs
-    )
-      return;
+    if (!last?.failed) return;
+    if (!this.isReliable(last.endedMs)) return this.excuse('an earlier leader had a wrong clock');
+    if (Math.max(last.agent.cutMs, task.agent.cutMs) > last.launchedMs)
+      return this.excuse('an agent was cut off');
     const waitedMs = this.cluster.nowMs - last.endedMs;
     this.expect(
       waitedMs >= job!.spec.retryDelay * 1000 - 300,
@@ -54,7 +52,8 @@ export class Durations extends Checker implements Observer {
   killed(task: Task): void {
     const { nowMs, lagMs, balancer, releases, operator } = this.cluster;
     const job = jobOf(task);
-    if (nowMs >= task.agent.drainDeadlineMs || task.agent.cutMs > task.launchedMs - lagMs) return;
+    if (nowMs >= task.agent.drainDeadlineMs || task.agent.cutMs > task.launchedMs - lagMs)
+      return this.excuse('killed on a lost or drained agent');
     if (job !== null) {
       const isStopped =
         job.untilMs < Infinity ||
@@ -118,7 +117,7 @@ export class Durations extends Checker implements Observer {
     )
       return;
     if (this.cluster.agents.some(({ cutMs }) => cutMs > task.launchedMs) || operator.stoppedRunsAt.length > 0)
-      return;
+      return this.excuse('another fault or change');
     // A run that its deployment no longer waits for is not retried.
     const service = task.env['TEPUI_JOB_SERVICE'];
     if (
@@ -158,7 +157,7 @@ export class Durations extends Checker implements Observer {
       !task.program.isGood ||
       !wasSteady(this.cluster, release, lostMs - 5_000)
     )
-      return;
+      return this.excuse('another fault or change');
     const successor = others.find(({ launchedMs }) => launchedMs > lostMs);
     const dueMs = AGENT_TIMEOUT_MS + replaceAfter * 1000;
     if (successor !== undefined) {

@@ -34,8 +34,29 @@ export function isChecked({ health, ready }: ServiceSpec): boolean {
 }
 
 /** Interchangeable instances, which may run on any agent. */
-export function isReplicated({ stateful, instances }: ServiceSpec): boolean {
-  return !stateful && instances !== 'per-agent';
+export function isReplicated({ stateful, instances, sharedVolumes }: ServiceSpec): boolean {
+  return !stateful && instances !== 'per-agent' && sharedVolumes.length === 0;
+}
+
+/** The service that it looks up. */
+export function peerOf({ lookups }: ServiceSpec): string | undefined {
+  return lookups?.['peer']?.service;
+}
+
+/** Whether the address that the task has looked up is out of traffic, or has been since the task's launch. */
+export function mayBeStale(cluster: Cluster, task: Task): boolean {
+  const peer = peerOf(serviceOf(task)!.spec);
+  return (
+    peer !== undefined &&
+    !cluster.balancer
+      .routed(peer)
+      .some(
+        (one) =>
+          `${one.agent.ip}:${one.env['PORT0']}` === task.env['PEER'] &&
+          one.program.isGood &&
+          Math.max(one.launchedMs, one.agent.cutMs, ...failuresOf(one)) < task.launchedMs,
+      )
+  );
 }
 
 /** The longest time for which the process has answered without a break. A check sees a break only when it next runs. */
@@ -73,7 +94,7 @@ export function earlierAttempts(cluster: Cluster, task: Task): Task[] {
     .filter((one) => one !== task && one.launchedMs <= task.launchedMs && isSame(one));
 }
 
-/** Whether an operator had been told by then that the spec is deployed, and no agent was drained since. */
+/** Whether an operator had been told by then that the spec is deployed, and no drain, move or lookup has disturbed it since. */
 export function wasSteady(cluster: Cluster, release: Release<ServiceSpec>, sinceMs: number): boolean {
   const { name } = release.spec;
   const isDeployed = cluster.operator.answers.some(
@@ -87,6 +108,8 @@ export function wasSteady(cluster: Cluster, release: Release<ServiceSpec>, since
     isDeployed &&
     release.fromMs < sinceMs &&
     release.deleted !== true &&
+    cluster.operator.volumes.movesOf(release.spec, sinceMs).length === 0 &&
+    !cluster.tasksOf(name).some((task) => task.endedMs > sinceMs && mayBeStale(cluster, task)) &&
     cluster.agents.every(({ drainedMs }) => drainedMs < sinceMs)
   );
 }

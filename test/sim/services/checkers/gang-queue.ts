@@ -43,10 +43,13 @@ export class GangQueue extends Checker implements Observer {
       // An agent that is away for good hinders no longer once its tasks are given up.
       const troubledMs = agents.map((one) => (one.lostMs === null ? one.troubledMs : one.lostMs + 60_000));
       const sinceMs = Math.max(this.unhinderedMs.get(spec.name)!, masters.electedMs, ...troubledMs);
-      this.expect(
-        nowMs <= sinceMs + 2 * longestMs + 1000 * spec.retryDelay + LATE_MS,
-        () => `${spec.name} has waited for small jobs alone since ${seconds(sinceMs)}`,
-      );
+      if (!queued.includes(spec)) continue;
+      if (sinceMs >= nowMs) this.excuse('more than small jobs is in its way');
+      else
+        this.expect(
+          nowMs <= sinceMs + 2 * longestMs + 1000 * spec.retryDelay + LATE_MS,
+          () => `${spec.name} has waited for small jobs alone since ${seconds(sinceMs)}`,
+        );
     }
   }
 }

@@ -7,12 +7,14 @@ import { Gangs } from './gangs.js';
 import { Generations } from './generations.js';
 import { LastGood } from './last-good.js';
 import { LocalFailure } from './local-failure.js';
+import { Lookups } from './lookups.js';
 import { NoOutage } from './no-outage.js';
 import { Placement } from './placement.js';
 import { Progress } from './progress.js';
 import { Safety } from './safety.js';
 import { Success } from './success.js';
 import { Truth } from './truth.js';
+import { Volumes } from './volumes.js';
 
 const CHECKERS = [
   Safety,
@@ -28,6 +30,8 @@ const CHECKERS = [
   Durations,
   Gangs,
   GangQueue,
+  Volumes,
+  Lookups,
 ];
 
 export function checkersOf(cluster: Cluster): Observer[] {

@@ -52,7 +52,7 @@ export class LocalFailure extends Checker implements Observer {
     const earlier = own().filter(
       (one) => !isReplicated(spec) || one === task || one.endedMs <= task.launchedMs,
     );
-    if (earlier.flatMap(failuresOf).length > 1) return;
+    if (earlier.flatMap(failuresOf).length > 1) return this.excuse('not the first failure');
     time.after(RESTART_MS + lagMs + this.cluster.neighbour.delayMs, () => {
       const sinceMs = nowMs - lagMs;
       const isDisturbed = this.cluster.agents.some(
@@ -67,7 +67,7 @@ export class LocalFailure extends Checker implements Observer {
         !wasSteady(this.cluster, this.cluster.releases.of(spec.name).at(-1)!, sinceMs) ||
         this.cluster.operator.killed.has(task.id)
       )
-        return;
+        return this.excuse('another fault or change');
       const openings = capacity
         .openings(spec, standing(own()), nowMs + lagMs)
         .filter((one) => isReplicated(spec) || one === task.agent);

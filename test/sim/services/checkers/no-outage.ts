@@ -1,11 +1,11 @@
-import type { ServiceSpec } from '../../../../lib/spec/index.js';
+import { writesSharedVolume, type ServiceSpec } from '../../../../lib/spec/index.js';
 import type { Observer } from '../events.js';
 import { AGENT_TIMEOUT_MS } from '../masters.js';
 import type { Release } from '../release.js';
 import type { Task } from '../task.js';
 import { matches } from '../capacity.js';
 import { Checker } from './checker.js';
-import { CHECK_MS, answeredThroughout, serviceOf } from './facts.js';
+import { CHECK_MS, answeredThroughout, mayBeStale, serviceOf } from './facts.js';
 import { trialMs } from './success.js';
 
 /** Tepui never causes an outage: it takes a healthy instance out of traffic only within the budget. */
@@ -22,6 +22,7 @@ export class NoOutage extends Checker implements Observer {
     this.losses = this.losses.filter(({ atMs }) => atMs >= sinceMs);
     for (const task of gone)
       if (!victims.includes(task)) this.losses.push({ name: task.release!.spec.name, atMs: nowMs });
+    if (gone.length > victims.length) this.excuse('unhealthy, unheard or killed by a person');
     if (victims.length === 0) return;
     const left = balancer.routed(name).length + this.losses.filter((one) => one.name === name).length;
     const least = Math.min(
@@ -77,25 +78,28 @@ export class NoOutage extends Checker implements Observer {
     if ((task.ordinal ?? -1) >= spec.instances) return 0;
     const count = spec.stateful ? this.placeableOrdinals(spec) : spec.instances;
     const limits = [count];
+    const moves = this.cluster.operator.volumes.movesOf(spec, nowMs - lagMs);
+    if (moves.some(({ name }) => name !== spec.name)) return 0;
+    if (moves.some(({ ordinal }) => ordinal === task.ordinal)) limits.push(count - spec.maxUnavailable);
+    const isOutdated = task.release!.hash !== hash || mayBeStale(this.cluster, task);
+    if (isOutdated && writesSharedVolume(spec)) limits.push(count - 1);
     if (isDrained)
       limits.push(
         count === 1 && spec.maxUnavailable === 1 && spec.update.minHealthy > 0
           ? 1
           : count - spec.maxUnavailable,
       );
-    if (task.release!.hash !== hash && spec.stateful)
+    if (isOutdated && spec.stateful)
       limits.push(
         count -
           (away.length > 0 || agents.some(({ brokenMs }) => brokenMs > fromMs) ? spec.maxUnavailable : 1),
       );
-    else if (task.release!.hash !== hash) {
-      // An update does without the instances whose agents are away.
-      const absent = away.length > 0 ? count - 1 : 0;
+    else if (isOutdated) {
+      // An update does without the instances whose agents are away, but only until those are back.
+      const stillAway = away.filter(({ troubledMs }) => troubledMs > nowMs - lagMs);
       limits.push(
-        Math.min(
-          Math.ceil(spec.update.minHealthy * count),
-          count - Math.min(absent, this.lostTo(away, spec.name)),
-        ),
+        Math.ceil(spec.update.minHealthy * count),
+        Math.max(1, count - this.lostTo(stillAway, spec.name)),
       );
     }
     return Math.min(...limits);

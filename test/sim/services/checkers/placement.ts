@@ -6,7 +6,7 @@ import { AGENT_TIMEOUT_MS } from '../masters.js';
 import type { Release } from '../release.js';
 import type { Task } from '../task.js';
 import { Checker } from './checker.js';
-import { failuresOf, isReplicated, serviceOf, standing, wasSteady } from './facts.js';
+import { failuresOf, isReplicated, mayBeStale, serviceOf, standing } from './facts.js';
 
 /** Placement depends on the cluster, not on timing: constraints hold, and instances are as even as there is room for. */
 export class Placement extends Checker implements Observer {
@@ -22,7 +22,7 @@ export class Placement extends Checker implements Observer {
     );
     const service = serviceOf(task);
     // By then the others of the same decision have arrived.
-    if (service !== null && service.spec.instances !== 'per-agent')
+    if (service !== null && service.spec.instances !== 'per-agent' && service.spec.sharedVolumes.length === 0)
       time.after(lagMs + this.cluster.neighbour.delayMs, () => this.checkLaunch(task, service, nowMs));
   }
 
@@ -33,10 +33,13 @@ export class Placement extends Checker implements Observer {
     const { spec } = release;
     const had = balancer.routed(spec.name);
     if (
-      !wasSteady(this.cluster, before as Release<ServiceSpec>, nowMs) ||
-      had.length <= Number(spec.instances)
+      spec.instances === 0 ||
+      had.length <= Number(spec.instances) ||
+      spec.instances === (before.spec as ServiceSpec).instances
     )
       return;
+    if (had.some((one) => one.release!.hash !== release.hash || mayBeStale(this.cluster, one)))
+      return this.excuse('an update is under way', 'placement/scale-down');
     time.after(lagMs, () => {
       const kept = balancer.routed(spec.name);
       const isCalm = had.every(
@@ -53,7 +56,7 @@ export class Placement extends Checker implements Observer {
         kept.length !== spec.instances ||
         had.some((one) => one.endedMs < Infinity && one.failed)
       )
-        return;
+        return this.excuse('another fault or change', 'placement/scale-down');
       const count = counter(spec, kept);
       const most = Math.max(...kept.map(({ agent }) => count(agent)));
       const victim = had.find((one) => !kept.includes(one) && count(one.agent) < most - 1);
@@ -61,6 +64,7 @@ export class Placement extends Checker implements Observer {
         victim === undefined,
         () =>
           `scaling ${spec.name} down left ${count(victim!.agent)} at ${victim!.agent.field(fieldOf(spec))}, and ${most} elsewhere`,
+        'placement/scale-down',
       );
     });
   }
@@ -69,22 +73,33 @@ export class Placement extends Checker implements Observer {
     const { capacity, lagMs, balancer, releases, operator } = this.cluster;
     const { spec } = release;
     const all = spec.stateful ? this.cluster.tasksOf(spec.name) : this.cluster.tasksRunning(release);
-    // A stateful service is placed when its volumes are made, and stays.
-    if (
-      spec.stateful &&
-      (all.some((one) => one !== task && one.ordinal === task.ordinal) || releases.of(spec.name).length > 1)
-    )
-      return;
-    const sinceMs = (spec.stateful ? release.fromMs : launchedMs) - lagMs;
+    // A stateful instance is placed when its volumes are made, and returns to them.
+    const earlier = all.filter(
+      (one) => spec.stateful && one.launchedMs < launchedMs && one.ordinal === task.ordinal,
+    );
+    if (earlier.at(-1)?.agent === task.agent) return;
+    const asked = releases.of(spec.name).find((one) => Number(one.spec.instances) > task.ordinal!);
+    const sinceMs = (spec.stateful ? asked!.fromMs : launchedMs) - lagMs;
     const peers = standing(all);
     const isStopping = (one: Task): boolean => balancer.leftMs.has(one) || operator.killed.has(one.id);
     const isUnsettled = (one: Task): boolean =>
       Math.max(one.agent.cutMs + AGENT_TIMEOUT_MS, one.agent.drainedMs) > sinceMs ||
       isStopping(one) ||
-      failuresOf(one).length > 0;
-    if (all.some((one) => one.endedMs > sinceMs && (!peers.includes(one) || isUnsettled(one)))) return;
-    if (releases.since(spec.name, sinceMs).length > 1) return;
-    const others = peers.filter((one) => one !== task);
+      mayBeStale(this.cluster, one) ||
+      failuresOf(one).some((atMs) => atMs > sinceMs);
+    const isChanged = releases
+      .since(spec.name, sinceMs)
+      .filter(({ fromMs }) => fromMs >= (spec.stateful ? asked! : release).fromMs)
+      .some(
+        (one, i, since) =>
+          one.deleted === true ||
+          (!spec.stateful && one.hash !== release.hash) ||
+          Number(one.spec.instances) < Number(since[i - 1]?.spec.instances),
+      );
+    if (isChanged) return this.excuse('replaced or scaled down meanwhile', 'placement/share');
+    if (!peers.includes(task) || isUnsettled(task))
+      return this.excuse('it is leaving already', 'placement/share');
+    const others = peers.filter((one) => one !== task && !isUnsettled(one));
     const counted = {
       ...spec,
       constraints: spec.constraints.filter(({ operator: kind }) => kind !== 'GROUP_BY'),
@@ -92,22 +107,40 @@ export class Placement extends Checker implements Observer {
     this.expect(
       admits(task.agent, counted, others),
       () => `${task.id} is on ${task.agent.name}, which had its share of ${spec.name}`,
+      'placement/share',
     );
     // The rest of a decision is lost with its leader, and is placed by the next one.
-    if (this.cluster.masters.electedMs > Math.max(0, sinceMs)) return;
-    if (spec.stateful && peers.length < Number(spec.instances)) return;
-    const count = counter(spec, peers);
-    const failing = new Set(
-      [...this.cluster.tasks.values()].filter((one) => failuresOf(one).length > 0).map(({ agent }) => agent),
-    );
+    if (this.cluster.masters.electedMs > Math.max(0, sinceMs))
+      return this.excuse('a new leader', 'placement/spread');
+    if (
+      spec.stateful &&
+      (earlier.length > 0 ||
+        peers.length < Number(spec.instances) ||
+        operator.volumes.movesOf(spec, 0).length > 0)
+    )
+      return this.excuse('ordinals are missing or moved', 'placement/spread');
+    // An instance that is leaving may still have counted against the other place.
+    const present = all.filter((one) => one !== task && one.endedMs > sinceMs);
+    const [here, count] = [counter(spec, [task, ...others])(task.agent), counter(spec, present)];
+
     const better = capacity
-      .openings(counted, others, sinceMs)
-      .find((one) => !failing.has(one) && count(one) < count(task.agent) - 1);
+      .openings(counted, present, sinceMs)
+      .find((one) => !this.mayBeAvoided(one, spec) && count(one) < here - 1);
     this.expect(
       better === undefined,
       () =>
-        `${task.id} made ${count(task.agent)} at ${task.agent.field(fieldOf(spec))}, although ${better!.name} had room, and ${count(better!)}`,
+        `${task.id} made ${here} at ${task.agent.field(fieldOf(spec))}, although ${better!.name} had room, and ${count(better!)}`,
+      'placement/spread',
     );
+  }
+
+  /** Whether the service has failed there, or two others have. */
+  private mayBeAvoided(agent: HostState, { name }: ServiceSpec): boolean {
+    const failed = [...this.cluster.tasks.values()].filter(
+      (one) => one.agent === agent && failuresOf(one).length > 0,
+    );
+    const owners = new Set(failed.map(({ release }) => release?.spec.name));
+    return owners.has(name) || owners.size > 1;
   }
 }
 

@@ -19,8 +19,19 @@ export class Progress extends Checker implements Observer {
     const all = [
       ...releases.services().map((one) => this.ofService(leader, one)),
       ...releases.jobs().map((one) => this.ofJob(leader, one)),
+      ...this.cluster.operator.volumes.moves
+        .filter(({ untilMs }) => untilMs === Infinity)
+        .map(({ name, ordinal, state }) => `the move of ${name} ${ordinal} is still ${state}`),
     ];
     return this.open(all.find((one) => one !== undefined));
+  }
+
+  settled(leader: Leader): void {
+    for (const { spec, program } of this.cluster.releases.services()) {
+      if (!program.isGood) this.excuse('a bad program');
+      else if (shown(leader, spec.name)?.deployment?.state === 'failed') this.excuse('a failed deployment');
+      else this.cluster.cases.judge(this.rule);
+    }
   }
 
   private ofService(leader: Leader, release: Release<ServiceSpec>): string | undefined {
@@ -30,7 +41,9 @@ export class Progress extends Checker implements Observer {
     const live = this.reachable(name);
     const status = shown(leader, name);
     if (deleted === true) {
-      const isWaiting = spec.stateful && agents.some(({ troubledMs }) => troubledMs === Infinity);
+      const isWaiting =
+        (spec.stateful || spec.sharedVolumes.length > 0) &&
+        agents.some(({ troubledMs }) => troubledMs === Infinity);
       return live.length > 0 || (status !== undefined && !isWaiting)
         ? `${name} has not been removed`
         : undefined;
@@ -56,11 +69,10 @@ export class Progress extends Checker implements Observer {
     if (staying.length > spec.instances)
       return `${name} has ${staying.length} instances, not ${spec.instances}`;
     if (spec.stateful) {
-      const own = this.cluster.tasksOf(name).filter((one) => one.release!.createdMs === release.createdMs);
-      const homes = new Map(own.map(({ ordinal, agent }) => [ordinal, [agent]]));
-      // One that no agent has got may have its volumes on any of them.
-      const mayBeAway = (i: number): boolean =>
-        (homes.get(i) ?? agents).some(({ troubledMs }) => troubledMs === Infinity);
+      const mayBeAway = (ordinal: number): boolean => {
+        const homes = capacity.homesOf(name, ordinal);
+        return (homes.length > 0 ? homes : agents).some(({ troubledMs }) => troubledMs === Infinity);
+      };
       const ordinals = Array.from({ length: spec.instances }, (_, i) => i);
       const idle = ordinals.find((i) => !live.some(({ ordinal }) => ordinal === i) && !mayBeAway(i));
       return idle === undefined ? undefined : `ordinal ${idle} of ${name} does not run`;

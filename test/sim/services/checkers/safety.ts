@@ -35,7 +35,9 @@ export class Safety extends Checker implements Observer {
       cpus <= agent.cpus + 1e-6,
       () => `${agent.name} has ${agent.cpus} CPUs, and tasks for ${cpus}`,
     );
-    const volumes = launch.volumes.map(({ volume }) => volume.id);
+    const volumes = launch.volumes
+      .filter(({ containerPath }) => !release?.spec.sharedVolumes.some(({ path }) => path === containerPath))
+      .map(({ volume }) => volume.id);
     for (const other of others) {
       this.expect(
         env['PORT0'] === undefined || env['PORT0'] !== other.env['PORT0'],
@@ -57,15 +59,27 @@ export class Safety extends Checker implements Observer {
             .tasksOf(task.release.spec.name)
             .filter((one) => one !== task && one.ordinal === (task.ordinal ?? NaN));
     for (const rival of rivals) {
-      // A lost attempt is retried, and a removed service is not waited for.
+      // A lost attempt is retried, and a removed service or a replaced instance is not waited for.
       const wasGivenUp =
         rival.agent.silentMs > rival.launchedMs &&
-        (jobOf(task) !== null || rival.release!.createdMs !== task.release.createdMs);
-      this.expect(wasGivenUp || rival.process === null, () => `${task.id} started while ${rival.id} runs`);
+        (jobOf(task) !== null ||
+          rival.release!.createdMs !== task.release.createdMs ||
+          this.wasReplaced(rival));
+      if (wasGivenUp) {
+        this.excuse('given up on a lost agent');
+        continue;
+      }
+      this.expect(rival.process === null, () => `${task.id} started while ${rival.id} runs`);
       this.expect(
-        wasGivenUp || rival.processes.at(-1)?.ending !== 'finished' || jobOf(task) === null || isRank(task),
+        rival.processes.at(-1)?.ending !== 'finished' || jobOf(task) === null || isRank(task),
         () => `${task.id} repeats the work of ${rival.id}`,
       );
     }
+  }
+
+  private wasReplaced({ release, ordinal, launch }: Task): boolean {
+    return [...this.cluster.operator.volumes.deletions].some(
+      (one) => one.name === release!.spec.name && one.ordinal === ordinal && one.revision >= launch.revision,
+    );
   }
 }

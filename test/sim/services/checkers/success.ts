@@ -59,14 +59,15 @@ export class Success extends Checker implements Observer {
     const upMs = Math.max(-1, ...processes.map((one) => longestUpMs(one, nowMs)));
     const exited = `${command} reports success for version ${asked.version} of ${name}`;
     this.expect(upMs >= 0, () => `${exited}, which never answered`);
+    if (isUnheard) return this.excuse('an agent was cut off');
     this.expect(
-      isUnheard || upMs >= trialMs(asked.spec) - lagMs,
+      upMs >= trialMs(asked.spec) - lagMs,
       () => `${exited}, which stayed up for ${seconds(upMs)} at most`,
     );
     const isUp = processes.some(
       ({ stoppedMs }) =>
         stoppedMs > Math.max(sinceMs, this.cluster.masters.electedMs < sinceMs ? nowMs - lagMs : 0) - lagMs,
     );
-    this.expect(isUnheard || isUp, () => `${exited}, of which nothing runs`);
+    this.expect(isUp, () => `${exited}, of which nothing runs`);
   }
 }

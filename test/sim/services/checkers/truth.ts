@@ -104,7 +104,8 @@ export class Truth extends Checker implements Observer {
       ({ id, agent, launchedMs, killedMs }) =>
         this.cluster.operator.killed.has(id) || (killedMs < Infinity && agent.drainedMs > launchedMs),
     );
-    this.expect(!isLooping || wasReset, () => `${name} is shown as healthy after ${crashes.length} crashes`);
+    if (isLooping && wasReset) return this.excuse('a person reset a crash loop');
+    this.expect(!isLooping, () => `${name} is shown as healthy after ${crashes.length} crashes`);
   }
 
   /** Whether it has answered so recently that the masters cannot know better. */

@@ -1,0 +1,45 @@
+import type { VolumeName } from '../../../lib/wire/index.js';
+import type { Events } from './events.js';
+import type { Task } from './task.js';
+
+/** The volumes of one agent. Each holds one text, to which a process appends a line when it starts and when it exits. */
+export class Disk {
+  /** By `VolumeName.instance`. */
+  private readonly contents: Map<number, string> = new Map();
+  private readonly tasks: ReadonlyMap<string, Task>;
+  private readonly events: Events;
+
+  constructor(tasks: ReadonlyMap<string, Task>, events: Events) {
+    this.tasks = tasks;
+    this.events = events;
+  }
+
+  read({ instance }: VolumeName): string {
+    return this.contents.get(instance) ?? '';
+  }
+
+  holds(content: string): boolean {
+    return [...this.contents.values()].includes(content);
+  }
+
+  isUsed({ instance }: VolumeName): boolean {
+    return [...this.tasks.values()].some(
+      ({ isLive, launch }) => isLive && launch.volumes.some(({ volume }) => volume.instance === instance),
+    );
+  }
+
+  /** Writes to each volume that the task may write. */
+  append(task: Task, verb: string): void {
+    for (const use of task.launch.volumes.filter(({ readOnly }) => !readOnly)) {
+      const content = `${this.read(use.volume)}${task.id} ${verb} in ${use.containerPath}\n`;
+      this.contents.set(use.volume.instance, content);
+      this.events.emit('written', task, use, content);
+    }
+  }
+
+  replace(volume: VolumeName, content: string): void {
+    const before = this.read(volume);
+    this.contents.set(volume.instance, content);
+    if (before !== '') this.events.emit('erased', volume, before);
+  }
+}

@@ -1,0 +1,99 @@
+import { createHash } from 'node:crypto';
+import { TepuiError } from '../../../lib/base/index.js';
+import type { Given, VolumeName, api } from '../../../lib/wire/index.js';
+import type { Disk } from './disk.js';
+
+/** An export has this many parts, so that a fault can come between them. */
+const CHUNKS = 3;
+
+interface Transfer {
+  state: 'exporting' | 'receiving' | 'staged' | 'committed';
+  content: string;
+  offset: number;
+}
+
+type Reply = Partial<api.TransferReply>;
+
+/** What `lib/agent/volumes/transfers.ts` answers to the calls of a move. */
+export class Transfers {
+  private readonly open: Map<string, Transfer> = new Map();
+  private readonly disk: Disk;
+
+  constructor(disk: Disk) {
+    this.disk = disk;
+  }
+
+  serve(call: api.VolumeCall): Given<api.VolumeAnswer> {
+    const volume = call.volume!;
+    if (call.verb !== 'INSPECT') return { transfer: this.transfer(call, volume) };
+    return { empty: this.disk.read(volume) === '' && (call.exact || !this.disk.isUsed(volume)) };
+  }
+
+  loseAll(): void {
+    this.open.clear();
+  }
+
+  private transfer(call: api.VolumeCall, volume: VolumeName): Reply {
+    const key = `${volume.instance} ${call.transfer}`;
+    if (call.verb === 'CLOSE') {
+      this.open.delete(key);
+      return {};
+    }
+    const transfer = this.open.get(key) ?? this.start(call, volume);
+    this.open.set(key, transfer);
+    if ((transfer.state === 'exporting') !== ['START_EXPORT', 'READ'].includes(call.verb)) throw lost();
+    if (call.verb === 'READ') return read(transfer, call.offset);
+    if (call.verb === 'WRITE') return write(transfer, call);
+    if (call.verb === 'COMMIT' && transfer.state !== 'committed') this.commit(transfer, volume);
+    return { offset: transfer.offset };
+  }
+
+  private start({ verb, replace }: api.VolumeCall, volume: VolumeName): Transfer {
+    if (verb !== 'START_EXPORT' && verb !== 'START_IMPORT') throw lost();
+    this.checkUnused(volume);
+    const content = this.disk.read(volume);
+    if (verb === 'START_EXPORT') return { state: 'exporting', content, offset: 0 };
+    if (content !== '' && !replace) throw new TepuiError('INVALID_ARGUMENT', 'the volume has files');
+    return { state: 'receiving', content: '', offset: 0 };
+  }
+
+  private commit(transfer: Transfer, volume: VolumeName): void {
+    if (transfer.state !== 'staged') throw new TepuiError('INVALID_ARGUMENT', 'the import is not complete');
+    this.checkUnused(volume);
+    this.disk.replace(volume, transfer.content);
+    transfer.state = 'committed';
+  }
+
+  private checkUnused(volume: VolumeName): void {
+    if (this.disk.isUsed(volume)) throw new TepuiError('VOLUME_IN_USE', 'a task uses the volume');
+  }
+}
+
+/** Only the last chunk may be asked for again. */
+function read(transfer: Transfer, offset: number): Reply {
+  const { content } = transfer;
+  const chunk = content.slice(offset, offset + Math.ceil(content.length / CHUNKS));
+  if (![offset, offset + chunk.length].includes(transfer.offset)) throw lost();
+  transfer.offset = offset + chunk.length;
+  if (chunk === '') return { offset, done: true, digest: digestOf(content) };
+  return { offset: transfer.offset, data: Buffer.from(chunk) };
+}
+
+function write(transfer: Transfer, { offset, data, last, digest }: api.VolumeCall): Reply {
+  if (transfer.state === 'receiving' && offset === transfer.offset) {
+    transfer.content += Buffer.from(data).toString();
+    transfer.offset += data.length;
+    if (last && digest !== '' && digest !== digestOf(transfer.content))
+      throw new TepuiError('COPY_FAILED', 'the copy differs from the original');
+    if (last) transfer.state = 'staged';
+  }
+  return { offset: transfer.offset, done: transfer.state !== 'receiving' };
+}
+
+function digestOf(content: string): string {
+  return createHash('sha256').update(content).digest('hex');
+}
+
+function lost(): TepuiError {
+  return new TepuiError('COPY_LOST', 'the agent has given up this copy, or was restarted');
+}
