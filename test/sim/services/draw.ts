@@ -96,11 +96,11 @@ function drawServiceScenario(seed: number): Scenario {
       [between(random, 15, 40), 'apply', services[0]!.next()],
     );
   if (plot === 'full') {
-    const lostAt = between(random, 10, 30);
+    // The update begins before or after a1 has become unreachable.
     steps.push(
-      [lostAt, pick(random, ['cut-off', 'power-off'] as const), 'a1'],
-      [between(random, 15, 40), 'apply', services[0]!.next()],
-      [lostAt + between(random, 5, 35), 'bring-back', 'a1'],
+      [12, pick(random, ['cut-off', 'power-off'] as const), 'a1'],
+      [between(random, 10, 35), 'apply', services[0]!.next()],
+      [between(random, 28, 40), 'bring-back', 'a1'],
     );
   }
   const isScripted = ['halved', 'host-lost', 'full'].includes(plot);
@@ -128,7 +128,7 @@ function drawShape(random: Random, plot: Plot, agents: readonly AgentPlan[]): Sh
     case 'host-lost':
       return { instances: agents.length, constraints: ['hostname UNIQUE'] };
     case 'full':
-      return { instances: agents.length, constraints: [], cpus: 2.5 };
+      return { instances: agents.length, constraints: [], cpus: 2.5, update: { deadline: 60 } };
     case 'moved':
       return { volumes: ['data', 'wal'].slice(0, between(random, 1, 2)).map((path) => ({ path, size: 10 })) };
     case 'shared':

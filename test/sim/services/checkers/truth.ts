@@ -99,10 +99,12 @@ export class Truth extends Checker implements Observer {
     const isLooping =
       release.program.lifeMs < 20_000 &&
       crashes.filter((atMs) => atMs > release.fromMs).length >= 3 * desired;
-    // An instance that a person stops or drains takes its count of failures with it.
+    // An instance that a person stops, drains or moves takes its count of failures with it.
     const wasReset = own.some(
       ({ id, agent, launchedMs, killedMs }) =>
-        this.cluster.operator.killed.has(id) || (killedMs < Infinity && agent.drainedMs > launchedMs),
+        this.cluster.operator.killed.has(id) ||
+        (killedMs < Infinity && agent.drainedMs > launchedMs) ||
+        (killedMs < Infinity && this.cluster.operator.volumes.movesOf(release.spec, killedMs).length > 0),
     );
     if (isLooping && wasReset) return this.excuse('a person reset a crash loop');
     this.expect(!isLooping, () => `${name} is shown as healthy after ${crashes.length} crashes`);
