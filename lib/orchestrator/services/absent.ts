@@ -31,7 +31,7 @@ export function withAutoscaledPlaces({ deployment, autoscale }: Status, next: Sc
 }
 
 /** With the instances that have been placed since, and those whose agents have become unreachable or are being drained. */
-export function placesNow(pass: Pass, deployment: Deployment): Places {
+export function placesNow(pass: Pass, deployment: Deployment, count: number): Places {
   const { hash, placed = 0, lost = [] } = deployment;
   const { world, members, found } = pass;
   const earlier = lost.filter(([agentId]) => isAway(world.agent(agentId)));
@@ -50,19 +50,18 @@ export function placesNow(pass: Pass, deployment: Deployment): Places {
   );
   return {
     placed: Math.max(placed, staying.length),
-    vacant: stillVacant(pass, deployment),
+    vacant: stillVacant(pass, deployment, count),
     lost: sum(latest) > sum(earlier) ? latest : earlier,
   };
 }
 
 /** A place that was vacant at the start is no longer lost once an instance of any version has become ready in it. */
-function stillVacant({ members }: Pass, { instances, placed = 0, vacant = 0 }: Deployment): number {
+function stillVacant({ members }: Pass, { placed = 0, vacant = 0 }: Deployment, count: number): number {
   if (vacant === 0) return 0;
   const ready = members.filter(
     (one) => isPresent(one) && one.instance.readyMs !== undefined && one.instance.evictedMs === undefined,
   );
-  const places = typeof instances === 'number' ? Math.min(placed, instances) : placed;
-  return Math.min(vacant, Math.max(0, places - sum(placesOf(ready))));
+  return Math.min(vacant, Math.max(0, Math.min(placed, count) - sum(placesOf(ready))));
 }
 
 /** Not one that is only disconnected: it may be restarting, or moving to another master. */
@@ -105,7 +104,7 @@ function absentOrdinals({ world, records, members }: Pass, count: number): numbe
 }
 
 function absentReplicas(pass: Pass, deployment: Deployment, count: number): number {
-  const { placed, vacant, lost } = placesNow(pass, deployment);
+  const { placed, vacant, lost } = placesNow(pass, deployment, count);
   // Instances that never had a place are a failure, whatever else is lost.
   if (placed < count) return 0;
   const current = pass.members.filter((one) => one.instance.hash === deployment.hash && isActive(one));

@@ -97,7 +97,7 @@ function underWay(rollout: Rollout, status: Status): Status {
   const change = (changes: Partial<Deployment>, more: Partial<Status> = {}): Status => ({
     ...status,
     ...more,
-    deployment: { ...deployment, ...placesNow(pass, deployment), ...changes },
+    deployment: { ...deployment, ...placesNow(pass, deployment, count), ...changes },
   });
   // The instance on an agent that takes no tasks is replaced when it does again.
   const isStranded = (one: Member): boolean =>
