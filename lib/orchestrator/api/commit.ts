@@ -39,7 +39,7 @@ interface CommitOptions {
  * Calls that rewrite a guard record would all conflict, so on one master they take turns. The first in the line has the turn,
  * and each of the others is woken by its function.
  */
-const lineOf = remembered((_: ApiParts): (() => void)[] => []);
+const lineOf = remembered<ApiParts, (() => void)[]>(() => []);
 
 /** Commits what `writesOf` derives from the current state, and asks it again if one of those records changed meanwhile. */
 export async function commitWrites(
