@@ -360,6 +360,9 @@ describe('two teams on three masters', () => {
         cluster.operator(token).invoke(orchestratorService.methods.apply, {
           specs: [{ json: JSON.stringify({ ...spec, ...one }) }],
         });
+      // At a launch the orchestrator subscribes to the roles that wait, and a later test needs it in both. These two never fit.
+      await apply(tokenA, { name: 'large-of-a', role: 'a', cpus: 8 });
+      await apply(tokenB, { name: 'large-of-b', role: 'b', cpus: 8 });
       for (const [token, role] of [
         [tokenA, 'a'],
         [tokenB, 'b'],
