@@ -165,6 +165,7 @@ export class Agent {
       transfers: parts.transfers,
       tunnels: parts.tunnels,
       network: parts.network,
+      probes: parts.probes,
       rewrites: parts.rewrites,
       barrier: parts.barrier,
       monitor: this.options.monitor,

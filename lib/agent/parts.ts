@@ -58,6 +58,7 @@ import { Questions } from './questions.js';
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
 import { SecretDirectories } from './secrets/directories.js';
 import { SecretIsolator } from './secrets/isolator.js';
+import { RequestedProbes } from './network/requested-probes.js';
 import { Rewrites } from './tasks/rewrites.js';
 import { TaskTable } from './tasks/table.js';
 import { taskEndpoint } from './tunnels/endpoint.js';
@@ -83,6 +84,7 @@ export interface AgentParts {
   readonly volumeUsers: VolumeUsers;
   readonly transfers: VolumeTransfers;
   readonly tunnels: Tunnels;
+  readonly probes: RequestedProbes;
   readonly rewrites: Rewrites;
   readonly barrier: Barrier;
   readonly oversubscription: Oversubscription;
@@ -251,6 +253,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         logger,
       }),
       tunnels: new Tunnels((task, port) => taskEndpoint(locator.record(task), containers, port), timers),
+      probes: new RequestedProbes(options.clock),
       rewrites,
       barrier,
       oversubscription,

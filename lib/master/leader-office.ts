@@ -34,7 +34,7 @@ type Reply = (reply: CallReply) => void;
  */
 export class LeaderOffice {
   private readonly context: MasterContext;
-  private readonly liveness: LivenessLoop;
+  readonly liveness: LivenessLoop;
   private readonly failover: FailoverTimers;
   private readonly sweeps: Sweeps;
   private readonly collector: Collector;

@@ -11,7 +11,7 @@ import type { MasterContext } from './context.js';
 import { MasterPublisher } from './master-znodes/index.js';
 import { LeaderOffice } from './leader-office.js';
 import { MASTER_LIMITS, checkMasterLimits, type MasterLimits } from './limits.js';
-import { BatchingReporter, type LivenessReporter } from './liveness/index.js';
+import { BatchingReporter, type AgentContact, type LivenessReporter } from './liveness/index.js';
 import { StreamNumbers } from './numbers.js';
 import { askExplanation } from './offers/explain-call.js';
 import type { Hoarder, Offer } from './offers/types.js';
@@ -49,6 +49,8 @@ export interface Master {
   readonly requests: RequestService;
   readonly operator: MesosOperator;
   readonly liveness: LivenessReporter;
+  /** It knows of no agent unless this master leads. */
+  readonly contact: AgentContact;
   /** Numbers for every stream that this member accepts and names in the log. */
   readonly streams: StreamNumbers;
   /** The outstanding offers, and the frameworks that sit on theirs. Empty unless this master leads. */
@@ -176,6 +178,10 @@ class MemberMaster implements Master {
     this.announcements.stop();
     this.publisher?.stop();
     this.office.stop();
+  }
+
+  get contact(): AgentContact {
+    return this.office.liveness;
   }
 
   get requests(): RequestService {

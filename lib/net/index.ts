@@ -34,3 +34,4 @@ export {
 } from './router.js';
 export { TunnelEnd, abortSocket } from './tunnel-end.js';
 export { BATCH_HEADER } from './message-batches.js';
+export { isLoopbackAddress, openProbe } from './kernel-probe.js';

@@ -51,7 +51,7 @@ import { MasterRenewal, issueMasterCertificate } from './master-certificate.js';
 import { MasterKeys } from './master-keys.js';
 import { loadMasterModules } from './modules.js';
 import { NetworkFeed } from '../master/network/index.js';
-import { networkLoop } from './network.js';
+import { networkLoop, reachLoop } from './network.js';
 import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
 import { masterObserver } from './monitoring.js';
 import { checkPortsFree } from './ports.js';
@@ -288,6 +288,7 @@ class MasterProcess {
     this.stops.push(this.protection.start(orchestrator.view));
     master.start();
     this.stops.push(() => master.stop());
+    this.stops.push(reachLoop({ ...context, replica }, master, agents, orchestrator.view).start());
     agents.start();
     this.stops.push(() => agents.stop());
     this.stops.push(orchestrator.start());

@@ -1,6 +1,8 @@
-import type { MasterContext } from '../master/index.js';
+import type { AgentService } from '../master/agents/index.js';
+import type { Master, MasterContext } from '../master/index.js';
 import { NetworkLoop } from '../master/network/index.js';
-import { NAMESPACE, usesClusterNetwork } from '../orchestrator/index.js';
+import { ReachLoop } from '../master/reach/index.js';
+import { NAMESPACE, usesClusterNetwork, type OrchestratorView } from '../orchestrator/index.js';
 import { networkSettingsOf } from './config/network.js';
 import type { MasterConfig } from './config/schema.js';
 
@@ -9,4 +11,13 @@ export function networkLoop(context: MasterContext, config: MasterConfig): Netwo
     configured: networkSettingsOf(config.network),
     users: { namespace: NAMESPACE, uses: usesClusterNetwork },
   });
+}
+
+export function reachLoop(
+  context: MasterContext,
+  { contact }: Master,
+  { relay }: AgentService,
+  view: OrchestratorView,
+): ReachLoop {
+  return new ReachLoop(context, { contact, relay, isNeeded: () => view.world().owners().length > 0 });
 }

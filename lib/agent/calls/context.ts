@@ -9,6 +9,7 @@ import type { Locator } from '../logs/locator.js';
 import type { AgentFolder } from '../names.js';
 import type { NestedContainers } from '../nested/containers.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
+import type { RequestedProbes } from '../network/requested-probes.js';
 import type { Rewrites } from '../tasks/rewrites.js';
 import type { Tunnels } from '../tunnels/tunnels.js';
 import type { VolumeTransfers } from '../volumes/transfers.js';
@@ -23,6 +24,7 @@ export interface CallContext {
   readonly transfers: VolumeTransfers;
   readonly tunnels: Tunnels;
   readonly network?: ClusterNetwork;
+  readonly probes: RequestedProbes;
   readonly rewrites: Rewrites;
   readonly barrier: Barrier;
   readonly monitor?: HostMonitor | undefined;

@@ -91,6 +91,7 @@ async function serve(
   if (parent !== undefined) context.containers.checkNotRoot(parent);
   if (call) return { response: (await rowOf(call).serve(call, context, scope)) ?? undefined };
   if (request.diagnose !== undefined) return { output: await diagnose(request.diagnose, context) };
+  if (request.probe) return { probe: await context.probes.serve(request.probe) };
   if (request.volume) {
     const answer = await context.transfers.serve(volumeCall.decode(request.volume), signal);
     return { output: wholeOutput(volumeAnswer.encode(answer as api.VolumeAnswer)) };

@@ -22,6 +22,11 @@ export async function checkAgentRequest(
   const { agent_id: agentId, task, call, tunnel } = request;
   if (request.diagnose !== undefined)
     throw new TepuiError('INVALID_ARGUMENT', 'use the Diagnostics service instead of `diagnose`');
+  if (request.probe !== undefined)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      'only masters send `probe`; use `tepui doctor` to test the network',
+    );
   if (request.volume !== undefined)
     throw new TepuiError('INVALID_ARGUMENT', 'use the Volumes service instead of `volume`');
   if (request.rewrite !== undefined)

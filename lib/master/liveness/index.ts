@@ -7,5 +7,5 @@ export {
   type LivenessReporter,
   type LivenessSink,
 } from './types.js';
-export { LivenessLoop } from './loop.js';
+export { LivenessLoop, type AgentContact } from './loop.js';
 export { answerSilentAgents, askSilentAgents } from './silent-agents.js';

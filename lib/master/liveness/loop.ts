@@ -12,6 +12,9 @@ import { decodeReport } from './report-codec.js';
 import { SessionDeadlines } from './session-deadlines.js';
 import type { LivenessLimits } from './types.js';
 
+/** When the leader last heard its agents. */
+export type AgentContact = Pick<LivenessLoop, 'limits' | 'silenceOf' | 'silentAgents'>;
+
 /**
  * The leader's deadlines for agents, framework streams and client sessions. They are soft: a new leader starts
  * all of them anew at full length. Only their ends are proposed, each naming what it was judged by

@@ -1,6 +1,6 @@
 // An agent's master records what the agent reports. The leader records the settings, and each agent's subnet.
 import { isIPv4 } from 'node:net';
-import type { AgentId } from '../../base/index.js';
+import { numberToIpv4, parseSubnet, type AgentId } from '../../base/index.js';
 import type { Machine, RecordWrite, StateEvent } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
@@ -53,13 +53,20 @@ export function networkState(machine: Machine): NetworkState {
 export function membershipOf(
   machine: Machine,
   agentId: string,
-): { readonly joined: boolean; readonly fault: string } | null {
+): { readonly joined: boolean; readonly fault: string; readonly gateway?: string } | null {
   const { store } = machine;
   if (store.get(NETWORK_NAMESPACE, SETTINGS) === null) return null;
   const [reported, assigned] = [REPORT, SUBNET].map((key) => store.get(NETWORK_NAMESPACE, key + agentId));
   const report = reported && reportRecord.decode(reported.value);
   const subnet = assigned && subnetRecord.decode(assigned.value).subnet;
-  return { joined: report?.joined === true && report.subnet === subnet, fault: report?.fault ?? '' };
+  const joined = report?.joined === true && report.subnet === subnet;
+  // The router stays while its agent restarts, and has not joined again.
+  const hasRouter = typeof subnet === 'string' && report?.subnet === subnet;
+  return {
+    joined,
+    fault: report?.fault ?? '',
+    ...(hasRouter && { gateway: numberToIpv4(parseSubnet(subnet).first + 1) }),
+  };
 }
 
 /** Whose `membershipOf` the event may have changed. */

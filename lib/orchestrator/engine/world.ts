@@ -1,5 +1,6 @@
 // What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
 import { index, unindex } from '../../base/index.js';
+import type { Silence } from '../../master/reach/index.js';
 import type { Resources } from '../../resources/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
 import type { api, mesos } from '../../wire/index.js';
@@ -69,7 +70,14 @@ export interface AgentFacts {
   /** Why it cannot start tasks, such as a full disk. */
   readonly fault?: string | undefined;
   /** Absent while the cluster network is off. `fault` is empty unless the agent has said why it cannot join. */
-  readonly network?: { readonly joined: boolean; readonly fault: string };
+  readonly network?: { readonly joined: boolean; readonly fault: string; readonly gateway?: string };
+  /** Absent while the masters hear it. It comes some seconds before `status` is `unreachable`. */
+  readonly silence?: Silence;
+}
+
+/** Neither the masters nor other hosts reach its host. */
+export function isGone(agent: AgentFacts | null): boolean {
+  return agent?.silence?.peers === 'unreached';
 }
 
 export function takesTasks(agent: AgentFacts | null): boolean {

@@ -3,6 +3,7 @@ import { agentAddressOf } from '../../master/agents/index.js';
 import { whyUnhealthy } from '../../master/health/index.js';
 import { agentInfoOf, reasonName, taskStateName } from '../../master/mesos/index.js';
 import { membershipOf } from '../../master/network/index.js';
+import { recordedSilence } from '../../master/reach/index.js';
 import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js';
 import {
   checkPassed,
@@ -54,6 +55,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
   const domain = agentInfoOf(agent)?.domain?.fault_domain;
   const fault = whyUnhealthy(machine, id);
   const network = membershipOf(machine, id);
+  const silence = recordedSilence(machine, id);
   return {
     id,
     hostname: agent.hostname,
@@ -67,6 +69,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
     protocol: agent.protocol,
     ...(fault === null ? {} : { fault }),
     ...(network && { network }),
+    ...(silence && { silence }),
   };
 }
 

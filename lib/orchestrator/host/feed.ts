@@ -1,5 +1,6 @@
 import { changedHealth } from '../../master/health/index.js';
 import { changedMembership } from '../../master/network/index.js';
+import { changedSilence } from '../../master/reach/index.js';
 import { SECRETS_NAMESPACE, secretVersion } from '../../master/secrets/index.js';
 import { ORCHESTRATOR_ID, REVISION_RAISE, type Machine, type StateEvent } from '../../state/index.js';
 import { NAMESPACE } from '../engine/records.js';
@@ -38,7 +39,7 @@ export class Feed {
       switch (event.kind) {
         case 'record-changed': {
           if (event.namespace === NAMESPACE) this.records.add(event.key);
-          const agentId = changedHealth(event) ?? changedMembership(event);
+          const agentId = changedHealth(event) ?? changedMembership(event) ?? changedSilence(event);
           if (agentId === 'all') for (const id of this.allAgents()) this.agents.add(id);
           else if (agentId !== null) this.agents.add(agentId);
           if (event.namespace === SECRETS_NAMESPACE) this.secrets.add(event.key);

@@ -1,0 +1,67 @@
+// Probes that a host's kernel answers by refusing them, so that no process has to run there and no port is opened.
+import { createSocket } from 'node:dgram';
+import { connect, type Socket } from 'node:net';
+
+export interface ProbeTarget {
+  /** An IP address. */
+  readonly address: string;
+  /** It is a router of the cluster network. */
+  readonly router: boolean;
+  readonly port?: number | undefined;
+}
+
+export interface Probe {
+  send(): void;
+  close(): void;
+}
+
+export type OpenProbe = (target: ProbeTarget, onAnswer: () => void) => Probe;
+
+const DISCARD_PORT = 9;
+const PENDING_CONNECTIONS = 5;
+const PAYLOAD = Buffer.alloc(1);
+
+/** A datagram costs less, but only routers refuse every one: a host sends one ICMP error a second. */
+export const openProbe: OpenProbe = ({ address, router, port = DISCARD_PORT }, onAnswer) =>
+  (router ? datagramProbe : connectionProbe)(address, port, onAnswer);
+
+export function isLoopbackAddress(address: string): boolean {
+  return address.startsWith('127.') || address === '::1';
+}
+
+function datagramProbe(address: string, port: number, onAnswer: () => void): Probe {
+  const socket = createSocket('udp4').unref();
+  let isConnected = false;
+  // The kernel reports the refusal to the next read or write, whichever comes first.
+  const failed = (error: NodeJS.ErrnoException | null): void => {
+    if (error?.code === 'ECONNREFUSED') onAnswer();
+  };
+  socket.on('error', failed).once('connect', () => {
+    isConnected = true;
+    socket.send(PAYLOAD, failed);
+  });
+  socket.connect(port, address);
+  return {
+    send: () => {
+      if (isConnected) socket.send(PAYLOAD, failed);
+    },
+    close: () => void socket.close(),
+  };
+}
+
+function connectionProbe(host: string, port: number, onAnswer: () => void): Probe {
+  const pending: Socket[] = [];
+  const close = (): void => {
+    for (const socket of pending.splice(0)) socket.destroy();
+  };
+  const ended = (error?: NodeJS.ErrnoException): void => {
+    if (error !== undefined && error.code !== 'ECONNREFUSED') return;
+    close();
+    onAnswer();
+  };
+  const send = (): void => {
+    if (pending.length >= PENDING_CONNECTIONS) pending.shift()!.destroy();
+    pending.push(connect({ host, port }, ended).on('error', ended).unref());
+  };
+  return { send, close };
+}
