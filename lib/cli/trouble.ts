@@ -18,10 +18,21 @@ export async function explained(error: unknown, operator: Operator): Promise<unk
   if (!(error instanceof TepuiError) || error.code !== 'NO_LEADER') return error;
   const status = await operator.status(DIAGNOSIS_MS);
   if (status.members.length === 0) return error;
-  const forMs = error.fields['forMs'];
+  return new TepuiError(error.code, describeOutage(error, status), { fields: error.fields, cause: error });
+}
+
+/** The client also reports NO_LEADER when the masters were overloaded, or did not answer in time. */
+function describeOutage({ message, fields }: TepuiError, status: ClusterStatus): string {
+  const { forMs, answers } = fields;
   const since = typeof forMs === 'number' ? ` for ${formatDuration(forMs)}` : '';
-  const message = `no leader${since}: ${describeVoters(status)}`;
-  return new TepuiError(error.code, message, { fields: error.fields, cause: error });
+  if (status.leader !== null)
+    return `the request was not served${since}, although ${status.leader} is the leader now: ${typeof answers === 'string' ? answers : message}`;
+  const voters = status.members.filter(({ voter }) => voter);
+  const reachesMajority = 2 * voters.filter(({ role }) => role !== 'unreachable').length > voters.length;
+  // Masters that this client reaches may not reach each other.
+  const theirView =
+    reachesMajority && status.trouble !== '' ? ` from here, but a master reports: ${status.trouble}` : '';
+  return `no leader${since}: ${describeVoters(status)}${theirView}`;
 }
 
 /** "1 of 3 voters reachable (m2; m1 and m3 refused)"; before there are voters, what the group waits for. */

@@ -108,8 +108,7 @@ export class Endpoints {
 
   /** Why nothing gets through, for people. */
   trouble(): string {
-    const each = this.places.map((place) => `${place.address} ${reasonOf(place.trouble)}`);
-    return `no serving master for ${formatDuration(this.troubledMs())}: ${each.join('; ')}`;
+    return `no serving master for ${formatDuration(this.troubledMs())}: ${this.answers()}`;
   }
 
   /** DIVERGED or NO_LEADER when at least one member was reached, else UNREACHABLE or TLS. All mean that nothing was done. */
@@ -122,7 +121,11 @@ export class Endpoints {
     const diverged = troubles.some((trouble) => trouble?.code === 'DIVERGED');
     const code = diverged ? 'DIVERGED' : answered ? 'NO_LEADER' : untrusted ? 'TLS' : 'UNREACHABLE';
     return new TepuiError(code, this.trouble(), {
-      fields: { addresses: this.addresses, forMs: Math.round(this.troubledMs()) },
+      fields: {
+        addresses: this.addresses,
+        forMs: Math.round(this.troubledMs()),
+        ...(code === 'NO_LEADER' && { answers: this.answers() }),
+      },
     });
   }
 
@@ -132,6 +135,10 @@ export class Endpoints {
       place.door = null;
     }
     this.servingSince = null;
+  }
+
+  private answers(): string {
+    return this.places.map((place) => `${place.address} ${reasonOf(place.trouble)}`).join('; ');
   }
 
   private advance(error: TepuiError, keep: boolean): number {

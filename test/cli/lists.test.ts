@@ -258,6 +258,19 @@ describe('tepui agents, frameworks, tasks, members', () => {
     assert.deepEqual(new Set(harness.group.network.dialled), new Set(['m1:1', 'm2:2', 'm3:3']));
   });
 
+  it('do not say that there is no leader when the masters have one, and are overloaded', async () => {
+    answerStatus(harness.group, 'm1');
+    harness.group.answers.set('listAgents', () => {
+      throw new TepuiError('OVERLOADED', 'too many reads');
+    });
+    const { exitCode, err } = await harness.run('agents');
+    assert.equal(exitCode, 1);
+    assert.match(
+      err,
+      /^tepui: the request was not served for .* s, although m1 is the leader now: m1:1 says OVERLOADED \(too many reads\)/,
+    );
+  });
+
   it('exit 5 when nobody is reachable', async () => {
     for (const address of ['m1:1', 'm2:2', 'm3:3']) harness.group.network.conditions.set(address, 'refusing');
     const { exitCode, err } = await harness.run('tasks');
