@@ -38,7 +38,7 @@ export function OverviewPage() {
   );
 }
 
-function Figures({ totals: { capacity, allocated, history } }: { totals: api.Totals }) {
+function Figures({ totals: { capacity, allocated, history, agents } }: { totals: api.Totals }) {
   const series = (name: 'cpus' | 'mem_mb' | 'tasks') =>
     history.map((sample) => [sample.time_ms, sample[name]] as const);
   // The last sample is of this moment, and too close to the one before it for a rate.
@@ -46,10 +46,16 @@ function Figures({ totals: { capacity, allocated, history } }: { totals: api.Tot
     const before = history[i]!;
     return [ms, (Math.max(0, revision - before.revision) * 1000) / Math.max(1, ms - before.time_ms)] as const;
   });
+  const hasUnreachable = agents.some(({ state, count }) => state === 'unreachable' && count > 0);
   const resource = (title: string, name: 'cpus' | 'mem_mb', format: (value: number) => string) => {
     const [used, total] = [allocated![name], capacity![name]];
-    const detail = total === 0 ? 'no capacity' : `of ${format(total)} · ${percent(used / total)}`;
-    return <Figure label={title} detail={detail} points={series(name)} format={format} top={total} />;
+    const share = total === 0 ? 'no capacity' : `of ${format(total)} · ${percent(used / total)}`;
+    // The chart counts what is allocated on unreachable agents, and the totals do not.
+    const away = history.at(-1)![name] - used;
+    const detail = hasUnreachable && away >= 0.01 ? `${share}, and ${format(away)} unreachable` : share;
+    return (
+      <Figure label={title} value={used} detail={detail} points={series(name)} format={format} top={total} />
+    );
   };
   const whole = (value: number): string => number(Math.round(value));
   return (
