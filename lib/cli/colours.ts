@@ -16,7 +16,7 @@ export type Colour = keyof typeof CODES;
 const STATES: readonly (readonly [Colour, RegExp])[] = [
   [
     'red',
-    /^(task_)?(failed|failure|error|lost|dropped|gone|unreachable|unhealthy|critical|denied|expired|alarm|deployment-failed)(\b|_)/i,
+    /^(task_)?(failed|failure|down|error|lost|dropped|gone|unreachable|unhealthy|critical|denied|expired|alarm|deployment-failed)(\b|_)/i,
   ],
   [
     'yellow',

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { servicesTable } from '../../lib/cli/services/views.js';
+import { camel } from '../../lib/client/camel.js';
 import { serviceFindings } from '../../lib/observe/doctor/services.js';
 import { deleteWrites, restartWrites } from '../../lib/orchestrator/api/changes.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
@@ -93,6 +95,47 @@ describe('what is shown of a service', () => {
     );
     assert.deepEqual(codes(), ['warning service-degraded']);
     assert.match(findings()[0]!.remedy, /tepui services replace/);
+  });
+
+  it('a service without a ready instance is down for people, and degraded in the API', async () => {
+    await deploy({ instances: 2, constraints: ['hostname UNIQUE'], volumes: [{ path: 'data', size: 5 }] });
+    const shown: string[][] = [];
+    for (const { agent_id: agentId } of web().instances) {
+      cluster.setReachable(agentId, false);
+      const row = servicesTable([{ ...camel(web()), spec: null }], 0).split('\n')[1]!;
+      shown.push([web().state, row.split(/ +/)[1]!, findings()[0]!.summary]);
+    }
+    assert.deepEqual(shown, [
+      ['degraded', 'degraded', 'Service web is degraded'],
+      ['degraded', 'down', 'Service web is down'],
+    ]);
+  });
+
+  it('an image that cannot be pulled is blamed on its registry, also after a rollback', async () => {
+    const failPull = async (more: Partial<ServiceInput>): Promise<void> => {
+      cluster.apply({ ...WEB, ...more, env: { FAULT: 'sick' }, update: { maxFailures: 1 } });
+      const sick = () => cluster.live().find(({ env }) => env['FAULT'] === 'sick');
+      await cluster.until(() => sick() !== undefined);
+      cluster.update(sick()!, {
+        state: 'TASK_FAILED',
+        terminal: true,
+        message: 'cannot pull r.test/web: connection refused',
+      });
+    };
+    await failPull({});
+    await cluster.until(() => web().state === 'failed');
+    assert.match(findings()[0]!.remedy, /^Check that the registry is up.*`tepui services restart web`/);
+    assert.doesNotMatch(JSON.stringify(web().problems), /corrected|tepui logs/);
+    await deploy();
+    await failPull({ mem: 64 });
+    await cluster.until(() => web().version === 4 && web().state === 'healthy');
+    assert.match(findings()[0]!.remedy, /^Check that the registry is up.*apply the spec again/);
+  });
+
+  it('a deployment that fails for lack of an agent is not blamed on its spec alone', async () => {
+    cluster.apply({ ...WEB, instances: 4, constraints: ['hostname UNIQUE'], update: { deadline: 20 } });
+    await cluster.until(() => web().state === 'failed');
+    assert.match(findings()[0]!.remedy, /^Provide what the instances wait for/);
   });
 
   it('a version is watched, then good; one that was rolled back has failed, and one under way is unproven', async () => {

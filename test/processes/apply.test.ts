@@ -109,6 +109,19 @@ describe('tepui apply, services and rollout on a cluster', () => {
     assert.equal((await tepui('rollout', 'status', 'web')).exitCode, 1);
   });
 
+  it("a mistyped command shows the program's error as safe text, and is not called ready again and again", async () => {
+    const command = String.raw`printf '\033[2Jstarting\n' >&2; pyhton3 app.py`;
+    const { out, err, exitCode } = await tepui(
+      'apply',
+      '-f',
+      file('typo.json', JSON.stringify({ name: 'typo', command })),
+    );
+    await succeeds('services', 'remove', 'typo');
+    assert.equal(exitCode, 1);
+    assert.match(err, /stderr of typo:\n {2}starting\n {2}.*pyhton3: .*not found\n/);
+    assert.ok([...out.matchAll(/1 of 1 instance ready/g)].length <= 1, out);
+  });
+
   it('a canary waits for its promotion, and undo returns to an earlier version', async () => {
     const canary = file('web.yaml', web('env: { BODY: three }\nupdate: { strategy: canary }'));
     assert.match(await succeeds('apply', '-f', canary), /`tepui rollout promote web`/);

@@ -114,10 +114,11 @@ describe('what a cluster shows of its services', function () {
       assert.match(await get('/v2/apps/db'), /"tasksRunning":0.*"state":"TASK_RUNNING"/);
       await shows(
         ['explain', 'db'],
-        /1 instance is unreachable, on agent a1\n.*services replace[^]*State: degraded/,
+        /1 instance is unreachable, on agent a1\n.*services replace[^]*State: down/,
       );
       assert.match(await tepui('volumes'), /a1 .* data +unreachable/);
-      await found(client.operator, 'service-degraded', /db is degraded/);
+      await found(client.operator, 'service-degraded', /db is down/);
+      assert.match(await tepui('timeline', 'db'), /unreachable +the agent is unreachable\n/);
     } finally {
       cluster.signal('a1', 'SIGCONT');
     }

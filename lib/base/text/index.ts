@@ -1,5 +1,6 @@
-/** Durations, sizes, releases and shell words as text. The web UI uses this part of `base` alone. */
+/** Durations, sizes, releases, states of services and shell words as text. The web UI uses this part of `base` alone. */
 export { editDistance } from './edit-distance.js';
 export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease } from './releases.js';
+export { downloadRemedy, shownServiceState } from './services.js';
 export { shellLine, shellQuote, shellWord } from './shell.js';
 export { UNITS, formatAge, formatDuration, formatSize, parseQuantity, type Unit } from './units.js';

@@ -1,4 +1,5 @@
 /** Packages and installations as text. */
+import { shownServiceState } from '../../base/index.js';
 import type { Service } from '../../client/index.js';
 import {
   catalogNames,
@@ -46,11 +47,24 @@ export function showPackage(context: Context, given: string): number {
   return EXIT.done;
 }
 
+function servicesOf(services: readonly Service[], installation: string): Service[] {
+  return services.filter(({ manager }) => manager === managerOf(installation));
+}
+
+/** An installation is down if all of its services that should run are. */
+function shownState(services: readonly Service[], { name, state }: { name: string; state: string }): string {
+  const wanted = servicesOf(services, name).filter(({ desired }) => desired > 0);
+  return wanted.length > 0 && wanted.every((one) => shownServiceState(one) === 'down') ? 'down' : state;
+}
+
 function summaryOf(services: readonly Service[], installation: Installation) {
   const { name, version, params } = installation;
-  const own = services
-    .filter(({ manager }) => manager === managerOf(name))
-    .map(({ name, state, ready, desired }) => ({ name, state, ready, desired }));
+  const own = servicesOf(services, name).map(({ name, state, ready, desired }) => ({
+    name,
+    state,
+    ready,
+    desired,
+  }));
   const state = own.find((one) => one.state !== 'healthy' && one.state !== 'stopped')?.state ?? 'healthy';
   return { name, package: installation.package, version, state, params, services: own };
 }
@@ -79,10 +93,14 @@ export function printInstallation(
   const section = (titles: string[], rows: string[][]): string[] =>
     rows.length === 0 ? [] : [table(columns(...titles), rows)];
   const parts = [
-    `${printable(`${summary.name} (package ${summary.package} ${summary.version}) is ${summary.state}`)}\n`,
+    `${printable(`${summary.name} (package ${summary.package} ${summary.version}) is ${shownState(services, summary)}`)}\n`,
     ...section(
       ['SERVICE', 'STATE', 'READY'],
-      summary.services.map((one) => [one.name, one.state, `${one.ready} of ${one.desired}`]),
+      servicesOf(services, summary.name).map((one) => [
+        one.name,
+        shownServiceState(one),
+        `${one.ready} of ${one.desired}`,
+      ]),
     ),
     ...section(['ENDPOINT', 'ADDRESSES'], Object.entries(endpoints)),
     ...section(
@@ -114,7 +132,7 @@ export function showInstalled(context: Context, name: string | undefined): Promi
     const { usable, faults } = recordsIn(services);
     for (const fault of faults.values()) context.io.err(`tepui: warning: ${printable(fault)}\n`);
     const items = usable.map(({ installation }) => summaryOf(services, installation));
-    const rows = items.map((one) => [one.name, one.package, one.version, one.state]);
+    const rows = items.map((one) => [one.name, one.package, one.version, shownState(services, one)]);
     context.print({ items }, () =>
       items.length === 0
         ? 'no package is installed; `tepui catalog` lists those that can be\n'

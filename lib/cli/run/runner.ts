@@ -253,7 +253,9 @@ export class TaskRunner {
       this.context.print(
         { task, state, agentId, reason: reason ?? null, message: message ?? null, index },
         () => {
-          const why = [reason, message].filter((text) => text !== undefined && text !== '').join(': ');
+          // Mesos's reason for an unreachable task is AGENT_REMOVED, although nobody has removed the agent.
+          const facts = state === 'TASK_UNREACHABLE' ? [message] : [reason, message];
+          const why = facts.filter((text) => text !== undefined && text !== '').join(': ');
           return `${task}  ${state}${agentId === null ? '' : `  on ${agentId}`}${why === '' ? '' : `  (${why})`}\n`;
         },
       ),

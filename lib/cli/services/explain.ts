@@ -1,4 +1,4 @@
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, shownServiceState } from '../../base/index.js';
 import type { Operator, Service, Spec, WaitingTasks } from '../../client/index.js';
 import { printable } from '../table.js';
 import { startHint } from './progress.js';
@@ -55,7 +55,7 @@ function explainService(service: Service, nowMs: number): string {
   else if (lines.length === 0 && state === 'deploying' && deployment?.message)
     lines.push(printable(deployment.message));
   if (service.stop !== undefined) lines.push(printable(`It was stopped; ${startHint(service)}`));
-  lines.push(`State: ${state}, ${ready} of ${desired} ready`);
+  lines.push(`State: ${shownServiceState(service)}, ${ready} of ${desired} ready`);
   if (lastFailure !== undefined && state !== 'deleting') lines.push(...failureLines(service, nowMs));
   return `service ${printable(name)}:\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }

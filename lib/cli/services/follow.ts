@@ -1,11 +1,12 @@
 /** Shows deployments, and the runs of one-off jobs, until they are over. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { TepuiError, type ErrorCode } from '../../base/index.js';
+import { TepuiError, downloadRemedy, type ErrorCode } from '../../base/index.js';
 import type { JobRun, Operator } from '../../client/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { showRunFailure } from '../jobs/failure.js';
 import { printable } from '../table.js';
+import { showDeploymentFailures } from './failure.js';
 import { RunTracker, type AwaitedJob } from './job-progress.js';
 import { PATIENCE_SECONDS } from './patience.js';
 import { DeploymentTracker, endedBadly, type Awaited, type Progress } from './progress.js';
@@ -150,8 +151,11 @@ async function untilOver(polls: readonly Poll[], display: Display, signal: Abort
   return latest.flat();
 }
 
-function hintFor({ kind, name, outcome, run, failedTaskId }: Progress): string | null {
+function hintFor({ kind, name, outcome, run, failedTaskId, message }: Progress): string | null {
   const again = outcome === 'failed' ? `; \`tepui services restart ${name}\` tries this version again` : '';
+  const download = downloadRemedy(message);
+  if (download !== null && (outcome === 'failed' || outcome === 'rolled-back'))
+    return `${name} could not start. ${download}`;
   if (failedTaskId !== undefined) return `see why with \`tepui logs ${failedTaskId} --stderr\`${again}`;
   if (kind !== 'job' || outcome !== 'failed' || run === undefined) return null;
   return `see why with \`tepui jobs logs ${name} ${run} --stderr\`; \`tepui jobs run ${name} --wait\` runs it again`;
@@ -203,6 +207,7 @@ export async function follow(
   );
   if (failed !== undefined && !context.json)
     await showRunFailure(io, operator.jobs, failed.name, failed.run!);
+  if (!context.json) await showDeploymentFailures(io, operator, all);
   for (const hint of context.json ? [] : all.map(hintFor))
     if (hint !== null) io.err(`tepui: ${printable(hint)}\n`);
   return all.some(endedBadly) ? EXIT.endedBadly : EXIT.done;

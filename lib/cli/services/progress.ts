@@ -52,12 +52,28 @@ export function startHint({ name, stop }: Service): string {
   return `\`tepui services start ${name}\` starts ${what}`;
 }
 
-function obstacles({ waiting, lastFailure, deployment, version, problems }: Service): string[] {
-  const failed = lastFailure?.version === version && lastFailure.timeMs >= (deployment?.startedMs ?? 0);
+function failureInDeployment({ lastFailure, deployment, version }: Service): Service['lastFailure'] {
+  const isRecent = lastFailure?.version === version && lastFailure.timeMs >= (deployment?.startedMs ?? 0);
+  return isRecent ? lastFailure : undefined;
+}
+
+/** Without a check, a program that exits at once is ready for a moment after each start. That is no progress. */
+function hasOnlyFailures(service: Service): boolean {
+  const startedMs = service.deployment?.startedMs ?? 0;
+  const hasFailed = ({ failuresInARow, restarts, launchedMs }: Service['instances'][number]): boolean =>
+    failuresInARow > 0 || (restarts > 0 && launchedMs >= startedMs);
+  const current = service.instances.filter((one) => one.current);
+  if (current.some((one) => one.ready && !hasFailed(one))) return false;
+  return failureInDeployment(service) !== undefined || current.some(hasFailed);
+}
+
+function obstacles(service: Service): string[] {
+  const { waiting, problems } = service;
+  const failure = failureInDeployment(service);
   return [
     ...waiting.map(({ reason }) => reason),
     ...problems.flatMap(({ kind, message }) => (kind === 'unhealthy' ? message : [])),
-    ...(failed ? [`${lastFailure.taskId} failed: ${lastFailure.message || lastFailure.state}`] : []),
+    ...(failure ? [`${failure.taskId} failed: ${failure.message || failure.state}`] : []),
   ];
 }
 
@@ -214,8 +230,8 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       'awaiting-promotion',
       `version ${version} has ${instances(candidates)} ready. Go on with \`tepui rollout promote ${name}\`, or back with \`tepui rollout undo ${name}\``,
     );
-  return is(
-    'pending',
-    [`version ${version}, ${counts}, ${running} running`, ...obstacles(service)].join('; '),
-  );
+  const standing = hasOnlyFailures(service)
+    ? `waiting for ${instances(desired)} to stay up`
+    : `${counts}, ${running} running`;
+  return is('pending', [`version ${version}, ${standing}`, ...obstacles(service)].join('; '));
 }

@@ -1,5 +1,5 @@
 /** Services, their instances and their versions as text. */
-import { formatAge, shellWord } from '../../base/index.js';
+import { downloadRemedy, formatAge, shellWord, shownServiceState } from '../../base/index.js';
 import type { Service, ServiceVersion, WaitingTasks } from '../../client/index.js';
 import { count, printable, table, type Column } from '../table.js';
 import { startHint } from './progress.js';
@@ -31,10 +31,10 @@ function noteOf(service: Service): string {
 
 export function servicesTable(services: readonly Service[], nowMs: number): string {
   const rows = services.map((one) => {
-    const { name, state, ready, desired, updated, version, role, createdMs, restarts, lastFailure } = one;
+    const { name, ready, desired, updated, version, role, createdMs, restarts, lastFailure } = one;
     return [
       name,
-      state,
+      shownServiceState(one),
       `${ready}/${desired}`,
       count(updated),
       count(restarts),
@@ -67,7 +67,9 @@ export function waitingLines(waiting: readonly WaitingTasks[], nowMs: number): s
   });
 }
 
-function headline({ name, state, ready, desired, version, role }: Service): string {
+function headline(service: Service): string {
+  const { name, ready, desired, version, role } = service;
+  const state = shownServiceState(service);
   const is = state === 'unknown' ? 'is in an unknown state' : `is ${state}`;
   return printable(`Service ${name} ${is}: ${ready} of ${desired} ready, version ${version}, role ${role}`);
 }
@@ -93,7 +95,7 @@ export function failureLines({ lastFailure: failure, restarts }: Service, nowMs:
   return [
     ...(restarts === 0 ? [] : [`Restarts: ${count(restarts)}`]),
     `Last failure, ${formatAge(nowMs - timeMs)} ago: ${state}: ${message} (version ${version}, agent ${agentName || agentId})`,
-    `  Its output: ${logsCommand(taskId)}`,
+    ...(downloadRemedy(message) === null ? [`  Its output: ${logsCommand(taskId)}`] : []),
   ].map(printable);
 }
 

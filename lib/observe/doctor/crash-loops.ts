@@ -1,4 +1,4 @@
-import { formatDuration, shellWord, type FrameworkId } from '../../base/index.js';
+import { downloadRemedy, formatDuration, shellWord, type FrameworkId } from '../../base/index.js';
 import { reasonNumber } from '../../master/mesos/index.js';
 import type { Machine } from '../../state/index.js';
 import { frameworkName } from '../names.js';
@@ -45,6 +45,7 @@ function findingOf(machine: Machine, chain: readonly Event[], nowMs: number): Fi
   const last = chain.at(-1)!;
   const { id, frameworkId = '', owner = '' } = last;
   const kind = owner === '' ? 'task' : workloadOf(machine, owner)!.kind;
+  const download = downloadRemedy(last.detail);
   const whose =
     owner === ''
       ? `named ${last.name} of framework ${frameworkName(machine, frameworkId)}`
@@ -59,7 +60,7 @@ function findingOf(machine: Machine, chain: readonly Event[], nowMs: number): Fi
       `${chain.length} failed one after the other in the last ${formatDuration(nowMs - chain[0]!.timeMs)}`,
       `${id}: ${last.detail}`,
     ],
-    remedy: "Read the last one's output.",
-    command: `tepui logs --stderr --framework ${shellWord(frameworkId)} ${argument(id)}`,
+    remedy: download ?? "Read the last one's output.",
+    command: `tepui ${download === null ? 'logs --stderr' : 'timeline'} --framework ${shellWord(frameworkId)} ${argument(id)}`,
   };
 }

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../base/index.js';
+import { downloadRemedy, formatDuration, shownServiceState } from '../../base/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
 import type { api } from '../../wire/index.js';
 import { argument } from '../words.js';
@@ -48,7 +48,8 @@ function diagnose({ status, progressMs }: ServiceView, nowMs: number): Diagnosis
   if (problems.some(({ kind }) => kind === 'crash-loop'))
     return { code: 'crash-loop', summary: `Instances of service ${name} fail again and again` };
   if (state === 'degraded' || state === 'unknown') {
-    const what = state === 'unknown' ? 'has instances whose state is unknown' : 'is degraded';
+    const shown = shownServiceState(status);
+    const what = shown === 'unknown' ? 'has instances whose state is unknown' : `is ${shown}`;
     return { code: 'service-degraded', summary: `Service ${name} ${what}` };
   }
   const obstructed = waiting.length > 0 || problems.some(({ kind }) => !PASSING.includes(kind));
@@ -62,10 +63,15 @@ function diagnose({ status, progressMs }: ServiceView, nowMs: number): Diagnosis
     };
   }
   if (!deployment?.rollback_of || state === 'deleting' || nowMs - versionMs > ROLLBACK_SHOWN_MS) return null;
+  const cure =
+    downloadRemedy(deployment.rollback_reason) ?? 'Correct the cause, in the spec or in the cluster.';
   return {
     code: 'deployment-failed',
     summary: `Version ${deployment.rollback_of} of service ${name} failed, and was rolled back`,
     facts: [deployment.rollback_reason],
-    cause: { remedy: 'Apply a corrected spec.', command: `tepui rollout history ${argument(name)}` },
+    cause: {
+      remedy: `${cure} Then apply the spec again.`,
+      command: `tepui rollout history ${argument(name)}`,
+    },
   };
 }

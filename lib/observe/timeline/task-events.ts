@@ -93,6 +93,8 @@ function happeningOf(task: TaskView): Happening {
   const { state, reason, message, exit, status } = task;
   if (restartReport(task)?.down === true) return ['restarting', shortened(message), 'error'];
   const severity = SEVERITIES[state] ?? 'info';
+  // Mesos's reason for this state is AGENT_REMOVED, although nobody has removed the agent.
+  if (state === UNREACHABLE) return [stateWord(state), shortened(message), severity];
   if (reason === NO_REASON && severity === 'info') return [stateWord(state), shortened(message)];
   const name = reasonName(reason);
   if (state === RUNNING && name === 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED') {

@@ -1,5 +1,5 @@
 // What is wrong with a service, in the words that the CLI, the UI and the doctor all show.
-import { formatDuration, shellWord } from '../../base/index.js';
+import { downloadRemedy, formatDuration, shellWord } from '../../base/index.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
@@ -79,16 +79,40 @@ function logsCommand(taskId: string | undefined): string {
   return taskId === undefined ? '' : `tepui logs ${shellWord(taskId)} --stderr`;
 }
 
-function failedDeployment({ status: { name, deployment } }: Evidence): api.ServiceProblem[] {
+function failedDeployment({ status }: Evidence): api.ServiceProblem[] {
+  const { name, deployment } = status;
   if (deployment?.state !== 'failed') return [];
   return [
     problem(
       'deployment-failed',
       `the deployment of version ${deployment.version} failed: ${deployment.message}`,
-      `Apply a corrected spec.${deployment.version > 1 ? ' If an earlier version ran well, `tepui rollout undo` goes back to it.' : ''}`,
+      `${deploymentRemedy(status)}${deployment.version > 1 ? ' If an earlier version ran well, `tepui rollout undo` goes back to it.' : ''}`,
       `tepui rollout history ${shellWord(name)}`,
     ),
   ];
+}
+
+/** The spec is not the only thing that can make a deployment fail. */
+function deploymentRemedy({
+  name,
+  version,
+  last_failure: last,
+  waiting,
+  instances,
+}: Evidence['status']): string {
+  const again = `\`tepui services restart ${shellWord(name)}\` tries this version again.`;
+  const failure = last?.version === version ? last : undefined;
+  const download = downloadRemedy(failure?.message ?? '');
+  const isAny = (...states: string[]): boolean =>
+    instances.some((one) => one.current && states.includes(one.state));
+  if (download !== null) return `${download} ${again}`;
+  if (isAny('unreachable', 'unknown')) return `Check the agents that the masters do not hear. ${again}`;
+  if (failure?.exit_status !== undefined)
+    return "Read the program's output, and correct the spec or what the program needs.";
+  if (failure === undefined && isAny('starting'))
+    return `Check that the agents can download its image and its files. ${again}`;
+  if (waiting.length > 0) return `Provide what the instances wait for, or change the spec. ${again}`;
+  return `Correct the cause, in the spec or in the cluster. ${again}`;
 }
 
 function crashes({ status, retries }: Evidence, staying: Instances): api.ServiceProblem[] {
@@ -98,7 +122,11 @@ function crashes({ status, retries }: Evidence, staying: Instances): api.Service
   const down = retries.length + staying.filter(({ state }) => state === 'restarting').length;
   if (looping.length + down === 0) return [];
   const cause = failure === undefined ? '' : `: ${failure.message || failure.state}`;
-  const advice = ['Read the output of the last failure.', logsCommand(failure?.task_id)] as const;
+  const download = downloadRemedy(failure?.message ?? '');
+  const advice: [remedy: string, command: string] =
+    download === null
+      ? ['Read the output of the last failure.', logsCommand(failure?.task_id)]
+      : [download, ''];
   if (looping.length === 0)
     return [
       problem(

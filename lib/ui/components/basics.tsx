@@ -11,7 +11,7 @@ const STATES: Readonly<Record<Tone, string>> = {
   good: 'running ready connected healthy leader succeeded complete deployed registered good',
   busy: 'starting staging preparing prepared deploying not-ready queued waiting awaiting-promotion learner candidate recovering watched',
   warn: 'killing stopping deleting draining drained deactivated disconnected degraded missed warning unknown restarting',
-  bad: 'failed lost error dropped gone gone_by_operator unreachable unhealthy critical crash-looping',
+  bad: 'failed down lost error dropped gone gone_by_operator unreachable unhealthy critical crash-looping',
   quiet: '',
 };
 

@@ -1,3 +1,4 @@
+import { shownServiceState } from '../../base/text/index.js';
 import { matches } from '../components/controls.js';
 import type { IconName } from '../components/icon.js';
 import { call } from '../data/connection.js';
@@ -42,7 +43,14 @@ export async function findAll(search: string, signal: AbortSignal): Promise<Resu
     can(action) ? find() : Promise.resolve([]);
   const kinds = [
     ask('service.read', async () =>
-      named('services', 'service', (await call('Orchestrator/ListServices', {}, signal)).services),
+      named(
+        'services',
+        'service',
+        (await call('Orchestrator/ListServices', {}, signal)).services.map((one) => ({
+          name: one.name,
+          state: shownServiceState(one),
+        })),
+      ),
     ),
     ask('job.read', async () => named('jobs', 'job', (await call('Jobs/ListJobs', {}, signal)).jobs)),
     ask('agent.read', () =>

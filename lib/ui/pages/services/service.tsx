@@ -1,3 +1,4 @@
+import { shownServiceState } from '../../../base/text/index.js';
 import { useRef } from 'preact/hooks';
 import { Action, NumberField } from '../../components/action.js';
 import { Ago, Copyable, Facts, Named, None, State } from '../../components/basics.js';
@@ -130,7 +131,7 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
     <Page
       title={name}
       trail={[['Services', '#/services']]}
-      state={service && <State of={service.state} />}
+      state={service && <State of={shownServiceState(service)} />}
       actions={service && mayWrite && <Actions service={service} />}
     >
       <Loaded query={query}>

@@ -1,3 +1,4 @@
+import { shownServiceState } from '../../../base/text/index.js';
 import { Ago, Bar, Named, State, toneOf } from '../../components/basics.js';
 import { Filter, matches, useFilter } from '../../components/controls.js';
 import { Card, Empty, Loaded, Page } from '../../components/page.js';
@@ -47,7 +48,7 @@ export const SERVICE_COLUMNS: readonly Column<api.ServiceStatus>[] = [
       <Named to={links.service(service.name)} name={service.name} detail={noteOf(service)} />
     ),
   },
-  { title: 'State', width: 144, cell: ({ state }) => <State of={state} /> },
+  { title: 'State', width: 144, cell: (service) => <State of={shownServiceState(service)} /> },
   { title: 'Ready', from: 'medium', width: 112, cell: (service) => <Ready service={service} /> },
   { title: 'Restarts', from: 'medium', right: true, width: 88, cell: ({ restarts }) => number(restarts) },
   { title: 'Role', from: 'wide', width: 116, cell: ({ role }) => <RoleLink role={role} /> },
@@ -87,7 +88,7 @@ export function ServicesPage() {
             <Table
               label="Services"
               columns={SERVICE_COLUMNS}
-              rows={services.filter(({ name, state, role }) => matches(filter, name, state, role))}
+              rows={services.filter((one) => matches(filter, one.name, shownServiceState(one), one.role))}
               keyOf={({ name }) => name}
               empty={services.length === 0 ? empty : <NoMatch />}
             />

@@ -124,7 +124,8 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
           wide
           of={[
             ['Id', <Copyable text={task.id} />],
-            ['Reason', reason !== '' && <code>{reason}</code>],
+            // Mesos's reason for an unreachable task is AGENT_REMOVED, although nobody has removed the agent.
+            ['Reason', reason !== '' && task.phase !== 'unreachable' && <code>{reason}</code>],
             ['Last message', !wrong && said],
             [
               'Labels',

@@ -1,0 +1,24 @@
+interface ServiceCounts {
+  readonly state: string;
+  readonly desired: number;
+  readonly ready: number;
+  readonly unknown: number;
+}
+
+/** The state of a service for people. The API and the metrics say `degraded` even if no instance is ready. */
+export function shownServiceState({ state, desired, ready, unknown }: ServiceCounts): string {
+  if (state !== 'degraded' || desired === 0 || ready > 0) return state;
+  return unknown > 0 ? 'unknown' : 'down';
+}
+
+/**
+ * What to check if a task failed for lack of its image or of a file to fetch; null for other failures. Mesos has one
+ * reason for every failed launch, so only the agent's message has the cause.
+ */
+export function downloadRemedy(message: string): string | null {
+  if (/\bcannot pull \S+: /i.test(message))
+    return 'Check that the registry is up, that the agents can reach it and log in, and that it has the image.';
+  if (/\bcannot fetch \S+: /i.test(message))
+    return "Check that the file's server is up, that the agents can reach it, and that it has the file.";
+  return null;
+}

@@ -1,0 +1,16 @@
+import type { TaskFiles } from '../../client/index.js';
+import { safeLines } from './safe-text.js';
+
+export const TAIL_LINES = 20;
+const LONGEST_LINE = 1000;
+
+/** The last lines of a task's stderr, as text that is safe for a terminal. Empty if the task wrote nothing. */
+export async function stderrTail(files: TaskFiles): Promise<string[]> {
+  const chunks: Uint8Array[] = [];
+  for await (const data of files.logs({ stderr: true, tailLines: TAIL_LINES })) chunks.push(data);
+  const text = Buffer.concat(chunks).toString().trimEnd();
+  return (text === '' ? [] : text.split('\n'))
+    .flatMap((line) => safeLines(Buffer.from(line), false))
+    .slice(-TAIL_LINES)
+    .map((line) => (line.length > LONGEST_LINE ? `${line.slice(0, LONGEST_LINE)}…` : line));
+}

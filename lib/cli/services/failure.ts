@@ -1,0 +1,34 @@
+import { ORCHESTRATOR_ID, TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import type { CliIo } from '../io.js';
+import { stderrTail } from '../logs/stderr-tail.js';
+import { printable } from '../table.js';
+import type { Progress } from './progress.js';
+
+const MOST_SERVICES = 5;
+/** The task's agent may be gone. */
+const READ_MS = 10_000;
+
+/** Prints the end of the stderr of each failed deployment's last failed task. The result stands even if that cannot be read. */
+export async function showDeploymentFailures(
+  io: CliIo,
+  operator: Operator,
+  all: readonly Progress[],
+): Promise<void> {
+  const failed = all.filter(({ failedTaskId }) => failedTaskId !== undefined).slice(0, MOST_SERVICES);
+  const texts = await Promise.all(
+    failed.map(({ name, failedTaskId }) => failureText(operator, name, failedTaskId!)),
+  );
+  for (const text of texts) io.err(text);
+}
+
+async function failureText(operator: Operator, name: string, taskId: string): Promise<string> {
+  try {
+    const lines = await stderrTail(operator.taskFiles(ORCHESTRATOR_ID, taskId, READ_MS));
+    if (lines.length === 0) return '';
+    return `tepui: the last lines of the stderr of ${printable(name)}:\n${lines.map((line) => `  ${line}\n`).join('')}`;
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    return `tepui: cannot read the stderr of ${printable(`${name}: ${error.message}`)}\n`;
+  }
+}
