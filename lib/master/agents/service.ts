@@ -28,6 +28,7 @@ import { firstAgentId, registerCommand, updateCommand } from './commands.js';
 import { compareReport } from './differences.js';
 import type { HostWatch } from '../health/index.js';
 import { AgentsAhead } from './agents-ahead.js';
+import { Backlogs } from './backlogs.js';
 import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
 import { listenersOf } from '../../replica/index.js';
@@ -61,6 +62,7 @@ export class AgentService {
   private readonly all = new Set<AgentStream>();
   private readonly attached = new Map<AgentId, AgentStream>();
   private readonly lost: LostTasks;
+  private readonly backlogs: Backlogs;
   private readonly deletions: VolumeDeletions;
   private readonly forgotten: ForgottenTasks;
   private readonly executors: AgentExecutors;
@@ -73,6 +75,7 @@ export class AgentService {
   private readonly heartbeats: Heartbeats;
   private readonly silence: LeaderSilence;
   private reviewedAtMs = -Infinity;
+  private stopReporting: (() => void) | null = null;
   private stopListening: (() => void) | null = null;
   private readonly handlers: EventHandlers = {
     'task-launched': ({ agentId, frameworkId, taskId }) => {
@@ -116,6 +119,7 @@ export class AgentService {
     this.ahead = new AgentsAhead(context.replica);
     this.forgotten = new ForgottenTasks(context);
     this.lost = new LostTasks(context, limits.retryMs);
+    this.backlogs = new Backlogs(context, limits.agentTimeoutMs);
     this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
   }
 
@@ -129,12 +133,14 @@ export class AgentService {
       },
       livenessAcknowledged: (sentAtMs) => this.silence.acknowledged(sentAtMs),
     });
+    this.stopReporting = this.liveness.addSource((sink) => this.backlogs.report(sink));
     this.beat();
   }
 
   stop(): void {
     this.timer?.cancel();
     this.stopListening?.();
+    this.stopReporting?.();
     this.deletions.stop();
     this.relay.stop();
     this.dismissAll('SHUTTING_DOWN', 'this master is stopping');
@@ -201,6 +207,15 @@ export class AgentService {
   private register(stream: AgentStream, request: RegisterAgent): void {
     stream.become({ kind: 'registering', agentId: request.agentId, bootId: request.bootId });
     stream.protocol = request.protocol;
+    if (request.agentId !== null) {
+      const unsettled = request.tasks.filter(({ settled }) => settled !== true);
+      const updates = unsettled.map(({ frameworkId, taskId, lastSequence }) => ({
+        frameworkId,
+        taskId,
+        sequence: lastSequence,
+      }));
+      this.backlogs.add(stream, request.agentId, updates);
+    }
     this.keepAlive(stream);
     // What the agent acted upon must be applied here, or it would be told to begin what it has ended.
     this.context.replica.waitRevision(request.knownRevision, (reached) => {
@@ -306,6 +321,8 @@ export class AgentService {
     this.forgotten.report(agentId, forgotten);
     this.deletions.send(agentId);
     recordEstimate(this.context, stream, []);
+    const ends = lost.map(({ frameworkId, taskId }) => ({ frameworkId, taskId, sequence: Infinity }));
+    this.backlogs.add(stream, agentId, ends);
     for (const task of lost) this.lost.report(task, () => this.attached.get(agentId) === stream);
   }
 
@@ -365,10 +382,11 @@ export class AgentService {
     // It stays with the agent, which sends it again: an entry of the log for each time would gain nothing.
     if (this.machine.alarm !== null) return;
     if (!stream.beginUpdate(key)) return;
+    if (this.context.replica.leadership().kind === 'none') this.backlogs.add(stream, agentId, [update]);
     proposeCommand(this.context, command, (outcome) => {
       stream.finishUpdate(key);
       // Not appended, or unknown, or not now: the agent sends it again.
-      if (outcome.kind !== 'applied') return;
+      if (outcome.kind !== 'applied') return this.backlogs.add(stream, agentId, [update]);
       this.silence.clear();
       const { result } = outcome;
       if (!result.ok && (result.code === 'OVERLOADED' || result.code === 'DIVERGED')) return;

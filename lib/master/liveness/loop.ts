@@ -43,7 +43,7 @@ export class LivenessLoop implements LeaderLoop {
   };
   /** Subjects of expiries that are proposed and have not ended. */
   private inFlight: Set<string> = new Set();
-  /** Agents that were known at the start of the term, and have not been heard since. */
+  /** Agents that were known at the start of the term, and have not been heard since, or whose status updates are behind. */
   private readonly unheard: Set<AgentId> = new Set();
   private guard: LossGuard;
   private term: number | null = null;
@@ -100,6 +100,8 @@ export class LivenessLoop implements LeaderLoop {
       this.guard.heard(id, now + this.limits.agentTimeoutMs - deadlineMs, now);
       this.agents.set(id, now + this.limits.agentTimeoutMs);
     }
+    for (const id of report.behind ?? [])
+      if (this.context.replica.machine.agents.get(id) !== null) this.unheard.add(id);
     for (const id of report.frameworks) {
       const status = this.context.replica.machine.frameworks.get(id)?.status;
       if (status?.kind === 'connected' && memberOf(status.connection.member) === from) {
@@ -159,11 +161,13 @@ export class LivenessLoop implements LeaderLoop {
   /** Arms the full length, if the agent is one that can be lost: an open stream alone proves nothing. */
   private watchAgent(agentId: AgentId, nowMs: number): void {
     this.guard.forget(agentId);
-    this.unheard.delete(agentId);
     const kind = this.context.replica.machine.agents.get(agentId)?.status.kind;
     if (kind === 'connected' || kind === 'disconnected') {
       this.agents.set(agentId, nowMs + this.limits.agentTimeoutMs);
-    } else this.agents.delete(agentId);
+    } else {
+      this.agents.delete(agentId);
+      this.unheard.delete(agentId);
+    }
   }
 
   private watchFramework(frameworkId: FrameworkId, nowMs: number): void {

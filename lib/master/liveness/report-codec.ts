@@ -1,10 +1,11 @@
 import { ByteReader, ByteWriter } from '../../base/index.js';
 import type { LivenessReport } from './types.js';
 
-/** Body of a report between members: three lists of ids. */
+/** Body of a report between members: three lists of ids, and a fourth unless that is empty. */
 export function encodeReport(report: LivenessReport): Uint8Array {
   const writer = new ByteWriter(1024);
-  for (const ids of [report.agents, report.frameworks, report.sessions]) {
+  const { agents, frameworks, sessions, behind = [] } = report;
+  for (const ids of [agents, frameworks, sessions, ...(behind.length > 0 ? [behind] : [])]) {
     writer.uint(ids.length);
     for (const id of ids) writer.text(id);
   }
@@ -14,7 +15,12 @@ export function encodeReport(report: LivenessReport): Uint8Array {
 /** Throws `MalformedError`. */
 export function decodeReport(body: Uint8Array): LivenessReport {
   const reader = new ByteReader(body);
-  const report = { agents: ids(reader), frameworks: ids(reader), sessions: ids(reader) };
+  const report = {
+    agents: ids(reader),
+    frameworks: ids(reader),
+    sessions: ids(reader),
+    behind: reader.remaining > 0 ? ids(reader) : [],
+  };
   reader.expectEnd('liveness report');
   return report as unknown as LivenessReport;
 }

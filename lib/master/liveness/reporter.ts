@@ -22,6 +22,7 @@ export interface ReporterHost {
 export class BatchingReporter implements LivenessReporter {
   private readonly host: ReporterHost;
   private readonly agents: Set<AgentId> = new Set();
+  private readonly behind: Set<AgentId> = new Set();
   private readonly frameworks: Set<FrameworkId> = new Set();
   private readonly sessions: Set<SessionId> = new Set();
   private readonly sources: Set<(sink: LivenessSink) => void> = new Set();
@@ -44,6 +45,10 @@ export class BatchingReporter implements LivenessReporter {
     this.agents.add(agentId);
   }
 
+  agentBehind(agentId: AgentId): void {
+    this.behind.add(agentId);
+  }
+
   frameworkAlive(frameworkId: FrameworkId): void {
     this.frameworks.add(frameworkId);
   }
@@ -61,12 +66,18 @@ export class BatchingReporter implements LivenessReporter {
     this.timer = null;
     this.start();
     for (const source of this.sources) source(this);
-    const { agents, frameworks, sessions } = this;
-    if (agents.size + frameworks.size + sessions.size === 0) return;
+    const { agents, frameworks, sessions, behind } = this;
+    if (agents.size + frameworks.size + sessions.size + behind.size === 0) return;
     this.host.send(
-      encodeReport({ agents: [...agents], frameworks: [...frameworks], sessions: [...sessions] }),
+      encodeReport({
+        agents: [...agents],
+        frameworks: [...frameworks],
+        sessions: [...sessions],
+        behind: [...behind],
+      }),
     );
     agents.clear();
+    behind.clear();
     frameworks.clear();
     sessions.clear();
   }

@@ -4,6 +4,8 @@ import type { AgentId, FrameworkId, SessionId } from '../../base/index.js';
 export interface LivenessSink {
   /** The agent behind a stream of this member sent something, a heartbeat at least. */
   agentAlive(agentId: AgentId): void;
+  /** The agent has status updates that were held up, and are not committed yet. */
+  agentBehind(agentId: AgentId): void;
   /** This member holds the framework's stream. */
   frameworkAlive(frameworkId: FrameworkId): void;
   /** The session's client asked something that leaves no trace in the log. */
@@ -23,6 +25,8 @@ export interface LivenessReport {
   readonly agents: readonly AgentId[];
   readonly frameworks: readonly FrameworkId[];
   readonly sessions: readonly SessionId[];
+  /** See `agentBehind`. Only for a leader with command level 14. */
+  readonly behind?: readonly AgentId[];
 }
 
 export interface LivenessLimits {

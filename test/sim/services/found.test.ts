@@ -244,3 +244,29 @@ describe('what the simulator of services and jobs found', () => {
     (cluster) => assert.deepEqual(new Set(serving(cluster, 'web')), new Set(['serve v1', 'serve v2'])),
   );
 });
+
+describe('an instance that exits while its agent cannot report', () => {
+  const outages: Record<string, Step[]> = {
+    'the leader has crashed': [[20, 'leader-crash', 4]],
+    'the agent is cut off': [
+      [14, 'cut-off', 'a1'],
+      [24, 'bring-back', 'a1'],
+    ],
+  };
+  for (const [cause, outage] of Object.entries(outages))
+    pin(
+      `is no success for a waiting command, if ${cause}`,
+      {
+        agents: agents(1, { old: true }),
+        commitMs: 100,
+        steps: [
+          [1, 'apply', { name: 'web', command: 'serve' }],
+          [10, 'break', 'a1'],
+          ...outage,
+          [21.3, 'crash', 'web', 0],
+          [22.5, 'scale', 'web', 1],
+        ],
+      },
+      (cluster) => assert.deepEqual(exitCodes(cluster), [0, 1]),
+    );
+});
