@@ -80,6 +80,7 @@ export class Engine {
     // The allocator does not know who is in the cluster network.
     for (const [id, agent] of changes.agents)
       if (!isDeepStrictEqual(agent?.network, this.world.agent(id)?.network)) this.planner.agentChanged(id);
+    this.planner.networkStart.note(changes.agents);
     // The engine's own records concern no core.
     const isOwn = ([key]: Changes['records'][number]): boolean =>
       key === waitingKey(ownerOfKey(key)) || key === failuresKey(ownerOfKey(key));

@@ -18,6 +18,7 @@ import { measure, needOf } from './gangs/sites.js';
 import { longestRunMs } from './gangs/tenants.js';
 import type { Hold } from './holds.js';
 import type { Match } from './matches.js';
+import { AWAITS_NETWORK } from './network-start.js';
 import { splitOwner, type Owner } from './records.js';
 import { agentRefusals } from './refusals.js';
 import { KEPT_FOR_PRIORITY, Pool, unsuitable } from './rooms.js';
@@ -230,10 +231,11 @@ export class Placement {
   }
 
   private ruledOut({ want }: Request, agentId: string): string | null {
-    const { priority = 0 } = want.request;
+    const { priority = 0, clusterNetwork, agentId: named } = want.request;
     const { closed, left, facts } = this.pool(agentId)!;
     const reason = closed ?? unsuitable(want.request, facts);
     if (reason !== null) return reason;
+    if (clusterNetwork && named === undefined && this.cluster.isNetworkStarting) return AWAITS_NETWORK;
     if (priority < (this.cluster.floors.get(agentId) ?? priority)) return KEPT_FOR_PRIORITY;
     return want.reserved === undefined || contains(left, want.reserved) ? null : 'its reservation is in use';
   }

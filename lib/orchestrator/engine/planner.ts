@@ -5,6 +5,7 @@ import { keptFromOffers } from './gangs/keeps.js';
 import type { GangQueue } from './gangs/queue.js';
 import { Holds } from './holds.js';
 import type { Match } from './matches.js';
+import { NetworkStart } from './network-start.js';
 import { Placement, type Unmet } from './placement.js';
 import type { EnginePorts } from './ports.js';
 import { makeRoom } from './preemption.js';
@@ -43,6 +44,7 @@ export interface QueuedGang {
 /** Knows what is wanted, and decides when that is worth a look at the cluster. */
 export class Planner {
   readonly holds: Holds;
+  readonly networkStart: NetworkStart;
   private readonly ports: EnginePorts;
   private readonly world: Mirror;
   private readonly wake: () => void;
@@ -62,9 +64,11 @@ export class Planner {
     this.ports = ports;
     this.world = world;
     this.wake = wake;
-    this.holds = new Holds(ports.timers, () => {
+    const restepAll = (): void => {
       for (const owner of this.demands.keys()) restep(owner);
-    });
+    };
+    this.holds = new Holds(ports.timers, restepAll);
+    this.networkStart = new NetworkStart(ports.timers, world, restepAll);
   }
 
   demandOf(owner: Owner): Demand | undefined {
@@ -155,7 +159,16 @@ export class Planner {
     if (demands.length + stale.length === 0) return { matches: [], unmet: null };
     const nowMs = world.stopwatch.read(this.ports.clock);
     const seed = this.ports.random.uint32();
-    const cluster = { world, rooms, floors: this.holds.floors(), suspects: suspects(), seed, nowMs, keepers };
+    const cluster = {
+      world,
+      rooms,
+      floors: this.holds.floors(),
+      suspects: suspects(),
+      seed,
+      nowMs,
+      keepers,
+      isNetworkStarting: this.networkStart.isUnderWay,
+    };
     if (isStuck && new Placement(cluster, demands, changed).matches.length === 0) {
       this.reviewSoon();
       return { matches: [], unmet: null };

@@ -23,6 +23,8 @@ export interface Cluster {
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;
   readonly nowMs: number;
+  /** See `NetworkStart`. */
+  readonly isNetworkStarting?: boolean;
   /** `GangQueue.keepers` of the last round. */
   readonly keepers: ReadonlySet<string>;
 }
