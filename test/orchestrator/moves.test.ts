@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { moveKey, type Move } from '../../lib/orchestrator/services/move-records.js';
+import { moveKey, type Move } from '../../lib/orchestrator/volumes/core/move-records.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
-import { holdingOf } from '../../lib/orchestrator/services/reservations.js';
+import { holdingOf } from '../../lib/orchestrator/volumes/core/reservations.js';
 import { convert, destroyVolumes, toMesos } from '../../lib/resources/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 

@@ -4,8 +4,8 @@ import { TepuiError, imageReferenceOf, remembered } from '../../base/index.js';
 import type { Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { describeSplit, sharedSlot } from '../sharing/lookup.js';
-import { mounts, nameSome, sharersIn, standingSpec } from '../sharing/users.js';
+import { describeSplit, sharedSlot } from '../volumes/core/lookup.js';
+import { mounts, nameSome, sharersIn, standingSpec } from '../volumes/core/users.js';
 import { standing, type Proposal } from './references.js';
 import { CONSENT } from './volume-faults.js';
 

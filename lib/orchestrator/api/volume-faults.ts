@@ -4,7 +4,7 @@ import { containersOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
-import { volumeSizes } from '../services/reservations.js';
+import { volumeSizes } from '../volumes/core/reservations.js';
 import type { MastersBelow } from './levels.js';
 import { standing, type Proposal } from './references.js';
 

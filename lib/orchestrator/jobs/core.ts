@@ -6,7 +6,7 @@ import { dependenciesOf } from './dependencies.js';
 import { Draft } from './draft.js';
 import { desiredOf, stateKey } from './records.js';
 import { Progress, RUNS_PER_STEP } from './runs.js';
-import { volumeOwners } from '../sharing/lookup.js';
+import { volumeOwners } from '../volumes/core/lookup.js';
 import { followRestore, nextSlotMs, trigger } from './triggers.js';
 
 const DELETED_PER_STEP = 200;

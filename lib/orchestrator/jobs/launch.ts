@@ -8,7 +8,7 @@ import { launchOperation, requestOf, type Identity } from '../launch/index.js';
 import type { Endpoint, JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
-import type { Located, Unavailable } from '../sharing/lookup.js';
+import type { Located, Unavailable } from '../volumes/core/lookup.js';
 import { borrowedVolumes, type Borrowed } from './volumes.js';
 
 /** Makes the requests, records and launches of a job's tasks. */

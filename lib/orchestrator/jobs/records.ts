@@ -2,7 +2,7 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import type { Range } from '../../resources/index.js';
 import type { Desired } from '../engine/core.js';
-import type { Share } from '../sharing/share.js';
+import type { Share } from '../volumes/core/share.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobSpec } from '../../spec/index.js';

@@ -12,7 +12,7 @@ import { isGangRun, type GangRun, type Member } from './gang/state.js';
 import { Launcher } from './launch.js';
 import { taskKey, tasksOf, type Attempt, type Run, type TaskRecord } from './records.js';
 import { tooLate } from './triggers.js';
-import { locateShared } from '../sharing/lookup.js';
+import { locateShared } from '../volumes/core/lookup.js';
 
 /** These keep a step's writes within one command of the record store. The rest follows in the next step. */
 const TASK_WRITES_PER_STEP = 200;

@@ -2,7 +2,7 @@ import { volumeId } from '../../resources/index.js';
 import type { JobSpec } from '../../spec/index.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
-import { holdingOf } from '../services/reservations.js';
+import { holdingOf } from '../volumes/core/reservations.js';
 
 /** The volumes that a job reads, and their agent; or why its attempt fails. */
 export type Borrowed =

@@ -1,7 +1,7 @@
 // A deployment from its start to its end: promotion, the deadline and the rollback.
 import { rollbackTarget } from '../claims/lifetime.js';
 import { takesTasks } from '../engine/world.js';
-import { sharedSlot } from '../sharing/lookup.js';
+import { sharedSlot } from '../volumes/core/lookup.js';
 import { awaitsReplacement, placesAtStart, placesNow } from './absent.js';
 import { tooManyFailures } from './blame.js';
 import { unblocked } from './dependencies.js';

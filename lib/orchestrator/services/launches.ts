@@ -9,7 +9,7 @@ import {
   type Identity,
 } from '../launch/index.js';
 import { marathonVariables, containersOf } from '../../spec/index.js';
-import { locateShared } from '../sharing/lookup.js';
+import { locateShared } from '../volumes/core/lookup.js';
 import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
 

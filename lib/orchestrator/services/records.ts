@@ -3,7 +3,7 @@ import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
-import type { Share } from '../sharing/share.js';
+import type { Share } from '../volumes/core/share.js';
 import type { AssignedPorts, Endpoint, ServiceSpec } from '../../spec/index.js';
 import type { ClaimOrder } from '../../wire/index.js';
 

@@ -1,7 +1,7 @@
 // A service of interchangeable instances: new ones start before old ones stop.
 import { writesSharedVolume } from '../../spec/index.js';
 import type { Want } from '../engine/core.js';
-import { placesForWriters } from '../sharing/instances.js';
+import { placesForWriters } from './shared-volumes.js';
 import { inKeepingOrder } from './balance.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';

@@ -1,5 +1,5 @@
 import type { ServiceSpec } from '../../spec/index.js';
-import { locateShared, volumeOwners } from '../sharing/lookup.js';
+import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
 import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';

@@ -11,11 +11,11 @@ import {
   type Peer,
 } from '../launch/index.js';
 import { portVariable, type ServiceSpec } from '../../spec/index.js';
-import { borrowersIn } from '../sharing/users.js';
+import { borrowersIn } from '../volumes/core/users.js';
 import { whyUnusable } from './absent.js';
-import { grow, spaceToGrow } from './growth.js';
+import { grow, spaceToGrow } from '../volumes/core/growth.js';
 import { launchInstance } from './launches.js';
-import { stepMoves } from './moves.js';
+import { stepMoves } from '../volumes/core/moves.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import { takesTasks, type AgentFacts } from '../engine/world.js';
 import { flatName, isHeld, type Instance, type Slot, type Version } from './records.js';
@@ -27,7 +27,7 @@ import {
   reserved,
   unreserve,
   volumePath,
-} from './reservations.js';
+} from '../volumes/core/reservations.js';
 import type { Rollout } from './rollout.js';
 import { updateInOrder, type Seat } from './ordered-update.js';
 

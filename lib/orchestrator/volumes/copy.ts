@@ -5,7 +5,7 @@ import { commit, currentState } from '../../replica/index.js';
 import { agentName } from '../../state/index.js';
 import type { Given, api } from '../../wire/index.js';
 import { NAMESPACE, encodeRecord } from '../engine/records.js';
-import { moveKey, type Move } from '../services/move-records.js';
+import { moveKey, type Move } from './core/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
 import { callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { limitMbOf, volumesOn, type KnownVolume } from './inventory.js';

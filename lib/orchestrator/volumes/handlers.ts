@@ -4,7 +4,7 @@ import type { Caller, Handlers } from '../../net/index.js';
 import { currentState } from '../../replica/index.js';
 import { agentName, type Machine } from '../../state/index.js';
 import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '../../wire/index.js';
-import { borrowersIn } from '../sharing/users.js';
+import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { checkMayExport, partsInMoves } from './in-move.js';
 import { limitMbOf, tenantsIn, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';

@@ -2,9 +2,9 @@
 import { TepuiError } from '../../base/index.js';
 import { volumeId, type Resources } from '../../resources/index.js';
 import type { World } from '../engine/world.js';
-import { isUnderWay, movesOf } from '../services/move-records.js';
-import { reservationLabel } from '../services/reservations.js';
-import { borrowersIn } from '../sharing/users.js';
+import { isUnderWay, movesOf } from './core/move-records.js';
+import { reservationLabel } from './core/reservations.js';
+import { borrowersIn } from './core/users.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 
 /** `VolumeStatus.move` describes them. */

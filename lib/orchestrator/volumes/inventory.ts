@@ -6,7 +6,7 @@ import type { VolumeName } from '../../wire/index.js';
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
-import { reservationLabel, volumePath } from '../services/reservations.js';
+import { reservationLabel, volumePath } from './core/reservations.js';
 
 /** The largest size that a spec can give. */
 const UNLIMITED_MB = 1e9;

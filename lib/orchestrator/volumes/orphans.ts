@@ -5,9 +5,9 @@ import { currentState } from '../../replica/index.js';
 import { quantityOf, volumeId } from '../../resources/index.js';
 import { agentName, type AgentView, type Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
-import type { MovedVolume } from '../services/move-records.js';
+import type { MovedVolume } from './core/move-records.js';
 import { flatName, type ServiceRecords, type Slot } from '../services/records.js';
-import { reservationLabel, volumePath } from '../services/reservations.js';
+import { reservationLabel, volumePath } from './core/reservations.js';
 import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords } from './inventory.js';
 

@@ -243,7 +243,7 @@ export const MUTANTS: readonly Mutant[] = [
     'volumes',
     'writers-overlap',
     'the writer of a shared volume starts before its predecessor has exited',
-    'orchestrator/sharing/instances',
+    `${SERVICES}/shared-volumes`,
     'count - writers.length',
     'count',
   ),

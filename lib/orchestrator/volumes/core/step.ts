@@ -1,13 +1,13 @@
 // A service with `shared: true`: it has one slot with one volume, and never an instance.
-import { quantityOf } from '../../resources/index.js';
-import { ownerOf } from '../engine/records.js';
-import { takesTasks } from '../engine/world.js';
-import { grow } from '../services/growth.js';
-import { stepMoves } from '../services/moves.js';
-import { ServiceRecords, type Slot } from '../services/records.js';
-import { holdingOf, reserveWant, volumePath } from '../services/reservations.js';
-import type { Rollout } from '../services/rollout.js';
-import { keptSlots, slotFault } from '../services/stateful.js';
+import { quantityOf } from '../../../resources/index.js';
+import { ownerOf } from '../../engine/records.js';
+import { takesTasks } from '../../engine/world.js';
+import { grow } from './growth.js';
+import { stepMoves } from './moves.js';
+import { ServiceRecords, type Slot } from '../../services/records.js';
+import { holdingOf, reserveWant, volumePath } from './reservations.js';
+import type { Rollout } from '../../services/rollout.js';
+import { keptSlots, slotFault } from '../../services/stateful.js';
 import { spaceOnly, withRoomFor } from './placing.js';
 import { borrowersOf, companionsOf, mounts, sharersIn, volumeSpec } from './users.js';
 

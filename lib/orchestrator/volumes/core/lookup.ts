@@ -1,13 +1,13 @@
 // Where the shared volumes of a spec are, and whether a task may start with them now.
-import { volumeId } from '../../resources/index.js';
-import type { Spec } from '../../spec/index.js';
-import type { api } from '../../wire/index.js';
-import { ownerOf, type Owner } from '../engine/records.js';
-import { takesTasks, type World } from '../engine/world.js';
-import { whyUnusable } from '../services/absent.js';
-import { movesOf, type Move } from '../services/move-records.js';
-import { ServiceRecords, type Slot } from '../services/records.js';
-import { holdingOf, volumePath } from '../services/reservations.js';
+import { volumeId } from '../../../resources/index.js';
+import type { Spec } from '../../../spec/index.js';
+import type { api } from '../../../wire/index.js';
+import { ownerOf, type Owner } from '../../engine/records.js';
+import { takesTasks, type World } from '../../engine/world.js';
+import { whyUnusable } from '../../services/absent.js';
+import { movesOf, type Move } from './move-records.js';
+import { ServiceRecords, type Slot } from '../../services/records.js';
+import { holdingOf, volumePath } from './reservations.js';
 import type { Share } from './share.js';
 
 export interface Located {

@@ -1,6 +1,6 @@
-import { partKey } from '../engine/records.js';
-import type { World } from '../engine/world.js';
-import type { Release, ServiceRecords, Slot } from './records.js';
+import { partKey } from '../../engine/records.js';
+import type { World } from '../../engine/world.js';
+import type { Release, ServiceRecords, Slot } from '../../services/records.js';
 
 /** Agents know the calls that copy volumes from this protocol on. */
 export const PROTOCOL_OF_COPIES = 2;

@@ -1,10 +1,10 @@
 // A shared volume is placed before its users, so it asks for an agent that suits them too.
-import { add, scalars, type Resources } from '../../resources/index.js';
-import type { ServiceSpec, Spec } from '../../spec/index.js';
-import type { Want } from '../engine/core.js';
-import { footprintOf } from '../engine/amounts.js';
-import type { World } from '../engine/world.js';
-import { demandOf, networkNeeds } from '../launch/index.js';
+import { add, scalars, type Resources } from '../../../resources/index.js';
+import type { ServiceSpec, Spec } from '../../../spec/index.js';
+import type { Want } from '../../engine/core.js';
+import { footprintOf } from '../../engine/amounts.js';
+import type { World } from '../../engine/world.js';
+import { demandOf, networkNeeds } from '../../launch/index.js';
 import { volumeSpec } from './users.js';
 
 /** The other operators compare an instance with its siblings. */

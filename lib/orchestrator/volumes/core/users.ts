@@ -1,9 +1,9 @@
 // Who uses a shared volume. These look at every service and job, so the cores ask only while something changes.
-import { index } from '../../base/index.js';
-import type { ServiceSpec, Spec } from '../../spec/index.js';
-import type { Desired } from '../engine/core.js';
-import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
-import type { World } from '../engine/world.js';
+import { index } from '../../../base/index.js';
+import type { ServiceSpec, Spec } from '../../../spec/index.js';
+import type { Desired } from '../../engine/core.js';
+import { ownerOf, splitOwner, type Owner } from '../../engine/records.js';
+import type { World } from '../../engine/world.js';
 import type { Share } from './share.js';
 
 /** The tasks of an instance or an attempt that may still have the volume mounted. */

@@ -1,9 +1,9 @@
 // What the move of a shared volume does in place of stopping an instance. Companions move together, or not at all.
-import type { Want } from '../engine/core.js';
-import { ownerOf, splitOwner } from '../engine/records.js';
-import type { Move } from '../services/move-records.js';
-import type { Pass } from '../services/pass.js';
-import type { Slot } from '../services/records.js';
+import type { Want } from '../../engine/core.js';
+import { ownerOf, splitOwner } from '../../engine/records.js';
+import type { Move } from './move-records.js';
+import type { Pass } from '../../services/pass.js';
+import type { Slot } from '../../services/records.js';
 import { lastMove } from './lookup.js';
 import { withRoomFor } from './placing.js';
 import { borrowersOf, companionsOf, nameSome } from './users.js';

@@ -11,16 +11,16 @@ import {
   withTraits,
   type Resource,
   type Resources,
-} from '../../resources/index.js';
-import { SHARED_VOLUME_SUFFIX, type mesos } from '../../wire/index.js';
-import type { Want } from '../engine/core.js';
-import { footprintOf } from '../engine/amounts.js';
-import { PRINCIPAL, RESERVATION_LABEL } from '../engine/placement.js';
-import type { World } from '../engine/world.js';
-import { demandOf, portResources, requestOf } from '../launch/index.js';
-import type { ServiceSpec } from '../../spec/index.js';
+} from '../../../resources/index.js';
+import { SHARED_VOLUME_SUFFIX, type mesos } from '../../../wire/index.js';
+import type { Want } from '../../engine/core.js';
+import { footprintOf } from '../../engine/amounts.js';
+import { PRINCIPAL, RESERVATION_LABEL } from '../../engine/placement.js';
+import type { World } from '../../engine/world.js';
+import { demandOf, portResources, requestOf } from '../../launch/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
 import { spaceToGrow } from './growth.js';
-import { flatName, type Release, type ServiceRecords, type Slot } from './records.js';
+import { flatName, type Release, type ServiceRecords, type Slot } from '../../services/records.js';
 
 export interface Holding {
   readonly all: Resources;

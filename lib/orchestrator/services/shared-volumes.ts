@@ -2,10 +2,10 @@
 import { writesSharedVolume, type ServiceSpec } from '../../spec/index.js';
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import type { Instance } from '../services/records.js';
-import type { Rollout } from '../services/rollout.js';
-import { isClosed, sharedSlot } from './lookup.js';
-import { borrowersIn, mounts, nameSome, standingSpec } from './users.js';
+import type { Instance } from './records.js';
+import type { Rollout } from './rollout.js';
+import { isClosed, sharedSlot } from '../volumes/core/lookup.js';
+import { borrowersIn, mounts, nameSome, standingSpec } from '../volumes/core/users.js';
 
 /** Stops the instances whose volume is about to be copied, was replaced, or has another limit. */
 export function stopDisplaced(rollout: Rollout): void {

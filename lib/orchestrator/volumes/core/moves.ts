@@ -1,11 +1,11 @@
 // Moves a stateful instance with its volumes. Until the one commit that rewrites its slot, the old copy is the instance's.
-import { quantityOf } from '../../resources/index.js';
-import type { mesos } from '../../wire/index.js';
-import type { Want } from '../engine/core.js';
-import type { World } from '../engine/world.js';
-import { advanceShared, awaitsFellowCopies, fellowFault, sharedTargetWants } from '../sharing/moving.js';
-import { spaceOnly } from '../sharing/placing.js';
-import { borrowersOf } from '../sharing/users.js';
+import { quantityOf } from '../../../resources/index.js';
+import type { mesos } from '../../../wire/index.js';
+import type { Want } from '../../engine/core.js';
+import type { World } from '../../engine/world.js';
+import { advanceShared, awaitsFellowCopies, fellowFault, sharedTargetWants } from './move-groups.js';
+import { spaceOnly } from './placing.js';
+import { borrowersOf } from './users.js';
 import {
   PROTOCOL_OF_COPIES,
   isPastReturn,
@@ -15,10 +15,10 @@ import {
   type Move,
   type MovedVolume,
 } from './move-records.js';
-import { isActive, type Member, type Pass } from './pass.js';
-import type { Release, Slot } from './records.js';
+import { isActive, type Member, type Pass } from '../../services/pass.js';
+import type { Release, Slot } from '../../services/records.js';
 import { holdingOf, reserveWant, volumePath } from './reservations.js';
-import type { Rollout } from './rollout.js';
+import type { Rollout } from '../../services/rollout.js';
 
 export interface Moves {
   /** The ordinals that have a move under way. A drain leaves their instances to it. */

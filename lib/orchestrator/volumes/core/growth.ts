@@ -7,9 +7,9 @@ import {
   withoutVolume,
   type Resource,
   type Resources,
-} from '../../resources/index.js';
-import type { ServiceSpec } from '../../spec/index.js';
-import type { mesos } from '../../wire/index.js';
+} from '../../../resources/index.js';
+import type { ServiceSpec } from '../../../spec/index.js';
+import type { mesos } from '../../../wire/index.js';
 
 /** In thousandths of a megabyte. A volume never shrinks, also when an earlier version returns. */
 function lacking(spec: ServiceSpec, volume: Resource): number {
