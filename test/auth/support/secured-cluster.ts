@@ -160,17 +160,15 @@ export class SecuredCluster extends LoopbackCluster {
   }
 
   /** Resolves when the response begins. */
-  async open(
-    route: string,
-    {
+  async open(route: string, options: HttpRequest = {}): Promise<IncomingMessage> {
+    const {
       body,
       method = body === undefined ? 'GET' : 'POST',
       token,
       headers,
       certificate,
       at = 0,
-    }: HttpRequest = {},
-  ): Promise<IncomingMessage> {
+    } = options;
     const sent = request(`https://${this.http[at]}${route}`, {
       method,
       ca: this.ca.cert,
@@ -184,7 +182,14 @@ export class SecuredCluster extends LoopbackCluster {
     });
     sent.on('error', () => {});
     sent.end(typeof body === 'object' ? JSON.stringify(body) : body);
-    return ((await once(sent, 'response')) as [IncomingMessage])[0];
+    try {
+      return ((await once(sent, 'response')) as [IncomingMessage])[0];
+    } catch (error) {
+      // A master closes an idle connection after 5 s, which may be just as it is used again.
+      const wasClosed = ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '');
+      if (sent.reusedSocket && wasClosed) return this.open(route, options);
+      throw error;
+    }
   }
 
   async request(route: string, options: HttpRequest = {}): Promise<HttpReply> {
