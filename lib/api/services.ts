@@ -157,6 +157,9 @@ export const SERVICES: readonly ServiceRow[] = [
   // Each part of a copy is checked like its start, but only the start and the commit belong in the audit log.
   row(volumesService, {
     listVolumes: 'state.read',
+    listNamedVolumes: 'state.read',
+    placeVolume: 'service.write',
+    removeVolume: 'service.write',
     startExport: 'volume.export',
     readExport: 'agent.call',
     startImport: 'volume.import',

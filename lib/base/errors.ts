@@ -398,14 +398,14 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   UNKNOWN_VOLUME: {
     certainty: 'not-done',
-    meaning: 'The agent or instance has no such volume.',
+    meaning: 'No volume has this name, or the agent or instance has no such volume.',
     remedy:
       '`tepui volumes` lists those that exist, and `tepui volumes orphans` those that the masters do not know.',
   },
   VOLUME_IN_USE: {
     certainty: 'not-done',
     meaning: 'A task, an export, an import or a move uses the volume.',
-    remedy: 'Stop its task, such as with `tepui services scale NAME 0`, or wait until the copy is over.',
+    remedy: 'Stop its users, which `tepui volumes show NAME` lists, or wait until the copy is over.',
   },
   COPY_FAILED: {
     certainty: 'not-done',

@@ -53,6 +53,7 @@ import { toExplainReply, toRoleStatus, type ExplainReply, type RoleStatus } from
 import { Volumes } from './sharing/volumes.js';
 import { Weights } from './sharing/weights.js';
 import { receiveSnapshot, type SnapshotSink } from './snapshot.js';
+import { NamedVolumes } from './named-volumes.js';
 import { TaskFiles, type AskAgent } from './task-files.js';
 import { VolumeData } from './volume-data.js';
 
@@ -84,6 +85,10 @@ export class Operator {
   readonly weights: Weights = new Weights((call) => this.call(call));
   readonly reservations: Reservations = new Reservations((call) => this.call(call));
   readonly volumes: Volumes = new Volumes((call) => this.call(call));
+  readonly namedVolumes: NamedVolumes = new NamedVolumes(
+    (method, request, extraMs = 0) => this.invoke(method, request, this.timeoutMs + extraMs),
+    () => this.services,
+  );
   readonly volumeData: VolumeData = new VolumeData(
     (method, request, extraMs = 0) => this.invoke(method, request, this.timeoutMs + extraMs),
     () => this.ports.world.timers,

@@ -54,6 +54,8 @@ export interface ListServicesOptions {
   readonly prefix?: string;
   /** Also returns specs and instances. */
   readonly details?: boolean;
+  /** Otherwise each shared volume is listed as a service. */
+  readonly withoutVolumes?: boolean;
   /** The `index` of an earlier answer: waits up to two seconds for a change after it. */
   readonly afterIndex?: number;
 }
@@ -133,11 +135,17 @@ export class Services {
     };
   }
 
-  async list({ prefix, details, afterIndex }: ListServicesOptions = {}): Promise<{
+  async list({ prefix, details, withoutVolumes, afterIndex }: ListServicesOptions = {}): Promise<{
     readonly index: number;
     readonly items: Service[];
   }> {
-    const request = { prefix, details, after_index: afterIndex, wait_ms: WAIT_MS };
+    const request = {
+      prefix,
+      details,
+      without_volumes: withoutVolumes,
+      after_index: afterIndex,
+      wait_ms: WAIT_MS,
+    };
     const { index, services } = await this.invoke(methods.listServices, request, afterIndex ? WAIT_MS : 0);
     return { index, items: services.map(serviceOf) };
   }

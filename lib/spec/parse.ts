@@ -5,6 +5,8 @@ import { jobSchema, type JobSpec } from './job.js';
 import { serviceSchema, type ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './stored/defaults.js';
 import { defaultRole } from './workload.js';
+import { toStoredForm } from './stored/volumes.js';
+import { volumeSchema } from './volume.js';
 
 export type Spec = ServiceSpec | JobSpec;
 
@@ -13,9 +15,9 @@ const MAX_SPEC_BYTES = 256 * 1024;
 
 const MAX_ISSUES = 100;
 
-const SCHEMAS = { service: serviceSchema, job: jobSchema };
+const SCHEMAS = { service: serviceSchema, job: jobSchema, volume: volumeSchema };
 
-export function shapeOfKind(kind: Spec['kind']): Shape {
+export function shapeOfKind(kind: keyof typeof SCHEMAS): Shape {
   return shapeOf(SCHEMAS[kind]);
 }
 
@@ -26,11 +28,12 @@ export type Checked =
 /** Validates a spec and fills in its defaults. Checking the result again changes nothing. */
 export function checkSpec(value: unknown): Checked {
   const kind = (isRecord(value) ? value['kind'] : undefined) ?? 'service';
-  if (kind !== 'service' && kind !== 'job')
-    return { problems: [{ path: ['kind'], text: 'must be service or job' }] };
+  if (kind !== 'service' && kind !== 'job' && kind !== 'volume')
+    return { problems: [{ path: ['kind'], text: 'must be service, job or volume' }] };
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
   if (!result.success)
     return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
+  if (result.data.kind === 'volume') return checkSpec(toStoredForm(result.data));
   // The stored form is the smaller one, and takes longer to make.
   const tooLarge =
     sizeProblem(JSON.stringify(result.data)) &&
@@ -70,8 +73,9 @@ export function parseSpec(input: unknown): Spec {
  * Throws INVALID_ARGUMENT for a text that is too long or not JSON.
  */
 export function identityOf(text: string): Pick<Spec, 'kind' | 'name' | 'role'> | null {
-  const value = fromJson(text);
-  if (!isRecord(value)) return null;
+  const given = fromJson(text);
+  if (!isRecord(given)) return null;
+  const value = given['kind'] === 'volume' ? { ...given, kind: 'service', stateful: true } : given;
   const { kind = 'service', volumes, stateful = Array.isArray(volumes) && volumes.length > 0 } = value;
   if (kind !== 'service' && kind !== 'job') return null;
   const name = (kind === 'job' ? jobName : serviceName).safeParse(value['name']).data;

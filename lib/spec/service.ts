@@ -21,6 +21,7 @@ import {
   workloadFields,
   type Refuse,
 } from './workload.js';
+import { checkStoredForm } from './stored/volumes.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;
@@ -184,9 +185,7 @@ const fields = z.strictObject({
   shared: z
     .boolean()
     .default(false)
-    .describe(
-      'The service runs nothing, and keeps its one volume for the services and jobs that list it in `sharedVolumes`.',
-    ),
+    .describe('The older way to write `kind: volume`: the service runs nothing, and has one volume.'),
 });
 
 type Fields = z.output<typeof fields>;
@@ -244,29 +243,17 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
     refuse(['autoscale'], 'needs a target such as cpu: 70%');
 }
 
-function checkSharing(spec: Fields, stateful: boolean, refuse: Refuse): void {
-  if (spec.shared) {
-    if (spec.volumes.length !== 1) refuse(['volumes'], 'must have exactly one volume with shared: true');
-    const lists = (['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const).filter(
-      (key) => spec[key].length > 0,
-    );
-    const others = (['command', 'image', 'autoscale'] as const).filter((key) => spec[key] !== undefined);
-    for (const key of [
-      ...others,
-      ...lists,
-      ...(spec.instances === 0 || spec.instances === 1 ? [] : ['instances']),
-    ])
-      refuse(
-        [key],
-        'does not go with shared: true, which runs nothing. Move it to a service that lists this one in sharedVolumes',
-      );
-    return;
-  }
+function checkSharing(spec: Fields, refuse: Refuse): void {
   for (const [i, { unlimited }] of spec.volumes.entries())
-    if (unlimited) refuse(['volumes', i, 'unlimited'], 'needs shared: true');
+    if (unlimited) refuse(['volumes', i, 'unlimited'], 'is only for a document with `kind: volume`');
   if (spec.sharedVolumes.length === 0) return;
-  if (stateful)
-    refuse(['sharedVolumes'], 'do not go with volumes or stateful: make each volume a shared one');
+  for (const [i, { path }] of spec.sharedVolumes.entries()) {
+    const own = spec.volumes.find(
+      (one) => `${path}/`.startsWith(`${one.path}/`) || one.path.startsWith(`${path}/`),
+    );
+    if (own !== undefined)
+      refuse(['sharedVolumes', i, 'path'], `overlaps the volume ${own.path}: choose another path`);
+  }
   if (spec.sidecars.length > 0)
     refuse(['sharedVolumes'], 'do not go with sidecars: make each container a service');
   if (spec.instances === 'per-agent')
@@ -283,7 +270,8 @@ export const serviceSchema = fields.transform((spec, context) => {
   const network = checkWorkload(spec, refuse);
   const stateful = spec.stateful ?? spec.volumes.length > 0;
   checkScaling(spec, stateful, refuse);
-  checkSharing(spec, stateful, refuse);
+  if (spec.shared) checkStoredForm(spec, refuse);
+  else checkSharing(spec, refuse);
   checkNameFields(spec, network, refuse);
   refuseRepeats(
     spec.volumes.map(({ path }) => path),

@@ -1,10 +1,10 @@
-/** A shared volume is a service that runs nothing and keeps one volume. Services and jobs mount it by its name. */
+/** Services and jobs mount a shared volume by its name. */
 import { z } from 'zod';
 import { listOf, sandboxPath, serviceName } from './fields.js';
 
 export const sharedVolumes = listOf(
   z.strictObject({
-    from: serviceName.describe('The name of a service with `shared: true`, in the same role.'),
+    from: serviceName.describe('The name of a shared volume in the same role.'),
     path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
     readOnly: z.boolean().default(false).describe('Whether the tasks may only read it.'),
   }),

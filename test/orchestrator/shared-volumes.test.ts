@@ -4,7 +4,9 @@ import { planApply } from '../../lib/orchestrator/api/apply.js';
 import { deleteWrites, killWrites, restartWrites, scaleWrites } from '../../lib/orchestrator/api/changes.js';
 import { moveKey, type Move } from '../../lib/orchestrator/volumes/core/move-records.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
-import { lastMove, sharedSlot } from '../../lib/orchestrator/volumes/core/lookup.js';
+import { fellowHolders, groupOf } from '../../lib/orchestrator/volumes/core/move-groups.js';
+import { placeWrites, removeWrites } from '../../lib/orchestrator/volumes/named-handlers.js';
+import { allVolumes, lastMoveOf, sharedVolume, slotOf } from '../../lib/orchestrator/volumes/stored.js';
 import { volumeId } from '../../lib/resources/index.js';
 import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
@@ -29,7 +31,9 @@ const user = (name: string, volumes: string[], more: Partial<ServiceInput> = {})
 describe('shared volumes', () => {
   let cluster: ModelCluster;
 
-  const agentOf = (name: string): string => sharedSlot(cluster.truth, name)!.agentId;
+  const placeOf = (name: string) => sharedVolume(cluster.truth, name)?.place ?? null;
+  const lastMove = (name: string, ordinal = 0) => lastMoveOf(cluster.truth, { name, ordinal });
+  const agentOf = (name: string): string => placeOf(name)!.agentId;
   const agentsOfTasks = (): string[] => [...new Set(cluster.live().map(({ facts }) => facts.agentId))];
   const volumeIds = (agentId: string): string[] =>
     cluster.agents.get(agentId)!.resources.flatMap((one) => volumeId(one) ?? []);
@@ -37,10 +41,10 @@ describe('shared volumes', () => {
   const remove = (name: string, delete_volumes = false): void =>
     cluster.call((situation) => deleteWrites(situation, { name, delete_volumes }));
   const writeMove = (name: string, value: Move): void =>
-    cluster.call(() => [{ key: moveKey(new ServiceRecords(cluster.truth, name), 0), value }]);
+    cluster.call(() => [{ key: moveKey(new ServiceRecords(cluster.truth, name), value.ordinal), value }]);
   const changeMove = (name: string, changes: Partial<Move>): void =>
-    writeMove(name, { ...lastMove(cluster.truth, name)!, ...changes });
-  const stateOfMove = (name: string): string | undefined => lastMove(cluster.truth, name)?.state;
+    writeMove(name, { ...lastMove(name)!, ...changes });
+  const stateOfMove = (name: string): string | undefined => lastMove(name)?.state;
 
   function start(seed: number): void {
     cluster = new ModelCluster(seed, 3);
@@ -59,7 +63,7 @@ describe('shared volumes', () => {
 
   function beginMove(group: string[], id = 'move'): void {
     for (const name of group) {
-      const { reservation, role, agentId } = sharedSlot(cluster.truth, name)!;
+      const { reservation, role, agentId } = placeOf(name)!;
       const from = { reservation, role, agentId };
       writeMove(name, { id, ordinal: 0, state: 'placing', message: '', startedMs: 0, from, group });
     }
@@ -158,8 +162,8 @@ describe('shared volumes', () => {
       { ...volume('v'), constraints: ['id IS a0'] },
       { ...volume('w'), constraints: ['id IS a1'] },
     );
-    await cluster.until(() => ['v', 'w'].every((name) => sharedSlot(cluster.truth, name) !== null));
-    assert.throws(() => cluster.apply(user('both', ['v', 'w'])), /tepui services move w 0 --to a0/);
+    await cluster.until(() => ['v', 'w'].every((name) => placeOf(name) !== null));
+    assert.throws(() => cluster.apply(user('both', ['v', 'w'])), /tepui volumes move w --to a0/);
     assert.throws(
       () => cluster.apply(user('thief', ['v'], { role: 'other' })),
       /no shared volume v in the role other/,
@@ -219,9 +223,88 @@ describe('shared volumes', () => {
     changeMove('v2', { abort: 'the disk is full' });
     await cluster.until(() => cluster.live().length === 4);
     assert.deepEqual(
-      [agentsOfTasks(), lastMove(cluster.truth, 'v1')!.message],
+      [agentsOfTasks(), lastMove('v1')!.message],
       [[from], 'the move of v2 ended: the disk is full'],
     );
+  });
+
+  describe('beside the volumes of a stateful service', () => {
+    const db = (shared: string[], more: Partial<ServiceInput> = {}): ServiceInput =>
+      user('db', shared, { instances: 2, volumes: [{ path: 'own', size: 10 }], ...more });
+    const places = () => allVolumes(cluster.truth).map(({ name, place }) => `${name} ${place?.agentId}`);
+    const on = (agentId: string) => ['db:0/own', 'db:1/own', 'v'].map((name) => `${name} ${agentId}`);
+
+    async function copyAll(): Promise<void> {
+      const holder = { name: 'db', ordinal: 1 };
+      const from = slotOf(cluster.truth, holder)!;
+      const group = groupOf(cluster.truth, 'db', from);
+      const move: Move = { id: 'm', ordinal: 1, state: 'placing', message: '', startedMs: 0, from, ...group };
+      const all = [holder, ...fellowHolders('db', move)];
+      for (const one of all)
+        writeMove(one.name, { ...move, ordinal: one.ordinal, from: slotOf(cluster.truth, one)! });
+      await cluster.until(() =>
+        all.every(({ name, ordinal }) => lastMove(name, ordinal)?.state === 'copying'),
+      );
+      assert.deepEqual([all.length, cluster.live()], [3, []]);
+      for (const name of ['v', 'db']) changeMove(name, { state: 'copied', xattrsVerified: true });
+      await cluster.run(5000);
+    }
+
+    it('bring all its instances to their agent', async () => {
+      await deploy({ ...volume('v'), constraints: ['id IS a2'] }, db(['v']));
+      assert.deepEqual(places(), on('a2'));
+      assert.deepEqual(
+        cluster.live().map(({ info }) => info.launch!.shared_volumes.length),
+        [1, 1],
+      );
+    });
+
+    it('are placed where its data already is', async () => {
+      await deploy(db([], { constraints: ['id IS a1'] }));
+      await deploy(volume('v'), db(['v']));
+      assert.deepEqual(places(), on('a1'));
+    });
+
+    it('are refused while its instances are on two agents', async () => {
+      await deploy(db([], { constraints: ['id UNIQUE'] }));
+      assert.throws(() => cluster.apply(volume('v'), db(['v'])), /run `tepui volumes move db:1 --to a\d`/);
+    });
+
+    it('move together with them', async () => {
+      await deploy(volume('v'), db(['v']));
+      const from = agentOf('v');
+      await copyAll();
+      assert.deepEqual(places(), on(from));
+      writeMove('db', { ...lastMove('db', 1)!, state: 'copied', xattrsVerified: true });
+      await cluster.until(() => cluster.live().length === 2 && volumeIds(from).length === 0);
+      assert.deepEqual(places(), on(agentsOfTasks()[0]!));
+    });
+
+    it("stay if the copy of an instance's volume fails", async () => {
+      await deploy(volume('v'), db(['v']));
+      const from = agentOf('v');
+      await copyAll();
+      writeMove('db', { ...lastMove('db', 1)!, abort: 'the disk is full' });
+      await cluster.until(() => cluster.live().length === 2);
+      assert.deepEqual(places(), on(from));
+    });
+
+    it('get the volume that is created before its instance starts, which can be removed only without the instance', async () => {
+      cluster.apply(volume('v'), db(['v'], { instances: 0 }));
+      cluster.call((situation) => placeWrites(situation, 'db:0/own'));
+      await cluster.run(5000);
+      const ids = volumeIds(agentOf('v'));
+      assert.deepEqual([ids.length, cluster.live()], [2, []]);
+      await deploy(db(['v'], { instances: 1 }));
+      assert.deepEqual(volumeIds(agentsOfTasks()[0]!), ids);
+      const removeOwn = () => cluster.call((situation) => removeWrites(situation, 'db:0'));
+      assert.throws(removeOwn, /belongs to instance 0 of db; stop or scale down/);
+      cluster.apply(db(['v'], { instances: 0 }));
+      await cluster.run(5000);
+      removeOwn();
+      await cluster.run(5000);
+      assert.deepEqual(volumeIds(agentOf('v')), [placeOf('v')!.id]);
+    });
   });
 
   it('never have two instances of a database, nor a user during a copy, whatever fails', async () => {

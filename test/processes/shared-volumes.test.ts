@@ -60,7 +60,12 @@ describe('shared volumes on a secure cluster', function () {
 
   it('are filled by a job before the replicas of a service first start, which all write to them', async () => {
     await holds('v1', 'log', 'seeded\nseeded\n');
-    assert.match((await cluster.succeeds('services')).out, /^v1 +healthy/m);
+    assert.match((await cluster.succeeds('volumes')).out, /^v1 .* in use +seed, a, b$/m);
+    assert.doesNotMatch((await cluster.succeeds('services')).out, /^v1 /m);
+    const { items } = JSON.parse((await cluster.succeeds('services --json')).out) as {
+      items: { name: string; state: string }[];
+    };
+    assert.equal(items.find(({ name }) => name === 'v1')?.state, 'healthy');
   });
 
   it('can have a job as their only user', async () => {

@@ -247,7 +247,7 @@ describe('the data of volumes, on a secure cluster', function () {
     );
     await cluster.operator.services.scale('db', 1);
     await eventually(
-      async () => (await cluster.succeeds('services show db')).out.includes('`tepui volumes adopt db 0`'),
+      async () => (await cluster.succeeds('services show db')).out.includes('`tepui volumes adopt db:0`'),
       PATIENCE_MS,
     );
 

@@ -22,6 +22,7 @@ const SAMPLE = [
   'processes/mesos-conformance',
   'processes/run',
   'processes/services-without-masters',
+  'processes/named-volumes',
   'processes/volume-guard',
   'processes/zk',
   'protection/limits',

@@ -3,9 +3,10 @@ import type { Given, VolumeName, api } from '../../wire/index.js';
 import { Export } from './export.js';
 import type { VolumeGuard } from './guard.js';
 import { Import } from './import.js';
+import { VolumeMeter } from './meter.js';
 import type { VolumeStore } from './store.js';
 import type { VolumeUsers } from './users.js';
-import { copyFailure } from './waiting.js';
+import { copyFailure, unlessAborted } from './waiting.js';
 
 const LIMITS = { transfers: 16, idleMs: 60_000 } as const;
 const MEGABYTE = 2 ** 20;
@@ -30,9 +31,11 @@ export interface TransferParts {
 export class VolumeTransfers {
   private readonly parts: TransferParts;
   private readonly open: Map<string, Transfer> = new Map();
+  private readonly meter: VolumeMeter;
 
   constructor(parts: TransferParts) {
     this.parts = parts;
+    this.meter = new VolumeMeter(parts.timers);
   }
 
   async serve(call: api.VolumeCall, signal: AbortSignal): Promise<Given<api.VolumeAnswer>> {
@@ -41,6 +44,12 @@ export class VolumeTransfers {
     try {
       if (verb === 'LIST_ORPHANS') return { orphans: store.possibleOrphans() };
       if (volume === undefined) throw new TepuiError('INVALID_ARGUMENT', "this call needs 'volume'");
+      if (verb === 'MEASURE')
+        return {
+          used_mb: store.exists(volume)
+            ? await unlessAborted(this.meter.usedMb(store.pathOf(volume)), signal)
+            : 0,
+        };
       if (verb === 'INSPECT')
         return { empty: store.isEmpty(volume) && (call.exact || !users.isUsed(store.pathOf(volume))) };
       if (verb !== 'ADOPT') return { transfer: await this.transfer(call, volume, signal) };
@@ -54,6 +63,7 @@ export class VolumeTransfers {
   }
 
   close(): void {
+    this.meter.close();
     for (const key of this.open.keys()) this.end(key);
   }
 
@@ -84,6 +94,7 @@ export class VolumeTransfers {
     if (verb === 'WRITE') return work.write(call, signal);
     if (verb !== 'COMMIT') return lost(volume);
     if (work.state !== 'committed') this.commit(work, volume);
+    this.meter.forget(directory);
     transfer.release();
     return { offset: work.offset, done: true };
   }

@@ -7,6 +7,7 @@ import { agentId } from '../names.js';
 import { printable } from '../table.js';
 import { YES_HELP, confirmLoss, volumesWithData, type ConfirmFlags } from '../volumes/confirm.js';
 import { followMoves } from '../volumes/moves.js';
+import { NAME_HELP, findMovable } from '../volumes/named.js';
 import { serviceVerb } from './change-service.js';
 import { withOperator } from './with-operator.js';
 
@@ -22,9 +23,24 @@ export function addMoveVerb(services: Command, run: Run): void {
     services,
     'move',
     'Stop a stateful instance, copy its volumes to another agent, and start it there',
-  )
-    .option('--to <agent>', "its id, name or host name (default: any that the service's constraints allow)")
-    .option('--cancel', 'give up the move that is under way; the instance stays where it was');
+  ).argument('<ordinal>', "the instance's ordinal");
+  addMoveAction(verb, run);
+}
+
+export function addVolumeMoveVerb(volumes: Command, run: Run): void {
+  const verb = volumes
+    .command('move')
+    .description(
+      'Copy a volume to another agent, with the volumes that are mounted beside it; their users stop meanwhile',
+    )
+    .argument('<volume>', NAME_HELP);
+  addMoveAction(verb, run);
+}
+
+function addMoveAction(verb: Command, run: Run): void {
+  verb
+    .option('--to <agent>', 'its id, name or host name (default: any that the constraints allow)')
+    .option('--cancel', 'give up the move that is under way; the data stays where it was');
   moving(verb, run, async (operator, name, ordinal, { flags: { to, cancel } }) => {
     if (cancel === true && to !== undefined) throw new TepuiError('USAGE', '--cancel takes no --to');
     if (cancel === true) return operator.volumeData.cancelMove(name, ordinal);
@@ -33,11 +49,11 @@ export function addMoveVerb(services: Command, run: Run): void {
 }
 
 export function addAdoptVerb(volumes: Command, run: Run): void {
-  const verb = serviceVerb(
-    volumes,
-    'adopt',
-    'Give a stateful instance its orphaned volumes back, in place of any that it has now',
-  )
+  const verb = volumes
+    .command('adopt')
+    .description('Give a volume its orphaned files back, in place of any that it has now')
+    .argument('<volume|service>', `${NAME_HELP}; before an ordinal, a stateful service`)
+    .argument('[ordinal]', "the ordinal of that service's instance")
     .option('--on <agent>', 'the agent that has them, if several have a copy')
     .option('--yes', YES_HELP);
   moving(verb, run, async (operator, name, ordinal, context) => {
@@ -62,19 +78,20 @@ function moving(
   run: Run,
   begin: (operator: Operator, name: string, ordinal: number, context: Context<MoveFlags>) => Promise<Move>,
 ): void {
-  verb
-    .argument('<ordinal>', "the instance's ordinal")
-    .option('-d, --detach', 'return as soon as it has begun');
-  addClientFlags(verb).action((name: string, text: string) =>
+  verb.option('-d, --detach', 'return as soon as it has begun');
+  addClientFlags(verb).action((name: string) =>
     run(verb.optsWithGlobals<MoveFlags>(), (context: Context<MoveFlags>) => {
-      const ordinal = wholeNumber('the ordinal', text, 0);
+      const text = verb.args[1];
+      const given =
+        text === undefined ? null : { holder: name, ordinal: wholeNumber('the ordinal', text, 0) };
       const { cancel = false, detach = false } = context.flags;
       return withOperator(context, async (operator) => {
-        const move = await begin(operator, name, ordinal, context);
+        const { holder, ordinal } = given ?? (await findMovable(operator, name));
+        const move = await begin(operator, holder, ordinal, context);
         if (!cancel && !detach) return followMoves(context, operator, [move]);
         context.print(
           move,
-          () => `${printable(name)} ${ordinal}: the move ${cancel ? 'is cancelled' : 'has begun'}\n`,
+          () => `${printable(verb.args.join(' '))}: the move ${cancel ? 'is cancelled' : 'has begun'}\n`,
         );
         return EXIT.done;
       });

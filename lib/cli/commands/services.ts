@@ -42,7 +42,7 @@ export function addServices(program: Command, run: Run): void {
   };
   addList(noun, run, (context) =>
     withOperator(context, async ({ services }) => {
-      const listing = await services.list({ details: context.json });
+      const listing = await services.list({ details: context.json, withoutVolumes: !context.json });
       context.print(listing, () => servicesTable(listing.items, Date.now()));
       return EXIT.done;
     }),

@@ -1,10 +1,12 @@
 import type { Command } from 'commander';
+import { isSharedVolumeId } from '../../wire/index.js';
 import { addClientFlags, addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable, table, type Column } from '../table.js';
 import { YES_HELP } from '../volumes/confirm.js';
 import { exportVolume, importVolume, type CopyFlags } from '../volumes/copy.js';
-import { addAdoptVerb } from './services-move.js';
+import { NAME_HELP } from '../volumes/named.js';
+import { addAdoptVerb, addVolumeMoveVerb } from './services-move.js';
 import { withOperator } from './with-operator.js';
 
 export function addVolumeDataVerbs(volumes: Command, run: Run): void {
@@ -12,8 +14,11 @@ export function addVolumeDataVerbs(volumes: Command, run: Run): void {
     volumes
       .command(name)
       .description(description)
-      .argument('<service|agent>', "a stateful service's name, or an agent's id, name or host name")
-      .argument('<ordinal|volume>', "the instance's ordinal, or the id of the agent's volume")
+      .argument(
+        '<volume|service|agent>',
+        `${NAME_HELP}; before a second argument, a stateful service or an agent`,
+      )
+      .argument('[ordinal|id]', "the ordinal of that service's instance, or the id of that agent's volume")
       .option('-f, --file <file>', file)
       .option('--path <path>', "the volume's path in the spec, if the instance has several")
       .option('--role <role>', 'its role, if several roles have a volume with this id');
@@ -29,15 +34,16 @@ export function addVolumeDataVerbs(volumes: Command, run: Run): void {
     [
       copyVerb(
         'import',
-        'Replace the files of a volume that no task uses with those of a tar file, all or nothing',
-        'the tar file (default: standard input)',
+        'Replace the files of a volume that no task uses with those of a directory or archive, all or nothing',
+        'a directory, or a tar file, which may be compressed (default: standard input)',
       ).option('--yes', YES_HELP),
       importVolume,
     ],
   ] as const)
-    addClientFlags(verb).action((owner: string, which: string) =>
+    addClientFlags(verb).action((owner: string, which?: string) =>
       run(verb.optsWithGlobals<CopyFlags>(), (context) => copy(context, owner, which)),
     );
+  addVolumeMoveVerb(volumes, run);
   const orphans = volumes
     .command('orphans')
     .description('List the volumes that agents have on disk and the masters do not know');
@@ -53,8 +59,8 @@ function listOrphans(context: Context): Promise<number> {
   return withOperator(context, async ({ volumeData }) => {
     const listing = await volumeData.orphans();
     const { items, unanswered } = listing;
-    const instances = items.map(({ service, ordinal }) =>
-      ordinal === undefined ? '' : `${service} ${ordinal}`,
+    const instances = items.map(({ id, service, ordinal }) =>
+      ordinal === undefined ? '' : isSharedVolumeId(id) ? service : `${service} ${ordinal}`,
     );
     const rows = items.map(({ id, agentName, path, directory }, i) => [
       id,

@@ -1,29 +1,38 @@
 import type { Command } from 'commander';
-import { UNITS } from '../../base/index.js';
-import type { Operator, Volume } from '../../client/index.js';
-import {
-  type ClientFlags,
-  addListingFlags,
-  addClientFlags,
-  positive,
-  type Context,
-  type Run,
-} from '../context.js';
+import { TepuiError, UNITS } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { addListingFlags, addClientFlags, positive, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import { agentId, agentNames } from '../names.js';
-import { addList, addShow } from '../nouns.js';
-import { count, table, type Column } from '../table.js';
-import { YES_HELP, confirmLoss, volumesWithData, type ConfirmFlags } from '../volumes/confirm.js';
+import { agentId } from '../names.js';
+import { addList } from '../nouns.js';
+import { YES_HELP, confirmLoss, volumesWithData } from '../volumes/confirm.js';
+import { listVolumes, showAgentVolume } from '../volumes/list.js';
+import {
+  NAME_HELP,
+  createVolume,
+  removeVolume,
+  replaceVolume,
+  resizeVolume,
+  showVolume,
+  type NamedFlags,
+  type NamedVerb,
+} from '../volumes/named.js';
 import { addVolumeDataVerbs } from './volume-data.js';
 import { withOperator } from './with-operator.js';
 
-interface VolumeFlags extends ConfirmFlags {
-  readonly role: string;
-  readonly size: string;
+interface VolumeFlags extends NamedFlags {
   readonly path?: string;
   readonly shared?: boolean;
   readonly disk?: string;
 }
+
+/** For a volume that is given by its agent and id. */
+type AgentVerb = (
+  context: Context<VolumeFlags>,
+  operator: Operator,
+  agent: string,
+  id: string,
+) => Promise<void>;
 
 /** Checks the flags, and returns the change. */
 type Verb = (
@@ -36,59 +45,83 @@ const WHICH_ROLE = 'its role, if several roles have a volume with this id';
 
 export function addVolumes(program: Command, run: Run): void {
   const command = program.command('volumes').description('List the persistent volumes');
-  addList(command, run, list);
-  addShow(command, run, {
-    thing: 'volume',
-    list: list,
-    by: [
-      ['<agent>', 'its id or name', ['agentId', 'agentName']],
-      ['<volume>', "the volume's id", ['id']],
-    ],
-    addFlags: (one) => addListingFlags(one).option('--role <role>', WHICH_ROLE),
-  });
+  addList(command, run, listVolumes);
   const verb = (name: string, description: string): Command =>
     command
       .command(name)
       .description(description)
-      .argument('<agent>', 'its id, name or host name')
-      .argument('<volume>', "the volume's id");
-  const act = (sub: Command, done: string, prepare: Verb): Command =>
-    addClientFlags(sub).action((agent: string, id: string) =>
+      .argument('<volume|agent>', `${NAME_HELP}; before an id, an agent`)
+      .argument('[id]', "the id of that agent's volume, such as one for a framework");
+  const perform = (sub: Command, byName: NamedVerb, byAgent?: AgentVerb): Command =>
+    sub.action((first: string) =>
       run(sub.optsWithGlobals<VolumeFlags>(), (context) => {
-        const change = prepare(id, context.flags, context);
+        const id = sub.args[1];
+        if (id === undefined && (context.flags.path ?? context.flags.disk) !== undefined)
+          throw new TepuiError(
+            'USAGE',
+            "--path and --disk are for a framework's volume; give its agent and id",
+          );
         return withOperator(context, async (operator) => {
-          const found = await agentId(operator, agent);
-          await change(operator, found);
-          context.print({ agentId: found, id }, () => `volume ${id} on agent ${agent} is ${done}\n`);
+          await (id === undefined
+            ? byName(context, operator, first)
+            : byAgent?.(context, operator, first, id));
           return EXIT.done;
         });
       }),
     );
-  const create = verb('create', 'Create a volume in disk space that is reserved for its role')
-    .requiredOption('--role <role>', 'the role that is offered the volume')
-    .requiredOption('--size <size>', 'its size, such as 10G; a number is megabytes')
-    .option('--path <path>', "where it appears in a task's sandbox (default: its id)")
-    .option('--shared', 'let several tasks use it at once')
-    .option('--disk <root>', "the disk that it is made on (default: the agent's data directory)");
-  act(create, 'created', (id, { role, size, path, shared, disk }) => {
+  const act = (sub: Command, byName: NamedVerb, done: string, prepare: Verb): Command =>
+    perform(addClientFlags(sub), byName, async (context, operator, agent, id) => {
+      const change = prepare(id, context.flags, context);
+      const found = await agentId(operator, agent);
+      await change(operator, found);
+      context.print({ agentId: found, id }, () => `volume ${id} on agent ${agent} is ${done}\n`);
+    });
+  const show = verb('show', 'Show a volume with its size, use and users');
+  perform(addListingFlags(show).option('--role <role>', WHICH_ROLE), showVolume, showAgentVolume);
+  const create = verb(
+    'create',
+    'Create a volume; with an agent and id, in disk space that is reserved for its role',
+  )
+    .option('--role <role>', 'the role of its users (default for a name: services)')
+    .option('--size <size>', 'its size, such as 10G; a number is megabytes (default for a name: no limit)')
+    .option(
+      '--constraint <rule>',
+      "with a name: a rule for its agent, such as 'hostname IS h1'; repeatable",
+      (rule: string, rules: readonly string[] = []) => [...rules, rule],
+    )
+    .option('--path <path>', "with an id: where it appears in a task's sandbox (default: its id)")
+    .option('--shared', 'with an id: let several tasks use it at once')
+    .option('--disk <root>', "with an id: the disk that it is made on (default: the agent's data directory)");
+  act(create, createVolume, 'created', (id, { role, size, path, shared, disk, constraint }) => {
+    if (role === undefined || size === undefined || constraint !== undefined)
+      throw new TepuiError(
+        'USAGE',
+        'a volume with an agent and id needs --role and --size, and takes no --constraint',
+      );
     const spec = { id, role, sizeMb: positive('--size', size, UNITS.megabytes), path, shared, disk };
     return (operator, agent) => operator.volumes.create(agent, spec);
   });
-  const resize = verb('resize', 'Grow or shrink a volume that no task uses')
+  const resize = verb('resize', "Grow a shared volume, or grow or shrink an agent's volume that no task uses")
     .requiredOption('--size <size>', 'its new size, such as 10G; a number is megabytes')
     .option('--role <role>', WHICH_ROLE);
-  act(resize, 'resized', (id, { role, size }) => {
-    const sizeMb = positive('--size', size, UNITS.megabytes);
+  act(resize, resizeVolume, 'resized', (id, { role, size }) => {
+    const sizeMb = positive('--size', size!, UNITS.megabytes);
     return (operator, agent) => operator.volumes.resize(agent, { id, role }, sizeMb);
   });
+  const replace = command
+    .command('replace')
+    .description('Delete the data of a volume, and restart its users with an empty one on any agent')
+    .argument('<volume>', NAME_HELP)
+    .option('--yes', YES_HELP);
+  perform(addClientFlags(replace), replaceVolume);
   const destroy = verb(
     'remove',
-    'Delete a volume that no task uses, with its data; its disk space stays reserved',
+    'Delete a volume that nothing uses, with its data; with an agent and id, its disk space stays reserved',
   )
     .alias('destroy')
     .option('--role <role>', WHICH_ROLE)
     .option('--yes', YES_HELP);
-  act(destroy, 'destroyed', (id, { role }, context) => async (operator, agent) => {
+  act(destroy, removeVolume, 'destroyed', (id, { role }, context) => async (operator, agent) => {
     const found = await volumesWithData(operator, { agentId: agent, id });
     // The masters refuse a volume that is in use, or is being moved.
     const volumes = found.filter(
@@ -102,51 +135,4 @@ export function addVolumes(program: Command, run: Run): void {
     await operator.volumes.destroy(agent, { id, role });
   });
   addVolumeDataVerbs(command, run);
-}
-
-const COLUMNS: readonly Column[] = [
-  { title: 'VOLUME' },
-  { title: 'AGENT' },
-  { title: 'ROLE' },
-  { title: 'SIZE', right: true },
-  { title: 'PATH' },
-  { title: 'STATE' },
-  { title: 'DISK', optional: true },
-];
-
-function list(context: Context<ClientFlags & { readonly role?: string }>): Promise<number> {
-  return withOperator(context, async (operator) => {
-    // An older master has no such list, and no moves.
-    const stored = operator.volumeData.list().catch(() => []);
-    const [volumes, names] = await Promise.all([operator.volumes.list(), agentNames(operator)]);
-    const known = new Map((await stored).map((one) => [`${one.agentId} ${one.role} ${one.id}`, one]));
-    const items = volumes
-      .filter(({ role }) => role === (context.flags.role ?? role))
-      .map((one) => {
-        const { move = '', inUse = false } = known.get(`${one.agentId} ${one.role} ${one.id}`) ?? {};
-        return {
-          ...one,
-          // A task borrows a shared volume, and has none of its resources.
-          inUse: one.inUse || inUse,
-          agentName: names.get(one.agentId) ?? one.agentId,
-          ...(move !== '' && { move }),
-        };
-      });
-    context.print({ items }, () => table(COLUMNS, items.map(volumeRow)));
-    return EXIT.done;
-  });
-}
-
-const MOVE_STATES: Readonly<Record<string, string>> = {
-  source: 'moving out',
-  target: 'moving in',
-  abandoned: 'left by a move',
-  kept: 'left by a move',
-};
-
-function volumeRow(volume: Volume & { readonly agentName: string; readonly move?: string }): string[] {
-  const { id, agentName, role, sizeMb, path, shared, inUse, disk, unreachable, move = '' } = volume;
-  const use = unreachable ? 'unreachable' : (MOVE_STATES[move] ?? (inUse ? 'in use' : 'free'));
-  const state = use + (shared ? ', shared' : '');
-  return [id, agentName, role, `${count(sizeMb)} MB`, path, state, disk ?? ''];
 }

@@ -7,12 +7,13 @@ import { readContexts } from '../saved-contexts.js';
 const TIMEOUT = '1s';
 
 /** The shell inserts a name as it is, and anybody may have chosen it. */
-const PLAIN_WORD = /^\w[\w./@-]*$/;
+const PLAIN_WORD = /^\w[\w./@:-]*$/;
 
 type Lookup = (operator: Operator) => Promise<{ readonly items: readonly { readonly name: string }[] }>;
 
 const LOOKUPS: ReadonlyMap<string, Lookup> = new Map<string, Lookup>([
   ['service', (operator) => operator.services.list()],
+  ['volume', async (operator) => ({ items: await operator.namedVolumes.list() })],
   ['job', (operator) => operator.jobs.list()],
   ['agent', (operator) => operator.agents()],
   ['framework', (operator) => operator.frameworks()],

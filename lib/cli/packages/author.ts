@@ -5,7 +5,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import { managerOf, type HeldRecord } from '../../packages/index.js';
-import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import { containersOf, kindOf, type ContainerSpec, type Spec } from '../../spec/index.js';
 import { authService, isHostFileUri } from '../../wire/index.js';
 import { withoutRight } from '../compose/role.js';
 import type { ClientFlags, Context } from '../context.js';
@@ -40,7 +40,7 @@ function containerRights(spec: Spec, container: ContainerSpec): string[] {
   const { user, image, privileged, capabilities = [], capAdd, mounts, secrets, secretFiles = {} } = container;
   // `rootInImages` allows any user in these cases, so they show no right to that user on the host.
   const isImageOnly =
-    (image !== undefined || (spec.kind === 'service' && spec.shared)) &&
+    (image !== undefined || kindOf(spec) === 'volume') &&
     !container.uris.some(({ uri }) => isHostFileUri(uri));
   return [
     launchRight(spec.role, user, isImageOnly),

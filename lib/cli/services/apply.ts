@@ -1,6 +1,6 @@
 import { TepuiError } from '../../base/index.js';
 import type { ApplyOptions, ApplyResult, Operator } from '../../client/index.js';
-import { isOneOff } from '../../spec/index.js';
+import { isOneOff, kindOf } from '../../spec/index.js';
 import {
   loadSpecFiles,
   withPlaces,
@@ -35,7 +35,8 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
       context,
       { items: specs, schedules },
       warnings.all,
-      () => specs.flatMap((spec) => [`${spec.kind} ${spec.name} is valid`, ...below(spec)]).join('\n') + '\n',
+      () =>
+        specs.flatMap((spec) => [`${kindOf(spec)} ${spec.name} is valid`, ...below(spec)]).join('\n') + '\n',
     );
     return EXIT.done;
   }
@@ -133,7 +134,7 @@ async function submitFiles(
     : { orphans: [], volumes: [] };
   const unused = volumes.map(
     (name) =>
-      `no active service of the files uses the volume ${name}. It keeps its data until \`tepui delete ${name} --volumes\``,
+      `no active service of the files uses the volume ${name}. It keeps its data until \`tepui volumes remove ${name}\``,
   );
   warn(context, warnings.addGeneral(unused));
   const left = orphans.map(

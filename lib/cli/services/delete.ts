@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, SpecChange } from '../../client/index.js';
+import { kindOf } from '../../spec/index.js';
 import {
   hasComposeFile,
   loadSpecNames,
@@ -124,5 +125,7 @@ async function stillThere({ services, jobs }: Operator, absent: readonly Named[]
 
 function keptVolumesLine({ name, before }: SpecChange): string {
   if (before?.kind !== 'service' || before.volumes.length === 0) return '';
+  if (kindOf(before) === 'volume')
+    return `The data of ${name} stays; \`tepui volumes remove ${name}\` deletes it.\n`;
   return `The volumes of ${name} stay; \`tepui services remove ${name} --volumes\` deletes them.\n`;
 }

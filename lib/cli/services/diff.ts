@@ -1,7 +1,7 @@
 /** What `tepui apply` changes, as text. */
 import type { SpecChange } from '../../client/index.js';
 import { isRecord } from '../../documents/index.js';
-import { withoutDefaults } from '../../spec/index.js';
+import { kindOf, volumeSpecOf, withoutDefaults } from '../../spec/index.js';
 import { paint } from '../colours.js';
 import { printable } from '../table.js';
 import type { JobSchedule } from './schedules.js';
@@ -75,8 +75,17 @@ function keyDiff(key: string, before: unknown, after: unknown): string[] {
     : [changed(`${key}: ${shown(before)} → ${shown(after)}`)];
 }
 
+function volumeDetails(before: object, after: object): string[] {
+  const [old, fresh] = [new Map(flat(before)), new Map(flat(after))];
+  return [...new Set([...fresh.keys(), ...old.keys()])]
+    .filter((key) => !HIDDEN.has(key))
+    .flatMap((key) => keyDiff(key, old.get(key), fresh.get(key)));
+}
+
 function details({ before, after }: SpecChange): string[] {
   if (after === null) return [];
+  const volume = volumeSpecOf(after);
+  if (volume !== null) return volumeDetails((before && volumeSpecOf(before)) ?? {}, volume);
   const old = new Map(before === null ? [] : flat(before));
   const brief = flat(withoutDefaults(after));
   const fresh = new Map(before === null ? brief : flat(after));
@@ -100,6 +109,7 @@ function managerLines({ managerBefore, managerAfter = '' }: SpecChange): string[
 }
 
 function consequence({ restarts, runs, before }: SpecChange): string {
+  if (before !== null && kindOf(before) === 'volume') return '';
   if (restarts) return ', which replaces its instances';
   if (!runs || before?.kind !== 'job') return '';
   const ranOnce =
@@ -113,7 +123,9 @@ export function isDifference({ action, managerBefore }: SpecChange): boolean {
 }
 
 function headline(change: SpecChange): string {
-  const { kind, name, action, version, managerBefore } = change;
+  const { name, action, version, managerBefore } = change;
+  const spec = change.after ?? change.before;
+  const kind = spec === null ? change.kind : kindOf(spec);
   const subject = `${kind} ${name}${change.stopped === true ? ' (stopped)' : ''}`;
   if (action === 'create') return added(`${subject}: create`);
   if (action === 'delete') return removed(`${subject}: delete`);

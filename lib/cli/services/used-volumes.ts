@@ -1,5 +1,5 @@
 import type { Operator } from '../../client/index.js';
-import { decodeSpec } from '../../spec/index.js';
+import { decodeSpec, kindOf } from '../../spec/index.js';
 import { jobsService } from '../../wire/index.js';
 import { withoutRight } from '../compose/role.js';
 import type { Named } from './names.js';
@@ -11,7 +11,7 @@ export async function remainingUsers(
 ): Promise<Map<string, string>> {
   const going = new Set(doomed.map(({ kind, name }) => `${kind} ${name}`));
   const { items } = await operator.services.list({ details: true });
-  if (!items.some(({ name, spec }) => spec?.shared === true && going.has(`service ${name}`)))
+  if (!items.some(({ name, spec }) => kindOf(spec!) === 'volume' && going.has(`service ${name}`)))
     return new Map();
   const jobs = await operator
     .invoke(jobsService.methods.listJobs, { details: true })

@@ -9,7 +9,9 @@ import { EXIT } from '../exit.js';
 import { agentId } from '../names.js';
 import { ProgressBar } from '../progress.js';
 import { count, printable } from '../table.js';
+import { decompressed, packDirectory } from './archives.js';
 import { confirmLoss, describeVolume, type ConfirmFlags } from './confirm.js';
+import { awaitPlace, checkReachable, findOne } from './named.js';
 
 export interface CopyFlags extends ConfirmFlags {
   readonly file?: string;
@@ -27,7 +29,7 @@ type Copy = (
 const MEGABYTE = 2 ** 20;
 const READ_BYTES = 128 << 10;
 
-export function exportVolume(context: Context<CopyFlags>, owner: string, which: string): Promise<number> {
+export function exportVolume(context: Context<CopyFlags>, owner: string, which?: string): Promise<number> {
   const { io } = context;
   const { file = '-' } = context.flags;
   if (file === '-' && (io.terminals?.out === true || context.json))
@@ -35,7 +37,7 @@ export function exportVolume(context: Context<CopyFlags>, owner: string, which: 
   return copying(context, owner, which, 'exported', async (operator, volume, signal, moved) => {
     const onInUse = (): void =>
       io.err(
-        `warning: volume ${printable(volume.id)} is in use, so the export may mix files of different moments; stop its task for a consistent copy\n`,
+        `warning: volume ${printable(volume.name ?? volume.id)} is in use, so the export may mix files of different moments; stop its task for a consistent copy\n`,
       );
     const into = (write: (bytes: Uint8Array) => Promise<void>) =>
       operator.volumeData.export(
@@ -85,7 +87,7 @@ async function intoFile<T>(
   }
 }
 
-export function importVolume(context: Context<CopyFlags>, owner: string, which: string): Promise<number> {
+export function importVolume(context: Context<CopyFlags>, owner: string, which?: string): Promise<number> {
   const { file = '-' } = context.flags;
   return copying(context, owner, which, 'imported', async (operator, volume, signal, moved) => {
     if (volume.inUse) throw new TepuiError('VOLUME_IN_USE', `a task uses volume ${describeVolume(volume)}`);
@@ -99,7 +101,7 @@ export function importVolume(context: Context<CopyFlags>, owner: string, which: 
       });
       const chunks = async function* (): AsyncGenerator<Uint8Array> {
         const stream = input.data instanceof Readable ? input.data : Readable.from(input.data);
-        for await (const chunk of addAbortSignal(signal, stream) as AsyncIterable<Uint8Array>) {
+        for await (const chunk of decompressed(addAbortSignal(signal, stream))) {
           yield chunk;
           moved(chunk.length);
         }
@@ -114,8 +116,9 @@ export function importVolume(context: Context<CopyFlags>, owner: string, which: 
 
 function openFile(file: string): { readonly data: Readable; close(): void } {
   try {
-    if (fs.statSync(file).isDirectory()) throw new Error('it is a directory');
-    const data = fs.createReadStream('', { fd: fs.openSync(file, 'r'), highWaterMark: READ_BYTES });
+    const data = fs.statSync(file).isDirectory()
+      ? Readable.from(packDirectory(file))
+      : fs.createReadStream('', { fd: fs.openSync(file, 'r'), highWaterMark: READ_BYTES });
     return { data, close: () => void data.destroy() };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -126,13 +129,16 @@ function openFile(file: string): { readonly data: Readable; close(): void } {
 function copying(
   context: Context<CopyFlags>,
   owner: string,
-  which: string,
+  which: string | undefined,
   done: 'exported' | 'imported',
   copy: Copy,
 ): Promise<number> {
   const { io } = context;
   return withOperator(context, async (operator) => {
-    const volume = await findVolume(operator, owner, which, context.flags);
+    const volume =
+      which === undefined
+        ? await findByName(context, operator, owner, done === 'imported')
+        : await findVolume(operator, owner, which, context.flags);
     const interruption = new AbortController();
     const bar = new ProgressBar(context);
     let [total, release] = [0, (): void => {}];
@@ -145,7 +151,10 @@ function copying(
       bar.clear();
       for (const warning of warnings) io.err(`warning: ${printable(warning)}\n`);
       if (context.json) context.print({ agentId: volume.agentId, id: volume.id, bytes, warnings }, () => '');
-      else io.err(`volume ${describeVolume(volume)} is ${done}: ${count(bytes)} bytes\n`);
+      else
+        io.err(
+          `volume ${which === undefined ? printable(volume.name ?? owner) : describeVolume(volume)} is ${done}: ${count(bytes)} bytes\n`,
+        );
       return EXIT.done;
     } catch (error) {
       bar.clear();
@@ -158,6 +167,34 @@ function copying(
       release();
     }
   });
+}
+
+async function findByName(
+  context: Context<CopyFlags>,
+  operator: Operator,
+  name: string,
+  isImport: boolean,
+): Promise<StoredVolume> {
+  const { path, file = '-' } = context.flags;
+  let volume = await findOne(operator, path === undefined ? name : `${name}/${path}`);
+  if (isImport && volume.state === 'unplaced') {
+    // A mistyped file name must not create a volume.
+    if (file !== '-') openFile(file).close();
+    await operator.namedVolumes.place(volume.name);
+    volume = await awaitPlace(context, operator, volume.name);
+  }
+  checkReachable(volume);
+  const users = volume.users.flatMap((one) => (one.running > 0 && one.kind === 'service' ? one.name : []));
+  if (isImport && users.length > 0)
+    throw new TepuiError(
+      'VOLUME_IN_USE',
+      `the volume ${volume.name} is in use; run \`tepui services stop ${users.join(' ')}\` first`,
+    );
+  const copies = await operator.volumeData.list({ agentId: volume.agentId, id: volume.id, inspect: true });
+  const found = copies.find(({ role }) => role === volume.role);
+  if (found === undefined)
+    throw new TepuiError('UNKNOWN_VOLUME', `the volume ${volume.name} was moved or removed meanwhile`);
+  return found;
 }
 
 /** By a service and an ordinal, or by an agent and the volume's id. */

@@ -15,17 +15,19 @@ export function describeMove(move: Move, names: ReadonlyMap<string, string>, wai
   const { state, message, adoption } = move;
   const [from, to] = [move.fromAgentId, move.toAgentId].map((id) => `agent ${names.get(id) ?? id}`);
   const reserving = move.toAgentId === '' ? 'looking for an agent' : `reserving resources on ${to}`;
+  const [subject, data] =
+    move.volume === undefined ? [`${move.name} ${move.ordinal}`, 'volumes'] : [move.volume, 'files'];
   const texts: Record<string, string> = {
     placing: reserving,
     waiting: `has a reservation on ${to}`,
-    stopping: `stopping on ${from}`,
-    copying: adoption ? `taking its volumes back on ${to}` : `copying its volumes from ${from} to ${to}`,
+    stopping: `stopping${move.volume === undefined ? '' : ' its users'} on ${from}`,
+    copying: adoption ? `taking its ${data} back on ${to}` : `copying its ${data} from ${from} to ${to}`,
     copied: `switching to ${to}`,
-    done: adoption ? `has its volumes back on ${to}` : `is on ${to} now, with its volumes`,
-    failed: adoption ? 'did not get its volumes back' : `stays on ${from} with its volumes`,
+    done: adoption ? `has its ${data} back on ${to}` : `is on ${to} now, with its ${data}`,
+    failed: adoption ? `did not get its ${data} back` : `stays on ${from} with its ${data}`,
   };
   const why = message || (state === 'placing' ? waiting : '');
-  return printable(`${move.name} ${move.ordinal}: ${texts[state] ?? state}${why === '' ? '' : `: ${why}`}`);
+  return printable(`${subject}: ${texts[state] ?? state}${why === '' ? '' : `: ${why}`}`);
 }
 
 /** Prints each change until all are over. Resolves with the exit code. */
@@ -62,9 +64,7 @@ export async function followMoves(
         moves = moves.map((move) => now.find((one) => keyOf(one) === keyOf(move)) ?? vanished(move));
     }
     bar.clear();
-    io.err(
-      'tepui: the move goes on; `tepui services show` shows it, and `tepui services move --cancel` stops it\n',
-    );
+    io.err('tepui: the move goes on; `tepui volumes` shows it, and `tepui volumes move --cancel` stops it\n');
     return EXIT.interrupted;
   } finally {
     bar.clear();
@@ -72,9 +72,9 @@ export async function followMoves(
   }
 }
 
-/** Shared volumes that move together have one id. */
-function keyOf({ name, id }: Move): string {
-  return `${name} ${id}`;
+/** Volumes that move together have one id. */
+function keyOf({ name, ordinal, id }: Move): string {
+  return `${name} ${ordinal} ${id}`;
 }
 
 function vanished(move: Move): Move {

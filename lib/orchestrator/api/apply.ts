@@ -8,7 +8,7 @@ import type { AgentFacts, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { keyed, type Problem, type Spec } from '../../spec/index.js';
+import { keyed, kindOf, type Problem, type Spec } from '../../spec/index.js';
 import { admissionWarnings } from './admission-warnings.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
@@ -209,9 +209,7 @@ function planSpec(
   };
   const warnings = [
     // Projects that share a volume apply it in turn, and a prune keeps its data.
-    ...(isTakeover && !(spec.kind === 'service' && spec.shared)
-      ? [takeoverWarning(before.manager, manager)]
-      : []),
+    ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
   ];

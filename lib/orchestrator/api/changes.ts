@@ -13,7 +13,7 @@ import {
 import { jobsDone } from '../services/prerequisites.js';
 import { goodVersions } from '../services/verdicts.js';
 import { changeIdOf, rescaled, revertedTo, versionWrites } from '../services/versions.js';
-import { encodeSpec, mostInstances } from '../../spec/index.js';
+import { encodeSpec, kindOf, mostInstances } from '../../spec/index.js';
 import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
@@ -72,7 +72,7 @@ function refuseIfStopped({ spec: { name }, stopped }: DesiredService): void {
 function scaled(records: ServiceRecords, desired: DesiredService, instances: number, nowMs: number): Write[] {
   refuseIfStopped(desired);
   const { autoscale, name } = desired.spec;
-  if (desired.spec.shared) invalid(`service ${name} is a shared volume, and has no instances`);
+  if (kindOf(desired.spec) === 'volume') invalid(`${name} is a shared volume, and has no instances`);
   if (desired.spec.instances === 'per-agent')
     invalid(`service ${name} runs one instance per agent, and cannot be scaled`);
   if (autoscale !== undefined && instances !== 0 && (instances < autoscale.min || instances > autoscale.max))
@@ -232,7 +232,10 @@ export function killWrites({ world, access, nowMs }: Situation, request: api.Kil
   ];
 }
 
-function releaseWrites(records: ServiceRecords, { ordinal, reservation, role, agentId }: Slot): Write[] {
+export function releaseWrites(
+  records: ServiceRecords,
+  { ordinal, reservation, role, agentId }: Slot,
+): Write[] {
   const release: Release = { reservation, role, agentId };
   return [
     { key: records.keyOf('slot', ordinal), value: null },

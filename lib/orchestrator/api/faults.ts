@@ -8,6 +8,7 @@ import { demandOf, launchOperation, requestOf } from '../launch/index.js';
 import {
   MARATHON_ANNOTATION,
   keyed,
+  kindOf,
   launchProblems,
   type Problem,
   type ServiceSpec,
@@ -36,8 +37,9 @@ export function faultsOf(spec: Spec, before: Spec | null, agents: readonly Agent
 }
 
 function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
-  const remedy = 'delete the service first';
-  if (spec.shared !== before.shared) return [`shared: cannot change; ${remedy}`];
+  const remedy = `delete the ${kindOf(before)} first`;
+  if (kindOf(spec) !== kindOf(before))
+    return [`name: it is that of a ${kindOf(before)}; choose another name, or ${remedy}`];
   if (spec.stateful !== before.stateful) return [`stateful: cannot change; ${remedy}`];
   if (spec.stateful && spec.role !== before.role)
     return [`role: cannot change from ${before.role}, for which the instances are reserved; ${remedy}`];
@@ -87,7 +89,7 @@ function sizeProblems(spec: Spec, before: Spec | null, agents: readonly AgentFac
 
 /** Puts a launch of the spec through the masters' own validation. */
 export function launchFaults(spec: Spec): string[] {
-  if (spec.kind === 'service' && spec.shared) return [];
+  if (kindOf(spec) === 'volume') return [];
   const problems = launchProblems(spec);
   if (problems.length > 0) return problems.map(keyed);
   const ports = (requestOf(spec).ports ?? []).map((port, i) => port || 65_535 - i);

@@ -9,7 +9,7 @@ import type { Desired, Write } from '../engine/core.js';
 import { ownerOf, type Owner } from '../engine/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { refusalsOf, serviceView, versionVerdicts, waitingOf } from '../services/view.js';
-import type { Spec } from '../../spec/index.js';
+import { kindOf, type Spec } from '../../spec/index.js';
 import { planApply, type Planned, type Situation } from './apply.js';
 import {
   cancelWrites,
@@ -82,7 +82,9 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
       const silent = await askSilentAgents(replica);
       // What changes during the listing may be in it already, and is in the next one.
       const index = replica.machine.revision;
-      const views = await readServices(view, access, silent, request.prefix);
+      const all = await readServices(view, access, silent, request.prefix);
+      const views =
+        request.without_volumes === true ? all.filter(({ spec }) => kindOf(spec) === 'service') : all;
       const services = await mapInSlices(views, ({ spec, status }) =>
         request.details
           ? { ...status, spec_json: jsonOf(spec) }

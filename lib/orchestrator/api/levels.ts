@@ -6,6 +6,9 @@ import { COMMAND_LEVEL } from '../../state/index.js';
 /** A leader below it would wait for a service named `job:NAME`. */
 const JOB_DEPENDENCY_LEVEL = 13;
 
+/** A leader below it would start a stateful instance without its shared volumes, and creates no volume ahead of an instance. */
+export const NAMED_VOLUMES_LEVEL = 14;
+
 /** A leader below it would refuse to scale a spec with more ports. */
 const MANY_PORTS = { above: 64, level: 13 };
 
@@ -39,6 +42,13 @@ export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
     );
   if (containersOf(spec).some(({ ready }) => ready?.type === 'https'))
     checkLevel(`service ${spec.name}: ready`, HTTPS_READINESS_LEVEL, mastersBelow, 'use http');
+  if (spec.kind === 'service' && spec.stateful && spec.sharedVolumes.length > 0)
+    checkLevel(
+      `service ${spec.name}: sharedVolumes`,
+      NAMED_VOLUMES_LEVEL,
+      mastersBelow,
+      'make each volume a shared one',
+    );
   if (requiredJobs(spec).length > 0)
     checkLevel(`service ${spec.name}: dependsOn`, JOB_DEPENDENCY_LEVEL, mastersBelow, 'remove its jobs');
 }

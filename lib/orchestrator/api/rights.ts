@@ -11,7 +11,7 @@ import { isHostFileUri, secretName } from '../../wire/index.js';
 import type { Desired, SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
-import { certificateSecrets, containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import { certificateSecrets, containersOf, kindOf, type ContainerSpec, type Spec } from '../../spec/index.js';
 
 export function checkWrite(access: Access, { kind, role, name }: Spec): void {
   access.check(`${kind}.write`, { role, name });
@@ -44,7 +44,7 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
     capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
     mounts.some(({ source }) => source.startsWith('/'));
   // A shared volume starts no process, so it needs no user of the host either.
-  const runsOnHost = image === undefined && !(spec.kind === 'service' && spec.shared);
+  const runsOnHost = image === undefined && kindOf(spec) !== 'volume';
   return checkLaunch(access, {
     role,
     user,

@@ -1,13 +1,15 @@
 // What an apply or a deletion may not do to shared volumes.
 import { posix } from 'node:path';
 import { TepuiError, imageReferenceOf, remembered } from '../../base/index.js';
-import type { Spec } from '../../spec/index.js';
+import { kindOf, volumeSpecOf, type Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { describeSplit, sharedSlot } from '../volumes/core/lookup.js';
-import { mounts, nameSome, sharersIn, standingSpec } from '../volumes/core/users.js';
+import { describeSplit } from '../volumes/core/lookup.js';
+import { instancesAmong, mounts, nameSome, sharersIn, standingSpec } from '../volumes/core/users.js';
 import { standing, type Proposal } from './references.js';
 import { CONSENT } from './volume-faults.js';
+import { sharedVolume, volumeOwner } from '../volumes/stored.js';
+import { instanceVolumeName } from '../volumes/volume.js';
 
 /** Throws PERMISSION_DENIED unless the caller could reach the files in another way. */
 export function sharingFaults(
@@ -43,9 +45,9 @@ export function sharingFaults(
 
 /** Throws VOLUME_IN_USE while a service or job lists the volume. */
 export function checkNoSharers(world: World, name: string): void {
-  const slot = sharedSlot(world, name);
+  const role = sharedVolume(world, name)?.place?.role;
   const users =
-    slot === null ? [] : sharersIn(world).filter((one) => one.role === slot.role && mounts(one, name));
+    role === undefined ? [] : sharersIn(world).filter((one) => one.role === role && mounts(one, name));
   if (users.length > 0)
     throw new TepuiError(
       'VOLUME_IN_USE',
@@ -54,7 +56,7 @@ export function checkNoSharers(world: World, name: string): void {
 }
 
 function takesOver(world: World, spec: Spec): boolean {
-  return spec.kind === 'service' && !spec.shared && sharedSlot(world, spec.name) !== null;
+  return kindOf(spec) === 'service' && sharedVolume(world, spec.name) !== null;
 }
 
 function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>): string[] {
@@ -63,25 +65,27 @@ function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>):
     : [];
 }
 
-function useFaults({ world, access, given }: Proposal, { sharedVolumes, role }: Spec): string[] {
+function useFaults({ world, access, given }: Proposal, spec: Spec): string[] {
+  const { sharedVolumes, role } = spec;
+  if (sharedVolumes.length === 0) return [];
   const faults = sharedVolumes.flatMap(({ from: name, readOnly }, i) => {
     const actions = readOnly ? (['volume.export'] as const) : (['volume.export', 'volume.import'] as const);
     if (!actions.every((action) => access.allows(action, { role })))
       access.check('service.write', { role, name });
-    const keeper = given.get(ownerOf('service', name)) ?? standingSpec(world, ownerOf('service', name));
-    const isThere =
-      keeper === null
-        ? sharedSlot(world, name)?.role === role
-        : keeper.kind === 'service' && keeper.shared && keeper.role === role;
-    return isThere
+    const applied = given.get(volumeOwner(name));
+    const volume = applied === undefined ? sharedVolume(world, name) : volumeSpecOf(applied);
+    return volume?.role === role
       ? []
-      : `sharedVolumes.${i}.from: there is no shared volume ${name} in the role ${role}; apply one with \`shared: true\` and that role`;
+      : `sharedVolumes.${i}.from: there is no shared volume ${name} in the role ${role}; apply one with \`kind: volume\`, or run \`tepui volumes create ${name} --role ${role}\``;
   });
   if (faults.length > 0) return faults;
-  const placed = sharedVolumes.flatMap(({ from }) => {
-    const slot = sharedSlot(world, from);
-    return slot === null || world.agent(slot.agentId) === null ? [] : { from, agentId: slot.agentId };
-  });
+  const placed = [
+    ...sharedVolumes.map(({ from }) => ({ from, agentId: sharedVolume(world, from)?.place?.agentId ?? '' })),
+    ...instancesAmong(world, [spec]).map(({ holder, slot }) => ({
+      from: instanceVolumeName(holder),
+      agentId: slot.agentId,
+    })),
+  ].filter(({ agentId }) => world.agent(agentId) !== null);
   const apart = placed.find(({ agentId }) => agentId !== placed[0]!.agentId);
   return apart === undefined
     ? []

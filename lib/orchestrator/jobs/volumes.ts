@@ -1,8 +1,6 @@
-import { volumeId } from '../../resources/index.js';
 import type { JobSpec } from '../../spec/index.js';
 import type { World } from '../engine/world.js';
-import { ServiceRecords } from '../services/records.js';
-import { holdingOf } from '../volumes/core/reservations.js';
+import { volumesOf } from '../volumes/stored.js';
 
 /** The volumes that a job reads, and their agent; or why its attempt fails. */
 export type Borrowed =
@@ -13,10 +11,10 @@ export function borrowedVolumes(world: World, { volumesFrom, role }: JobSpec): B
   if (volumesFrom === undefined) return null;
   const { service, ordinal = 0 } = volumesFrom;
   // The role is checked at each launch, since another team may have taken the service's name.
-  const slot = new ServiceRecords(world, service)
-    .slots()
-    .find((one) => one.ordinal === ordinal && one.role === role);
-  const ids = slot === undefined ? [] : holdingOf(world, slot).volumes.map((one) => volumeId(one)!);
-  if (slot !== undefined && ids.length > 0) return { agentId: slot.agentId, ids };
+  const places = volumesOf(world, { name: service, ordinal }).flatMap(({ place }) =>
+    place?.role === role ? place : [],
+  );
+  const ids = places.flatMap(({ id }) => id ?? []);
+  if (ids.length > 0) return { agentId: places[0]!.agentId, ids };
   return { fault: `volumesFrom: instance ${ordinal} of ${service} has no volumes in the role ${role}` };
 }

@@ -84,7 +84,7 @@ export function podLaunch(spec: Spec, { used = [] }: LaunchFacts, agent: Grant['
 export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
   if (allowed?.imageUsers !== undefined)
     return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
-  if (spec.sharedVolumes.length > 0 || (spec.kind === 'service' && spec.shared))
+  if (spec.sharedVolumes.length > 0)
     return { needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' } };
   const { lookups, secrets } = onChangeOf(spec);
   if (lookups === 'signal' || secrets === 'signal')

@@ -3,7 +3,7 @@ import { keepingReleases } from '../claims/lifetime.js';
 import type { Step } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { mayStillWrite, stopDisplaced } from './shared-volumes.js';
-import { stepSharedVolume } from '../volumes/core/step.js';
+import { placementRequests, releaseUnused } from '../volumes/core/slots.js';
 import { volumeOwners } from '../volumes/core/lookup.js';
 import { withAutoscaledPlaces } from './absent.js';
 import { autoscale } from './autoscale.js';
@@ -24,7 +24,7 @@ import { Retries, retriesAfter } from './retries.js';
 import { Rollout } from './rollout.js';
 import { awaitedTurn } from './sequence.js';
 import { stepSignals } from './signals.js';
-import { releaseUnused, stepStateful } from './stateful.js';
+import { stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
 
 const NOTES_KEPT = 20;
@@ -79,19 +79,16 @@ function runPass(pass: Pass): Step {
       rollout.stop(member);
   }
   stopDisplaced(rollout);
-  let volumeWaits: true | undefined;
-  if (spec.shared) volumeWaits = stepSharedVolume(rollout) === 'waits' || undefined;
-  else if (spec.stateful) stepStateful(rollout);
+  if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
   stopOtherBuilds(rollout);
-  releaseUnused(pass, spec.shared ? 1 : spec.stateful ? rollout.count : 0);
+  releaseUnused(pass, spec.stateful ? rollout.count : 0);
   const { deliveries, signalled } = stepSignals(rollout);
   const status = {
     ...keepingReleases(pass.records, advance(rollout)),
     signalled,
     backoff: retries.finish(),
-    volumeWaits,
     notes: pass.notes.slice(0, NOTES_KEPT),
   };
   if (JSON.stringify(status) !== JSON.stringify(before))
@@ -131,6 +128,7 @@ function remove(pass: Pass, desired: DesiredService | null): Step {
   for (const member of pass.members) pass.stop(member, desired?.spec.drainDelay ?? 0);
   if (stepMoves(pass, null).moving.size > 0) return pass.finish();
   releaseUnused(pass, 0);
+  for (const { key } of placementRequests(pass)) pass.write({ key, value: null });
   const retries = records.retries();
   for (const { id } of retries)
     if (!pass.isFull) pass.write({ key: records.keyOf('retry', id), value: null });

@@ -1,7 +1,6 @@
 // A deployment from its start to its end: promotion, the deadline and the rollback.
 import { rollbackTarget } from '../claims/lifetime.js';
 import { takesTasks } from '../engine/world.js';
-import { sharedSlot } from '../volumes/core/lookup.js';
 import { awaitsReplacement, placesAtStart, placesNow } from './absent.js';
 import { tooManyFailures } from './blame.js';
 import { unblocked } from './dependencies.js';
@@ -109,14 +108,11 @@ function underWay(rollout: Rollout, status: Status): Status {
   const available = up.length;
   const old = pass.members.filter((one) => !isDone(one) && one.phase !== 'unreachable');
   const leaving = pass.members.filter((one) => !isActive(one) && one.phase !== 'unreachable');
-  const hasRun = spec.shared
-    ? sharedSlot(pass.world, spec.name) !== null
-    : count === 0 || up.some((one) => rollout.isCurrent(one));
+  const hasRun = count === 0 || up.some((one) => rollout.isCurrent(one));
   if (hasRun && available >= count - absent && old.length + leaving.length === 0) {
     const missing = count - available;
-    const lacking =
+    const message =
       missing > 0 ? `${missing} of ${count} instances wait${missing === 1 ? 's' : ''} for an agent` : '';
-    const message = spec.shared ? 'the volume is ready' : lacking;
     return beginWatch(rollout, change({ state: 'complete', message, finishedMs: nowMs }, { idle: [] }));
   }
   if (deployment.state === 'failed') return rolledBack(rollout, status);
@@ -126,9 +122,7 @@ function underWay(rollout: Rollout, status: Status): Status {
   const isAhead =
     (hasPassed && (rollout.gated || !old.some(isActive))) || awaitsReplacement(pass, spec, deployment);
   const hasProgressed = available > deployment.best || (!isAhead && !awaitsInstances(deployment));
-  const counts = spec.shared
-    ? 'the volume has no agent yet'
-    : `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
+  const counts = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const { deadline } = spec.update;
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;
@@ -162,7 +156,7 @@ function underWay(rollout: Rollout, status: Status): Status {
  * Only the time that a leader has seen counts, so neither a wrong clock nor absent masters use up the deadline. It is
  * saved now and then, so a change of leader loses little of it.
  */
-function stallOf(
+export function stallOf(
   pass: Pass,
   { progressMs, stalledMs = 0 }: Stall,
   deadlineMs: number,

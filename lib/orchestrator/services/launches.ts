@@ -9,9 +9,9 @@ import {
   type Identity,
 } from '../launch/index.js';
 import { marathonVariables, containersOf } from '../../spec/index.js';
-import { locateShared } from '../volumes/core/lookup.js';
 import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
+import { locateFor } from './shared-volumes.js';
 
 /** One more instance of a stateless service, on any agent or on a given one. */
 export function instanceWant(
@@ -21,12 +21,7 @@ export function instanceWant(
   agentId?: string,
 ): Want {
   const { spec } = version;
-  const located = locateShared(rollout.pass.world, spec);
-  if (located !== null && 'obstacle' in located) throw new Error(`cannot launch: ${located.obstacle}`);
-  // The agent keeps an only instance from running twice even if the masters have forgotten its predecessor.
-  const shared = located?.shared.map((use) =>
-    use.read_only || rollout.count > 1 ? use : { ...use, lock: spec.name },
-  );
+  const located = locateFor(rollout, spec);
   return {
     request: { agentId: located?.agentId ?? agentId, ...requestOf(spec, version.grant) },
     hash: version.hash,
@@ -35,7 +30,7 @@ export function instanceWant(
         rollout,
         version,
         grant,
-        { id: `${flatName(spec.name)}.${grant.unique}`, shared, used: located?.used },
+        { id: `${flatName(spec.name)}.${grant.unique}`, shared: located?.shared, used: located?.used },
         { ...(located === null ? { priority: spec.priority } : { shares: located.shares }), ...more },
       ),
   };

@@ -146,7 +146,7 @@ export interface Slot {
   readonly volumes?: readonly string[];
   /** Those that an instance has run with, so that their directories must exist. */
   readonly used?: readonly string[] | undefined;
-  /** Present once the slot has the volume of a service with `shared: true`. It outlives that service. */
+  /** Present once the slot has a shared volume. Only `volumes/stored.ts` reads it. */
   readonly shared?: { readonly limitMb?: number | undefined } | undefined;
 }
 
@@ -331,7 +331,7 @@ export class ServiceRecords {
     return partKey(this.key, 'inputs');
   }
 
-  keyOf(part: 'version' | 'instance' | 'slot' | 'release' | 'retry', id: string | number): string {
+  keyOf(part: 'version' | 'instance' | 'slot' | 'release' | 'retry' | 'place', id: string | number): string {
     return partKey(this.key, `${part}/${id}`);
   }
 

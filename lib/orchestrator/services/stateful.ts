@@ -11,30 +11,24 @@ import {
   type Peer,
 } from '../launch/index.js';
 import { portVariable, type ServiceSpec } from '../../spec/index.js';
-import { borrowersIn } from '../volumes/core/users.js';
+import { isKept, keptSlots, placementRequests } from '../volumes/core/slots.js';
 import { whyUnusable } from './absent.js';
 import { grow, spaceToGrow } from '../volumes/core/growth.js';
+import { instanceFault, instanceMover, reservationWant } from './instance-volumes.js';
 import { launchInstance } from './launches.js';
+import { awaitsLeavers, locateFor, mayStillWrite } from './shared-volumes.js';
 import { stepMoves } from '../volumes/core/moves.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import { takesTasks, type AgentFacts } from '../engine/world.js';
 import { flatName, isHeld, type Instance, type Slot, type Version } from './records.js';
-import {
-  holdingOf,
-  portsOf,
-  releaseWant,
-  reserveWant,
-  reserved,
-  unreserve,
-  volumePath,
-} from '../volumes/core/reservations.js';
+import { holdingOf, portsOf, reserved, unreserve, volumePath } from '../volumes/core/reservations.js';
 import type { Rollout } from './rollout.js';
 import { updateInOrder, type Seat } from './ordered-update.js';
 
 export function stepStateful(rollout: Rollout): void {
   const { pass, count } = rollout;
   const { world, records } = pass;
-  const moves = stepMoves(pass, rollout);
+  const moves = stepMoves(pass, instanceMover(rollout));
   if (moves.switched) return;
   const slots = new Map(keptSlots(pass).map((slot) => [slot.ordinal, slot]));
   const members = new Map<number | undefined, Member>();
@@ -44,10 +38,17 @@ export function stepStateful(rollout: Rollout): void {
     members.set(ordinal, member);
     if (slots.get(ordinal)?.reservation === reservation) continue;
     // It is being replaced. Whoever asks for that while the agent is unreachable says that the instance is dead.
-    if (member.phase === 'unreachable') pass.forget(member);
+    if (member.phase === 'unreachable' && !mayStillWrite(world, member.instance)) pass.forget(member);
     else rollout.stop(member);
   }
   scaleDown(rollout);
+  for (const {
+    key,
+    value: { ordinal },
+  } of placementRequests(pass)) {
+    if (ordinal < count || slots.has(ordinal)) pass.write({ key, value: null });
+    else prepare(rollout, { ordinal, slot: null, member: null });
+  }
   const seats = Array.from({ length: count }, (_, ordinal): Seat => {
     return { ordinal, slot: slots.get(ordinal) ?? null, member: members.get(ordinal) ?? null };
   });
@@ -94,19 +95,6 @@ function hasStarted(rollout: Rollout, member: Member): boolean {
   return rollout.spec.update.stableFor > 0 ? rollout.isAvailable(member) : member.passing && isActive(member);
 }
 
-function isKept({ world }: Pass, slot: Slot): boolean {
-  return slot.target !== undefined || holdingOf(world, slot).all.length > 0;
-}
-
-/** Drops the slots whose reservation was never made. */
-export function keptSlots(pass: Pass): Slot[] {
-  return pass.records.slots().filter((slot) => {
-    if (isKept(pass, slot)) return true;
-    pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: null });
-    return false;
-  });
-}
-
 /** The highest ordinal goes first, and the next once it has ended. */
 function scaleDown(rollout: Rollout): void {
   const extra = rollout.pass.members.filter(
@@ -121,8 +109,8 @@ function scaleDown(rollout: Rollout): void {
 
 /** Whether the seat has all that the current spec needs. If not, it is asked for. */
 function prepare({ pass, spec, status }: Rollout, { ordinal, slot }: Seat): boolean {
-  const fault = slot === null ? null : slotFault(pass, spec, slot);
-  const want = fault === null ? reserveWant(pass.world, pass.records, spec, ordinal, slot) : null;
+  const fault = instanceFault(pass, spec, slot);
+  const want = fault === null ? reservationWant(pass, spec, ordinal, slot) : null;
   if (fault !== null) pass.notes.push(`instance ${ordinal} ${fault}`);
   const reachable = slot === null || takesTasks(pass.world.agent(slot.agentId));
   if (want !== null && !reachable && slot.target === undefined)
@@ -133,19 +121,6 @@ function prepare({ pass, spec, status }: Rollout, { ordinal, slot }: Seat): bool
 
 function awaitedAgent({ ordinal, host }: Slot, agent: AgentFacts): string {
   return `instance ${ordinal} waits for its agent on ${host}, ${whyUnusable(agent)}`;
-}
-
-export function slotFault({ world, records }: Pass, spec: ServiceSpec, slot: Slot): string | null {
-  const remedy = 'replace it to start with empty volumes';
-  if (world.agent(slot.agentId) === null)
-    return `was on ${slot.host}, whose agent was removed; when that agent is back, \`tepui volumes adopt ${records.name} ${slot.ordinal}\` gives it its volumes again, or ${remedy}`;
-  if (slot.role !== spec.role)
-    return `has its volumes in the role ${slot.role}; use that role, or save them with \`tepui volumes export\` and ${remedy}`;
-  const { volumes } = holdingOf(world, slot);
-  const lost = slot.volumes?.find((path) => !volumes.some((one) => volumePath(one) === path));
-  return lost === undefined
-    ? null
-    : `has lost its volume ${lost}; ${remedy}, which \`tepui volumes import\` can fill from a backup`;
 }
 
 /** Stops instances on draining agents, within the disruption budget. They return when their agents do. */
@@ -169,21 +144,20 @@ function start(rollout: Rollout, slot: Slot): void {
   const { target = fallback ?? desired } = slot;
   const version = target.hash === desired.hash ? desired : (pass.records.version(target.version) ?? desired);
   const agent = pass.world.agent(slot.agentId);
-  if (agent === null || slotFault(pass, version.spec, slot) !== null) return;
+  if (agent === null || instanceFault(pass, version.spec, slot) !== null) return;
   if (slot.target === undefined && isHeld(rollout.status.deployment)) return;
-  if (rollout.inputs.obstacle(version) !== null) return;
+  if (rollout.obstacleTo(version) !== null || awaitsLeavers(pass, version.spec)) return;
   if (!takesTasks(agent)) {
     pass.notes.push(awaitedAgent(slot, agent));
   } else {
-    const missing = reserveWant(pass.world, pass.records, version.spec, slot.ordinal, slot);
+    const missing = reservationWant(pass, version.spec, slot.ordinal, slot);
     const launch = (more: Partial<Instance>): Want => launchWant(rollout, version, slot, more);
     if (missing === null)
       pass.wants.push(
         ...rollout.pins.admit(version, rollout.retries.wants(version.hash, slot.ordinal, 1, launch)),
       );
     // The current spec's needs are asked for already, and an ordinal gets one want in a step.
-    else if (reserveWant(pass.world, pass.records, desired.spec, slot.ordinal, slot) === null)
-      pass.wants.push(missing);
+    else if (reservationWant(pass, desired.spec, slot.ordinal, slot) === null) pass.wants.push(missing);
   }
 }
 
@@ -212,6 +186,7 @@ function launchWant(rollout: Rollout, version: Version, slot: Slot, more: Partia
   const { spec } = version;
   const { ordinal, reservation } = slot;
   const holding = holdingOf(world, slot);
+  const located = locateFor(rollout, spec);
   return {
     request: {
       role: slot.role,
@@ -233,12 +208,15 @@ function launchWant(rollout: Rollout, version: Version, slot: Slot, more: Partia
       );
       const needed = add(demandOf(spec), portResources([...new Set(Object.values(self.ports))]));
       const id = `${flatName(records.name)}-${ordinal}.${grant.unique}`;
-      const identity = { id, self, peers, volumes, used: slot.used, env: peerVariables(spec, self, peers) };
+      const used = [...(slot.used ?? []), ...(located?.used ?? [])];
+      const env = peerVariables(spec, self, peers);
+      const identity = { id, self, peers, volumes, shared: located?.shared, used, env };
       const own = { ...grant, take: taker(reserved(plain, slot)) };
       const { writes, operations } = launchInstance(rollout, version, own, identity, {
         ordinal,
         reservation,
         agentProtocol: grant.agent.protocol ?? 0,
+        ...(located && { shares: located.shares }),
         ...more,
       });
       // While the slot still runs an old version, the rest may be what the current one needs.
@@ -270,46 +248,4 @@ function peerVariables(spec: ServiceSpec, self: Peer, peers: readonly Peer[]): R
     TEPUI_PEERS: peers.map(({ host }) => host).join(','),
     ...Object.fromEntries(lists),
   };
-}
-
-/**
- * Gives back the reservations that no instance needs: those of ordinals from `count` on, except for their volumes, and
- * all of those that were released. It runs for every service, since volumes outlive their service.
- */
-export function releaseUnused(pass: Pass, count: number): void {
-  const { world, records } = pass;
-  const inUse = new Set(pass.members.map(({ instance }) => instance.reservation));
-  const unused = [
-    ...records
-      .slots()
-      .flatMap((slot) =>
-        slot.ordinal < count ? [] : { slot, key: records.keyOf('slot', slot.ordinal), all: false },
-      ),
-    ...records.releases().map((slot) => ({
-      slot,
-      key: records.keyOf('release', slot.reservation),
-      all: slot.hold === undefined,
-    })),
-  ];
-  for (const { owner, from, reservation } of records.releases().length > 0 ? borrowersIn(world) : []) {
-    if (from !== records.name) continue;
-    inUse.add(reservation);
-    pass.watches.push(owner);
-  }
-  for (const { slot, key, all } of unused) {
-    pass.uncounted.add(key);
-    if (inUse.has(slot.reservation) || ('ordinal' in slot && awaitsAdoption(pass, slot))) continue;
-    const want = releaseWant(world, slot, all);
-    if (holdingOf(world, slot).all.length === 0) pass.write({ key, value: null });
-    else if (want !== null && takesTasks(world.agent(slot.agentId))) pass.wants.push(want);
-  }
-}
-
-/** Without its slot, a stopped instance whose agent was removed would start again with empty volumes, unasked. */
-function awaitsAdoption(
-  { world, records }: Pass,
-  { agentId, volumes = [] }: Pick<Slot, 'agentId' | 'volumes'>,
-): boolean {
-  const desired = records.desired();
-  return desired !== null && desired.deleted !== true && volumes.length > 0 && world.agent(agentId) === null;
 }

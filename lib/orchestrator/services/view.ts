@@ -18,6 +18,7 @@ import {
 } from './records.js';
 import { ranWell, verdictsOf } from './verdicts.js';
 import { CANCELLED, changeIdOf, isCancelled } from './versions.js';
+import { stateAsService } from '../volumes/as-service.js';
 
 export interface ServiceView {
   readonly spec: ServiceSpec;
@@ -101,11 +102,9 @@ export function serviceView(
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
   const shown = { ...facts, problems };
-  const volumeWaits =
-    status?.volumeWaits === true || world.record(partKey(records.key, WAITING_PART)) !== null;
   return {
     spec,
-    status: { ...shown, state: serviceState(shown, desired, volumeWaits) },
+    status: { ...shown, state: serviceState(shown, desired, stateAsService(world, name)) },
     progressMs: Math.max(desired.updatedMs, progressMs - stalledMs),
   };
 }
@@ -132,15 +131,14 @@ function cancelledView(desired: DesiredService, status: Status | null): Partial<
 /** The verdict on a service. */
 function serviceState(
   status: Omit<ServiceView['status'], 'state'>,
-  { deleted, spec }: DesiredService,
-  volumeWaits: boolean,
+  { deleted }: DesiredService,
+  ofVolume: string | null,
 ): string {
   const { deployment, desired, ready, instances, problems } = status;
   if (deleted) return 'deleting';
   if (status.stop !== undefined) return 'stopped';
   if (deployment?.state !== 'complete') return deployment?.state === 'failed' ? 'failed' : 'deploying';
-  if (spec.shared) return volumeWaits ? 'degraded' : 'healthy';
-  if (desired === 0) return 'stopped';
+  if (desired === 0) return ofVolume ?? 'stopped';
   if (problems.some(({ kind }) => kind === 'crash-loop')) return 'crash-looping';
   if (ready >= desired) return 'healthy';
   return instances.filter((one) => one.ready).length >= desired ? 'unknown' : 'degraded';

@@ -9,6 +9,7 @@ import { moveKey, type Move } from './core/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
 import { callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { limitMbOf, volumesOn, type KnownVolume } from './inventory.js';
+import { volumesOf } from './stored.js';
 
 const LIMITS = { patienceMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;
 
@@ -107,18 +108,17 @@ export class MoveCopy {
   }
 
   private async transfer(source: KnownVolume, target: KnownVolume): Promise<number> {
-    const slot = this.records()
-      .slots()
-      .find(({ ordinal }) => ordinal === this.move.ordinal);
+    const holder = { name: this.service, ordinal: this.move.ordinal };
+    const volume = volumesOf(this.parts.view.world(), holder).find(({ path }) => path === source.path);
     await this.call(source, {
       verb: 'START_EXPORT',
       exact: true,
-      used: (slot?.shared ? slot.used : slot?.volumes)?.includes(source.path),
+      used: volume?.wasUsed,
     });
     let { offset } = await this.call(target, {
       verb: 'START_IMPORT',
       exact: true,
-      size_mb: limitMbOf(slot, target),
+      size_mb: limitMbOf(volume, target),
     });
     for (;;) {
       const { data, done, digest } = await this.read(source, offset);

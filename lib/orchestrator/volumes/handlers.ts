@@ -7,8 +7,9 @@ import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '..
 import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { checkMayExport, partsInMoves } from './in-move.js';
-import { limitMbOf, tenantsIn, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
+import { limitMbOf, tenantsIn, volumeAt, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
+import { namedHandlers } from './named-handlers.js';
 import { listOrphans } from './orphans.js';
 
 const LONGEST_TRANSFER_ID = 64;
@@ -32,7 +33,7 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       const isShared = borrowersIn(world).some(({ reservation }) => reservation === volume.reservation);
       if (verb === 'START_IMPORT' && (isShared || isAllocated(parts.replica.machine, volume)))
         throw new TepuiError('VOLUME_IN_USE', `a task uses volume ${volume.name.id}`);
-      const sizeMb = limitMbOf(tenantsIn(world).get(volume.reservation)?.slot, volume);
+      const sizeMb = limitMbOf(volumeAt(world, tenantsIn(world).get(volume.reservation), volume), volume);
       const privileged = verb === 'START_IMPORT' && mayImportPrivileges(access, volume);
       return send(volume, request, { verb, replace: request.replace, size_mb: sizeMb, privileged });
     };
@@ -51,6 +52,7 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       return { ...reply, warnings: [...reply.warnings, warning] };
     };
   return {
+    ...namedHandlers(parts),
     listVolumes: (request, { access }) => listVolumes(parts, access, request),
     startExport: audited('volume.export', 'START_EXPORT'),
     readExport: part('READ', 'volume.export'),
@@ -115,6 +117,7 @@ async function listVolumes(
       const { service = '', slot } = tenants.get(volume.reservation) ?? {};
       if (!fits(request.id, name.id) || !fits(request.service, service)) return [];
       if (!sees(access, volume, service)) return [];
+      const named = volumeAt(parts.view.world(), tenants.get(volume.reservation), volume);
       const status: api.VolumeStatus = {
         agent_id: agent.agentId,
         agent_name: agentName(agent),
@@ -128,6 +131,7 @@ async function listVolumes(
         released: slot === null && !moves.has(volume.reservation),
         move: moves.get(volume.reservation) ?? '',
         empty: false,
+        ...(named && { name: named.name }),
       };
       return { volume, status };
     });

@@ -38,7 +38,7 @@ export function checkMayDestroy(world: World, volumes: Resources): void {
     if (part === 'source' || part === 'target')
       throw new TepuiError(
         'VOLUME_IN_USE',
-        `volume ${volumeId(volume)} is being moved; wait for that, or stop it with \`tepui services move --cancel\``,
+        `volume ${volumeId(volume)} is being moved; wait for that, or stop it with \`tepui volumes move --cancel\``,
       );
   }
 }

@@ -3,10 +3,11 @@ import type { Target } from '../../auth/index.js';
 import { quantityOf, type Resource } from '../../resources/index.js';
 import { isVolume, type AgentView } from '../../state/index.js';
 import type { VolumeName } from '../../wire/index.js';
-import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
 import { reservationLabel, volumePath } from './core/reservations.js';
+import { holderNames, volumesOf } from './stored.js';
+import type { Volume } from './volume.js';
 
 /** The largest size that a spec can give. */
 const UNLIMITED_MB = 1e9;
@@ -45,15 +46,24 @@ export function volumeTarget({ name, role, resource }: KnownVolume): Target {
 
 /** Also those of deleted services that have kept their volumes. */
 export function allServiceRecords(world: World): ServiceRecords[] {
-  return world.owners().flatMap((owner) => {
-    const { kind, name } = splitOwner(owner);
-    return kind === 'service' ? new ServiceRecords(world, name) : [];
-  });
+  return holderNames(world).map((name) => new ServiceRecords(world, name));
 }
 
 /** The most that an import or a move may put into the volume, on an agent that enforces limits. */
-export function limitMbOf(slot: Slot | null | undefined, { sizeMb }: KnownVolume): number {
-  return slot?.shared !== undefined && slot.shared.limitMb === undefined ? UNLIMITED_MB : sizeMb;
+export function limitMbOf(volume: Volume | undefined, { sizeMb }: KnownVolume): number {
+  return volume !== undefined && volume.limitMb === undefined ? UNLIMITED_MB : sizeMb;
+}
+
+/** The volume whose present copy this is. */
+export function volumeAt(
+  world: World,
+  tenant: Tenant | undefined,
+  { path }: KnownVolume,
+): Volume | undefined {
+  if (!tenant?.slot) return undefined;
+  return volumesOf(world, { name: tenant.service, ordinal: tenant.slot.ordinal }).find(
+    (one) => one.path === path,
+  );
 }
 
 export interface Tenant {

@@ -12,8 +12,9 @@ import { findService } from '../api/rights.js';
 import type { World } from '../engine/world.js';
 import { isPastReturn, isUnderWay, moveKey, movesOf, type Move } from './core/move-records.js';
 import type { ServiceRecords, Slot } from '../services/records.js';
-import { sharedSlot } from './core/lookup.js';
-import { companionsOf } from './core/users.js';
+import { fellowHolders, groupOf } from './core/move-groups.js';
+import { sharedVolume } from './stored.js';
+import { instanceVolumeName } from './volume.js';
 import { checkCopies, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { findOrphans } from './orphans.js';
@@ -27,6 +28,10 @@ type MoveMethods = Pick<VolumesMethods, 'moveInstance' | 'adoptVolumes' | 'cance
 interface Subject {
   readonly records: ServiceRecords;
   readonly slot: Slot;
+  /** What messages call it. */
+  readonly title: string;
+  /** What commands call its volumes. */
+  readonly volumeName: string;
   readonly last: Move | undefined;
 }
 
@@ -41,20 +46,21 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       const subject = findSubject(situation.world, situation.access, request);
       const { records, last } = subject;
       const move = last?.id === request.id ? last : next(subject, situation);
-      status = moveStatus(records.name, move);
+      status = moveStatus(situation.world, records.name, move);
       if (move === last) return [];
       const isNewGroup = move.group !== undefined && move.id !== last?.id;
-      const fellows = isNewGroup ? move.group.filter((name) => name !== records.name) : [];
+      const fellows = isNewGroup ? fellowHolders(records.name, move) : [];
       return [
         { key: moveKey(records, move.ordinal), value: move },
-        ...fellows.map((name) => {
-          const fellow = findSubject(situation.world, situation.access, { ...request, name });
+        ...fellows.map((holder) => {
+          const fellow = findSubject(situation.world, situation.access, { ...request, ...holder });
           const value = {
             ...begin(fellow, situation, { ...request, id: move.id }),
             to: move.to,
             group: move.group,
+            groupInstances: move.groupInstances,
           };
-          return { key: moveKey(fellow.records, move.ordinal), value };
+          return { key: moveKey(fellow.records, holder.ordinal), value };
         }),
       ];
     });
@@ -67,14 +73,18 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         // Then `agents drain --move-volumes` can be repeated.
         if (subject.last !== undefined && isUnderWay(subject.last) && to === undefined) return subject.last;
         checkAgents(parts, subject, to);
-        return { ...begin(subject, situation, request), to, ...groupOf(situation.world, subject) };
+        return {
+          ...begin(subject, situation, request),
+          to,
+          ...groupOf(situation.world, subject.records.name, subject.slot),
+        };
       }),
 
     async adoptVolumes(request, caller) {
       const { access } = caller;
       await currentState(parts.replica);
       const { records, slot, last } = findAdopter(parts.view.world(), access, request);
-      if (last?.id === request.id) return moveStatus(records.name, last);
+      if (last?.id === request.id) return moveStatus(parts.view.world(), records.name, last);
       const present = parts.view.world().agent(slot.agentId);
       if (present !== null && present.status !== 'connected')
         invalid(
@@ -93,9 +103,8 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
     },
 
     cancelMove: (request, caller) =>
-      change(caller, { ...request, id: '' }, ({ records, last }) => {
-        if (last === undefined || last.state === 'done')
-          invalid(`instance ${request.ordinal} of ${records.name} has no move under way`);
+      change(caller, { ...request, id: '' }, ({ volumeName, last }) => {
+        if (last === undefined || last.state === 'done') invalid(`${volumeName} has no move under way`);
         if (isPastReturn(last))
           invalid('the agent is already giving the volumes back, which cannot be cancelled');
         return isUnderWay(last) && last.abort === undefined ? { ...last, abort: 'it was cancelled' } : last;
@@ -109,7 +118,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       const moves = all.flatMap((records) =>
         movesOf(world, records)
           .filter(({ from }) => access.allows('service.read', { role: from.role, name: records.name }))
-          .map((move) => moveStatus(records.name, move)),
+          .map((move) => moveStatus(world, records.name, move)),
       );
       return { moves };
     },
@@ -124,14 +133,6 @@ export function checkNotMoving(world: World, { name, reservation }: KnownVolume)
     throw new TepuiError('VOLUME_IN_USE', `volume ${name.id} is being moved`);
 }
 
-/** A shared volume takes along those on its agent that a service or job mounts together with it. */
-function groupOf(world: World, { records, slot }: Subject): Pick<Move, 'group'> {
-  if (slot.shared === undefined) return {};
-  const { volumes } = companionsOf(world, records.name, slot.role);
-  const group = volumes.filter((name) => sharedSlot(world, name)?.agentId === slot.agentId).sort();
-  return group.length > 1 ? { group } : {};
-}
-
 function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
 }
@@ -139,10 +140,8 @@ function invalid(message: string): never {
 function findSubject(world: World, access: Access, { name, ordinal }: api.MoveInstanceRequest): Subject {
   const { records, desired } = findService(world, access, 'service.write', name);
   const [shared] = desired.spec.sharedVolumes;
-  if (shared !== undefined)
-    invalid(
-      `service ${records.name} runs where its volumes are; run \`tepui services move ${shared.from} 0\``,
-    );
+  if (shared !== undefined && !desired.spec.stateful)
+    invalid(`service ${records.name} runs where its volumes are; run \`tepui volumes move ${shared.from}\``);
   if (!desired.spec.stateful)
     invalid(
       `service ${records.name} is not stateful; \`tepui services kill\` starts an instance anew on any agent`,
@@ -152,7 +151,16 @@ function findSubject(world: World, access: Access, { name, ordinal }: api.MoveIn
     throw new TepuiError('UNKNOWN_VOLUME', `service ${records.name} has no instance ${ordinal} on any agent`);
   // The volumes may be those of an earlier service of this name.
   if (slot.role !== desired.spec.role) access.check('service.write', { role: slot.role, name: records.name });
-  return { records, slot, last: movesOf(world, records).find((one) => one.ordinal === ordinal) };
+  const volume = sharedVolume(world, records.name);
+  const title = volume === null ? `instance ${ordinal}` : `the volume ${volume.name}`;
+  const volumeName = volume?.name ?? instanceVolumeName({ name: records.name, ordinal });
+  return {
+    records,
+    slot,
+    title,
+    volumeName,
+    last: movesOf(world, records).find((one) => one.ordinal === ordinal),
+  };
 }
 
 function findAdopter(world: World, access: Access, request: api.MoveInstanceRequest): Subject {
@@ -168,18 +176,22 @@ function findAdopter(world: World, access: Access, request: api.MoveInstanceRequ
   }
 }
 
-function checkAgents({ replica }: VolumeParts, { records, slot }: Subject, to: string | undefined): void {
+function checkAgents(
+  { replica }: VolumeParts,
+  { slot, title, volumeName }: Subject,
+  to: string | undefined,
+): void {
   const [source, target] = [slot.agentId, to].map((id) => {
     const agent = id === undefined ? null : replica.machine.agents.get(id as AgentId);
     return agent?.status.kind === 'removed' ? null : agent;
   });
   if (!source)
     invalid(
-      `the agent of instance ${slot.ordinal} was removed; if it has returned, run \`tepui volumes adopt ${records.name} ${slot.ordinal}\``,
+      `the agent of ${title} was removed; if it has returned, run \`tepui volumes adopt ${volumeName}\``,
     );
   if (to !== undefined && !target)
     throw new TepuiError('UNKNOWN_AGENT', `no agent has the id ${JSON.stringify(to.slice(0, 200))}`);
-  if (target === source) invalid(`instance ${slot.ordinal} is on agent ${agentName(source)} already`);
+  if (target === source) invalid(`${title} is on agent ${agentName(source)} already`);
   if (target && target.mode.kind !== 'active') invalid(`agent ${agentName(target)} is ${target.mode.kind}`);
   for (const agent of target ? [source, target] : [source]) {
     if (agent.status.kind !== 'connected')
@@ -189,7 +201,7 @@ function checkAgents({ replica }: VolumeParts, { records, slot }: Subject, to: s
 }
 
 function begin(
-  { slot, last }: Subject,
+  { slot, last, title }: Subject,
   { mastersBelow, nowMs }: Situation,
   { id }: api.MoveInstanceRequest,
 ): Move {
@@ -201,12 +213,12 @@ function begin(
     throw new TepuiError('UNSUPPORTED', `upgrade ${behind.toSorted().join(', ')} to move volumes`);
   if (id.length > LONGEST_ID) invalid(`id must have at most ${LONGEST_ID} characters`);
   if (last !== undefined && isUnderWay(last))
-    invalid(`instance ${ordinal} is being moved already; wait for that, or stop it with --cancel`);
+    invalid(`${title} is being moved already; wait for that, or stop it with --cancel`);
   const from = { reservation, role, agentId };
   return { id: id || randomUUID(), ordinal, state: 'placing', message: '', startedMs: nowMs, from };
 }
 
-function moveStatus(name: string, move: Move): api.MoveStatus {
+function moveStatus(world: World, name: string, move: Move): api.MoveStatus {
   const { ordinal, id, state, message, from, to = '', copiedBytes = 0, startedMs, adoption = false } = move;
   return {
     name,
@@ -219,5 +231,6 @@ function moveStatus(name: string, move: Move): api.MoveStatus {
     copied_bytes: copiedBytes,
     started_ms: startedMs,
     adoption,
+    ...(sharedVolume(world, name) && { volume: name }),
   };
 }

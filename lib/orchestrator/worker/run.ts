@@ -4,7 +4,7 @@ import { Engine } from '../engine/engine.js';
 import type { EnginePorts } from '../engine/ports.js';
 import { PRINCIPAL, ROLES_AT_ONCE } from '../engine/placement.js';
 import { stepJob } from '../jobs/core.js';
-import { stepService } from '../services/core.js';
+import { stepServiceOrVolume } from '../volumes/as-service.js';
 import { MasterLink } from './master-link.js';
 import type { Batch, Port, ToMaster } from './messages.js';
 
@@ -35,7 +35,7 @@ export async function runOrchestrator(
       survey: (waiting) => link.call('survey', waiting),
       obtain,
     },
-    { service: stepService, job: stepJob },
+    { service: stepServiceOrVolume, job: stepJob },
   );
 
   const framework: Framework = new Framework(

@@ -16,6 +16,7 @@ import { pastScheduleWarnings } from '../warnings.js';
 import type { LoadedSpec } from './loaded.js';
 import { readNative } from './native.js';
 import { refusal } from './refusal.js';
+import { storedKind } from '../stored/volumes.js';
 
 export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive'> {
   readonly source: LoadedProject;
@@ -54,7 +55,9 @@ function inProject({ originOf }: MappedWorkload, { path, at, text }: Problem): P
 
 /** What the project defines, even if it could not be applied as it is now, as without the file of a secret. */
 export function composeNames(source: LoadedProject): Pick<Spec, 'kind' | 'name'>[] {
-  return mapProject(source).workloads.map(({ content: { kind, name } }) => ({ kind, name }) as Spec);
+  return mapProject(source).workloads.map(
+    ({ content: { kind, name } }) => ({ kind: storedKind(kind), name }) as Spec,
+  );
 }
 
 /** Throws BAD_SPEC with every fault. */

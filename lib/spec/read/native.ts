@@ -126,6 +126,11 @@ export function readNative(
   const own = Object.fromEntries(
     Object.entries(content).filter(([key]) => !key.startsWith('x-') && key !== '$schema'),
   );
+  if (typeof own['kind'] === 'string' && own['kind'].trim().toLowerCase() === 'volume') {
+    checkEmptyKeys(own, shapeOfKind('volume'), remarks);
+    const volume = checkSpec(coerce(own, shapeOfKind('volume')).value);
+    return problems.length === 0 ? { ...volume, warnings } : { problems, warnings };
+  }
   const value = withFileForms(own, [], read, remarks);
   const { sidecars, dependsOn } = value;
   if (Array.isArray(dependsOn)) value['dependsOn'] = dependsOn.map(asDependency);

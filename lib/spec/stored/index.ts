@@ -14,3 +14,5 @@ export function encodeSpec(spec: Spec): string {
 export function decodeSpec(json: string): Spec {
   return withLaterDefaults(JSON.parse(json) as Spec);
 }
+
+export { withVolumeSize } from './volumes.js';

@@ -1,4 +1,4 @@
-import { None, State } from '../components/basics.js';
+import { Meter, None, State } from '../components/basics.js';
 import { Filter, matches, useFilter } from '../components/controls.js';
 import { Card, Empty, Loaded, Page } from '../components/page.js';
 import { NoMatch } from '../components/paged-table.js';
@@ -14,7 +14,7 @@ function stateOf({ move, released, in_use: inUse }: api.VolumeStatus): string {
   return released ? 'released' : inUse ? 'in-use' : 'idle';
 }
 
-const COLUMNS: readonly Column<api.VolumeStatus>[] = [
+const OTHER_COLUMNS: readonly Column<api.VolumeStatus>[] = [
   {
     title: 'Volume',
     cell: ({ path, id }) => (
@@ -53,11 +53,82 @@ const COLUMNS: readonly Column<api.VolumeStatus>[] = [
   { title: 'Size', from: 'medium', right: true, width: 96, cell: ({ size_mb: size }) => megabytes(size) },
 ];
 
+const TONES: Readonly<Record<string, 'good' | 'warn' | 'bad'>> = {
+  'in-use': 'good',
+  moving: 'warn',
+  unplaced: 'warn',
+  unreachable: 'bad',
+  lost: 'bad',
+};
+
+/** The agents run `du` for it. */
+const MEASURE_EVERY_MS = 30_000;
+
+function Users({ users }: Pick<api.NamedVolume, 'users'>) {
+  if (users.length === 0) return <None />;
+  return (
+    <span title={users.map(({ name }) => name).join(', ')}>
+      {users.map(({ kind, name, read_only: readOnly }, i) => (
+        <span key={`${kind} ${name}`}>
+          {i > 0 && ', '}
+          <a href={kind === 'job' ? links.job(name) : links.service(name)}>{name}</a>
+          {readOnly && <span class="muted"> (reads)</span>}
+        </span>
+      ))}
+    </span>
+  );
+}
+
+function Use({ volume, used }: { volume: api.NamedVolume; used: number | undefined }) {
+  const size = volume.unlimited ? 'no limit' : megabytes(volume.size_mb);
+  if (used === undefined) return <span class="muted">{size}</span>;
+  if (!volume.unlimited) return <Meter used={used} total={volume.size_mb} format={megabytes} />;
+  return (
+    <span>
+      {megabytes(used)} <span class="muted">({size})</span>
+    </span>
+  );
+}
+
+function namedColumns(usedMb: ReadonlyMap<string, number | undefined>): Column<api.NamedVolume>[] {
+  return [
+    {
+      title: 'Volume',
+      cell: ({ name, waiting: [note] }) => (
+        <span class="named">
+          <span title={name}>{name}</span>
+          {note !== undefined && <small title={note}>{note}</small>}
+        </span>
+      ),
+    },
+    { title: 'Users', from: 'medium', cell: ({ users }) => <Users users={users} /> },
+    { title: 'State', width: 132, cell: ({ state }) => <State of={state} tone={TONES[state] ?? 'quiet'} /> },
+    {
+      title: 'Agent',
+      from: 'medium',
+      width: 120,
+      cell: ({ agent_id: id, agent_name: name }) =>
+        id === '' ? <None /> : <a href={links.agent(id)}>{name || id}</a>,
+    },
+    { title: 'Role', from: 'wide', width: 116, cell: ({ role }) => <RoleLink role={role} /> },
+    {
+      title: 'Use and size',
+      from: 'medium',
+      width: 200,
+      cell: (one) => <Use volume={one} used={usedMb.get(one.name)} />,
+    },
+  ];
+}
+
 export function VolumesPage() {
-  const query = useQuery('Volumes/ListVolumes', {});
+  const query = useQuery('Volumes/ListNamedVolumes', {});
+  const measured = useQuery('Volumes/ListNamedVolumes', { measure: true }, { everyMs: MEASURE_EVERY_MS });
+  const onAgents = useQuery('Volumes/ListVolumes', {});
   const filter = useFilter();
+  const usedMb = new Map(measured.data?.volumes.map((one) => [one.name, one.used_mb]));
+  const others = (onAgents.data?.volumes ?? []).filter(({ name }) => name === undefined);
   const empty = (
-    <Empty title="No volumes yet" hint="A service with `volumes` keeps its data on its agents." />
+    <Empty title="No volumes yet" hint="Give a service `volumes`, or run `tepui volumes create NAME`." />
   );
   return (
     <Page title="Volumes">
@@ -66,19 +137,41 @@ export function VolumesPage() {
           <Filter label="Filter volumes" />
         </div>
         <Loaded query={query}>
-          {({ volumes }) => (
-            <Table
-              label="Volumes"
-              columns={COLUMNS}
-              rows={volumes.filter((one) =>
-                matches(filter, one.id, one.path, one.service, one.agent_name, one.role),
-              )}
-              keyOf={({ agent_id: agent, role, id }) => `${agent} ${role} ${id}`}
-              empty={volumes.length === 0 ? empty : <NoMatch />}
-            />
-          )}
+          {({ volumes }) =>
+            (volumes.length > 0 || others.length === 0) && (
+              <Table
+                label="Volumes"
+                columns={namedColumns(usedMb)}
+                rows={volumes.filter((one) =>
+                  matches(
+                    filter,
+                    one.name,
+                    one.id,
+                    one.agent_name,
+                    one.role,
+                    ...one.users.map(({ name }) => name),
+                  ),
+                )}
+                keyOf={({ name }) => name}
+                empty={volumes.length === 0 ? empty : <NoMatch />}
+              />
+            )
+          }
         </Loaded>
       </Card>
+      {others.length > 0 && (
+        <Card flush title="Volumes of frameworks, and copies of moves">
+          <Table
+            label="Other volumes"
+            columns={OTHER_COLUMNS}
+            rows={others.filter((one) =>
+              matches(filter, one.id, one.path, one.service, one.agent_name, one.role),
+            )}
+            keyOf={({ agent_id: agent, role, id }) => `${agent} ${role} ${id}`}
+            empty={<NoMatch />}
+          />
+        </Card>
+      )}
     </Page>
   );
 }

@@ -46,7 +46,7 @@ export async function findAll(search: string, signal: AbortSignal): Promise<Resu
       named(
         'services',
         'service',
-        (await call('Orchestrator/ListServices', {}, signal)).services.map((one) => ({
+        (await call('Orchestrator/ListServices', { without_volumes: true }, signal)).services.map((one) => ({
           name: one.name,
           state: shownServiceState(one),
         })),

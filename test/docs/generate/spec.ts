@@ -29,6 +29,7 @@ export function specReference(): string {
     section('Keys of services and jobs', service, shared),
     section('Keys of services', service, own(service)),
     section('Keys of jobs', job, own(job)),
+    section('Keys of volumes', shapeOfKind('volume'), definedKeys(shapeOfKind('volume'))),
   ].join('\n\n');
 }
 
@@ -98,13 +99,13 @@ function asWritten(key: string, value: unknown): unknown {
 }
 
 export function specJsonSchema(): string {
-  const kinds = (['service', 'job'] as const).map((kind) => {
+  const kinds = (['service', 'job', 'volume'] as const).map((kind) => {
     const { $schema: _, ...shape } = JSON.parse(JSON.stringify(shapeOfKind(kind)), asWritten) as Shape;
     return { ...shape, patternProperties: { '^x-|^\\$schema$': {} } };
   });
   const schema = {
     $schema: 'http://json-schema.org/draft-07/schema#',
-    title: 'A service or job of Tepui',
+    title: 'A service, job or volume of Tepui',
     anyOf: kinds,
   };
   // One line for each key, so that a change is a small diff and the file stays short.

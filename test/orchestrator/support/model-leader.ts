@@ -5,7 +5,7 @@ import { Engine } from '../../../lib/orchestrator/engine/engine.js';
 import type { EncodedWrite, EnginePorts } from '../../../lib/orchestrator/engine/ports.js';
 import { takesTasks, type Changes } from '../../../lib/orchestrator/engine/world.js';
 import { stepJob } from '../../../lib/orchestrator/jobs/core.js';
-import { stepService } from '../../../lib/orchestrator/services/core.js';
+import { stepServiceOrVolume } from '../../../lib/orchestrator/volumes/as-service.js';
 import {
   add,
   contains,
@@ -62,7 +62,7 @@ export class ModelLeader {
       job: stepJob,
       service: (name, world, nowMs) => {
         this.steps++;
-        const step = stepService(name, world, nowMs);
+        const step = stepServiceOrVolume(name, world, nowMs);
         const wants = step.wants?.map((want) => ({
           ...want,
           grant: (grant: Grant) => {

@@ -235,7 +235,7 @@ export const MUTANTS: readonly Mutant[] = [
     'volumes',
     'stop-deletes-volumes',
     'stopping or scaling down deletes the volumes of the ordinals that stop',
-    `${SERVICES}/stateful`,
+    'orchestrator/volumes/core/slots',
     'all: false',
     'all: true',
   ),

@@ -212,7 +212,7 @@ describe("a Compose file's volumes and local files", () => {
     put('data/pg/PG_VERSION', '17');
     assert.throws(
       () => mounting('./data/pg:/var/lib/postgresql/data'),
-      /looks like data.*volumes import shop\/volumes\/data-pg 0/,
+      /looks like data.*volumes import shop\/volumes\/data-pg`/,
     );
   });
 

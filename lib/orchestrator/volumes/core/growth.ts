@@ -8,23 +8,26 @@ import {
   type Resource,
   type Resources,
 } from '../../../resources/index.js';
-import type { ServiceSpec } from '../../../spec/index.js';
 import type { mesos } from '../../../wire/index.js';
 
+export interface Sizes {
+  readonly volumes: readonly { readonly path: string; readonly size: number }[];
+}
+
 /** In thousandths of a megabyte. A volume never shrinks, also when an earlier version returns. */
-function lacking(spec: ServiceSpec, volume: Resource): number {
+function lacking(spec: Sizes, volume: Resource): number {
   const wanted = spec.volumes.find(({ path }) => path === volume.traits?.disk?.volume?.containerPath);
   return Math.max(0, Math.round((wanted?.size ?? 0) * 1000) - quantityOf([volume], 'disk'));
 }
 
 /** The disk space that the volumes lack. */
-export function spaceToGrow(spec: ServiceSpec, volumes: Resources): Resources {
+export function spaceToGrow(spec: Sizes, volumes: Resources): Resources {
   return scalars({ disk: volumes.reduce((sum, one) => sum + lacking(spec, one), 0) / 1000 });
 }
 
 /** The operations that give the volumes the spec's sizes, and the volumes after them. */
 export function grow(
-  spec: ServiceSpec,
+  spec: Sizes,
   volumes: Resources,
   role: string,
 ): { readonly operations: mesos.OfferOperation[]; readonly volumes: Resources } {

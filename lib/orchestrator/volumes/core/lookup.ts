@@ -1,13 +1,11 @@
 // Where the shared volumes of a spec are, and whether a task may start with them now.
-import { volumeId } from '../../../resources/index.js';
 import type { Spec } from '../../../spec/index.js';
 import type { api } from '../../../wire/index.js';
-import { ownerOf, type Owner } from '../../engine/records.js';
+import type { Owner } from '../../engine/records.js';
 import { takesTasks, type World } from '../../engine/world.js';
 import { whyUnusable } from '../../services/absent.js';
-import { movesOf, type Move } from './move-records.js';
-import { ServiceRecords, type Slot } from '../../services/records.js';
-import { holdingOf, volumePath } from './reservations.js';
+import { sharedVolume, volumeOwner } from '../stored.js';
+import { isClosed, type Place, type Volume } from '../volume.js';
 import type { Share } from './share.js';
 
 export interface Located {
@@ -25,78 +23,64 @@ export interface Unavailable {
   readonly isBrief?: true;
 }
 
-/** The slot of a shared volume, also if its service was deleted. */
-export function sharedSlot(world: World, name: string): Slot | null {
-  const records = new ServiceRecords(world, name);
-  const slot = world.record<Slot>(records.keyOf('slot', 0))?.value;
-  return slot?.shared === undefined ? null : slot;
-}
-
-export function lastMove(world: World, name: string): Move | undefined {
-  return movesOf(world, new ServiceRecords(world, name)).find(({ ordinal }) => ordinal === 0);
-}
-
-/** Whether its users must stay away, because it is about to be copied. */
-export function isClosed(world: World, name: string): boolean {
-  return ['stopping', 'copying', 'copied'].includes(lastMove(world, name)?.state ?? '');
+interface Ready {
+  readonly volume: Volume;
+  readonly place: Place;
+  readonly id: string;
 }
 
 export function volumeOwners(uses: readonly { readonly from: string }[]): Owner[] {
-  return uses.map(({ from }) => ownerOf('service', from));
+  return uses.map(({ from }) => volumeOwner(from));
 }
 
 /** Null for a spec without shared volumes. */
 export function locateShared(world: World, spec: Spec): Located | Unavailable | null {
-  const found: (Spec['sharedVolumes'][number] & { slot: Slot; id: string })[] = [];
+  const found: (Spec['sharedVolumes'][number] & Ready)[] = [];
   for (const use of spec.sharedVolumes) {
-    const place = locateOne(world, use.from, spec.role);
-    if ('obstacle' in place) return place;
-    found.push({ ...use, ...place });
+    const one = locateOne(world, use.from, spec.role);
+    if ('obstacle' in one) return one;
+    found.push({ ...use, ...one });
   }
   const [first] = found;
   if (first === undefined) return null;
-  const { agentId, host } = first.slot;
-  const apart = found.find(({ slot }) => slot.agentId !== agentId);
+  const { agentId, host } = first.place;
+  const apart = found.find(({ place }) => place.agentId !== agentId);
   if (apart !== undefined) return { obstacle: describeSplit(first.from, apart.from, agentId) };
   const agent = world.agent(agentId)!;
   if (!takesTasks(agent))
     return { obstacle: `the volume ${first.from} waits for its agent on ${host}, ${whyUnusable(agent)}` };
   return {
     agentId,
-    shares: found.map(({ from, readOnly, slot: { reservation, shared } }) => ({
+    shares: found.map(({ from, readOnly, volume: { limitMb }, place: { reservation } }) => ({
       from,
       reservation,
       writes: !readOnly,
-      limitMb: shared?.limitMb,
+      limitMb,
     })),
-    shared: found.map(({ id, path, readOnly, slot }) => ({
+    shared: found.map(({ id, path, readOnly, volume: { limitMb } }) => ({
       id,
       path,
       read_only: readOnly,
-      ...(slot.shared?.limitMb !== undefined && { limit_mb: slot.shared.limitMb }),
+      ...(limitMb !== undefined && { limit_mb: limitMb }),
     })),
-    used: found.flatMap(({ path, slot }) => (slot.used === undefined ? [] : path)),
+    used: found.flatMap(({ path, volume }) => (volume.wasUsed ? path : [])),
   };
 }
 
 export function describeSplit(first: string, other: string, agentId: string): string {
-  return `the volumes ${first} and ${other} are on different agents; run \`tepui services move ${other} 0 --to ${agentId}\``;
+  return `the volumes ${first} and ${other} are on different agents; run \`tepui volumes move ${other} --to ${agentId}\``;
 }
 
-function locateOne(world: World, name: string, role: string): { slot: Slot; id: string } | Unavailable {
-  const slot = sharedSlot(world, name);
-  const desired = new ServiceRecords(world, name).desired();
-  const isStanding = desired !== null && desired.deleted !== true;
+function locateOne(world: World, name: string, role: string): Ready | Unavailable {
+  const volume = sharedVolume(world, name);
   // The role is checked at each launch, since another team may have taken the name.
-  if ((slot ?? desired?.spec)?.role !== role || (isStanding ? !desired.spec.shared : slot === null))
+  if (volume?.role !== role)
     return { obstacle: `there is no shared volume ${name} in the role ${role}; apply it` };
-  if (slot === null)
-    return {
-      obstacle: `waiting for the volume ${name} to be placed; see \`tepui explain ${name}\``,
-      isBrief: true,
-    };
-  if (isClosed(world, name)) return { obstacle: `waiting for the volume ${name} to be moved`, isBrief: true };
-  const volume = holdingOf(world, slot).volumes.find((one) => volumePath(one) === slot.volumes?.[0]);
-  if (volume !== undefined) return { slot, id: volumeId(volume)! };
-  return { obstacle: `the volume ${name} is no longer on ${slot.host}; see \`tepui explain ${name}\`` };
+  const { place } = volume;
+  const see = `see \`tepui volumes show ${name}\``;
+  if (place === null)
+    return { obstacle: `waiting for the volume ${name} to be placed; ${see}`, isBrief: true };
+  if (isClosed(volume)) return { obstacle: `waiting for the volume ${name} to be moved`, isBrief: true };
+  if (place.id === null) return { obstacle: `the volume ${name} is no longer on ${place.host}; ${see}` };
+  return { volume, place, id: place.id };
 }

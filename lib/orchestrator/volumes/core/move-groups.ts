@@ -1,20 +1,40 @@
-// What the move of a shared volume does in place of stopping an instance. Companions move together, or not at all.
-import type { Want } from '../../engine/core.js';
-import { ownerOf, splitOwner } from '../../engine/records.js';
-import type { Move } from './move-records.js';
+// Volumes that are mounted together move together, or not at all.
+import type { World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
-import { lastMove } from './lookup.js';
-import { withRoomFor } from './placing.js';
-import { borrowersOf, companionsOf, nameSome } from './users.js';
+import { lastMoveOf, sharedVolume, volumeOwner } from '../stored.js';
+import type { Holder } from '../volume.js';
+import type { Move } from './move-records.js';
+import { companionsOf, instancesAmong, standingSpec } from './users.js';
 
-/** The moves of the rest of its group. One that is undefined was given up and forgotten. */
-function fellowsOf(pass: Pass, { group = [], id }: Move): [name: string, move: Move | undefined][] {
-  const others = group.filter((name) => name !== pass.records.name);
-  pass.watches.push(...others.map((name) => ownerOf('service', name)));
-  return others.map((name) => {
-    const move = lastMove(pass.world, name);
-    return [name, move?.id === id ? move : undefined];
+type Group = Pick<Move, 'group' | 'groupInstances'>;
+
+/** What must leave the agent together with the slot of the volume or service `name`. */
+export function groupOf(world: World, name: string, { role, agentId }: Slot): Group {
+  const first =
+    sharedVolume(world, name)?.name ?? standingSpec(world, volumeOwner(name))?.sharedVolumes[0]?.from;
+  if (first === undefined) return {};
+  const { volumes, users } = companionsOf(world, first, role);
+  const group = volumes.filter((one) => sharedVolume(world, one)?.place?.agentId === agentId).sort();
+  const groupInstances = instancesAmong(world, users).flatMap(({ holder, slot }) =>
+    slot.agentId === agentId ? holder : [],
+  );
+  if (group.length > 0 && groupInstances.length > 0) return { group, groupInstances };
+  return group.length > 1 ? { group } : {};
+}
+
+/** The rest of the group of a move of `name`. */
+export function fellowHolders(name: string, { ordinal, group = [], groupInstances = [] }: Move): Holder[] {
+  const all = [...group.map((one) => ({ name: one, ordinal: 0 })), ...groupInstances];
+  return all.filter((one) => one.name !== name || one.ordinal !== ordinal);
+}
+
+/** A move that is undefined was given up and forgotten. */
+function fellowsOf(pass: Pass, own: Move): [name: string, move: Move | undefined][] {
+  return fellowHolders(pass.records.name, own).map((holder) => {
+    if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));
+    const move = lastMoveOf(pass.world, holder);
+    return [holder.name, move?.id === own.id ? move : undefined];
   });
 }
 
@@ -31,33 +51,17 @@ export function awaitsFellowCopies(pass: Pass, move: Move): boolean {
   );
 }
 
-/** None while it waits for the first of its group to choose the agent. */
-export function sharedTargetWants(pass: Pass, move: Move, want: Want): Want[] {
-  const { world, records } = pass;
-  const [first = records.name] = move.group ?? [];
-  if (move.adoption === true) return [want];
-  if (first === records.name) return [withRoomFor(world, want, companionsOf(world, first, move.from.role))];
-  const agentId = fellowsOf(pass, move)[0]?.[1]?.target?.agentId;
-  return agentId === undefined ? [] : [{ ...want, request: { ...want.request, agentId } }];
+/** The move that chooses the agent for this one, which may be this one itself. */
+export function followedMove(pass: Pass, move: Move): Move | undefined {
+  const [first = pass.records.name] = move.group ?? [];
+  return first === pass.records.name ? move : fellowsOf(pass, move)[0]?.[1];
 }
 
-/** The users see `stopping` for a whole step before the copy begins, so none that was just being launched is missed. */
-export function advanceShared(pass: Pass, move: Move, target: Slot): Move {
-  const { world } = pass;
-  if (move.state === 'waiting') {
-    const ends = move.adoption === true ? [target] : [move.from, target];
-    if (ends.some(({ agentId }) => world.agent(agentId)?.status !== 'connected'))
-      return { ...move, message: 'waits for both agents to be connected' };
-    const [unplaced] = fellowsOf(pass, move).find(([, one]) => one?.state === 'placing') ?? [];
-    return unplaced === undefined
-      ? { ...move, state: 'stopping', message: '' }
-      : { ...move, message: `waits for space for ${unplaced}` };
-  }
-  const owners = borrowersOf(world, move.from.reservation).map(({ owner }) => owner);
-  pass.watches.push(...owners);
-  if (owners.length === 0) return { ...move, state: 'copying', message: '' };
-  return {
-    ...move,
-    message: `waits for the tasks of ${nameSome(owners.map((one) => splitOwner(one).name))} to end`,
-  };
+/** Users run on for as long as the copy could not begin. */
+export function whyNotStop(pass: Pass, move: Move): string | null {
+  const ends = move.adoption === true ? [move.target!] : [move.from, move.target!];
+  if (ends.some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected'))
+    return 'waits for both agents to be connected';
+  const [unplaced] = fellowsOf(pass, move).find(([, one]) => one?.state === 'placing') ?? [];
+  return unplaced === undefined ? null : `waits for space for ${unplaced}`;
 }

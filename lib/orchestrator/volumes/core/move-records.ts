@@ -6,7 +6,7 @@ import type { Release, ServiceRecords, Slot } from '../../services/records.js';
 export const PROTOCOL_OF_COPIES = 2;
 
 /**
- * `#move/ORDINAL`: the last move of a stateful instance. The API begins and cancels it, the leader's copier takes it from
+ * `#move/ORDINAL`: the last move of a stateful instance or a shared volume. The API begins and cancels it, the leader's copier takes it from
  * `copying` to `copied` or sets `abort`, and the core does the rest.
  */
 export interface Move {
@@ -29,6 +29,8 @@ export interface Move {
   readonly adoption?: true;
   /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
   readonly group?: readonly string[];
+  /** The stateful instances that mount the volumes of `group`, and move with them. */
+  readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[];
   /** Why it is to be given up. */
   readonly abort?: string;
   readonly copiedBytes?: number;

@@ -1,11 +1,9 @@
-// Moves a stateful instance with its volumes. Until the one commit that rewrites its slot, the old copy is the instance's.
+// Moves the volumes of one holder. Until the one commit that rewrites its slot, the old copy counts.
 import { quantityOf } from '../../../resources/index.js';
 import type { mesos } from '../../../wire/index.js';
 import type { Want } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';
-import { advanceShared, awaitsFellowCopies, fellowFault, sharedTargetWants } from './move-groups.js';
-import { spaceOnly } from './placing.js';
-import { borrowersOf } from './users.js';
+import { awaitsFellowCopies, fellowFault, followedMove } from './move-groups.js';
 import {
   PROTOCOL_OF_COPIES,
   isPastReturn,
@@ -15,10 +13,22 @@ import {
   type Move,
   type MovedVolume,
 } from './move-records.js';
-import { isActive, type Member, type Pass } from '../../services/pass.js';
+import type { Pass } from '../../services/pass.js';
 import type { Release, Slot } from '../../services/records.js';
-import { holdingOf, reserveWant, volumePath } from './reservations.js';
-import type { Rollout } from '../../services/rollout.js';
+import { holdingOf, reserveWant, volumePath, type Needs } from './reservations.js';
+
+/** What differs between the move of a shared volume and that of a stateful instance. */
+export interface Mover {
+  readonly needs: Needs;
+  /** What notes call it. */
+  subject(move: Move): string;
+  /** Completes the want that chooses the new agent. */
+  choose(want: Want): Want;
+  /** Whether a task may have the old copy. */
+  isUsed(move: Move): boolean;
+  /** Takes a move that has its new reservation through `waiting` and `stopping` to `copying`. */
+  stopUsers(move: Move): Move;
+}
 
 export interface Moves {
   /** The ordinals that have a move under way. A drain leaves their instances to it. */
@@ -29,19 +39,19 @@ export interface Moves {
   switched: boolean;
 }
 
-/** Without a rollout, the service is being deleted. */
-export function stepMoves(pass: Pass, rollout: Rollout | null): Moves {
+/** Without a mover, the service or volume is being deleted. */
+export function stepMoves(pass: Pass, mover: Mover | null): Moves {
   const moves: Moves = { moving: new Set(), held: new Set(), switched: false };
   const { world, records } = pass;
   let placing: Move | undefined;
   for (const before of movesOf(world, records)) {
     const key = moveKey(records, before.ordinal);
     if (!isUnderWay(before)) {
-      if (rollout === null) pass.write({ key, value: null });
+      if (mover === null) pass.write({ key, value: null });
       continue;
     }
     const slot = records.slots().find(({ reservation }) => reservation === before.from.reservation);
-    const fault = slot === undefined ? 'the instance was replaced' : faultOf(pass, before, slot, rollout);
+    const fault = slot === undefined ? 'the instance was replaced' : faultOf(pass, before, slot, mover);
     let move = before;
     if (slot === undefined || fault !== null) move = giveUp(pass, before, fault!);
     else if (mayBeStale(world, key, before)) move = { ...before, state: 'copying', message: '' };
@@ -49,21 +59,18 @@ export function stepMoves(pass: Pass, rollout: Rollout | null): Moves {
     else if (before.state === 'copied') {
       move = switchOver(pass, before, slot);
       moves.switched = true;
-    } else if (rollout !== null && before.target !== undefined)
-      move = advance(rollout, before, before.target);
-    else if (rollout !== null) {
+    } else if (mover !== null && before.target !== undefined)
+      move = advance(pass, mover, before, before.target);
+    else if (mover !== null) {
       // One at a time, so that constraints count every other instance where it is and where it is going.
-      const wants = placing === undefined ? [targetWant(rollout, before, slot)] : [];
-      pass.wants.push(
-        ...(rollout.spec.shared ? wants.flatMap((want) => sharedTargetWants(pass, before, want)) : wants),
-      );
+      if (placing === undefined) wantTarget(pass, mover, before, slot);
       move = { ...before, message: placing === undefined ? '' : `waits for instance ${placing.ordinal}` };
       placing ??= before;
     }
     if (JSON.stringify(move) !== JSON.stringify(before)) pass.write({ key, value: move });
     moves.moving.add(move.ordinal);
     if (move.state !== 'placing' && move.state !== 'waiting') moves.held.add(move.ordinal);
-    if (isUnderWay(move)) pass.notes.push(`instance ${move.ordinal} ${describe(move)}`);
+    if (isUnderWay(move) && mover !== null) pass.notes.push(`${mover.subject(move)} ${describe(move)}`);
   }
   return moves;
 }
@@ -78,10 +85,6 @@ function describe({ adoption, state, message, target }: Move): string {
   return `${what}${target === undefined ? '' : ` to ${target.host}`}: ${message || state}`;
 }
 
-function memberOf(pass: Pass, { ordinal }: Move): Member | undefined {
-  return pass.members.find(({ instance }) => instance.ordinal === ordinal);
-}
-
 function volumesOf({ world }: Pass, place: Release): MovedVolume[] {
   return holdingOf(world, place).volumes.map((one) => ({
     path: volumePath(one)!,
@@ -93,16 +96,16 @@ function pathsOf(volumes: readonly MovedVolume[]): string {
   return JSON.stringify(volumes.map(({ path }) => path).sort());
 }
 
-function faultOf(pass: Pass, move: Move, slot: Slot, rollout: Rollout | null): string | null {
+function faultOf(pass: Pass, move: Move, slot: Slot, mover: Mover | null): string | null {
   const { world } = pass;
   const to = move.to === undefined ? undefined : world.agent(move.to);
   if (to === null) return 'the new agent was removed';
   if (isPastReturn(move)) return null;
   if (move.abort !== undefined) return move.abort;
-  if (rollout === null) return 'the service was deleted';
+  if (mover === null) return 'the service was deleted';
   const ofFellow = fellowFault(pass, move);
   if (ofFellow !== null) return ofFellow;
-  if (rollout.spec.role !== slot.role)
+  if (mover.needs.role !== slot.role)
     return `the volumes are in the role ${slot.role}, and the service is not`;
   if (to?.status === 'unreachable') return `the agent on ${to.hostname} is unreachable`;
   if (to !== undefined && to.mode !== 'active') return `the agent on ${to.hostname} is ${to.mode}`;
@@ -116,9 +119,7 @@ function faultOf(pass: Pass, move: Move, slot: Slot, rollout: Rollout | null): s
   if (move.state === 'copied' && pathsOf(move.volumes!) !== pathsOf(volumesOf(pass, move.target!)))
     return 'a new volume was destroyed meanwhile';
   const isCopying = move.state === 'copying' || move.state === 'copied';
-  if (isCopying && rollout.spec.shared && borrowersOf(world, slot.reservation).length > 0)
-    return 'a task used the volume during the copy';
-  return isCopying && memberOf(pass, move) !== undefined ? 'the instance ran during the copy' : null;
+  return isCopying && mover.isUsed(move) ? 'a task used the volume during the copy' : null;
 }
 
 function release(pass: Pass, { reservation, role, agentId }: Slot, hold?: Release['hold']): void {
@@ -151,48 +152,32 @@ function switchOver(pass: Pass, move: Move, slot: Slot): Move {
   return over(move, 'done', move.message === '' ? warning : `${move.message}; ${warning}`);
 }
 
-function advance(rollout: Rollout, move: Move, target: Slot): Move {
-  const { pass } = rollout;
+function advance(pass: Pass, mover: Mover, move: Move, target: Slot): Move {
   if (move.state === 'copying') return move;
   // Its leader was lost before the reservation was made.
   if (holdingOf(pass.world, target).all.length === 0)
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
-  if (rollout.spec.shared) return advanceShared(pass, move, target);
-  const member = memberOf(pass, move);
-  if (member === undefined) return { ...move, state: 'copying', message: '' };
-  const isAway = [move.from, target].some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected');
-  if (isActive(member) && isAway)
-    return { ...move, state: 'waiting', message: 'waits for both agents to be connected' };
-  if (isActive(member) && !mayStop(rollout, member))
-    return { ...move, state: 'waiting', message: 'waits for the disruption budget (maxUnavailable)' };
-  rollout.stop(member);
-  return { ...move, state: 'stopping', message: '' };
+  return mover.stopUsers(move);
 }
 
-function mayStop(rollout: Rollout, member: Member): boolean {
-  const { pass, count, spec } = rollout;
-  const others = pass.members.filter((one) => one !== member && rollout.isAvailable(one));
-  return !member.passing || others.length >= count - spec.maxUnavailable;
+/** In a group, the first volume chooses the agent and the others wait for that. */
+function wantTarget(pass: Pass, mover: Mover, move: Move, slot: Slot): void {
+  const want = targetWant(pass, mover.needs, move, slot);
+  const first = followedMove(pass, move);
+  if (first === move) pass.wants.push(move.adoption === true ? want : mover.choose(want));
+  else if (first?.target !== undefined)
+    pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
 }
 
-/** Reserves on another agent what the spec needs, with every volume that the instance has. */
-function targetWant({ pass, spec }: Rollout, move: Move, slot: Slot): Want {
+/** Reserves on another agent what is needed, with every volume that the slot has. */
+function targetWant(pass: Pass, needs: Needs, move: Move, slot: Slot): Want {
   const { world, records } = pass;
   // A volume that lacks the space to grow where it is gets its full size.
   const volumes = (move.volumes ?? volumesOf(pass, slot)).map((one) => ({
     ...one,
-    size: Math.max(one.size, spec.volumes.find(({ path }) => path === one.path)?.size ?? 0),
+    size: Math.max(one.size, needs.volumes.find(({ path }) => path === one.path)?.size ?? 0),
   }));
-  const want = reserveWant(
-    world,
-    records,
-    {
-      ...(spec.shared ? spaceOnly(spec) : spec),
-      volumes: volumes.map((one) => ({ ...one, unlimited: false })),
-    },
-    slot.ordinal,
-    null,
-  )!;
+  const want = reserveWant(world, records, { ...needs, volumes }, slot.ordinal, null)!;
   pass.uncounted.add(records.keyOf('slot', slot.ordinal));
   return {
     ...want,

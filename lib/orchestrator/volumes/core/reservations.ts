@@ -1,4 +1,4 @@
-// The reservation of a stateful instance: its CPUs, memory, ports and volumes on one agent, under one label.
+// The reservation of a holder, on one agent and under one label: its volumes, and a stateful instance's CPUs, memory and ports.
 import {
   add,
   makeResource,
@@ -12,15 +12,27 @@ import {
   type Resource,
   type Resources,
 } from '../../../resources/index.js';
-import { SHARED_VOLUME_SUFFIX, type mesos } from '../../../wire/index.js';
+import type { mesos } from '../../../wire/index.js';
 import type { Want } from '../../engine/core.js';
 import { footprintOf } from '../../engine/amounts.js';
 import { PRINCIPAL, RESERVATION_LABEL } from '../../engine/placement.js';
 import type { World } from '../../engine/world.js';
-import { demandOf, portResources, requestOf } from '../../launch/index.js';
+import { portResources } from '../../launch/index.js';
 import type { ServiceSpec } from '../../../spec/index.js';
-import { spaceToGrow } from './growth.js';
+import { spaceToGrow, type Sizes } from './growth.js';
 import { flatName, type Release, type ServiceRecords, type Slot } from '../../services/records.js';
+
+/** What a reservation is to have. */
+export interface Needs extends Sizes {
+  readonly role: string;
+  /** Besides its ports and volumes. */
+  readonly demand: Resources;
+  readonly ports: ServiceSpec['ports'];
+  /** Ends the id of a new volume, in place of its number. */
+  readonly idSuffix?: string;
+  /** Which agents suit it, if it lacks these ports. */
+  request(ports: ServiceSpec['ports']): Want['request'];
+}
 
 export interface Holding {
   readonly all: Resources;
@@ -72,7 +84,11 @@ export function volumePath({ traits }: Resource): string | undefined {
 }
 
 /** The slot's ports that the spec can use. */
-export function portsOf(spec: ServiceSpec, slot: Slot | null, holding: Holding): Record<string, number> {
+export function portsOf(
+  spec: Pick<Needs, 'ports'>,
+  slot: Slot | null,
+  holding: Holding,
+): Record<string, number> {
   const fixed = new Set(spec.ports.map(({ hostPort }) => hostPort));
   const entries = spec.ports.flatMap(({ name, hostPort }) => {
     const port = hostPort ?? slot?.ports[name];
@@ -82,26 +98,25 @@ export function portsOf(spec: ServiceSpec, slot: Slot | null, holding: Holding):
   return Object.fromEntries(entries);
 }
 
-/** Makes a new slot, or adds what the spec needs to a slot's reservation. Null if nothing is missing. */
+/** Makes a new slot, or adds what is needed to a slot's reservation. Null if nothing is missing. */
 export function reserveWant(
   world: World,
   records: ServiceRecords,
-  spec: ServiceSpec,
+  needs: Needs,
   ordinal: number,
   before: Slot | null,
 ): Want | null {
   const holding = before === null ? { all: [], volumes: [], plain: [] } : holdingOf(world, before);
-  const kept = portsOf(spec, before, holding);
-  const portless = spec.ports.filter(({ name }) => !Object.hasOwn(kept, name));
-  const volumes = spec.volumes.filter(({ path }) => !holding.volumes.some((one) => volumePath(one) === path));
-  const space = scalars({ disk: volumes.reduce((sum, { size }) => sum + size, 0) });
-  const missing = add(
-    subtract(add(demandOf(spec), spaceToGrow(spec, holding.volumes)), holding.plain),
-    space,
+  const kept = portsOf(needs, before, holding);
+  const portless = needs.ports.filter(({ name }) => !Object.hasOwn(kept, name));
+  const volumes = needs.volumes.filter(
+    ({ path }) => !holding.volumes.some((one) => volumePath(one) === path),
   );
+  const space = scalars({ disk: volumes.reduce((sum, { size }) => sum + size, 0) });
+  const missing = add(subtract(add(needs.demand, spaceToGrow(needs, holding.volumes)), holding.plain), space);
   if (missing.length + portless.length === 0) return null;
-  const asked = requestOf({ ...spec, ports: portless }, records.desired()?.grant);
-  const { priority, preempt } = spec;
+  const asked = needs.request(portless);
+  const { priority = 0, preempt = false } = asked;
   const where = before === null ? asked : { role: before.role, agentId: before.agentId, priority, preempt };
   return {
     request: { ...where, ...footprintOf(missing), ports: asked.ports },
@@ -112,7 +127,7 @@ export function reserveWant(
         portless.map(({ name, hostPort }) => [name, hostPort ?? free.shift()!]),
       );
       const reservation = `${flatName(records.name)}-${ordinal}.${unique}`;
-      const place = before ?? { ordinal, reservation, role: spec.role, agentId: agent.id, ports: {} };
+      const place = before ?? { ordinal, reservation, role: needs.role, agentId: agent.id, ports: {} };
       const slot: Slot = {
         ...place,
         host: agent.hostname,
@@ -121,7 +136,7 @@ export function reserveWant(
       };
       const form = { allocatedTo: slot.role };
       const created = volumes.flatMap(({ path, size }, i) =>
-        volumeOf(slot, `${unique}-${spec.shared ? SHARED_VOLUME_SUFFIX : i}`, path, size),
+        volumeOf(slot, `${unique}-${needs.idSuffix ?? i}`, path, size),
       );
       const operations: mesos.OfferOperation[] = [
         {

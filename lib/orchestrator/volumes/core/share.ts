@@ -1,6 +1,6 @@
 /** A shared volume as a task was given it. */
 export interface Share {
-  /** The service that keeps it. */
+  /** The volume's name. */
   readonly from: string;
   readonly reservation: string;
   readonly writes: boolean;

@@ -1,36 +1,43 @@
-// A service with `shared: true`: it has one slot with one volume, and never an instance.
+// The core of shared volumes: it places, grows, moves and releases them. Their users only ask `lookup.ts` where they are.
 import { quantityOf } from '../../../resources/index.js';
-import { ownerOf } from '../../engine/records.js';
+import { ownerOf, splitOwner } from '../../engine/records.js';
 import { takesTasks } from '../../engine/world.js';
+import type { Pass } from '../../services/pass.js';
+import type { Slot } from '../../services/records.js';
+import { declarationOf, readySlot, slotOf, volumeOwner, type Declaration } from '../stored.js';
 import { grow } from './growth.js';
-import { stepMoves } from './moves.js';
-import { ServiceRecords, type Slot } from '../../services/records.js';
+import { whyNotStop } from './move-groups.js';
+import type { Move } from './move-records.js';
+import { stepMoves, type Mover } from './moves.js';
+import { withRoomFor } from './placing.js';
 import { holdingOf, reserveWant, volumePath } from './reservations.js';
-import type { Rollout } from '../../services/rollout.js';
-import { keptSlots, slotFault } from '../../services/stateful.js';
-import { spaceOnly, withRoomFor } from './placing.js';
-import { borrowersOf, companionsOf, mounts, sharersIn, volumeSpec } from './users.js';
+import { keptSlots, releaseUnused, slotFault } from './slots.js';
+import { borrowersOf, companionsOf, instancesAmong, mounts, nameSome, sharersIn } from './users.js';
 
-/** `waits`: for something other than room on an agent. */
+/** `waits`: for something other than space on an agent. */
 type Progress = 'waits' | 'proceeds';
 
-export function stepSharedVolume(rollout: Rollout): Progress {
-  const { pass, spec } = rollout;
+export function stepVolume(pass: Pass, volume: Declaration): Progress {
+  const progress = stepMoves(pass, moverOf(pass, volume)).moving.size > 0 ? 'waits' : provide(pass, volume);
+  releaseUnused(pass, 1);
+  return progress;
+}
+
+function provide(pass: Pass, volume: Declaration): Progress {
   const { world, records } = pass;
-  if (stepMoves(pass, rollout).moving.size > 0) return 'waits';
   pass.uncounted.add(records.keyOf('slot', 0));
   const slot = keptSlots(pass).find(({ ordinal }) => ordinal === 0);
-  if (slot === undefined) return place(rollout);
-  const fault = slotFault(pass, spec, slot);
-  if (fault !== null) return wait(rollout, `instance 0 ${fault}`);
+  if (slot === undefined) return place(pass, volume);
+  const fault = slotFault(world, slot, volume.role, volume.name);
+  if (fault !== null) return wait(pass, `${volume.name} ${fault}`);
   const holding = holdingOf(world, slot);
-  const missing = reserveWant(world, records, spaceOnly(spec), 0, slot);
-  const { operations } = grow(spec, missing === null ? holding.volumes : [], slot.role);
+  const missing = reserveWant(world, records, volume.needs, 0, slot);
+  const { operations } = grow(volume.needs, missing === null ? holding.volumes : [], slot.role);
   if (missing === null && operations.length === 0) {
-    publish(rollout, slot);
+    publish(pass, volume, slot);
     return 'proceeds';
   }
-  if (!takesTasks(world.agent(slot.agentId))) return wait(rollout, `waits for its agent on ${slot.host}`);
+  if (!takesTasks(world.agent(slot.agentId))) return wait(pass, `waits for its agent on ${slot.host}`);
   pass.wants.push(
     missing ?? {
       request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
@@ -41,56 +48,76 @@ export function stepSharedVolume(rollout: Rollout): Progress {
   return 'proceeds';
 }
 
-function wait({ pass }: Rollout, note: string): Progress {
+function wait(pass: Pass, note: string): Progress {
   pass.notes.push(note);
   return 'waits';
 }
 
-/** Beside a companion that has a place. If none has, the first by name chooses for all. */
-function place(rollout: Rollout): Progress {
-  const { pass, spec } = rollout;
+/** Beside a companion or a stateful user that has a place. If none has, the first volume by name chooses for all. */
+function place(pass: Pass, volume: Declaration): Progress {
   const { world, records } = pass;
-  const companions = companionsOf(world, spec.name, spec.role);
+  const companions = companionsOf(world, volume.name, volume.role);
   const others = companions.volumes.slice(1);
   pass.watches.push(
-    ...others.map((name) => ownerOf('service', name)),
+    ...others.map(volumeOwner),
     ...companions.users.map(({ kind, name }) => ownerOf(kind, name)),
   );
-  const want = reserveWant(world, records, spaceOnly(spec), 0, null)!;
-  const placed = others
-    .flatMap((name) => new ServiceRecords(world, name).slots())
-    .find(({ ordinal, role }) => ordinal === 0 && role === spec.role);
-  const first = others.find((name) => name < spec.name && volumeSpec(world, name)?.role === spec.role);
+  const want = reserveWant(world, records, volume.needs, 0, null)!;
+  const placed = [
+    ...others.flatMap((name) => slotOf(world, { name, ordinal: 0 }) ?? []),
+    ...instancesAmong(world, companions.users).map(({ slot }) => slot),
+  ].find(({ role }) => role === volume.role);
+  const first = others.find((name) => name < volume.name && declarationOf(world, name)?.role === volume.role);
   if (placed !== undefined)
     pass.wants.push({ ...want, request: { ...want.request, agentId: placed.agentId } });
   else if (first === undefined) pass.wants.push(withRoomFor(world, want, companions));
-  else return wait(rollout, `waiting for the volume ${first} to be placed; see \`tepui explain ${first}\``);
+  else return wait(pass, `waiting for the volume ${first} to be placed; see \`tepui volumes show ${first}\``);
   return 'proceeds';
 }
 
-/** Tells the users, through the slot, that the volume is there, what its limit is, and whether its directory must exist. */
-function publish(rollout: Rollout, slot: Slot): void {
-  const { pass, spec, desired } = rollout;
-  const { path, unlimited } = spec.volumes[0]!;
-  const volume = holdingOf(pass.world, slot).volumes.filter((one) => volumePath(one) === path);
-  const isUsed = slot.used?.includes(path) === true || hasRun(rollout, slot);
-  const value: Slot = {
-    ...slot,
-    target: { version: desired.version, hash: desired.hash },
-    volumes: [path],
-    used: isUsed ? [path] : undefined,
-    shared: unlimited ? {} : { limitMb: quantityOf(volume, 'disk') / 1000 },
-  };
-  const fields = ({ target, volumes, used, shared }: Slot): string =>
-    JSON.stringify([target, volumes, used, shared]);
-  if (fields(value) !== fields(slot)) pass.write({ key: pass.records.keyOf('slot', 0), value });
+/** Shows the users that the volume is there, what its limit is, and whether its directory must exist. */
+function publish(pass: Pass, { name, path, unlimited }: Declaration, slot: Slot): void {
+  const held = holdingOf(pass.world, slot).volumes.filter((one) => volumePath(one) === path);
+  const value = readySlot(pass.records, slot, {
+    path,
+    wasUsed: slot.used?.includes(path) === true || hasRun(pass, name, slot),
+    limitMb: unlimited ? undefined : quantityOf(held, 'disk') / 1000,
+  });
+  if (JSON.stringify(value) !== JSON.stringify(slot))
+    pass.write({ key: pass.records.keyOf('slot', 0), value });
 }
 
-function hasRun({ pass, spec }: Rollout, { reservation }: Slot): boolean {
+function hasRun(pass: Pass, volumeName: string, { reservation }: Slot): boolean {
   const { world } = pass;
-  const users = sharersIn(world).filter((one) => mounts(one, spec.name));
+  const users = sharersIn(world).filter((one) => mounts(one, volumeName));
   pass.watches.push(...users.map(({ kind, name }) => ownerOf(kind, name)));
   return borrowersOf(world, reservation)
     .flatMap(({ taskIds }) => taskIds)
     .some((id) => ['TASK_RUNNING', 'TASK_FINISHED'].includes(world.task(id)?.state ?? ''));
+}
+
+function moverOf(pass: Pass, { name, role, needs }: Declaration): Mover {
+  const { world } = pass;
+  return {
+    needs,
+    subject: () => name,
+    choose: (want) => withRoomFor(world, want, companionsOf(world, name, role)),
+    isUsed: ({ from }) => borrowersOf(world, from.reservation).length > 0,
+    stopUsers: (move) => close(pass, move),
+  };
+}
+
+/** The users see `stopping` for a whole step before the copy begins, so none that was just being launched is missed. */
+function close(pass: Pass, move: Move): Move {
+  if (move.state === 'waiting') {
+    const obstacle = whyNotStop(pass, move);
+    return obstacle === null ? { ...move, state: 'stopping', message: '' } : { ...move, message: obstacle };
+  }
+  const owners = borrowersOf(pass.world, move.from.reservation).map(({ owner }) => owner);
+  pass.watches.push(...owners);
+  if (owners.length === 0) return { ...move, state: 'copying', message: '' };
+  return {
+    ...move,
+    message: `waits for the tasks of ${nameSome(owners.map((one) => splitOwner(one).name))} to end`,
+  };
 }

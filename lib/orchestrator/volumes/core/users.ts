@@ -1,10 +1,12 @@
 // Who uses a shared volume. These look at every service and job, so the cores ask only while something changes.
 import { index } from '../../../base/index.js';
-import type { ServiceSpec, Spec } from '../../../spec/index.js';
+import type { Spec } from '../../../spec/index.js';
 import type { Desired } from '../../engine/core.js';
-import { ownerOf, splitOwner, type Owner } from '../../engine/records.js';
+import { splitOwner, type Owner } from '../../engine/records.js';
 import type { World } from '../../engine/world.js';
 import type { Share } from './share.js';
+import { ServiceRecords, type Slot } from '../../services/records.js';
+import type { Holder } from '../volume.js';
 
 /** The tasks of an instance or an attempt that may still have the volume mounted. */
 export interface Borrower extends Share {
@@ -36,12 +38,6 @@ export function standingSpec(world: World, owner: Owner): Spec | null {
   return desired === undefined || desired.deleted === true ? null : desired.spec;
 }
 
-/** The spec of a shared volume, unless it was deleted. */
-export function volumeSpec(world: World, name: string): ServiceSpec | null {
-  const spec = standingSpec(world, ownerOf('service', name));
-  return spec?.kind === 'service' && spec.shared ? spec : null;
-}
-
 /** The specs that list shared volumes. */
 export function sharersIn(world: World): Spec[] {
   return world.owners().flatMap((owner) => {
@@ -67,6 +63,17 @@ export function companionsOf(world: World, name: string, role: string): { volume
       for (const { from } of spec.sharedVolumes) volumes.add(from);
     }
   return { volumes: [...volumes], users: [...users] };
+}
+
+/** The stateful instances of these specs that have a place. */
+export function instancesAmong(world: World, specs: readonly Spec[]): { holder: Holder; slot: Slot }[] {
+  return specs.flatMap((spec) => {
+    const { name, role } = spec;
+    const slots = spec.kind === 'service' && spec.stateful ? new ServiceRecords(world, name).slots() : [];
+    return slots.flatMap((slot) =>
+      slot.role === role ? { holder: { name, ordinal: slot.ordinal }, slot } : [],
+    );
+  });
 }
 
 export function nameSome(names: readonly string[]): string {

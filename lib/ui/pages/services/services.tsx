@@ -63,7 +63,7 @@ export const SERVICE_COLUMNS: readonly Column<api.ServiceStatus>[] = [
 ];
 
 export function ServicesPage() {
-  const query = useQuery('Orchestrator/ListServices', {}, { everyMs: 2000 });
+  const query = useQuery('Orchestrator/ListServices', { without_volumes: true }, { everyMs: 2000 });
   const filter = useFilter();
   const empty = (
     <Empty

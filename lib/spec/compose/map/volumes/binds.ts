@@ -95,7 +95,7 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: BindSou
     const keep =
       kind === 'file'
         ? 'Keep it in a directory that is a named volume'
-        : `To keep it, ${line}; \`tepui volumes import ${keepers.nameOf(key)} 0\` brings the present files`;
+        : `To keep it, ${line}; \`tepui volumes import ${keepers.nameOf(key)}\` brings the present files`;
     return refuse(
       `${written} looks like data, which each new instance would lose. ${keep}. If it is only read, add :ro`,
     );

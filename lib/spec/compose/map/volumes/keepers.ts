@@ -4,8 +4,6 @@ import type { Frame, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
 import { OVERRIDES, overrideValue, overridesIn } from '../overrides.js';
 
-/** Only this much is reserved for a volume without a size, which may then hold any amount. */
-const RESERVED_MB = 100;
 const KEYS = ['size', 'constraints', 'name'];
 
 interface Keeper {
@@ -86,13 +84,11 @@ export class Keepers {
   }
 
   private emit(name: string, at: KeyPath, { size, constraints }: Readonly<Record<string, unknown>>): void {
-    const space = size === undefined ? { size: RESERVED_MB, unlimited: true } : { size };
     const content = {
-      kind: 'service',
+      kind: 'volume',
       name,
       role: this.known.get(name)!.role,
-      shared: true,
-      volumes: [{ path: 'data', ...space }],
+      ...(size !== undefined && { size }),
       ...(constraints !== undefined && { constraints }),
     };
     this.frame.extras.push({ at, content });

@@ -1,0 +1,49 @@
+// Release 0.2.0 and its clients know a shared volume as a service, and wait for its deployment. This keeps that status.
+import { WAITING_PART, type Step } from '../engine/core.js';
+import { partKey } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import { stepService } from '../services/core.js';
+import { concernsDependants } from '../services/dependencies.js';
+import { begin, stallOf, unlessCancelled } from '../services/deployment.js';
+import { Pass } from '../services/pass.js';
+import { ServiceRecords, type Deployment } from '../services/records.js';
+import { stepVolume } from './core/step.js';
+import { declarationOf, sharedVolume } from './stored.js';
+
+/** The core of the owners `service/NAME`. The core of services also deletes the records of a volume. */
+export function stepServiceOrVolume(name: string, world: World, nowMs: number): Step {
+  const declared = declarationOf(world, name);
+  if (declared === null) return stepService(name, world, nowMs);
+  const pass = new Pass(name, world, nowMs);
+  const { records } = pass;
+  const [desired, before] = [records.desired()!, records.status()];
+  const begun = unlessCancelled(pass, desired, begin(pass, desired, before));
+  const volumeWaits = stepVolume(pass, declared) === 'waits' || undefined;
+  const deployment = advanced(pass, begun.deployment, desired.spec.update.deadline);
+  const status = { ...begun, deployment, volumeWaits, notes: pass.notes };
+  if (JSON.stringify(status) !== JSON.stringify(before))
+    pass.write({ key: records.statusKey, value: status });
+  return { ...pass.finish(), alerts: concernsDependants(records) };
+}
+
+function advanced(pass: Pass, deployment: Deployment, deadlineSeconds: number): Deployment {
+  const { world, records, nowMs } = pass;
+  if (deployment.state === 'complete') return deployment;
+  if (sharedVolume(world, records.name)!.place !== null)
+    return { ...deployment, state: 'complete', message: 'the volume is ready', finishedMs: nowMs };
+  if (deployment.state === 'failed') return deployment;
+  const message = 'the volume has no agent yet';
+  const { isLate, ...stall } = stallOf(pass, deployment, deadlineSeconds * 1000);
+  if (!isLate) return { ...deployment, ...stall, message, awaitsInstances: true };
+  const reason = [`no progress for ${deadlineSeconds} s: ${message}`, ...pass.notes.slice(0, 1)].join('; ');
+  return { ...deployment, state: 'failed', message: reason, finishedMs: nowMs };
+}
+
+/** The `state` of a deployed volume in the list of services. Null for a service. */
+export function stateAsService(world: World, name: string): 'healthy' | 'degraded' | null {
+  if (declarationOf(world, name) === null) return null;
+  const records = new ServiceRecords(world, name);
+  const waits =
+    records.status()?.volumeWaits === true || world.record(partKey(records.key, WAITING_PART)) !== null;
+  return waits ? 'degraded' : 'healthy';
+}

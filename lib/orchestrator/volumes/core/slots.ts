@@ -1,0 +1,80 @@
+// Which slots stay, what can be wrong with one, and the release of those that nothing needs.
+import { takesTasks, type StoredRecord, type World } from '../../engine/world.js';
+import type { Pass } from '../../services/pass.js';
+import type { Slot } from '../../services/records.js';
+import { holdingOf, releaseWant, volumePath } from './reservations.js';
+import { borrowersIn } from './users.js';
+
+/** `#place/ORDINAL`: the volumes of this ordinal are to be created, although its instance does not start yet. */
+export function placementRequests({ world, records }: Pass): StoredRecord<{ readonly ordinal: number }>[] {
+  return world.parts(records.key, 'place/');
+}
+
+export function isKept({ world }: Pass, slot: Slot): boolean {
+  return slot.target !== undefined || holdingOf(world, slot).all.length > 0;
+}
+
+/** Drops the slots whose reservation was never made. */
+export function keptSlots(pass: Pass): Slot[] {
+  return pass.records.slots().filter((slot) => {
+    if (isKept(pass, slot)) return true;
+    pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value: null });
+    return false;
+  });
+}
+
+/** Why the slot's volumes cannot be used in `role`. `name` is what commands call them. */
+export function slotFault(world: World, slot: Slot, role: string, name: string): string | null {
+  const remedy = `start with empty volumes by \`tepui volumes replace ${name}\``;
+  if (world.agent(slot.agentId) === null)
+    return `was on ${slot.host}, whose agent was removed; when that agent is back, run \`tepui volumes adopt ${name}\` to get the data again, or ${remedy}`;
+  if (slot.role !== role)
+    return `has its volumes in the role ${slot.role}; use that role, or save them with \`tepui volumes export\` and ${remedy}`;
+  const { volumes } = holdingOf(world, slot);
+  const lost = slot.volumes?.find((path) => !volumes.some((one) => volumePath(one) === path));
+  return lost === undefined
+    ? null
+    : `has lost its volume ${lost}; ${remedy}, which \`tepui volumes import\` can fill from a backup`;
+}
+
+/**
+ * Gives back the reservations that no instance needs: those of ordinals from `count` on, except for their volumes, and
+ * all of those that were released. It runs for every service, since volumes outlive their service.
+ */
+export function releaseUnused(pass: Pass, count: number): void {
+  const { world, records } = pass;
+  const inUse = new Set(pass.members.map(({ instance }) => instance.reservation));
+  const unused = [
+    ...records
+      .slots()
+      .flatMap((slot) =>
+        slot.ordinal < count ? [] : { slot, key: records.keyOf('slot', slot.ordinal), all: false },
+      ),
+    ...records.releases().map((slot) => ({
+      slot,
+      key: records.keyOf('release', slot.reservation),
+      all: slot.hold === undefined,
+    })),
+  ];
+  for (const { owner, from, reservation } of records.releases().length > 0 ? borrowersIn(world) : []) {
+    if (from !== records.name) continue;
+    inUse.add(reservation);
+    pass.watches.push(owner);
+  }
+  for (const { slot, key, all } of unused) {
+    pass.uncounted.add(key);
+    if (inUse.has(slot.reservation) || ('ordinal' in slot && awaitsAdoption(pass, slot))) continue;
+    const want = releaseWant(world, slot, all);
+    if (holdingOf(world, slot).all.length === 0) pass.write({ key, value: null });
+    else if (want !== null && takesTasks(world.agent(slot.agentId))) pass.wants.push(want);
+  }
+}
+
+/** Without its slot, a stopped instance whose agent was removed would start again with empty volumes, unasked. */
+function awaitsAdoption(
+  { world, records }: Pass,
+  { agentId, volumes = [] }: Pick<Slot, 'agentId' | 'volumes'>,
+): boolean {
+  const desired = records.desired();
+  return desired !== null && desired.deleted !== true && volumes.length > 0 && world.agent(agentId) === null;
+}

@@ -1,0 +1,28 @@
+/** A volume that has a name of its own. Services and jobs mount it with `sharedVolumes`. */
+import { z } from 'zod';
+import { megabytes, serviceName } from './fields.js';
+import { defaultRole, refusing, workloadFields } from './workload.js';
+
+/** Only this much is reserved for a volume without a size, which may then hold any amount. */
+const RESERVED_MB = 100;
+
+export const volumeSchema = z
+  .strictObject({
+    kind: z.literal('volume').describe('What the document describes.'),
+    name: serviceName.describe('The name, such as `shop/uploads`. No service can have the same name.'),
+    role: workloadFields.role.describe('The role of the volume and of all its users. Default: `services`.'),
+    size: megabytes.min(1).optional().describe(`The disk space that is reserved. Default: ${RESERVED_MB}M.`),
+    unlimited: z
+      .boolean()
+      .optional()
+      .describe('The volume may hold more than its size. Default: true without `size`.'),
+    constraints: workloadFields.constraints,
+  })
+  .transform(({ role = defaultRole(true), size, unlimited = size === undefined, ...rest }, context) => {
+    if (role === '*')
+      refusing(context)(['role'], 'cannot be * for a volume, since nothing can be reserved for it');
+    return { ...rest, role, size: size ?? RESERVED_MB, unlimited };
+  });
+
+export type VolumeInput = z.input<typeof volumeSchema>;
+export type VolumeSpec = z.output<typeof volumeSchema>;
