@@ -12,9 +12,15 @@ export const SHARED_VOLUMES: readonly ServiceInput[] = ['files', 'logs'].map((na
 }));
 
 export function drawVolumeUser(random: Random): Shape {
+  const own = [{ path: 'data', size: 10 }];
   return {
     role: 'shop',
-    instances: pick(random, [1, 1, 2, 3]),
+    ...pick<Shape>(random, [
+      { instances: 1 },
+      { instances: 1 },
+      { instances: 2, volumes: own },
+      { instances: 3 },
+    ]),
     constraints: [],
     spread: [],
     sharedVolumes: SHARED_VOLUMES.slice(0, pick(random, [1, 1, 2])).map(({ name }) => ({

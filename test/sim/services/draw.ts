@@ -83,7 +83,7 @@ function drawServiceScenario(seed: number): Scenario {
   const specs = services.map((one) => one.next());
   const volumes = plot === 'shared' ? SHARED_VOLUMES : [];
   const steps: Step[] = [[1, 'apply', ...volumes, ...specs, ...(jobs?.specs ?? [])]];
-  for (const spec of [...volumes.slice(0, 1), ...specs])
+  for (const spec of [...volumes.slice(0, 1), ...specs.filter((one) => one.sharedVolumes === undefined)])
     if (spec.volumes !== undefined && (plot !== 'none' || chance(random, 0.3)))
       steps.push(...drawMoves(random, spec, agents, second));
   if (chance(random, 0.3)) steps.push(...drawStop(random, names, second(2)));
