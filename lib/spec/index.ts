@@ -49,5 +49,5 @@ export { portVariable } from './views.js';
 export { dockerKeysInUse, ulimitRange } from './docker-options.js';
 export { writesSharedVolume } from './shared-volumes.js';
 export { BUNDLE_DIRECTORY } from './bundle.js';
-export { kindOf, volumeSpecOf } from './stored/volumes.js';
+export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';
 export type { VolumeInput, VolumeSpec } from './volume.js';

@@ -85,7 +85,10 @@ describe('volumes by name', function () {
     assert.match(await refusal('volumes show db'), /no volume "db"; db has db:0\/data/);
     assert.match(await refusal('volumes create db'), /it is that of a service/);
     assert.match(await refusal('volumes create shop/uploads --size 1G'), /exists, with 20 MB/);
-    assert.match(await refusal('volumes resize shop/uploads --size 5M'), /cannot shrink/);
+    assert.match(
+      await refusal('volumes resize shop/uploads --size 5M'),
+      /volume shop\/uploads: size: .*cannot shrink/,
+    );
     assert.match(await refusal('volumes remove shop/uploads --yes'), /is used by db/);
     assert.match(await refusal(`volumes import db:0 -f ${local}/files --yes`), /tepui services stop db/);
   });

@@ -8,7 +8,7 @@ import type { AgentFacts, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
-import { keyed, kindOf, type Problem, type Spec } from '../../spec/index.js';
+import { faultLine, keyed, kindOf, type Problem, type Spec } from '../../spec/index.js';
 import { admissionWarnings } from './admission-warnings.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
@@ -99,7 +99,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
       ...resizeFaults(situation, spec, stored?.spec ?? null, application.undoTo !== undefined),
       ...launchFaultsOf(spec),
     ];
-    faults.push(...own.slice(0, FAULTS_SHOWN).map((fault) => `${spec.kind} ${spec.name}: ${fault}`));
+    faults.push(...own.slice(0, FAULTS_SHOWN).map((fault) => faultLine(spec, fault)));
     if (faults.length >= FAULTS_SHOWN) break;
   }
   const removed = removals(situation, application, given);

@@ -47,7 +47,7 @@ export function resizeFaults(
   const remedy =
     before === null
       ? `delete all its kept volumes and their data with \`tepui services remove ${spec.name} --volumes\``
-      : 'use another path';
+      : 'copy its files to a new volume';
   return spec.volumes.flatMap((volume, i) => {
     const { path, size } = volume;
     // Earlier releases let the sizes of the ordinals differ, and so does a growth that was rolled back.

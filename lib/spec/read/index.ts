@@ -27,6 +27,7 @@ import { findCycle, findWaitCycle } from '../views.js';
 import { pastScheduleWarnings } from '../warnings.js';
 import { namesComposeProject } from './compose-paths.js';
 import { loadComposeText } from './compose-text.js';
+import { storedKind } from '../stored/volumes.js';
 import { composeNames, composeSpecs, type ComposeSpecs } from './compose.js';
 import { foreignText } from './foreign.js';
 import { readContents } from './formats.js';
@@ -295,8 +296,8 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
     return error;
   const lines = error.message.split('\n');
   const placed = lines.map((line) => {
-    const [, kind, name, key = ''] = /^(service|job) (\S+): (?:([\w.-]+): )?/.exec(line) ?? [];
-    const source = loaded.find(({ spec }) => spec.kind === kind && spec.name === name);
+    const [, kind, name, key = ''] = /^(service|job|volume) (\S+): (?:([\w.-]+): )?/.exec(line) ?? [];
+    const source = loaded.find(({ spec }) => spec.kind === storedKind(kind) && spec.name === name);
     return source === undefined ? line : `${source.locate(keyPathOf(key))}: ${line}`;
   });
   return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;

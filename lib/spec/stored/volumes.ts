@@ -29,6 +29,12 @@ export function kindOf(spec: Spec): Spec['kind'] | 'volume' {
   return (volumeSpecOf(spec) ?? spec).kind;
 }
 
+/** `KIND NAME: KEY: cause`, with the kind and key that the user wrote, for a fault `KEY: cause` of the stored form. */
+export function faultLine(spec: Spec, fault: string): string {
+  const kind = kindOf(spec);
+  return `${kind} ${spec.name}: ${kind === 'volume' ? fault.replace(/^volumes(?:\.0\.size)?:/, 'size:') : fault}`;
+}
+
 /** The stored spec of a volume, with a limit of `size` megabytes. */
 export function withVolumeSize<T extends Extract<Spec, { kind: 'service' }>>(spec: T, size: number): T {
   return { ...spec, volumes: spec.volumes.map(({ path }) => ({ path, size, unlimited: false })) };
