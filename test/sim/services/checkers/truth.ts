@@ -107,6 +107,10 @@ export class Truth extends Checker implements Observer {
         (killedMs < Infinity && this.cluster.operator.volumes.movesOf(release.spec, killedMs).length > 0),
     );
     if (isLooping && wasReset) return this.excuse('a person reset a crash loop');
+    // The old address may have caused the failures, so instances with a new one begin a new count.
+    const alike = own.filter(({ env }) => listed.some((one) => one?.env['PEER'] === env['PEER']));
+    if (isLooping && alike.flatMap(failuresOf).filter((atMs) => crashes.includes(atMs)).length < 3 * desired)
+      return this.excuse('a changed lookup reset a crash loop');
     this.expect(!isLooping, () => `${name} is shown as healthy after ${crashes.length} crashes`);
   }
 
