@@ -149,6 +149,7 @@ export const SERVICES: readonly ServiceRow[] = [
   }),
   row(diagnosticsService, {
     doctor: 'doctor.read',
+    whatIf: 'doctor.read',
     timeline: 'state.read',
     containerSupport: 'service.read',
     logLevel: 'logging.update',

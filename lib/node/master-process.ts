@@ -24,7 +24,7 @@ import {
 } from '../master/index.js';
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
-import { checkMayDestroy, storedConflicts, storedWarnings } from '../orchestrator/index.js';
+import { checkMayDestroy, storedConflicts, storedWarnings, visibleVolumes } from '../orchestrator/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { COMMAND_LEVEL, DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '../storage/index.js';
@@ -271,6 +271,8 @@ class MasterProcess {
       timings: this.timings,
       diskIsFull: () => disk.space.growthRefused,
       duplicates: () => replica.duplicates(),
+      volumes: (access) => visibleVolumes({ ...orchestrator, relay: agents.relay }, access),
+      registries: () => protection.registries.list(),
       missingKeys: () => this.keys.ring.findMissing(protection.secrets.keyIdsInUse()),
       specWarnings: async (access) => [
         ...(await storedWarnings(orchestrator.view, replica.machine, access)),

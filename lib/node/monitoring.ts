@@ -22,6 +22,8 @@ type MasterParts = Pick<
   | 'probes'
   | 'diskIsFull'
   | 'duplicates'
+  | 'volumes'
+  | 'registries'
   | 'missingKeys'
   | 'specWarnings'
   | 'claimConflicts'
@@ -37,6 +39,7 @@ export function masterObserver(config: MasterConfig, logger: FileLogger, parts: 
     logger,
     host: { release: release(), dataDir, tls: config.tls ?? null },
     timing: config.timing,
+    region: config.domain?.region ?? null,
     traces: config.traces,
     backups: () => backupFacts(config, parts.schedule()),
     basicMetrics: () => basicFamilies(parts.replica, null),

@@ -27,7 +27,7 @@ import type { MasterConfig } from './config/schema.js';
 export class Protection {
   readonly tree: TreeGuard;
   readonly secrets: SecretStore;
-  private readonly registries: RegistryStore;
+  readonly registries: RegistryStore;
   private readonly uploads: UploadStore;
   private readonly context: MasterContext;
   private readonly config: MasterConfig;

@@ -14,6 +14,7 @@ import { Recorder } from './timeline/recorder.js';
 import { Timeline } from './timeline/timeline.js';
 import { startProvider, type TraceSettings } from './traces/provider.js';
 import { Traces } from './traces/traces.js';
+import { answerWhatIf } from './what-if/answer.js';
 
 export interface ObserverOptions extends ObservedMaster {
   readonly probes: MasterProbes;
@@ -56,6 +57,7 @@ export class Observer {
   handlers(): Handlers<DiagnosticsMethods> {
     return {
       doctor: (_request, { access }) => examine(this.options, this.peers, this.timeline, access),
+      whatIf: (request, caller) => answerWhatIf(this.options, request, caller),
       timeline: (request, { access }) => this.timeline.answer(request, access),
       containerSupport: () => containerSupport(this.options),
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),

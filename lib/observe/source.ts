@@ -23,6 +23,11 @@ export interface ObservedMaster extends MasterContext {
   readonly timings: MasterTimings;
   readonly host: HostSource;
   readonly timing: { readonly heartbeatMs: number; readonly electionMs: number };
+  /** Of the master's fault domain. */
+  readonly region: string | null;
+  /** As `tepui volumes` lists them for the caller. */
+  readonly volumes: (access: Access) => Promise<readonly api.VolumeStatus[]>;
+  readonly registries: () => Promise<readonly api.RegistryInfo[]>;
   readonly diskIsFull: () => boolean;
   readonly duplicates: () => readonly Duplicate[];
   readonly backups: () => Promise<BackupFacts>;

@@ -19,6 +19,6 @@ export { serviceNames, serviceView, type ServiceView } from './services/view.js'
 export type { Desired, WaitingRecord } from './engine/core.js';
 export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';
 export { ServiceRecords, type DesiredService, type Status, type Version } from './services/records.js';
-export { volumesHandlers } from './volumes/handlers.js';
+export { visibleVolumes, volumesHandlers } from './volumes/handlers.js';
 export { checkMayDestroy } from './volumes/in-move.js';
 export { VolumeMover } from './volumes/mover.js';

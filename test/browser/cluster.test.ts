@@ -122,6 +122,8 @@ describe('the web UI of a dev cluster', () => {
     ['znodes', ['app'], MARKUP, 'world:anyone:cdrwa'],
     ['znodes/app', ['50% #1?'], '00 01 fe'],
     ['doctor', [], /finds nothing wrong|Warning|Critical/],
+    ['doctor', ['What-if'], 'If a1 were lost', 'If m3 were lost', /Framework .* would lose/],
+    ['agents', ['a2', 'What-if'], 'If a2 were lost'],
     ['events', [], 'Leader', 'broken'],
     ['audit', [], 'No entries'],
   ];

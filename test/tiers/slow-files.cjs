@@ -43,6 +43,7 @@ const NIGHTLY_ONLY = [
   'auth/packages',
   'auth/references',
   'auth/trusted-names',
+  'auth/what-if',
   'auth/turning-on',
   'chaos/linearizability-long',
   'chaos/test-kit',

@@ -1,5 +1,6 @@
 /** Durations, sizes, releases, states of services and shell words as text. The web UI uses this part of `base` alone. */
 export { editDistance } from './edit-distance.js';
+export { describeHostLoss } from './host-loss.js';
 export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease } from './releases.js';
 export { downloadRemedy, shownServiceState } from './services.js';
 export { shellLine, shellQuote, shellWord } from './shell.js';

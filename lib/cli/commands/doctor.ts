@@ -6,10 +6,12 @@ import { addListingFlags, type ClientFlags, type Context, type Run } from '../co
 import { EXIT } from '../exit.js';
 import { nagiosFailure, nagiosReport } from '../nagios.js';
 import { printable } from '../table.js';
+import { showHostLoss } from './doctor-what-if.js';
 import { withOperator } from './with-operator.js';
 
 interface DoctorFlags extends ClientFlags {
   readonly nagios?: boolean;
+  readonly whatIf?: string;
   readonly ignore?: readonly string[];
 }
 
@@ -25,6 +27,12 @@ export function addDoctor(program: Command, run: Run): void {
         'act as a Nagios plug-in: one status line, performance data, and exit codes 0 to 3',
       ).conflicts(['json', 'watch']),
     )
+    .addOption(
+      new Option(
+        '--what-if <host>',
+        'say what the loss of this host would stop or lose; name the host, or an agent or master on it',
+      ).conflicts(['nagios', 'ignore']),
+    )
     .option(
       '--ignore <code,…>',
       'leave out findings with these codes, such as no-auth',
@@ -39,7 +47,8 @@ export function addDoctor(program: Command, run: Run): void {
 }
 
 function doctor(context: Context<DoctorFlags>): Promise<number> {
-  const { nagios, ignore = [] } = context.flags;
+  const { nagios, whatIf, ignore = [] } = context.flags;
+  if (whatIf !== undefined) return showHostLoss(context, whatIf);
   const unknown = ignore.find((code) => !FINDING_CODES.some((one) => one === code));
   if (unknown !== undefined)
     throw new TepuiError(

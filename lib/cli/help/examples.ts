@@ -50,6 +50,7 @@ export const EXAMPLES: readonly string[] = [
 
   'tepui status',
   'tepui doctor',
+  'tepui doctor --what-if a1',
   'tepui explain web',
   'tepui timeline web',
   'tepui top --agent a1',

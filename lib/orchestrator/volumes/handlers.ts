@@ -65,6 +65,14 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
   };
 }
 
+/** All persistent volumes that the caller may see. */
+export async function visibleVolumes(
+  parts: VolumeParts,
+  access: Access,
+): Promise<readonly api.VolumeStatus[]> {
+  return (await listVolumes(parts, access, { agent_id: '', id: '', service: '', inspect: false })).volumes;
+}
+
 /** Such a caller could make the same files with a task. */
 function mayImportPrivileges(access: Access, { role }: KnownVolume): boolean {
   return access.allows('task.launch', { role, user: 'root', privileged: true });

@@ -1,11 +1,13 @@
 import { Copyable, Prose, State } from '../components/basics.js';
-import { Card, Empty, Loaded, Page } from '../components/page.js';
+import { Card, Empty, Loaded, Page, Tabs } from '../components/page.js';
 import { subjectLink } from '../components/timeline.js';
 import { call, status } from '../data/connection.js';
 import { plural } from '../data/format.js';
 import type { api } from '../data/http.js';
+import { useCan } from '../data/identity.js';
 import { useLoad, type Query } from '../data/query.js';
 import { useStore } from '../data/store.js';
+import { HostLosses } from './host-loss.js';
 
 const ON_OVERVIEW = 4;
 
@@ -25,19 +27,28 @@ const HEALTHY = (
   />
 );
 
-export function DoctorPage() {
+export function DoctorPage({ tab }: { tab: string }) {
+  const can = useCan();
   return (
-    <Page title="Doctor" about="What is wrong, the evidence, and what to do next.">
-      <Loaded query={useDoctor()}>
-        {({ findings }) =>
-          findings.length === 0 ? (
-            <Card>{HEALTHY}</Card>
-          ) : (
-            findings.map((finding) => <Finding finding={finding} />)
-          )
-        }
-      </Loaded>
+    <Page title="Doctor" about="What is wrong, what the loss of a host would stop, and what to do next.">
+      <Tabs base="#/doctor" current={tab}>
+        {{ Findings: () => <Findings />, 'What-if': can('agent.read') && (() => <HostLosses />) }}
+      </Tabs>
     </Page>
+  );
+}
+
+function Findings() {
+  return (
+    <Loaded query={useDoctor()}>
+      {({ findings }) =>
+        findings.length === 0 ? (
+          <Card>{HEALTHY}</Card>
+        ) : (
+          findings.map((finding) => <Finding finding={finding} />)
+        )
+      }
+    </Loaded>
   );
 }
 

@@ -162,7 +162,7 @@ export const SECTIONS: readonly Section[] = [
     icon: 'doctor',
     group: 'Operations',
     action: 'doctor.read',
-    page: () => <DoctorPage />,
+    page: ([tab = '']) => <DoctorPage tab={tab} />,
   },
   {
     path: 'events',

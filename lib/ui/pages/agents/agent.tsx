@@ -11,11 +11,13 @@ import { useCan } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
 import { Explanation } from '../frameworks/explanation.js';
+import { HostLosses } from '../host-loss.js';
 import { TaskTable } from '../tasks/tasks.js';
 
 const MINUTES_PER_WEEK = 10_080;
 
 export function AgentPage({ id, tab }: { id: string; tab: string }) {
+  const can = useCan();
   const query = useQuery('Views/QueryAgents', { agent_id: id });
   const agent = query.data?.items[0];
   return (
@@ -35,6 +37,7 @@ export function AgentPage({ id, tab }: { id: string; tab: string }) {
                 Overview: () => <Overview agent={agent} />,
                 Offers: () => <Explanation kind="agent" name={id} />,
                 Timeline: () => <Timeline of={{ kind: 'agent', name: id }} />,
+                'What-if': can('doctor.read') && (() => <HostLosses host={id} />),
               }}
             </Tabs>
           )

@@ -1,0 +1,111 @@
+// The words for what a host's loss does to the masters, volumes, registries and frameworks.
+import { formatSize, shellLine } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import { counted, listed } from '../words.js';
+import type { Host, HostMaster } from './hosts.js';
+
+export interface Effect extends api.HostLossEffect {
+  readonly code:
+    | 'quorum'
+    | 'single-instance'
+    | 'all-instances'
+    | 'not-replaced'
+    | 'no-fit'
+    | 'image'
+    | 'registry'
+    | 'volume'
+    | 'job'
+    | 'framework';
+  readonly severity: 'critical' | 'warning';
+}
+
+export interface FrameworkTasks {
+  readonly id: string;
+  readonly name: string;
+  readonly tasks: number;
+}
+
+const MOST_OF_A_CODE = 50;
+
+/** Adds effects: the most severe first, and a bounded number of each code. */
+export function withEffects(loss: api.HostLoss, more: readonly Effect[]): api.HostLoss {
+  const all = [...loss.effects, ...more].sort(
+    (a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'),
+  );
+  const counts = new Map<string, number>();
+  const effects: api.HostLossEffect[] = [];
+  for (const effect of all) {
+    const before = counts.get(effect.code) ?? 0;
+    counts.set(effect.code, before + 1);
+    if (before < MOST_OF_A_CODE) effects.push(effect);
+  }
+  return { ...loss, effects, omitted: loss.omitted + all.length - effects.length };
+}
+
+export function quorumEffects(masters: readonly HostMaster[], host: Host): Effect[] {
+  const voters = masters.filter(({ voter }) => voter);
+  const elsewhere = voters.filter((one) => !host.masters.includes(one));
+  const left = elsewhere.filter(({ up }) => up).length;
+  const majority = Math.floor(voters.length / 2) + 1;
+  if (left >= majority || elsewhere.length === voters.length) return [];
+  const down = elsewhere.filter(({ up }) => !up).map(({ id }) => id);
+  const cause =
+    elsewhere.length === 0
+      ? "No voting master would be left, and the cluster's state would depend on a backup"
+      : `The masters would lose their quorum, with ${left} of ${voters.length} voters left`;
+  return [
+    {
+      code: 'quorum',
+      severity: 'critical',
+      subject_kind: 'cluster',
+      subject: '',
+      summary: `${cause}. Tasks on other hosts would run on, but nothing would be replaced or changed until the quorum is back.`,
+      remedy:
+        elsewhere.length >= majority
+          ? `Start the masters that are down (${listed(down)}), or replace them with \`tepui members replace\`.`
+          : 'Run three or five masters, each on a host of its own. `tepui members add` prints the command for a new one.',
+    },
+  ];
+}
+
+export function volumeEffect({
+  id,
+  service,
+  path,
+  role,
+  size_mb: sizeMb,
+  agent_name: agent,
+}: api.VolumeStatus): Effect {
+  const title = service === '' ? `${id} of role ${role}` : `${path} of ${service}`;
+  return {
+    code: 'volume',
+    severity: 'critical',
+    subject_kind: 'volume',
+    subject: id,
+    summary: `Volume ${title} (${formatSize(sizeMb * 2 ** 20)}) is only on this host, and would be lost with its disk.`,
+    remedy: `Unless the application has replicas of the data, keep a backup elsewhere: \`tepui volumes export ${shellLine([agent, id])} -f FILE\`.`,
+  };
+}
+
+export function registryEffect(address: string, users: readonly string[]): Effect {
+  return {
+    code: 'registry',
+    severity: 'warning',
+    subject_kind: 'registry',
+    subject: address,
+    summary: `The registry ${address} would be down, so ${listed(users)} could start only on agents that have the image already.`,
+    remedy: 'Keep the images in a registry that does not depend on this host.',
+  };
+}
+
+export function frameworkEffect({ id, name, tasks }: FrameworkTasks): Effect {
+  return {
+    code: 'framework',
+    severity: 'warning',
+    subject_kind: 'framework',
+    subject: id,
+    summary: `Framework ${name} would lose ${counted(tasks, 'task')}.`,
+    remedy:
+      'Check that the framework launches lost tasks again, and that other agents have the resources for them.',
+  };
+}

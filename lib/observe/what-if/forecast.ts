@@ -1,0 +1,142 @@
+// What the loss of each host would do: a pure function of a snapshot.
+import type { Task } from '../../offload/index.js';
+import {
+  forecastReplacements,
+  type AgentSpace,
+  type QuotaSpace,
+  type Workload,
+} from '../../orchestrator/forecast/index.js';
+import type { api } from '../../wire/index.js';
+import { quorumEffects, registryEffect, volumeEffect, withEffects } from './effects.js';
+import { addressesOf, findHost, groupHosts, type Host, type HostMaster } from './hosts.js';
+import { workloadEffects } from './workload-effects.js';
+
+export interface SnapshotAgent extends AgentSpace {
+  readonly name: string;
+}
+
+export interface Snapshot {
+  readonly masters: readonly HostMaster[];
+  readonly agents: readonly SnapshotAgent[];
+  /** `hidden`: the caller may not read it. It competes for resources all the same. */
+  readonly workloads: readonly (Workload & { readonly hidden: boolean })[];
+  /** Those that the caller may see. */
+  readonly volumes: readonly api.VolumeStatus[];
+  readonly registries: readonly Pick<api.RegistryInfo, 'address' | 'manager'>[];
+  readonly quotas: readonly QuotaSpace[];
+}
+
+type LongList = 'agents' | 'workloads' | 'volumes';
+
+/** Each item of a long list is JSON. */
+export type PackedSnapshot = Omit<Snapshot, LongList> & Readonly<Record<LongList, readonly string[]>>;
+
+interface HostForecast {
+  readonly loss: api.HostLoss;
+  readonly agentIds: readonly string[];
+}
+
+interface Forecast {
+  readonly hosts: readonly HostForecast[];
+  readonly total: number;
+}
+
+const MOST_HOSTS = 50;
+/** Each host's forecast looks at every agent, so a reply has fewer hosts in a large cluster. */
+const MOST_HOSTS_TIMES_AGENTS = 20_000;
+
+export const FORECAST_HOST_LOSS: Task<
+  { readonly request: api.WhatIfRequest; readonly snapshot: PackedSnapshot },
+  Forecast
+> = {
+  name: 'forecast-host-loss',
+  run: ({ request, snapshot }) =>
+    forecastHosts(request, {
+      ...snapshot,
+      agents: unpack(snapshot.agents),
+      workloads: unpack(snapshot.workloads),
+      volumes: unpack(snapshot.volumes),
+    }),
+};
+
+function unpack<Item>(texts: readonly string[]): Item[] {
+  return texts.map((text) => JSON.parse(text) as Item);
+}
+
+export function forecastHosts({ host, offset }: api.WhatIfRequest, snapshot: Snapshot): Forecast {
+  const agents = snapshot.agents.map(({ name, facts: { id, hostname, ip } }) => ({
+    id,
+    name,
+    hostname,
+    address: ip,
+  }));
+  const all = groupHosts(agents, snapshot.masters);
+  const most = Math.min(MOST_HOSTS, Math.ceil(MOST_HOSTS_TIMES_AGENTS / agents.length));
+  const chosen = host === '' ? all.slice(offset, offset + most) : [findHost(all, host)];
+  return { hosts: chosen.map((one) => forecastHost(snapshot, one)), total: all.length };
+}
+
+function forecastHost(snapshot: Snapshot, host: Host): HostForecast {
+  const lostAgentIds = new Set(host.agents.map(({ id }) => id));
+  const visible = new Set<Workload>(snapshot.workloads.filter(({ hidden }) => !hidden));
+  const registries = lostRegistries(snapshot, host, lostAgentIds);
+  const withoutRegistry = new Set([...registries.values()].flat());
+  const outcomes = forecastReplacements({ ...snapshot, lostAgentIds, withoutRegistry }).filter(
+    ({ workload }) => visible.has(workload),
+  );
+  const effects = [
+    ...quorumEffects(snapshot.masters, host),
+    ...outcomes.flatMap((outcome) => workloadEffects(outcome, lostAgentIds)),
+    ...snapshot.volumes
+      .filter((volume) => lostAgentIds.has(volume.agent_id) && !volume.released)
+      .map(volumeEffect),
+    ...[...registries].flatMap(([address, users]) => {
+      const names = users.filter((one) => visible.has(one)).map(({ name }) => name);
+      return names.length === 0 ? [] : registryEffect(address, names);
+    }),
+  ];
+  const loss: api.HostLoss = {
+    host: host.name,
+    masters: host.masters.map(({ id }) => id),
+    agents: host.agents.map(({ name }) => name),
+    effects: [],
+    omitted: 0,
+    replaced: outcomes.reduce(
+      (sum, { workload, replaced }) => sum + (workload.kind === 'service' ? replaced : 0),
+      0,
+    ),
+  };
+  return { loss: withEffects(loss, effects), agentIds: [...lostAgentIds] };
+}
+
+/** The users of each registry that has an address of the host, or whose package runs only there. */
+function lostRegistries(
+  { registries, workloads }: Snapshot,
+  host: Host,
+  lostAgentIds: ReadonlySet<string>,
+): Map<string, Workload[]> {
+  const runsOnlyHere = (manager: string): boolean => {
+    const servers = workloads
+      .filter((one) => one.manager === manager && one.kind === 'service')
+      .flatMap(({ instances }) => instances);
+    return manager !== '' && servers.length > 0 && servers.every(({ agentId }) => lostAgentIds.has(agentId));
+  };
+  const packaged = registries.filter(({ manager }) => runsOnlyHere(manager)).map(({ address }) => address);
+  const addresses = addressesOf(host);
+  const users = new Map<string, Workload[]>();
+  for (const workload of workloads) {
+    for (const registry of new Set(workload.images.flatMap((image) => registryOf(image) ?? []))) {
+      const hostname = registry.replace(/:\d+$/, '').replaceAll(/[[\]]/g, '');
+      if (!packaged.includes(registry) && !addresses.includes(hostname)) continue;
+      if (!users.has(registry)) users.set(registry, []);
+      users.get(registry)!.push(workload);
+    }
+  }
+  return users;
+}
+
+/** A first part without a dot or a port is a user of Docker Hub. */
+function registryOf(image: string): string | null {
+  const [first = '', ...rest] = image.split('/');
+  return rest.length > 0 && /[.:]/.test(first) ? first : null;
+}

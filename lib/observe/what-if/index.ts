@@ -1,0 +1,2 @@
+/** For the worker thread. */
+export { FORECAST_HOST_LOSS } from './forecast.js';

@@ -1,0 +1,111 @@
+// The words for what a host's loss does to a service or a job.
+import { shellWord } from '../../base/index.js';
+import type { Outcome, Workload } from '../../orchestrator/forecast/index.js';
+import { counted } from '../words.js';
+import type { Effect } from './effects.js';
+
+type Line = Omit<Effect, 'subject_kind' | 'subject'>;
+
+const TIES: Readonly<
+  Record<NonNullable<Workload['tie']>, { readonly why: string; readonly remedy: string }>
+> = {
+  volumes: {
+    why: 'a stateful instance waits for its host',
+    remedy:
+      'Run enough replicas on other hosts, or keep a backup. After a loss, `tepui services replace` starts an instance elsewhere, with empty volumes.',
+  },
+  'shared-volumes': {
+    why: 'it mounts a volume of this host',
+    remedy: 'Keep a backup of the volume, or keep the data in a replicated store.',
+  },
+  'per-agent': { why: 'it runs one instance per agent', remedy: 'Add an agent that meets its constraints.' },
+  'never-replaced': {
+    why: '`unreachable.replaceAfter` is `never`',
+    remedy: 'Set `unreachable.replaceAfter` to a duration, if an instance may safely run twice.',
+  },
+  'no-retries': { why: '`retries` is 0', remedy: 'Set `retries`, if a task may safely run twice.' },
+};
+
+/** None for a service that keeps a ready instance, and whose lost instances are replaced. */
+export function workloadEffects(outcome: Outcome, lostAgentIds: ReadonlySet<string>): Effect[] {
+  const { kind, name, instances } = outcome.workload;
+  const ready = instances.filter((one) => one.ready);
+  const isReadyOnlyHere = ready.length > 0 && ready.every(({ agentId }) => lostAgentIds.has(agentId));
+  const isDown = kind === 'service' && (isReadyOnlyHere || outcome.lost === instances.length);
+  const lines =
+    kind === 'job' ? [jobLine(outcome)] : isDown ? [outageLine(outcome)] : notReplacedLines(outcome);
+  return [...lines, ...unplacedLines(outcome, isDown)].map((line) => ({
+    ...line,
+    subject_kind: kind,
+    subject: name,
+  }));
+}
+
+function outageLine({ workload, lost, replaced, unplaced }: Outcome): Line {
+  const { name, tie, instances, desired } = workload;
+  const isAll = lost === instances.length;
+  const what = !isAll
+    ? 'every instance that is ready'
+    : lost === 1
+      ? 'its only instance'
+      : `all ${lost} of its instances`;
+  const code = instances.length === 1 ? 'single-instance' : 'all-instances';
+  const loses = `Service ${name} would lose ${what}`;
+  if (tie !== null)
+    return {
+      code,
+      severity: 'critical',
+      summary: `${loses} and stay down, because ${TIES[tie].why}.`,
+      remedy: TIES[tie].remedy,
+    };
+  const remedy =
+    desired === 1
+      ? `Run a second instance on another host: \`tepui services scale ${shellWord(name)} 2\`.`
+      : isAll && lost >= desired
+        ? 'Spread its instances over several hosts, for example with the constraint `hostname UNIQUE`.'
+        : `Make its other instances ready; see \`tepui explain ${shellWord(name)}\`.`;
+  return unplaced !== null && replaced === 0
+    ? { code, severity: 'critical', summary: `${loses} and stay down.`, remedy }
+    : { code, severity: 'warning', summary: `${loses}, and be down until another is ready.`, remedy };
+}
+
+function notReplacedLines({ workload: { name, tie, instances }, lost }: Outcome): Line[] {
+  if (tie === null || tie === 'per-agent') return [];
+  const summary = `Service ${name} would be left with ${instances.length - lost} of its ${instances.length} instances, because ${TIES[tie].why}.`;
+  return [{ code: 'not-replaced', severity: 'warning', summary, remedy: TIES[tie].remedy }];
+}
+
+function jobLine({ workload: { name, tie }, lost }: Outcome): Line {
+  const then =
+    tie === null
+      ? 'and try again after `lostAfter` if it has retries left'
+      : `and not try again elsewhere, because ${TIES[tie].why}`;
+  return {
+    code: 'job',
+    severity: 'warning',
+    summary: `Job ${name} would lose ${counted(lost, 'running task')}, ${then}.`,
+    remedy: tie === null ? 'Let a long task save its progress outside the host.' : TIES[tie].remedy,
+  };
+}
+
+function unplacedLines(
+  { workload: { kind, name, request }, replaced, unplaced }: Outcome,
+  isDown: boolean,
+): Line[] {
+  if (unplaced === null) return [];
+  const { count, cause, reason } = unplaced;
+  const what = `${counted(count, kind === 'job' ? 'task' : 'instance')} of ${kind} ${name}`;
+  const severity = isDown && replaced === 0 ? 'critical' : 'warning';
+  if (cause === 'image') {
+    const summary = `${what} could not start elsewhere, because the image's registry is on this host: ${reason}.`;
+    const remedy =
+      'Keep the image in a registry that does not depend on this host, or run an instance on another host now.';
+    return [{ code: 'image', severity, summary, remedy }];
+  }
+  const summary = `${what} would fit on no other agent${request.preempt === true ? ' without preemption' : ''}: ${reason}.`;
+  const remedy =
+    cause === 'quota'
+      ? `Raise the limit of role ${request.role} or of its parents with \`tepui quota set\`. Unreachable tasks count against it.`
+      : "Add an agent, free resources on the others, or relax the spec's constraints and fixed ports.";
+  return [{ code: 'no-fit', severity, summary, remedy }];
+}

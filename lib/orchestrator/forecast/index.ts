@@ -1,0 +1,4 @@
+/** What the orchestrator would do if some agents were lost. */
+export { agentFacts } from '../host/facts.js';
+export { forecastReplacements, type AgentSpace, type Outcome, type QuotaSpace } from './replacements.js';
+export { runningWorkload, type Workload } from './workloads.js';

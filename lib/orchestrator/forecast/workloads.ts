@@ -1,0 +1,83 @@
+// A running service or job as plain data, so that another thread can work out what the loss of a host does to it.
+import { containersOf, type JobSpec, type ServiceSpec, type Spec } from '../../spec/index.js';
+import type { Desired, Want } from '../engine/core.js';
+import { liveTasks } from '../engine/placement.js';
+import { splitOwner, type Owner } from '../engine/records.js';
+import type { Claim, World } from '../engine/world.js';
+import { requestOf } from '../launch/index.js';
+import { conditionOf } from '../services/condition.js';
+import { ServiceRecords } from '../services/records.js';
+
+export interface Workload {
+  readonly kind: Spec['kind'];
+  readonly name: string;
+  readonly manager: string;
+  /** Of one instance, or of one task of a job. */
+  readonly request: Want['request'];
+  readonly desired: number;
+  /** Without those that are unreachable or stopping. */
+  readonly instances: readonly { readonly agentId: string; readonly ready: boolean }[];
+  /** Why a lost instance does not start on another agent; null if it does. */
+  readonly tie: 'volumes' | 'shared-volumes' | 'per-agent' | 'never-replaced' | 'no-retries' | null;
+  readonly images: readonly string[];
+  /** The ids of the agents that can start it without a registry. */
+  readonly imageHolders: readonly string[];
+}
+
+type Running = Pick<Workload, 'desired' | 'instances' | 'tie'> & Pick<Desired<Spec>, 'spec' | 'grant'>;
+
+/** Null if nothing of it runs, or should run. */
+export function runningWorkload(world: World, owner: Owner): Workload | null {
+  const { kind, name } = splitOwner(owner);
+  const main = world.record<Desired<Spec>>(owner)?.value;
+  if ((kind !== 'service' && kind !== 'job') || main === undefined || main.deleted === true) return null;
+  const { spec, grant, ...running } =
+    kind === 'service' ? runningService(world, name) : runningJob(world, owner);
+  if (running.desired === 0 || running.instances.length === 0) return null;
+  return {
+    kind,
+    name,
+    manager: main.manager,
+    request: requestOf(spec, grant),
+    images: containersOf(spec).flatMap(({ image }) => image ?? []),
+    imageHolders: running.instances.map(({ agentId }) => agentId),
+    ...running,
+  };
+}
+
+function runningService(world: World, name: string): Running {
+  const records = new ServiceRecords(world, name);
+  const status = records.status();
+  // After a failed deployment, lost instances are replaced with the version that ran before.
+  const fallback =
+    status?.deployment.state === 'failed' && status.stable !== null
+      ? records.version(status.stable.version)
+      : null;
+  const { spec, grant } = fallback ?? records.desired()!;
+  const instances = records.instances().flatMap((instance) => {
+    const { phase, passing } = conditionOf(world, instance);
+    const stays = (phase === 'running' || phase === 'starting') && instance.killAtMs === undefined;
+    return stays
+      ? { agentId: instance.agentId, ready: passing && status?.idle.includes(instance.hash) !== true }
+      : [];
+  });
+  return { spec, grant, instances, desired: status?.count ?? 0, tie: serviceTie(spec) };
+}
+
+function serviceTie(spec: ServiceSpec): Workload['tie'] {
+  if (spec.stateful) return 'volumes';
+  if (spec.sharedVolumes.length > 0) return 'shared-volumes';
+  if (spec.instances === 'per-agent') return 'per-agent';
+  return spec.unreachable.replaceAfter === 'never' ? 'never-replaced' : null;
+}
+
+function runningJob(world: World, owner: Owner): Running {
+  const { spec, grant } = world.record<Desired<JobSpec>>(owner)!.value;
+  const instances = world
+    .parts<Claim>(owner, '')
+    .flatMap(({ value }) => liveTasks(world, value).slice(0, 1))
+    .filter(({ state, killRequested }) => state !== 'TASK_UNREACHABLE' && !killRequested)
+    .map(({ agentId }) => ({ agentId, ready: true }));
+  const tie = spec.sharedVolumes.length > 0 ? 'shared-volumes' : spec.retries === 0 ? 'no-retries' : null;
+  return { spec, grant, instances, desired: instances.length, tie };
+}
