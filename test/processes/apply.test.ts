@@ -114,12 +114,12 @@ describe('tepui apply, services and rollout on a cluster', () => {
     const { out, err, exitCode } = await tepui(
       'apply',
       '-f',
-      file('typo.json', JSON.stringify({ name: 'typo', command })),
+      file('typo.json', JSON.stringify({ name: 'typo', command, update: { stableFor: 300 } })),
     );
     await succeeds('services', 'remove', 'typo');
     assert.equal(exitCode, 1);
     assert.match(err, /stderr of typo:\n {2}starting\n {2}.*pyhton3: .*not found\n/);
-    assert.ok([...out.matchAll(/1 of 1 instance ready/g)].length <= 1, out);
+    assert.doesNotMatch(out, /instance ready.* failed/);
   });
 
   it('a canary waits for its promotion, and undo returns to an earlier version', async () => {
