@@ -22,14 +22,12 @@ describe('the forecast of the loss of a host', () => {
   function snapshot(): Snapshot {
     const world = cluster.truth;
     return {
-      agents: world
-        .agents()
-        .map((facts, i) => ({
-          name: facts.id,
-          facts: { ...facts, ip: `192.0.2.${i}` },
-          unused: cluster.free(facts.id),
-          withheld: null,
-        })),
+      agents: world.agents().map((facts, i) => ({
+        name: facts.id,
+        facts: { ...facts, ip: `192.0.2.${i}` },
+        unused: cluster.free(facts.id),
+        withheld: null,
+      })),
       workloads: world
         .owners()
         .flatMap((owner) => runningWorkload(world, owner) ?? [])
@@ -79,6 +77,12 @@ describe('the forecast of the loss of a host', () => {
       { healthy: false },
     );
     assert.match(loss().effects[0]!.summary, /would lose every instance that is ready/);
+  });
+
+  it('does not call the loss of a host harmless when that is unreachable already', async () => {
+    await deploy('web');
+    cluster.setReachable('a0', false);
+    assert.deepEqual(lines(), ['warning unreachable a0']);
   });
 
   it('says that stateful instances are not replaced', async () => {

@@ -15,7 +15,8 @@ export interface Effect extends api.HostLossEffect {
     | 'registry'
     | 'volume'
     | 'job'
-    | 'framework';
+    | 'framework'
+    | 'unreachable';
   readonly severity: 'critical' | 'warning';
 }
 
@@ -70,20 +71,30 @@ export function quorumEffects(masters: readonly HostMaster[], host: Host): Effec
 
 export function volumeEffect({
   id,
-  service,
-  path,
+  name,
   role,
   size_mb: sizeMb,
   agent_name: agent,
 }: api.VolumeStatus): Effect {
-  const title = service === '' ? `${id} of role ${role}` : `${path} of ${service}`;
+  const title = name ?? `${id} of role ${role}`;
   return {
     code: 'volume',
     severity: 'critical',
     subject_kind: 'volume',
-    subject: id,
+    subject: name ?? id,
     summary: `Volume ${title} (${formatSize(sizeMb * 2 ** 20)}) is only on this host, and would be lost with its disk.`,
-    remedy: `Unless the application has replicas of the data, keep a backup elsewhere: \`tepui volumes export ${shellLine([agent, id])} -f FILE\`.`,
+    remedy: `Unless the application has replicas of the data, keep a backup elsewhere: \`tepui volumes export ${shellLine(name === undefined ? [agent, id] : [name])} -f FILE\`.`,
+  };
+}
+
+export function unreachableEffect(agentId: string, name: string): Effect {
+  return {
+    code: 'unreachable',
+    severity: 'warning',
+    subject_kind: 'agent',
+    subject: agentId,
+    summary: `Agent ${name} is unreachable already, so its services and jobs are not listed here.`,
+    remedy: 'Run `tepui doctor` to see what is down now.',
   };
 }
 

@@ -7,7 +7,7 @@ import {
   type Workload,
 } from '../../orchestrator/forecast/index.js';
 import type { api } from '../../wire/index.js';
-import { quorumEffects, registryEffect, volumeEffect, withEffects } from './effects.js';
+import { quorumEffects, registryEffect, unreachableEffect, volumeEffect, withEffects } from './effects.js';
 import { addressesOf, findHost, groupHosts, type Host, type HostMaster } from './hosts.js';
 import { workloadEffects } from './workload-effects.js';
 
@@ -86,9 +86,12 @@ function forecastHost(snapshot: Snapshot, host: Host): HostForecast {
   );
   const effects = [
     ...quorumEffects(snapshot.masters, host),
+    ...snapshot.agents
+      .filter(({ facts }) => lostAgentIds.has(facts.id) && facts.status === 'unreachable')
+      .map(({ facts, name }) => unreachableEffect(facts.id, name)),
     ...outcomes.flatMap((outcome) => workloadEffects(outcome, lostAgentIds)),
     ...snapshot.volumes
-      .filter((volume) => lostAgentIds.has(volume.agent_id) && !volume.released)
+      .filter((volume) => lostAgentIds.has(volume.agent_id) && !volume.released && volume.move !== 'target')
       .map(volumeEffect),
     ...[...registries].flatMap(([address, users]) => {
       const names = users.filter((one) => visible.has(one)).map(({ name }) => name);
