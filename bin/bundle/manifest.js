@@ -12,6 +12,7 @@ const BUNDLES = {
   master: 'main/master-main.js',
   orchestrator: 'orchestrator/worker/main.js',
   parser: 'node/parser-main.js',
+  resolver: 'agent/dns/resolver/main.js',
 };
 
 function bundleFile(bundle, name = 'tepui.cjs') {

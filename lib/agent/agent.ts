@@ -4,6 +4,7 @@ import { RelayedCalls } from './calls/relayed.js';
 import { wholeAgentInfo } from './grpc/agent-info.js';
 import type { HolderEvents } from './holder/port.js';
 import { partMetrics } from './host/part-metrics.js';
+import { CONTAINER_SETTINGS } from './images/settings.js';
 import { warnOfShortage } from './isolation/shortage.js';
 import type { AgentMessage, Order, Registered } from './link.js';
 import { AGENT_TIMING, type AgentOptions, type AgentTiming } from './options.js';
@@ -86,7 +87,8 @@ export class Agent {
     const { parts, session } = state;
     if (mode === 'end-tasks') await this.endTasks(parts, session);
     letGo(parts, session);
-    parts.dns?.close();
+    if (mode === 'end-tasks') await parts.dns.stop();
+    else parts.dns.leave();
     await Promise.all([parts.checkpoint.close(), parts.catalogue.close(), parts.network.stop(mode)]);
     parts.lock.release();
     this.options.connector.close();
@@ -123,7 +125,7 @@ export class Agent {
     this.state = { kind: 'stopped' };
     if (state.kind === 'running' || state.kind === 'starting') {
       letGo(state.parts, state.session);
-      state.parts.dns?.close();
+      state.parts.dns.leave();
       void state.parts.catalogue.close();
       void state.parts.network.stop('leave-tasks');
       state.parts.lock.release();
@@ -134,9 +136,12 @@ export class Agent {
   }
 
   private async listen(parts: AgentParts): Promise<void> {
-    const { http, clock } = this.options;
-    if (parts.dns !== undefined) await parts.dns.start();
-    if (http === undefined) return;
+    const { http, dns, containers, clock } = this.options;
+    const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
+    // An earlier configuration may have had the listener.
+    if (dns === undefined) void parts.dns.stop();
+    else await parts.dns.serve({ ...dns, kind: 'host', bridgeSubnet });
+    if (http === undefined || this.state.kind !== 'starting') return;
     await parts.listener.start({
       release: this.options.release ?? '',
       gate: parts.gate,

@@ -6,8 +6,8 @@ import { Gate } from './api/access.js';
 import { AdvertisedNames } from './api/advertised.js';
 import { AgentListener } from './api/listener.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
-import { AgentDns } from './dns/agent-dns.js';
 import { AgentCatalogue } from './dns/catalogue.js';
+import { Resolver } from './dns/resolver/resolver.js';
 import { hostEnvironment } from './environment.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher, type Fetcher } from './fetcher/index.js';
@@ -96,7 +96,8 @@ export interface AgentParts {
   readonly questions: Questions;
   readonly logins: RegistryLogins;
   readonly catalogue: AgentCatalogue;
-  readonly dns: AgentDns | undefined;
+  /** For `listen.dns`. */
+  readonly dns: Resolver;
   readonly network: ClusterNetwork;
   readonly advertised: AdvertisedNames;
   readonly gate: Gate;
@@ -161,8 +162,11 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const network = makeNetwork(options, folder, questions);
     const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
     const rewrites = new Rewrites({ platform, secrets, orderOf: (one) => records.orderOf(one) });
+    const { release = '', lifelineFd } = options;
+    const resolverOptions = { folder, platform, lifelineFd, catalogue, release, logger };
     const names = new ClusterNames(
       catalogue,
+      new Resolver('cluster', resolverOptions),
       options.resolver ?? { domains: ['tepui'], ttlSeconds: 1 },
       logger,
       {
@@ -261,7 +265,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       questions,
       logins,
       catalogue,
-      dns: makeDns(options, catalogue),
+      dns: new Resolver('host', resolverOptions),
       network,
       advertised,
       gate: new Gate(options.http?.access, advertised, questions, folder, logger),
@@ -330,11 +334,6 @@ function makeOversubscription(
     timers,
     logger,
   });
-}
-
-function makeDns({ dns, containers, logger }: AgentOptions, catalogue: AgentCatalogue): AgentDns | undefined {
-  const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
-  return dns && new AgentDns(dns, { catalogue, bridgeSubnet, logger });
 }
 
 function makeNetwork(options: AgentOptions, folder: AgentFolder, questions: Questions): ClusterNetwork {

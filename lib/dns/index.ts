@@ -1,10 +1,11 @@
 /** The DNS listener of masters and agents, and the names of services. */
 export { Forwarder, upstreamsOf } from './forwarder.js';
-export { listenForDns, type DnsListenerOptions } from './listen.js';
+export { dnsServer, listenForDns, type DnsListenerOptions } from './listen.js';
 export { TASK_NAME, frameworkLabels, marathonLabel, mesosLabel } from './names.js';
 export { isOwnAddress, subnetMatcher } from './addresses.js';
 export { ServiceNames } from './service-names.js';
-export type { Endpoint } from './zone.js';
+export type { DnsServer } from './server.js';
+export type { Endpoint, Lookup } from './zone.js';
 export {
   withDefaultRoles,
   groupOf,

@@ -7,20 +7,22 @@ import { DnsServer } from './server.js';
 export interface DnsListenerOptions extends Omit<ResponderOptions, 'resolve' | 'onError'> {
   /** `host:port` */
   readonly listen: string;
-  readonly logger: Logger;
+  readonly logger: Pick<Logger, 'warn' | 'error'>;
 }
 
 /** Clients choose how often a query fails, so each kind of failure is logged once in this time. */
 const LOG_INTERVAL_MS = 10_000;
 
 /** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */
-export async function listenForDns({ listen, logger, ...options }: DnsListenerOptions): Promise<() => void> {
-  const server = new DnsServer(
-    new Responder({ ...options, resolve: hostNameResolver(), onError: errorLog(logger) }),
-  );
+export async function listenForDns({ listen, ...options }: DnsListenerOptions): Promise<() => void> {
+  const server = dnsServer(options);
   const { host, port } = parseAddress(listen);
   await server.start(host, port);
   return () => server.stop();
+}
+
+export function dnsServer({ logger, ...options }: Omit<DnsListenerOptions, 'listen'>): DnsServer {
+  return new DnsServer(new Responder({ ...options, resolve: hostNameResolver(), onError: errorLog(logger) }));
 }
 
 export function errorLog(logger: Pick<Logger, 'warn' | 'error'>): ResponderOptions['onError'] {

@@ -1,6 +1,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { createServer, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
+import { createServer, isIPv6, type AddressInfo, Server, type Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { listenError } from '../net/index.js';
 import { QUERY_LIMIT_BYTES, type Responder } from './responder.js';
 
@@ -10,6 +11,9 @@ const WAITING_LIMIT = 1000;
 const QUERIES_PER_TURN = 8;
 const CONNECTION_LIMIT = 256;
 const IDLE_MS = 10_000;
+const FINISH_POLL_MS = 20;
+
+type SendReply = (reply: Buffer, port: number, address: string) => Promise<unknown>;
 
 /** A DNS listener, on UDP and TCP. */
 export class DnsServer {
@@ -22,28 +26,29 @@ export class DnsServer {
   private readonly waiting: (() => void)[] = [];
   private udp: UdpSocket | null = null;
   private pending = 0;
+  /** Sends the replies over UDP once another process has the socket. */
+  private relay: ((...reply: Parameters<SendReply>) => void) | null = null;
 
   constructor(responder: Responder) {
     this.responder = responder;
     this.tcp.maxConnections = CONNECTION_LIMIT;
+    // A failed accept concerns one client, as does a failed receive.
+    this.tcp.on('error', () => {});
+  }
+
+  /** The sockets that it listens on, for another process to adopt. */
+  get listeners(): (Server | UdpSocket)[] {
+    return [...(this.tcp.listening ? [this.tcp] : []), ...(this.udp === null ? [] : [this.udp])];
   }
 
   /** Resolves with the port. Rejects with PORT_IN_USE or CONFIG. */
   async start(host: string, wanted: number): Promise<number> {
     const udp = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
-    this.udp = udp;
-    udp.on('message', (query, from) => {
-      void this.answer(query, 'udp', from.address).then((reply) => {
-        if (reply !== null && this.udp === udp && from.port > 0)
-          udp.send(reply, from.port, from.address, () => {});
-      });
-    });
+    this.adopt(udp);
     try {
       await once(this.tcp.listen(wanted, host), 'listening');
       const { port } = this.tcp.address() as AddressInfo;
       await once(udp.bind(port, host), 'listening');
-      // A failed receive or accept concerns one client.
-      for (const listener of [udp, this.tcp]) listener.on('error', () => {});
       return port;
     } catch (error) {
       this.stop();
@@ -51,11 +56,40 @@ export class DnsServer {
     }
   }
 
+  adopt(listener: Server | UdpSocket): void {
+    if (listener instanceof Server) return void this.tcp.listen(listener);
+    this.udp = listener;
+    listener.on('error', () => {});
+    listener.on('message', (query, from) => {
+      void this.answer(query, 'udp', from.address).then((reply) => {
+        if (reply !== null && from.port > 0) this.sendReply(reply, from.port, from.address);
+      });
+    });
+  }
+
+  sendReply(reply: Buffer, port: number, address: string): void {
+    if (this.udp === null) this.relay?.(reply, port, address);
+    else this.udp.send(reply, port, address, () => {});
+  }
+
+  /** Leaves new clients to the process that has adopted its sockets, and resolves when its own are served. */
+  async finish(relay: SendReply): Promise<void> {
+    let lastSent: Promise<unknown> | undefined;
+    this.relay = (...reply) => void (lastSent = relay(...reply));
+    this.stopListening();
+    while (this.pending + this.sockets.size > 0) await pause(FINISH_POLL_MS);
+    await lastSent;
+  }
+
   stop(): void {
+    this.stopListening();
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  private stopListening(): void {
     this.udp?.close();
     this.udp = null;
     this.tcp.close();
-    for (const socket of this.sockets) socket.destroy();
   }
 
   /** Each message has two bytes of length before it. One query is answered before the next is read. */

@@ -17,6 +17,8 @@ describe('DNS while masters are absent', function () {
   this.timeout(3 * PATIENCE_MS);
   const offset = suiteOffset(3);
   const processes = new Map<string, TepuiProcess>();
+  /** The task supervisor and the resolver hold their lifelines. */
+  const formerAgents: TepuiProcess[] = [];
   const dns = new Map<string, string>();
   const upstream = new DnsServer(
     new Responder({
@@ -73,6 +75,7 @@ describe('DNS while masters are absent', function () {
     operator.close();
     upstream.stop();
     await Promise.all([...processes].map(([id, one]) => one.end(id === 'a1' ? 'SIGINT' : 'SIGKILL')));
+    for (const agent of formerAgents) agent.cut();
     folder.remove();
   });
 
@@ -92,6 +95,21 @@ describe('DNS while masters are absent', function () {
       'ENOTFOUND',
       '192.0.2.1',
     ]);
+  });
+
+  it('answers at an agent whose process is frozen, killed or stopped', async () => {
+    const both = () => Promise.all([DB, 'www.example.test'].map((name) => ask('a1', name)));
+    processes.get('a1')!.child.kill('SIGSTOP');
+    assert.deepEqual([await ask('a1', MISSING), ...(await both())], ['ESERVFAIL', HERE, '192.0.2.1']);
+    for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
+      const agent = processes.get('a1')!;
+      agent.child.kill(signal);
+      await agent.whenEnded;
+      assert.deepEqual(await both(), [HERE, '192.0.2.1']);
+      formerAgents.push(agent);
+      start('a1');
+      await answers('a1', MISSING, 'ENOTFOUND');
+    }
   });
 
   it('stops giving old answers at a master that is cut off, logs why, and recovers', async () => {
@@ -118,7 +136,8 @@ describe('DNS while masters are absent', function () {
 
   it('answers from its saved copy at an agent that starts while all masters are down', async () => {
     await processes.get('m1')!.end('SIGKILL');
-    await processes.get('a1')!.end('SIGTERM');
+    await processes.get('a1')!.end('SIGINT');
+    await answers('a1', DB, 'ECONNREFUSED');
     start('a1');
     await answers('a1', DB, HERE);
     const names = ['db.service.tepui', MISSING, 'leader.mesos', 'www.example.test'];

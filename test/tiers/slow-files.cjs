@@ -62,6 +62,7 @@ const NIGHTLY_ONLY = [
   'processes/agent-barrier',
   'processes/agent-lifeline',
   'processes/agent-limits',
+  'processes/agent-resolver',
   'processes/agent-survival',
   'processes/agent-tasks',
   'processes/apply-warnings',

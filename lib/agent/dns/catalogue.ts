@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TepuiError, type Logger } from '../../base/index.js';
 import { CatalogueCopy } from '../../client/internal/index.js';
-import { ServiceNames, type Endpoint } from '../../dns/index.js';
+import type { Endpoint } from '../../dns/index.js';
 import { CATALOGUE_CHANGE, NAME_RECORDS, type api } from '../../wire/index.js';
 import type { Questions } from '../questions.js';
 
@@ -15,15 +15,14 @@ const QUESTION_LIMIT = 32;
 
 /** An agent's copy of the catalogue. It follows the masters only while someone watches it. */
 export class AgentCatalogue {
+  /** The copy cannot follow, and would give old answers although a master has the right ones. */
+  isTooLarge = false;
   private readonly questions: Pick<Questions, 'ask'>;
   private readonly logger: Logger;
   private readonly copy: CatalogueCopy;
   private readonly watchers: Set<() => void> = new Set();
   private readonly asked: Map<string, Promise<Endpoint[] | null>> = new Map();
   private loaded: Promise<unknown> | null = null;
-  private names: ServiceNames | null = null;
-  /** The copy cannot follow, and would give old answers although a master has the right ones. */
-  private isTooLarge = false;
   /** Present while the agent has a stream to a master that serves names. */
   private stream: AbortController | null = null;
   private following: AbortSignal | null = null;
@@ -52,12 +51,6 @@ export class AgentCatalogue {
     this.watchers.add(watcher);
     this.startFollowing();
     return () => void this.watchers.delete(watcher);
-  }
-
-  /** As `Lookup`. It asks the master for what the copy lacks. */
-  lookup(name: string): Endpoint[] | Promise<Endpoint[] | null> {
-    if (this.isTooLarge) return this.ask(name);
-    return (this.names ??= new ServiceNames(this.services.values())).lookup(name) ?? this.ask(name);
   }
 
   /** An older master would end the stream at a question that it does not know. */
@@ -102,7 +95,10 @@ export class AgentCatalogue {
         const { code, message } = error as TepuiError;
         if (code !== failure && code !== 'NO_LEADER')
           logger.warn({ code, error: message }, 'cannot copy the catalogue');
-        if (code === 'TOO_LARGE') this.isTooLarge = true;
+        if (code === 'TOO_LARGE' && !this.isTooLarge) {
+          this.isTooLarge = true;
+          for (const watcher of this.watchers) watcher();
+        }
         failure = code;
       }
       await pause(failure === null ? GATHER_MS : RETRY_MS, undefined, { ref: false });
@@ -112,13 +108,12 @@ export class AgentCatalogue {
 
   private change(change: api.CatalogueChange): void {
     this.copy.apply(change);
-    this.names = null;
     this.isTooLarge = false;
     for (const watcher of this.watchers) watcher();
   }
 
   /** For the names of tasks, masters and agents, and for those that may not exist. */
-  private ask(name: string): Promise<Endpoint[] | null> {
+  ask(name: string): Promise<Endpoint[] | null> {
     const { stream, asked } = this;
     if (stream === null) throw noMaster();
     if (asked.has(name)) return asked.get(name)!;

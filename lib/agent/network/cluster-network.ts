@@ -273,6 +273,7 @@ export class ClusterNetwork implements Isolator {
   private async remove(): Promise<void> {
     this.layout = undefined;
     await this.usersDown();
+    for (const user of this.users) await user.removed?.();
     await this.driver.remove();
   }
 

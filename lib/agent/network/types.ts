@@ -31,6 +31,8 @@ export interface NetworkUser {
   up(router: Router, attached: readonly Attached[]): Promise<void>;
   /** Before the router is removed or replaced, and when the agent process ends. */
   down(): void | Promise<void>;
+  /** After `down`, if the agent has no use for a router. Also when it was not up in this process. */
+  removed?(): Promise<void>;
   /** Whenever the host is compared with the plan. */
   review?(): Promise<void>;
   /** For `tepui doctor`: why tasks of this agent get past the access rules. */

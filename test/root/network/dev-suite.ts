@@ -96,6 +96,31 @@ describe('the cluster network under tepui dev', () => {
     assert.notEqual(web.address, client.address);
   });
 
+  it('answers every query for a short name while the agent is frozen, killed and started again', async () => {
+    const log = path.join(scratch.path, 'lookups');
+    const lookUp = 'if getent hosts web >/dev/null; then echo found; else echo failed; fi';
+    await apply({
+      name: 'asker',
+      command: `while sleep 0.05; do ${lookUp}; done >>${log}`,
+      env: { RES_OPTIONS: 'attempts:1 timeout:30' },
+      constraints: ['name IS a2'],
+    });
+    const results = (): string[] => fs.readFileSync(log, 'utf8').split('\n').slice(0, -1);
+    const twoMore = (before = results().length) =>
+      until('it has asked twice', () => results().length >= before + 2);
+    const pidFile = path.join(dir, 'a2', 'pid');
+    const pid = fs.readFileSync(pidFile, 'utf8');
+    await twoMore(0);
+    process.kill(parseInt(pid, 10), 'SIGSTOP');
+    await twoMore();
+    process.kill(parseInt(pid, 10), 'SIGKILL');
+    await until('dev has restarted the agent', () => fs.readFileSync(pidFile, 'utf8') !== pid);
+    await tepui('services', 'scale', 'asker', '2');
+    await twoMore();
+    assert.deepEqual([...new Set(results())], ['found']);
+    await tepui('services', 'scale', 'asker', '0');
+  });
+
   it("closes an instance to commands and images of another role in the host's network, and to the bridge", async () => {
     const fetch = `busybox wget -qO- http://${(await instanceOf('web')).address}/`;
     const refused = `${fetch} 2>&1 | grep 'No route to host'`;
@@ -133,6 +158,7 @@ describe('the cluster network under tepui dev', () => {
   it('leaves nothing when dev stops', async () => {
     dev.child.kill('SIGINT');
     await dev.whenEnded;
+    await until('the resolvers are gone', () => sh('ss -Hlun sport = :5055') === '');
     await until('the host is clean', () => sh(TRACES) === '');
     await until(
       'the cgroups are gone',

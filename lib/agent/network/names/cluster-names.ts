@@ -1,14 +1,13 @@
 import { once } from 'node:events';
 import type { Logger } from '../../../base/index.js';
-import { Forwarder, listenForDns, subnetMatcher, upstreamsOf } from '../../../dns/index.js';
 import type { AgentCatalogue } from '../../dns/catalogue.js';
+import type { Resolver } from '../../dns/resolver/resolver.js';
 import type { ResolverSettings } from '../../dns/settings.js';
 import type { Container } from '../../isolation/types.js';
 import type { Attached, NetworkUser, Router } from '../types.js';
 import { HostTable } from './host-table.js';
 import { HostTasks, type HostTasksOptions } from './host-tasks.js';
 import { localTask } from './local-task.js';
-import { ShortNames } from './short-names.js';
 import { NamesTable, type TableInput } from './table.js';
 import { clusterServices, isOfService, otherGroups, type LocalTask } from './view.js';
 
@@ -16,7 +15,6 @@ const RETRY_MS = 1000;
 /** How long an instance's start waits for a catalogue that lists it. */
 const LISTING_WAIT_MS = 2000;
 const TASKS_SHOWN = 5;
-const LONG_FORM = '.virtual';
 
 interface Joined {
   readonly router: Router;
@@ -32,16 +30,18 @@ export class ClusterNames implements NetworkUser {
   /** An isolator. */
   readonly hostTasks: HostTasks;
   private readonly catalogue: AgentCatalogue;
+  private readonly resolver: Resolver;
   private readonly settings: ResolverSettings;
   private readonly logger: Logger;
   /** By address. */
   private readonly tasks: Map<string, LocalTask> = new Map();
   private joined: Joined | null = null;
-  private view: (TableInput & { names?: ShortNames }) | null = null;
+  private view: TableInput | null = null;
   private retry: NodeJS.Timeout | undefined;
 
   constructor(
     catalogue: AgentCatalogue,
+    resolver: Resolver,
     settings: ResolverSettings,
     logger: Logger,
     host: Pick<HostTasksOptions, 'mayJoin' | 'podExecutorOf'>,
@@ -52,6 +52,7 @@ export class ClusterNames implements NetworkUser {
       onEnd: () => this.changed(),
     });
     this.catalogue = catalogue;
+    this.resolver = resolver;
     this.settings = settings;
     this.logger = logger;
   }
@@ -71,22 +72,27 @@ export class ClusterNames implements NetworkUser {
     try {
       await this.review();
       await table.start();
-      stops.push(await this.listen(router));
+      await this.serveNames(router);
     } catch (error) {
       await this.down();
       throw error;
     }
   }
 
-  /** The rules stay as they are. */
+  /** The rules stay as they are, and the resolver goes on answering. */
   async down(): Promise<void> {
     const { joined } = this;
     for (const stop of joined?.stops ?? []) stop();
+    this.resolver.leave();
     clearTimeout(this.retry);
     this.joined = null;
     this.view = null;
     this.tasks.clear();
     await Promise.all([joined?.table.close(), joined?.hostTable.close()]);
+  }
+
+  removed(): Promise<void> {
+    return this.resolver.stop();
   }
 
   /** A host whose kernel or nft refuses the table stays in the network, and `gaps` says so. */
@@ -117,12 +123,14 @@ export class ClusterNames implements NetworkUser {
     this.tasks.set(address, task);
     this.view = null;
     await this.untilListed(task);
-    await Promise.all([table.update(), this.updateHost()]);
+    await Promise.all([table.update(), this.updateHost(), this.resolver.update()]);
     await table.flows.endAllOf(address);
   }
 
   detached(address: string): void {
-    if (this.tasks.delete(address)) this.changed();
+    if (!this.tasks.delete(address)) return;
+    this.changed();
+    this.resolver.changed();
   }
 
   /** An instance is recorded before its launch, so a catalogue that lists it has every service that was applied before. */
@@ -160,7 +168,7 @@ export class ClusterNames implements NetworkUser {
     });
   }
 
-  private viewFor({ settings, subnet }: Router): NonNullable<ClusterNames['view']> {
+  private viewFor({ settings, subnet }: Router): TableInput {
     if (this.view !== null) return this.view;
     const tasks = [...this.tasks.values()];
     const ranges = { virtualRange: settings.virtual_range, subnet };
@@ -172,28 +180,11 @@ export class ClusterNames implements NetworkUser {
     });
   }
 
-  private listen(router: Router): Promise<() => void> {
-    const { domains, ttlSeconds, forwarders } = this.settings;
-    const listen = `${router.resolver.host}:${router.resolver.port}`;
-    const forwarder =
-      forwarders?.length === 0
-        ? undefined
-        : new Forwarder(upstreamsOf(listen, forwarders), { skipsFailures: true });
-    const names = (): ShortNames => {
-      const view = this.viewFor(router);
-      return (view.names ??= new ShortNames(view.services));
-    };
-    return listenForDns({
-      listen,
-      domains,
-      ttlSeconds,
-      logger: this.logger,
-      admits: subnetMatcher([router.subnet]),
-      forward: forwarder?.forward.bind(forwarder),
-      lookupShort: (name, client) => names().lookup(name, this.tasks.get(client)),
-      lookup: (name) =>
-        (name.endsWith(LONG_FORM) ? names().lookupInFull(name.slice(0, -LONG_FORM.length)) : null) ??
-        this.catalogue.lookup(name),
-    });
+  private serveNames({ resolver, settings, subnet }: Router): Promise<void> {
+    const listen = `${resolver.host}:${resolver.port}`;
+    const ranges = { virtualRange: settings.virtual_range, subnet };
+    return this.resolver.serve({ ...this.settings, kind: 'cluster', listen, ranges }, () => [
+      ...this.tasks.values(),
+    ]);
   }
 }
