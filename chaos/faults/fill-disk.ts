@@ -8,14 +8,14 @@ import { freeBytes } from '../cluster/small-disks.js';
 import { RESTART_LIMIT_MS, type Fault } from './fault.js';
 
 const MIB = 1 << 20;
-/** Little enough for growth to be refused, and far more than the member can need meanwhile. */
+/** Little enough for the master to report a low disk, and far more than the member can need meanwhile. */
 const LITTLE_BYTES = 100 * MIB;
 /** Space is measured every 5 s, and told to the group soon after. */
 const TOLD_LIMIT_MS = 30_000;
 const CALL_TIMEOUT_MS = 3_000;
 
 /**
- * Something else fills the disk of one master. When `little` is left, the group refuses growth. When nothing is, a
+ * Something else fills the disk of one master. When `little` is left, the others keep the cluster growing if they are a majority. When nothing is, a
  * write fails, and the master ends itself; it must start on the full disk.
  */
 export class FillDisk implements Fault {
@@ -41,7 +41,15 @@ export class FillDisk implements Fault {
     const { cluster, victim } = this;
     if (this.little) {
       await this.fill(LITTLE_BYTES);
-      return this.untilGrowthIs('GROWTH_REFUSED');
+      await cluster.waitFor(`${victim} reports its low disk`, TOLD_LIMIT_MS, async () => {
+        const { warnings } = await cluster.status();
+        return warnings.some(
+          ({ member, text }) => member === victim && text.includes('its disk is nearly full'),
+        )
+          ? true
+          : null;
+      });
+      return this.untilGrowthIs(cluster.masters.length > 2 ? null : 'GROWTH_REFUSED');
     }
     cluster.expectEnd(victim, EXIT.storage);
     await this.cluster.waitFor(`${victim} meets the end of its disk`, TOLD_LIMIT_MS, async () => {
@@ -59,7 +67,7 @@ export class FillDisk implements Fault {
     }
     await this.makeRoom();
     return this.little
-      ? 'growth was refused'
+      ? 'it reported its low disk'
       : `nothing was left: exit ${EXIT.storage}; it started on the full disk`;
   }
 

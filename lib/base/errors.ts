@@ -172,7 +172,8 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   GROWTH_REFUSED: {
     certainty: 'not-done',
-    meaning: 'A master is low on memory or disk space. Writes that add data are refused; deletes still work.',
+    meaning:
+      'The masters are low on memory or disk space. New work is refused; stopping and deleting still work.',
     remedy: 'Delete data that you do not need, or add memory or disk space.',
   },
   DIVERGED: {

@@ -62,7 +62,7 @@ import { readinessNotifier } from './service-manager.js';
 import { generatedServices } from './services.js';
 import { readSecrets, type Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
-import { NO_ROOM_BYTES, SpaceWatch, absentWithoutRoom } from './space-watch.js';
+import { SpaceWatch, absentWithoutRoom, announcedBudget } from './space-watch.js';
 
 const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
@@ -346,7 +346,7 @@ class MasterProcess {
     const { heartbeatTicks, electionTicks } = ticksOf(config.timing);
     const { host, port } = parseAddress(listen.peer);
     const others = Object.entries(config.members).filter(([id]) => id !== config.id) as [MemberId, string][];
-    return new Member({
+    const member: Member = new Member({
       memberId: config.id as MemberId,
       peers: new Map(others),
       peersOnly: config.membersOnly,
@@ -361,7 +361,7 @@ class MasterProcess {
       release: release(),
       pid: process.pid,
       // Told to the group, which refuses growth beyond what its smallest member can hold.
-      memoryBudgetBytes: () => (disk.space.growthRefused ? NO_ROOM_BYTES : this.budgetBytes()),
+      memoryBudgetBytes: () => announcedBudget(disk.space.state, this.budgetBytes(), member),
       disk,
       transport: (handlers) =>
         (this.transport = new NetworkTransport({
@@ -381,6 +381,7 @@ class MasterProcess {
       leaseMs: config.timing.leaseMs ?? null,
       fatal: (error) => die(logger, error),
     });
+    return member;
   }
 
   private makeGuard(disk: DataFolder, replica: Member): DivergenceGuard {

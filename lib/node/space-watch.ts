@@ -1,11 +1,9 @@
 import { TepuiError, memberOf, type Logger } from '../base/index.js';
 import type { Replica } from '../replica/index.js';
+import { LEVEL_OF_LOW_DISKS, NO_ROOM_BYTES, hasLowDisk, lowDiskBudget } from '../state/index.js';
 import type { SpaceState } from '../storage/index.js';
 
 const MIB = 2 ** 20;
-
-/** What a member tells the group when its disk is full; 0 would mean that it told nothing. */
-export const NO_ROOM_BYTES = 1;
 
 /** The space of a data folder, as far as it is asked for here. */
 export interface WatchedSpace {
@@ -13,10 +11,7 @@ export interface WatchedSpace {
   check(): Promise<SpaceState>;
 }
 
-/**
- * Says whose disk runs full. One is enough for the whole group to refuse growth, and the refusal names none: it is a
- * result of the machine, which knows budgets only.
- */
+/** Warns of this master's low disk, in its log and in the cluster's status. */
 export class SpaceWatch {
   private readonly space: WatchedSpace;
   private readonly logger: Logger;
@@ -47,9 +42,19 @@ export class SpaceWatch {
     if (state.kind === 'ample') return [];
     const free = Math.floor(state.freeBytes / MIB);
     return [
-      `its disk is nearly full (${free} MiB free): the cluster refuses writes that add data until space is freed`,
+      `its disk is nearly full (${free} MiB free): free some space, since new work is refused unless a majority of the masters has enough`,
     ];
   }
+}
+
+/** What a master announces as its memory budget. */
+export function announcedBudget(
+  space: SpaceState,
+  budgetBytes: number,
+  replica: Pick<Replica, 'allKnow'>,
+): number {
+  if (space.kind === 'ample') return budgetBytes;
+  return replica.allKnow(LEVEL_OF_LOW_DISKS) ? lowDiskBudget(space.freeBytes) : NO_ROOM_BYTES;
 }
 
 /** The leader warns for those who cannot: a full disk is what ends a member, and its last word stands. */
@@ -58,11 +63,11 @@ export function absentWithoutRoom(replica: Pick<Replica, 'machine' | 'status'>):
   if (role !== 'leader') return [];
   return replica.machine.cluster
     .members()
-    .filter(({ memoryBudgetBytes }) => memoryBudgetBytes === NO_ROOM_BYTES)
+    .filter(hasLowDisk)
     .map(({ node }) => memberOf(node))
     .filter((id) => !members.some((one) => one.id === id && one.connected))
     .map(
       (id) =>
-        `the disk of ${id} was nearly full when it last reported: the cluster refuses writes that add data until it returns with free space or is removed`,
+        `the disk of ${id} was nearly full when it last reported: free some space and start it, or remove it`,
     );
 }

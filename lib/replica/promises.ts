@@ -1,6 +1,13 @@
 // Reads and writes as promises, for calls that are too rare for a promise to matter.
 import { TepuiError } from '../base/index.js';
-import { encodeCommand, type Machine, type PlainCommand, type RecordWrite } from '../state/index.js';
+import {
+  LEVEL_OF_LOW_DISKS,
+  encodeCommand,
+  type Machine,
+  type PlainCommand,
+  type RecordsWrite,
+  type RecordWrite,
+} from '../state/index.js';
 import type { Replica } from './types.js';
 
 /** The state with everything that was committed before this call. Use it before the next `await`. */
@@ -31,21 +38,34 @@ export function commit(replica: Replica, command: PlainCommand): Promise<number>
   });
 }
 
+/** A write that a low disk or memory does not refuse. The caller must bound what such writes can add to the state. */
+export function essentialWrite(
+  replica: Pick<Replica, 'allKnow'>,
+  writes: readonly RecordWrite[],
+): RecordsWrite {
+  const command = { kind: 'records-write', term: 0, writes } as const;
+  return replica.allKnow(LEVEL_OF_LOW_DISKS) ? { ...command, commandVersion: 2 } : command;
+}
+
+type RecordChange = readonly RecordWrite[] | RecordsWrite;
+
 /** How often an update is made again because another one came first. */
 const ATTEMPTS = 10;
 
 /** Commits the writes that `change` derives from the current state, and asks it again when a record changed meanwhile. */
 export async function updateRecords(
   replica: Replica,
-  change: (machine: Machine) => readonly RecordWrite[] | Promise<readonly RecordWrite[]>,
+  change: (machine: Machine) => RecordChange | Promise<RecordChange>,
   attempts: number = ATTEMPTS,
 ): Promise<number> {
   for (let attempt = 1; ; attempt++) {
     const machine = await currentState(replica);
-    const writes = await change(machine);
-    if (writes.length === 0) return machine.revision;
+    const wanted = await change(machine);
+    const command: RecordsWrite =
+      'kind' in wanted ? wanted : { kind: 'records-write', term: 0, writes: wanted };
+    if (command.writes.length === 0) return machine.revision;
     try {
-      return await commit(replica, { kind: 'records-write', term: 0, writes });
+      return await commit(replica, command);
     } catch (error) {
       if (!(error instanceof TepuiError && error.code === 'BAD_VERSION') || attempt === attempts) throw error;
     }

@@ -76,7 +76,7 @@ function isAboutSessions(command: PlainCommand): boolean {
 
 function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes: number): CommandResult {
   if (isGrowth(state, command)) {
-    const fault = growthFault(state, sizeBytes);
+    const fault = growthFault(state, command, sizeBytes);
     if (fault !== null) return refuseWith(turn, fault);
   }
   // Cases are tried one after the other: the most frequent first.

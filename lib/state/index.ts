@@ -38,6 +38,7 @@ export type {
   MemberView,
   RevisionRaise,
 } from './cluster/types.js';
+export { LEVEL_OF_LOW_DISKS, NO_ROOM_BYTES, hasLowDisk, lowDiskBudget } from './cluster/low-disk.js';
 export type {
   CoordinationAttach,
   CoordinationAuthenticate,

@@ -160,7 +160,7 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   'executor-shutdown': [12],
   'executor-exit': [12],
   'framework-update': [12],
-  'records-write': [12],
+  'records-write': [12, 14],
   'agent-convert': [12],
   'volume-deleted': [12],
   'operation-acknowledge': [12],

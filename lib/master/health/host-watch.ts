@@ -1,4 +1,5 @@
 import { TepuiError, type AgentId } from '../../base/index.js';
+import { essentialWrite } from '../../replica/index.js';
 import { LEVEL_OF_ACCEPT, type RecordWrite } from '../../state/index.js';
 import { hostReport, type api } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
@@ -49,7 +50,7 @@ export class HostWatch {
     const { replica } = context;
     if (writes.length === 0 || !replica.allKnow(LEVEL_OF_ACCEPT) || replica.machine.alarm !== null) return;
     this.writing = true;
-    proposeCommand(context, { kind: 'records-write', term: 0, writes }, () => (this.writing = false));
+    proposeCommand(context, essentialWrite(replica, writes), () => (this.writing = false));
   }
 }
 

@@ -1,6 +1,6 @@
 // Findings about how the cluster is set up, and about its state as a whole.
 import { memberOf, formatDuration, formatSize } from '../../base/index.js';
-import type { Machine } from '../../state/index.js';
+import { hasLowDisk, type Machine } from '../../state/index.js';
 import { listed } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 import type { Surveyed } from './survey.js';
@@ -62,13 +62,13 @@ export function authFindings(masters: readonly Surveyed[]): Finding[] {
   ];
 }
 
-/** Where growth ends. A master whose disk is full announces a budget of one byte, which `low-disk` reports. */
+/** Where growth ends. A master whose disk is full announces no budget, and `low-disk` reports it. */
 export function budgetOf(machine: Machine): {
   readonly share: number;
   readonly bytes: number;
   readonly member: string;
 } {
-  const budgets = machine.cluster.members().filter(({ memoryBudgetBytes }) => memoryBudgetBytes > 1);
+  const budgets = machine.cluster.members().filter((one) => one.memoryBudgetBytes > 0 && !hasLowDisk(one));
   const [least] = budgets.sort((a, b) => a.memoryBudgetBytes - b.memoryBudgetBytes);
   if (least === undefined) return { share: 0, bytes: 0, member: '' };
   const bytes = (least.memoryBudgetBytes * machine.limits.growthShareMilli) / 1000;

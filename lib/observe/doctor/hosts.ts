@@ -17,7 +17,7 @@ function about({ kind, id }: Host): Pick<Finding, 'subject_kind' | 'subject'> {
   return { subject_kind: kind, subject: id };
 }
 
-/** `dataDir` is known only for masters. `full`: it makes the cluster refuse writes. */
+/** `dataDir` is known only for masters. `full`: the master has reported a low disk to the cluster. */
 export function diskFindings(host: Host, facts: HostFacts, dataDir: string | null, full: boolean): Finding[] {
   const { disk_free_bytes: free, disk_bytes: total } = facts;
   const isLow = total > 0 && free < Math.min(Math.max(GB, total * 0.05), 10 * GB, total * 0.25);
@@ -30,7 +30,7 @@ export function diskFindings(host: Host, facts: HostFacts, dataDir: string | nul
       summary: `The disk of ${host.kind} ${host.name} is nearly full`,
       evidence: [
         `${formatSize(free)} of ${formatSize(total)} are free`,
-        ...(full ? ['the cluster refuses writes that add data'] : []),
+        ...(full ? ['new work is refused unless a majority of the masters has enough space'] : []),
       ],
       remedy:
         dataDir === null

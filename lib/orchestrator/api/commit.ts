@@ -4,8 +4,8 @@ import { TepuiError, remembered, type Clock, type Timers } from '../../base/inde
 import { quotaOf } from '../../master/index.js';
 import { hasSecret } from '../../master/secrets/index.js';
 import type { Caller } from '../../net/index.js';
-import { updateRecords, type Replica } from '../../replica/index.js';
-import type { RecordWrite } from '../../state/index.js';
+import { essentialWrite, updateRecords, type Replica } from '../../replica/index.js';
+import type { RecordsWrite, RecordWrite } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import { grantClaims, readClaimChanges } from '../claims/grant.js';
 import type { Write } from '../engine/core.js';
@@ -14,6 +14,7 @@ import { agentFacts } from '../host/facts.js';
 import type { OrchestratorView } from '../host/view.js';
 import type { Situation } from './apply.js';
 import { mastersBelowIn } from './levels.js';
+import { addsWork } from './new-work.js';
 import { withTargets } from './references.js';
 import { SERVICE_PORT_LEVEL, withServicePorts } from './service-ports.js';
 import { withVirtualNumbers } from './virtual-numbers.js';
@@ -51,12 +52,13 @@ export async function commitWrites(
   const { replica, view } = parts;
   const line = lineOf(parts);
   let hasTurn = false;
-  const change = async (): Promise<RecordWrite[]> => {
+  const change = async (): Promise<RecordWrite[] | RecordsWrite> => {
     checkPresent(caller);
     const situation = situationOf(parts, caller);
     const { world, nowMs } = situation;
     const { writes, guards } = withNumbers(replica, situation, writesOf(situation));
     const versions = writes.map(({ key }) => world.record(key)?.version ?? 0);
+    const isNewWork = writes.some((write) => addsWork(world, write));
     const claims = await readClaimChanges(world, writes);
     if (!dryRun && !hasTurn && (guards.length > 0 || claims.some(({ adds }) => adds))) {
       hasTurn = true;
@@ -78,7 +80,8 @@ export async function commitWrites(
       expectedVersion: versions[i]!,
       value: value && encodeRecord(stamped(key, claimants.get(key) ?? value)),
     }));
-    return [...own, ...guards, ...guard];
+    const all = [...own, ...guards, ...guard];
+    return isNewWork ? all : essentialWrite(replica, all);
   };
   try {
     return await updateRecords(replica, change, ATTEMPTS);

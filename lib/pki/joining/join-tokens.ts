@@ -1,6 +1,6 @@
 import { timingSafeEqual } from 'node:crypto';
 import { TepuiError, type Clock } from '../../base/index.js';
-import { currentState, updateRecords, type Replica } from '../../replica/index.js';
+import { currentState, essentialWrite, updateRecords, type Replica } from '../../replica/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
 import { ownCodec, type MessageCodec, type api } from '../../wire/index.js';
 import { parseJoinToken, type JoinToken } from './join-token.js';
@@ -45,7 +45,8 @@ export class JoinTokens {
           `there are ${MAX_TOKENS} unexpired join tokens; one token serves any number of hosts`,
         );
       }
-      return [
+      // A master with a low disk is replaced with a token.
+      return essentialWrite(this.replica, [
         ...expired.map(({ key, version }) => ({
           namespace: JOIN_TOKENS,
           key,
@@ -53,7 +54,7 @@ export class JoinTokens {
           value: null,
         })),
         ...added,
-      ];
+      ]);
     });
   }
 
@@ -72,9 +73,9 @@ export class JoinTokens {
     const info = { ...before, revoked: true };
     await updateRecords(this.replica, ({ store }) => {
       const expectedVersion = store.get(JOIN_TOKENS, id)?.version ?? 0;
-      return [
+      return essentialWrite(this.replica, [
         { namespace: JOIN_TOKENS, key: id, expectedVersion, value: STORED_JOIN_TOKEN.encode({ hash, info }) },
-      ];
+      ]);
     });
     return info;
   }

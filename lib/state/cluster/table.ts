@@ -3,6 +3,7 @@ import type { CoreTable } from '../core.js';
 import type { Digest } from '../store/digest.js';
 import { ObjectTable } from '../store/object-table.js';
 import { MEMBER_RECORD } from './codec.js';
+import { LEVEL_OF_LOW_DISKS, hasLowDisk } from './low-disk.js';
 import type { ClusterView, MemberView } from './types.js';
 
 const MEMBER_FIXED_BYTES = 512;
@@ -11,9 +12,10 @@ const MEMBER_FIXED_BYTES = 512;
 export class ClusterTable implements ClusterView {
   readonly table: ObjectTable<MemberView>;
   private readonly core: CoreTable;
-  /** Each creation asks for both. Null when they have to be found again. */
+  /** Each creation asks for these. Null when they have to be found again. */
   private smallest: number | null = null;
   private lowest: number | null = null;
+  private low: readonly MemberView[] | null = null;
 
   constructor(number: number, digest: Digest, core: CoreTable) {
     this.core = core;
@@ -44,6 +46,12 @@ export class ClusterTable implements ClusterView {
     return this.lowest;
   }
 
+  /** Empty below `LEVEL_OF_LOW_DISKS`, where such a report counts as a memory budget. */
+  get lowDisks(): readonly MemberView[] {
+    this.low ??= this.lowestCommandLevel < LEVEL_OF_LOW_DISKS ? [] : this.table.list().filter(hasLowDisk);
+    return this.low;
+  }
+
   put(member: MemberView): void {
     this.table.put(member.node, member);
     this.changed();
@@ -58,6 +66,7 @@ export class ClusterTable implements ClusterView {
   smallestBudget(fallback: number): number {
     this.smallest ??= this.table
       .list()
+      .filter(({ node }) => !this.lowDisks.some((one) => one.node === node))
       .map((member) => member.memoryBudgetBytes)
       .filter((budget) => budget > 0)
       .reduce((least, budget) => Math.min(least, budget), Infinity);
@@ -71,5 +80,6 @@ export class ClusterTable implements ClusterView {
   private changed(): void {
     this.smallest = null;
     this.lowest = null;
+    this.low = null;
   }
 }

@@ -28,8 +28,9 @@ export const RECORD_CODECS: CodecsOf<RecordsWrite> = {
           .bool(value !== null);
         if (value !== null) w.bytes(value);
       }),
-    read: (r) => ({
+    read: (r, version) => ({
       kind: 'records-write',
+      ...(version === 1 ? {} : { commandVersion: 2 }),
       term: r.uint(),
       writes: readList(r, (r) => ({
         namespace: r.text(),

@@ -15,6 +15,11 @@ export interface RecordsWrite {
   readonly kind: 'records-write';
   /** Unless it is 0, the command is refused with NOT_LEADER in any other term. */
   readonly term: number;
+  /**
+   * 2: the write is essential, so it is accepted even when the masters are low on disk or memory. So is every write with a
+   * term, since the leader only carries out what was accepted before.
+   */
+  readonly commandVersion?: 2;
   readonly writes: readonly RecordWrite[];
 }
 

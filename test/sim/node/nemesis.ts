@@ -14,6 +14,7 @@ export class NodeNemesis {
   private readonly schedule: Schedule;
   private readonly random: Random;
   private stopped = true;
+  private fullDisks = 0;
 
   constructor(world: World, options: FaultOptions, schedule: Schedule, random: Random) {
     this.world = world;
@@ -142,10 +143,14 @@ export class NodeNemesis {
   private diskError(): void {
     const node = this.victim();
     if (chance(this.random, 0.3)) {
-      this.note(`disk of ${node.id} is full`);
-      const { memory } = node.disk;
-      memory.freeBytes = 1 << 20;
-      this.later(this.options.pauseLastsMs, () => (memory.freeBytes = 2 ** 40));
+      // One full disk refuses nothing, so every other time all are full.
+      const full = this.fullDisks++ % 2 === 0 ? this.world.nodes : [node];
+      this.note(`disk of ${full.map(({ id }) => id).join(', ')} is full`);
+      const disks = full.map(({ disk }) => disk.memory);
+      for (const disk of disks) disk.freeBytes = 1 << 20;
+      this.later(this.options.pauseLastsMs, () => {
+        for (const disk of disks) disk.freeBytes = 2 ** 40;
+      });
       return;
     }
     if (node.life === null || node.life.doors === null || node.failing) return;

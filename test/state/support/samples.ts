@@ -317,4 +317,5 @@ export const SECOND_VERSIONS: readonly Command[] = [
   { ...SAMPLES['framework-disconnect'], commandVersion: 2, graceMs: 60_000 },
   { ...SAMPLES['task-update'], commandVersion: 2, launchRevision: 90 },
   { ...SAMPLES['restore-chunk'], commandVersion: 2 },
+  { ...SAMPLES['records-write'], commandVersion: 2 },
 ];
