@@ -9,6 +9,7 @@ import type { ExecutorTiming } from './executors/types.js';
 import type { Fetcher, FetcherLimits } from './fetcher/index.js';
 import type { Holder } from './holder/port.js';
 import type { HostMonitor } from './host/monitor.js';
+import type { EvictionSettings } from './eviction/settings.js';
 import type { DiskPressureSettings } from './host/settings.js';
 import type { ContainerSettings } from './images/settings.js';
 import type { IsolationSettings } from './isolation/settings.js';
@@ -107,6 +108,8 @@ export interface AgentOptions {
   readonly logs?: LogSettings;
   readonly sandboxes?: Partial<SandboxSettings>;
   readonly diskPressure?: DiskPressureSettings;
+  /** Absent: no task is evicted. */
+  readonly eviction?: EvictionSettings;
   readonly startTimeoutMs?: number;
   readonly volumes?: Partial<VolumeSettings>;
   /** For the name server of the cluster network. */

@@ -9,6 +9,7 @@ import { Checkpoint } from './checkpoint/checkpoint.js';
 import { AgentCatalogue } from './dns/catalogue.js';
 import { Resolver } from './dns/resolver/resolver.js';
 import { hostEnvironment } from './environment.js';
+import { Evictor } from './eviction/evictor.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher, type Fetcher } from './fetcher/index.js';
 import { Barrier } from './gangs/barrier.js';
@@ -27,6 +28,7 @@ import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
 import { givenHostAddress } from './host-address.js';
 import { ContainerRecords, infoOf } from './isolation/records.js';
+import type { Container } from './isolation/types.js';
 import { acquireLock, lockOwner, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
@@ -63,7 +65,7 @@ import { Rewrites } from './tasks/rewrites.js';
 import { TaskTable } from './tasks/table.js';
 import { taskEndpoint } from './tunnels/endpoint.js';
 import { Tunnels } from './tunnels/tunnels.js';
-import { runOfTask, type TaskToRun } from './types.js';
+import { runOfTask, type AttachedVolume, type TaskToRun } from './types.js';
 import { Outbox } from './updates/outbox.js';
 import { VolumeIsolator } from './volumes/isolator.js';
 import { VOLUME_SETTINGS } from './volumes/settings.js';
@@ -183,6 +185,22 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       onPrepared: ({ frameworkId, executorId }, launcherKey) =>
         table.prepared({ frameworkId, taskId: executorId as TaskId }, launcherKey),
     });
+    const writableVolumes = (one: Container): (AttachedVolume & { directory: string })[] =>
+      records
+        .volumesOf(one)
+        .flatMap((use) => (use.readOnly ? [] : { ...use, directory: volumes.pathOf(use.volume) }));
+    const evictor: Evictor = new Evictor(
+      {
+        settings: options.eviction,
+        directory: folder.tasks,
+        containers: () => containers,
+        writableVolumes,
+        podExecutorOf: (one) => pods.executorOfTask(one),
+        reclaim: (isShort) => fitness.reclaim(isShort),
+        kill: ({ name }, limitation) => supervisor.kill(name, 0, limitation),
+      },
+      options,
+    );
     const containers = new Containers({
       isolators: [
         network,
@@ -208,12 +226,10 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
           network,
           logins,
           names.hostTasks,
-          (one) =>
-            records
-              .volumesOf(one)
-              .flatMap((use) => (use.readOnly ? [] : { ...use, directory: volumes.pathOf(use.volume) })),
+          writableVolumes,
           [launchers, barrier],
         ),
+        evictor,
       ],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),

@@ -1,5 +1,4 @@
-import { hostname, totalmem, availableParallelism } from 'node:os';
-import { statfsSync } from 'node:fs';
+import { hostname, availableParallelism } from 'node:os';
 import {
   UsageEstimator,
   fixedEstimator,
@@ -18,6 +17,7 @@ import { fixedAmounts } from './config/oversubscription.js';
 import { isLoopback } from './addresses.js';
 import { attributesOf, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
+import { measureHost, offeredByDefault } from './config/system-reserved.js';
 import { AgentRenewal } from './agent-certificate.js';
 import { KnownMasters } from './known-masters.js';
 import { dieOnUncaught } from './fatal.js';
@@ -26,10 +26,6 @@ import { loadEstimator } from './modules.js';
 import { agentMonitor } from './monitoring.js';
 import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
 import { readinessNotifier } from './service-manager.js';
-
-const MEGABYTE = 2 ** 20;
-/** Left to the machine itself when an agent offers all there is. */
-const SPARE_MEMORY_MB = 512;
 
 /** The checks that need neither the masters nor the data directory; `tepui config check` makes them too. */
 export function checkAgent(config: AgentConfig): void {
@@ -58,7 +54,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     folder: config.dataDir,
     hostname: config.hostname ?? hostname(),
     resources: add(
-      resourcesOf(config.resources, { ...hostAmounts(config.dataDir), ...deviceCounts(config) }),
+      resourcesOf(config.resources, { ...hostAmounts(config), ...deviceCounts(config) }),
       diskResources(config.disks ?? []),
     ),
     estimator: loadEstimator(config.modules) ?? estimatorOf(config),
@@ -73,6 +69,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     logs: config.logs,
     sandboxes: config.sandboxes,
     diskPressure: config.diskPressure,
+    eviction: config.eviction,
     startTimeoutMs: config.startTimeoutMs,
     volumes: config.volumes,
     isolation: config.isolation,
@@ -113,11 +110,6 @@ function deviceCounts({ isolation }: AgentConfig): Record<string, number> {
   return Object.fromEntries(Object.entries(isolation.devices).map(([name, files]) => [name, files.length]));
 }
 
-function hostAmounts(dataDir: string): Record<string, number> {
-  const { bavail, bsize } = statfsSync(dataDir);
-  return {
-    cpus: availableParallelism(),
-    mem: Math.max(SPARE_MEMORY_MB, Math.floor(totalmem() / MEGABYTE) - SPARE_MEMORY_MB),
-    disk: Math.floor((bavail * bsize) / MEGABYTE / 2),
-  };
+function hostAmounts({ dataDir, systemReserved }: AgentConfig): Record<string, number> {
+  return { cpus: availableParallelism(), ...offeredByDefault(measureHost(dataDir), systemReserved) };
 }

@@ -7,7 +7,14 @@ import { fingerprintOf, makePrivateDirectory, publicKeyIn, writeCertificate } fr
 import type { TlsFiles } from '../net/index.js';
 import type { api } from '../wire/index.js';
 import { renewAgentCertificate, keepDirectoriesSearchable } from '../node/index.js';
-import { attributesFlag, resourcesFlag, agentSchema, type AgentConfig } from '../node/config/index.js';
+import {
+  attributesFlag,
+  resourcesFlag,
+  agentSchema,
+  measureHost,
+  reservationFor,
+  type AgentConfig,
+} from '../node/config/index.js';
 import { callJoin, contactOf, finishJoin, type Contact, type JoinFlags } from './join-call.js';
 import { baseSettings, checked, earlierConfig, layoutOf, withAssignments, writeConfig } from './layout.js';
 
@@ -31,6 +38,8 @@ export async function joinAgent(flags: JoinAgentFlags, io: CliIo): Promise<void>
       hostname: flags.hostname,
       resources: flags.resources === undefined ? undefined : resourcesFlag(flags.resources),
       attributes: flags.attributes === undefined ? undefined : attributesFlag(flags.attributes),
+      systemReserved: reservationFor(measureHost(layout.dataDir)),
+      eviction: { enabled: true },
     },
     flags.set,
   );

@@ -109,6 +109,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       await confined.removeTree(tree).catch((error: Error) => assert.match(error.message, /keeps writing/));
       if (!fs.existsSync(tree)) fill();
     },
+    removeEntries: () => confined.removeEntries(tree, (name) => name === 'file'),
     moveEntries: () => {
       const from = `${tree}.copy`;
       fs.mkdirSync(`${from}/dir`, { recursive: true });
@@ -126,6 +127,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     entriesOf: 200,
     TreeReader: 50,
     removeTree: 30,
+    removeEntries: 30,
   };
 
   for (const [name, operation] of Object.entries(races)) {
@@ -134,7 +136,9 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       const pairs = [
         [`${tree}/dir`, outside],
         [`${tree}/file`, `${outside}/f0`, name === 'createFile' || name === 'rewriteFile'],
-        ...(name === 'removeTree' ? SPARE.map((one) => [`${tree}/${one}`, outside] as const) : []),
+        ...(name === 'removeTree' || name === 'removeEntries'
+          ? SPARE.map((one) => [`${tree}/${one}`, outside] as const)
+          : []),
       ] as const;
       await whileSwapping(pairs, async (swaps) => {
         for (let round = 0; round < (rounds[name] ?? ROUNDS) || swaps() < SWAPS; round++) {

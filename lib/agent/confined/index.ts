@@ -14,7 +14,7 @@ export {
 export { measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
-export { removeTree } from './remove.js';
+export { removeEntries, removeTree } from './remove.js';
 export { giveRoot, makeRoot, moveEntries, openToAll } from './roots.js';
 export type { TreeEntry, Xattrs } from './tree.js';
 export { TreeReader } from './tree-reader.js';

@@ -14,6 +14,7 @@ interface Pass {
   readonly mountId: string;
   /** Names in `top` that this pass has given to deep directories. */
   readonly lifted: string[];
+  readonly keep: (name: string) => boolean;
   failure?: unknown;
 }
 
@@ -25,7 +26,7 @@ export async function removeTree(root: string): Promise<void> {
   for (let passes = 0; passes < MAX_PASSES; passes++) {
     try {
       if (!(await fs.lstat(root)).isDirectory()) return await fs.unlink(root);
-      await emptyTree(root);
+      await removeEntries(root, () => false);
       return await fs.rmdir(root);
     } catch (error) {
       if (hasCode(error, 'ENOENT') && (error as NodeJS.ErrnoException).path === root) return;
@@ -35,10 +36,11 @@ export async function removeTree(root: string): Promise<void> {
   throw new Error(`${root} cannot be emptied: a process keeps writing to it`);
 }
 
-async function emptyTree(root: string): Promise<void> {
+/** One pass of `removeTree` that leaves `root`, and those of its own entries that `keep` chooses. */
+export async function removeEntries(root: string, keep: (name: string) => boolean): Promise<void> {
   const top = Directory.open(root);
   try {
-    const pass: Pass = { top, mountId: top.mountId(), lifted: [] };
+    const pass: Pass = { top, mountId: top.mountId(), lifted: [], keep };
     await empty(pass, top, 0);
     while (pass.lifted.length > 0) await remove(pass, top, Buffer.from(pass.lifted.pop()!), 0);
     if (pass.failure !== undefined) throw pass.failure;
@@ -51,7 +53,7 @@ async function empty(pass: Pass, directory: Directory, depth: number): Promise<v
   await makeWritable(directory);
   // latin1 keeps the bytes of a name that is not UTF-8.
   for await (const { name } of await fs.opendir(directory.path, { encoding: 'latin1', bufferSize: 256 }))
-    await remove(pass, directory, Buffer.from(name, 'latin1'), depth);
+    if (depth > 0 || !pass.keep(name)) await remove(pass, directory, Buffer.from(name, 'latin1'), depth);
 }
 
 async function remove(pass: Pass, parent: Directory, name: Buffer, depth: number): Promise<void> {

@@ -50,6 +50,11 @@ export class Fitness {
     this.timer = null;
   }
 
+  /** Deletes what the agent can do without, for as long as `isShort` says so. */
+  reclaim(isShort: () => Promise<boolean>): Promise<void> {
+    return this.options.collect(isShort);
+  }
+
   supervisorChanged(fault: string | null): void {
     this.supervisor = fault;
     this.announce();

@@ -43,6 +43,10 @@ export class Containers {
     return this.options.isolators.flatMap(({ enforces = [] }) => enforces);
   }
 
+  all(): Container[] {
+    return [...this.live.values()];
+  }
+
   /** Those whose process has started. */
   running(): Container[] {
     return [...this.live.values()].filter(({ pid }) => pid !== null);
@@ -74,6 +78,10 @@ export class Containers {
 
   unkeptVolumes(container: Container): string[] {
     return this.options.isolators.flatMap((isolator) => isolator.unkeptVolumes?.(container) ?? []);
+  }
+
+  writableLayers(container: Container): string[] {
+    return this.options.isolators.flatMap((isolator) => isolator.writableLayers?.(container) ?? []);
   }
 
   imageDigest(container: Container): string | undefined {

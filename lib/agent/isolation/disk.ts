@@ -19,6 +19,7 @@ export interface VolumeLimit {
 /** Measures sandboxes and volumes with `du`: those with a limit to enforce, and those whose usage somebody has asked for. */
 export class DiskIsolator implements Isolator {
   readonly enforces: readonly string[];
+  readonly writableLayers: (container: Container) => string[];
   private readonly settings: IsolationSettings;
   private readonly clock: Clock;
   private readonly logger: Logger;
@@ -43,6 +44,7 @@ export class DiskIsolator implements Isolator {
   ) {
     this.volumesOf = settings.enforce ? volumesOf : () => [];
     this.directoriesOf = (container) => [container.sandbox, ...layersOf(container)];
+    this.writableLayers = layersOf;
     this.settings = settings;
     this.clock = clock;
     this.logger = logger;

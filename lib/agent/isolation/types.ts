@@ -57,6 +57,8 @@ export interface Isolator {
   usage?(container: Container): Usage;
   /** The networks in which the container has an address of its own. */
   networks?(container: Container): mesos.NetworkInfo[];
+  /** Further directories that count as part of its sandbox. */
+  writableLayers?(container: Container): string[];
   /** The digest of the container's image. */
   imageDigest?(container: Container): string | undefined;
   /** The paths at which its image declares a volume, and nothing is mounted. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/index.js';
-import { processUsage, type ProcessUsage } from '../platform/process-usage.js';
+import { familyOf, processUsage, type ProcessUsage } from '../platform/process-usage.js';
 import { limitOf, requestOf } from './demand.js';
 import type { Container, Isolator, Usage } from './types.js';
 
@@ -32,14 +32,12 @@ export class UsageIsolator implements Isolator {
     };
   }
 
-  /** The leader's process group and all its descendants. */
   private measure(leader: number): Usage {
     if (this.clock.monotonicMs() - this.lookedMs > FRESH_MS) {
       this.processes = processUsage();
       this.lookedMs = this.clock.monotonicMs();
     }
-    const family = new Set(this.processes.filter(({ group }) => group === leader));
-    for (const { pid } of family) for (const one of this.processes) if (one.parent === pid) family.add(one);
+    const family = familyOf(this.processes, leader);
     const sum = (field: keyof ProcessUsage): number =>
       [...family].reduce((total, one) => total + one[field], 0);
     return {

@@ -18,6 +18,19 @@ export function processUsage(): ProcessUsage[] {
   return process.platform === 'linux' ? fromProc() : fromPs();
 }
 
+/** The leader's process group and all its descendants. */
+export function familyOf(processes: readonly ProcessUsage[], leader: number): Set<ProcessUsage> {
+  const family = new Set(processes.filter(({ group }) => group === leader));
+  for (const { pid } of family) for (const one of processes) if (one.parent === pid) family.add(one);
+  return family;
+}
+
+/** Linux only. The resident memory of a process without mapped files and shared memory; 0 if the process is gone. */
+export function anonymousBytes(pid: number): number {
+  const [, resident = 0, shared = 0] = statOf(String(pid), 'statm')?.split(' ').map(Number) ?? [];
+  return (resident - shared) * libc('getpagesize');
+}
+
 function fromProc(): ProcessUsage[] {
   const pageBytes = libc('getpagesize');
   return fs.readdirSync('/proc').flatMap((name) => {
@@ -38,9 +51,9 @@ function fromProc(): ProcessUsage[] {
   });
 }
 
-function statOf(pid: string): string | undefined {
+function statOf(pid: string, file: string = 'stat'): string | undefined {
   try {
-    return fs.readFileSync(`/proc/${pid}/stat`, 'utf8');
+    return fs.readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch {
     return undefined;
   }

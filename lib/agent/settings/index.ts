@@ -1,4 +1,5 @@
 /** The agent's defaults and its lifeline, for programs that do not load the agent. */
+export { defaultMinFreeDiskMb, type EvictionSettings } from '../eviction/settings.js';
 export { EXECUTOR_TIMING, type ExecutorTiming } from '../executors/types.js';
 export { FETCHER_LIMITS, type FetcherLimits } from '../fetcher/limits.js';
 export { CAPABILITIES } from '../images/runtime/capabilities.js';

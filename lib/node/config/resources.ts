@@ -66,13 +66,17 @@ export const resourcesSchema: z.ZodType<ResourcesConfig, object> = z
       .min(1)
       .max(RESOURCE_LIMITS.scalar)
       .optional()
-      .describe("The memory to offer, in megabytes. Default: the host's memory less 512 MB."),
+      .describe(
+        "The memory to offer, in megabytes. Default: the host's memory less `systemReserved.memMb`, but at least 512.",
+      ),
     disk: z
       .number()
       .min(0)
       .max(RESOURCE_LIMITS.scalar)
       .optional()
-      .describe('The disk space to offer, in megabytes. Default: half of what is free in `dataDir`.'),
+      .describe(
+        'The disk space to offer, in megabytes. Default: half of what is free in `dataDir` beyond `systemReserved.diskMb`.',
+      ),
     ports: z
       .union([z.string(), z.array(z.string())])
       .optional()

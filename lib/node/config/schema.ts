@@ -3,6 +3,7 @@ import {
   START_TIMEOUT_MS,
   type AgentDnsSettings,
   type DiskPressureSettings,
+  type EvictionSettings,
   type AgentNetworkSettings,
   type ContainerSettings,
   type IsolationSettings,
@@ -23,6 +24,8 @@ import { agentHttpSchema, httpSchema, type HttpConfig } from './http.js';
 import { executorsSchema } from './executors.js';
 import { fetcherSchema } from './fetcher.js';
 import { diskPressureSchema } from './disk-pressure.js';
+import { evictionSchema } from './eviction.js';
+import { systemReservedSchema, type SystemReserved } from './system-reserved.js';
 import { logsSchema, sandboxesSchema } from './sandboxes.js';
 import { volumesSchema } from './volumes.js';
 import { isolationSchema } from './isolation.js';
@@ -132,6 +135,8 @@ export interface AgentConfig {
   readonly logs: LogSettings;
   readonly sandboxes: SandboxSettings;
   readonly diskPressure: DiskPressureSettings;
+  readonly eviction: EvictionSettings;
+  readonly systemReserved: SystemReserved;
   readonly startTimeoutMs: number;
   readonly volumes: VolumeSettings;
   readonly executors: ExecutorTiming;
@@ -444,6 +449,14 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .prefault({})
     .describe(
       "While the data directory's file system has less free, the agent starts no tasks and gets no offers.",
+    ),
+  eviction: evictionSchema
+    .prefault({})
+    .describe('When the host has less free, the agent stops the task whose growth is the cause.'),
+  systemReserved: systemReservedSchema
+    .prefault({})
+    .describe(
+      'What the agent leaves to the system, a master and itself. An amount in `resources` overrides it.',
     ),
   startTimeoutMs: z
     .number()

@@ -182,6 +182,8 @@ describe("an agent's configuration", () => {
       logs: LOG_SETTINGS,
       sandboxes: SANDBOX_SETTINGS,
       diskPressure: {},
+      eviction: { enabled: false },
+      systemReserved: { memMb: 512, diskMb: 0 },
       startTimeoutMs: 300_000,
       volumes: { private: true },
       dns: { domains: ['tepui', 'mesos', 'consul'], ttlSeconds: 1, allow: [] },

@@ -1,0 +1,82 @@
+// Finds the task that took the last of a resource. It is pure, and the same for memory, disk space and inodes.
+
+/** Something of a task that grows: its memory, its sandbox, or one of its volumes. */
+export interface Holding<Task> {
+  readonly task: Task;
+  /** NaN if it could not be measured. */
+  readonly used: number;
+  readonly reserved: number;
+  /** False for a volume, which may have been large before the first sample that has it. */
+  readonly startsEmpty: boolean;
+  /** Its task may have data to lose. */
+  readonly stateful: boolean;
+}
+
+export interface Sample<Task> {
+  readonly atMs: number;
+  readonly free: number;
+  readonly holdings: ReadonlyMap<string, Holding<Task>>;
+}
+
+export interface Cause<Task> extends Holding<Task> {
+  readonly key: string;
+  readonly growth: number;
+  readonly withinMs: number;
+}
+
+/** A stateful task that needs longer than this for its growth counts as steady. */
+const STEADY_MS = 600_000;
+/** Together with the spacing, the samples cover at least the threshold. */
+const SAMPLES_KEPT = 128;
+const SAMPLES_PER_THRESHOLD = 64;
+
+/** Samples are kept by how much was free, and not by age, so a leak that takes a week is found like one that takes a second. */
+export class UsageHistory<Task> {
+  /** Oldest first. Each had more free than all later ones. */
+  private samples: Sample<Task>[] = [];
+
+  get latest(): Sample<Task> | undefined {
+    return this.samples.at(-1);
+  }
+
+  add(sample: Sample<Task>, threshold: number): void {
+    const kept = this.samples.filter(({ free }) => free > sample.free);
+    if ((kept.at(-2)?.free ?? Infinity) - sample.free < threshold / SAMPLES_PER_THRESHOLD) kept.pop();
+    this.samples = [...kept, sample].slice(-SAMPLES_KEPT);
+  }
+
+  clear(): void {
+    this.samples = [];
+  }
+
+  /** What to evict. Undefined if enough is free, or if no task is to blame. */
+  cause(threshold: number): Cause<Task> | undefined {
+    const now = this.latest;
+    if (now === undefined || now.free >= threshold) return undefined;
+    const amount = Math.min(Math.max(now.free, threshold / 8), threshold / 2);
+    // A task that grew and then settled is in the longer period only. One that is merely busy is in the shorter only.
+    const stillGrowing = new Set(this.takersOfLast(amount / 4, now).map(({ key }) => key));
+    const causes = this.takersOfLast(amount, now).filter(
+      ({ key, used, reserved }) => stillGrowing.has(key) && used > reserved,
+    );
+    const stateless = causes.find(({ stateful }) => !stateful);
+    if (stateless !== undefined || now.free >= threshold / 2) return stateless;
+    return causes.find(({ withinMs }) => withinMs <= STEADY_MS);
+  }
+
+  /** Those that grew most while the last `amount` was used up, in that order. None unless tasks took half of it. */
+  private takersOfLast(amount: number, now: Sample<Task>): Cause<Task>[] {
+    const before = this.samples.findLast(({ free }) => free >= now.free + amount);
+    if (before === undefined) return [];
+    const grown = [...now.holdings]
+      .map(([key, holding]) => {
+        const usedBefore = before.holdings.get(key)?.used ?? (holding.startsEmpty ? 0 : holding.used);
+        return { ...holding, key, growth: holding.used - usedBefore, withinMs: now.atMs - before.atMs };
+      })
+      .filter(({ growth }) => growth > 0)
+      .sort((a, b) => b.growth - a.growth);
+    const lost = before.free - now.free;
+    if (grown.reduce((sum, { growth }) => sum + growth, 0) < lost / 2) return [];
+    return grown.filter(({ growth }) => growth >= Math.min(grown[0]!.growth, lost) / 4);
+  }
+}

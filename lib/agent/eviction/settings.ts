@@ -1,0 +1,20 @@
+/** An absent threshold has a default that depends on the host's size, and 0 turns it off. */
+export interface EvictionSettings {
+  readonly enabled: boolean;
+  readonly minFreeMemMb?: number | undefined;
+  readonly minFreeDiskMb?: number | undefined;
+  readonly minFreeInodes?: number | undefined;
+}
+
+export function defaultMinFreeMemMb(totalMb: number): number {
+  return Math.floor(Math.min(Math.max(totalMb / 20, 256), 2048, totalMb / 8));
+}
+
+/** Well above the 384 MB that a master on the same disk needs to accept new work. */
+export function defaultMinFreeDiskMb(totalMb: number): number {
+  return Math.floor(Math.min(Math.max(totalMb / 10, 1024), 4096, totalMb / 3));
+}
+
+export function defaultMinFreeInodes(total: number): number {
+  return Math.floor(Math.min(total / 20, 50_000));
+}
