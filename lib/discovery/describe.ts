@@ -1,6 +1,13 @@
 // A service's entry in the catalogue.
 import { isDeepStrictEqual } from 'node:util';
-import { ServiceRecords, serviceView, type ServiceView, type World } from '../orchestrator/index.js';
+import {
+  ServiceRecords,
+  instancesInTraffic,
+  isGone,
+  serviceView,
+  type ServiceView,
+  type World,
+} from '../orchestrator/index.js';
 import { keyed, labelRoutes, type ServiceSpec } from '../spec/index.js';
 import { CLUSTER_NETWORK, type api } from '../wire/index.js';
 
@@ -13,6 +20,7 @@ export function describeService(world: World, name: string): api.DiscoveredServi
   const { earlier, indexes } = earlierVersions(world, records, view, current);
   const network = networkOf(records, view);
   const order = records.desired()?.claimOrder;
+  const inTraffic = new Set(instancesInTraffic(world, records).map(({ id }) => id));
   const earlierRole = ([taskId = '']: readonly string[]): { role?: string } => {
     const role = world.task(taskId)?.role ?? spec.role;
     return role === spec.role ? {} : { role };
@@ -25,14 +33,15 @@ export function describeService(world: World, name: string): api.DiscoveredServi
     ...current,
     created_ms: status.created_ms,
     instances: status.instances.map(
-      ({ id, ordinal, agent_id, ip, address, ports, version, ready, cluster_network, task_ids }) => ({
+      ({ id, ordinal, agent_id, ip, address, ports, version, cluster_network, task_ids }) => ({
         id,
         ...(ordinal === undefined ? {} : { ordinal }),
         agent_id,
         address: cluster_network ? address : ip,
         ports: Object.fromEntries(ports.map((one) => [one.name, one.port])),
         version,
-        ready,
+        ready: inTraffic.has(id),
+        ...hostFields(world, agent_id, cluster_network === true),
         ...(cluster_network && { cluster_network, ...earlierRole(task_ids) }),
         ...(indexes.has(id) && { earlier: indexes.get(id)! }),
       }),
@@ -40,6 +49,16 @@ export function describeService(world: World, name: string): api.DiscoveredServi
     earlier,
     vacancies: spec.stateful ? vacancies(world, records, view) : [],
   };
+}
+
+function hostFields(
+  world: World,
+  agentId: string,
+  isInNetwork: boolean,
+): Pick<api.DiscoveredServiceInstance, 'gateway' | 'host_gone'> {
+  const agent = world.agent(agentId);
+  const gateway = isInNetwork ? agent?.network?.gateway : undefined;
+  return { ...(gateway !== undefined && { gateway }), ...(isGone(agent) && { host_gone: true }) };
 }
 
 /** A service that leaves the cluster network keeps its address while instances are there. */

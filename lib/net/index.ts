@@ -35,3 +35,4 @@ export {
 export { TunnelEnd, abortSocket } from './tunnel-end.js';
 export { BATCH_HEADER } from './message-batches.js';
 export { isLoopbackAddress, openProbe } from './kernel-probe.js';
+export { HostProbes, type ProbedHost } from './host-probes.js';

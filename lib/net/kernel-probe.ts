@@ -18,7 +18,7 @@ export interface Probe {
 export type OpenProbe = (target: ProbeTarget, onAnswer: () => void) => Probe;
 
 const DISCARD_PORT = 9;
-const PENDING_CONNECTIONS = 5;
+const PENDING_CONNECTIONS = 6;
 const PAYLOAD = Buffer.alloc(1);
 
 /** A datagram costs less, but only routers refuse every one: a host sends one ICMP error a second. */

@@ -9,7 +9,7 @@ export { uploadsInUse } from './api/upload-users.js';
 export { storedWarnings } from './api/warnings.js';
 export { storedConflicts } from './claims/conflicts.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
-export type { World } from './engine/world.js';
+export { isGone, type World } from './engine/world.js';
 export { OrchestratorHost } from './host/host.js';
 export { spawnWorker } from './host/thread.js';
 export { OrchestratorView } from './host/view.js';
@@ -22,3 +22,4 @@ export { ServiceRecords, type DesiredService, type Status, type Version } from '
 export { visibleVolumes, volumesHandlers } from './volumes/handlers.js';
 export { checkMayDestroy } from './volumes/in-move.js';
 export { VolumeMover } from './volumes/mover.js';
+export { instancesInTraffic } from './services/traffic.js';

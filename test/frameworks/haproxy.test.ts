@@ -59,6 +59,29 @@ describe('the load balancer with a real HAProxy', () => {
   const get = (url = '/', host = 'other.test', agent?: Agent) =>
     httpGet(`http://127.0.0.1:${port}${url}`, { headers: { host }, agent });
 
+  it('closes the connections to the servers of one address, also in a replaced worker', async () => {
+    const { server, instances } = await backend('web');
+    const web = routed('web', {}, { instances });
+    const hold = async () => {
+      // HAProxy would repeat a GET.
+      const answer = fetch(`http://127.0.0.1:${port}/hold`, { method: 'POST' }).then(
+        (reply) => reply.ok,
+        () => false,
+      );
+      const [response] = await once(server, 'held');
+      return { answer, response: response as ServerResponse };
+    };
+    await balancer.apply([web]);
+    const [spared, old] = [await hold(), await hold()];
+    await haproxy.closeConnectionsTo(new Set(['127.0.0.2']));
+    spared.response.end('whole');
+    assert.equal(await spared.answer, true);
+    await balancer.apply([web, routed('docs', { path: '/docs' }, { instances })]);
+    const current = await hold();
+    await haproxy.closeConnectionsTo(new Set(['127.0.0.1']));
+    for (const { answer } of [old, current]) assert.equal(await answer, false);
+  });
+
   it('routes by host, wildcard and whole path segments', async () => {
     const routes = {
       api: { hosts: ['a.test'], path: '/api' },

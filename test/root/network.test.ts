@@ -1,9 +1,12 @@
 import { runNetworkSuite } from './network/run-suite.js';
 
-// The suites on several hosts take minutes, and are in test/stack.
+// The other suites on several hosts take minutes, and are in test/stack.
 describe('the cluster network, in namespaces of its own', function () {
-  this.timeout(600_000);
+  this.timeout(1_200_000);
 
   it('passes the tests of network/dev-suite.ts', () =>
     runNetworkSuite(new URL('./network/dev-suite.js', import.meta.url)));
+
+  it('passes the tests of network/reach-suite.ts', () =>
+    runNetworkSuite(new URL('./network/reach-suite.js', import.meta.url)));
 });

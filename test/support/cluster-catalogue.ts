@@ -51,6 +51,7 @@ export function routerWith(tools: Pick<Router, 'nft' | 'run'>, number = 1): Rout
       nft: async (args, input) =>
         input === undefined ? tools.run('nft', args) : tools.nft(input).then(() => ''),
     },
+    runAt: () => Promise.reject(new Error('this router has no containers')),
     ...tools,
   };
 }

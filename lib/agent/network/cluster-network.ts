@@ -41,7 +41,10 @@ export class ClusterNetwork implements Isolator {
   private readonly published: PublishedPorts;
   private readonly users: NetworkUser[] = [];
   /** The containers that are attached or about to be, by id. */
-  private readonly containers: Map<string, { readonly container: Container; address?: string }> = new Map();
+  private readonly containers: Map<
+    string,
+    { readonly container: Container; address?: string; netns?: string }
+  > = new Map();
   /** The masters' last word, and the plan in force. They differ while containers use a subnet that the newer one lacks. */
   private offered: Omit<SavedPlan, 'released'>;
   private saved: SavedPlan;
@@ -83,7 +86,11 @@ export class ClusterNetwork implements Isolator {
 
   /** A container that outlived the last agent process. */
   found(container: Container, attachment: Attachment): void {
-    this.containers.set(container.id, { container, address: addressesOf(attachment)[0]! });
+    this.containers.set(container.id, {
+      container,
+      address: addressesOf(attachment)[0]!,
+      netns: attachment.netns,
+    });
     this.published.add(attachment);
   }
 
@@ -146,6 +153,7 @@ export class ClusterNetwork implements Isolator {
     const entry = this.containers.get(container.id);
     if (entry === undefined) return;
     const address = (entry.address = addressesOf(attachment)[0]!);
+    entry.netns = attachment.netns;
     this.published.add(attachment);
     for (const user of this.users) await user.attached?.(container, address);
   }
@@ -292,6 +300,11 @@ export class ClusterNetwork implements Isolator {
       resolver: { host: own.hostAddress, port: RESOLVER_PORT },
       nft: async (script) => void (await driver.run('router', 'nft', ['-f', '-'], script)),
       run: (tool, args) => driver.run('router', tool, args),
+      runAt: async (address, tool, args) => {
+        const netns = [...this.containers.values()].find((one) => one.address === address)?.netns;
+        if (address === own.hostAddress) await driver.run('host', tool, args);
+        else if (netns !== undefined) await driver.run('host', 'nsenter', [`--net=${netns}`, tool, ...args]);
+      },
       host: { table: tasksTable(driver.name), nft: (args, input) => driver.run('host', 'nft', args, input) },
     };
     const attached = [...this.containers.values()].flatMap(({ container, address }) =>

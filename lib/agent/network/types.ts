@@ -15,6 +15,8 @@ export interface Router {
   nft(script: string): Promise<void>;
   /** Runs a tool there, and resolves with its output. */
   run(tool: string, args: readonly string[]): Promise<string>;
+  /** As `run`, in the network of the host or of the container that has this address. It does nothing if none has. */
+  runAt(address: string, tool: string, args: readonly string[]): Promise<void>;
   /** The name of a table in the host's namespace that goes with the router, and `nft` there. */
   readonly host: { readonly table: string; nft(args: readonly string[], input?: string): Promise<string> };
 }

@@ -6,10 +6,11 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
-import { CatalogueCopy } from '../../client/internal/index.js';
+import { CatalogueCopy, SYSTEM } from '../../client/internal/index.js';
 import {
   Balancer,
   Certificates,
+  ServerHosts,
   inGroups,
   labelWarnings,
   listenFault,
@@ -232,8 +233,13 @@ async function serve(
   });
   if (port !== undefined) await certificates.load();
   const https = port === undefined ? undefined : { port, certificates };
+  const hosts = new ServerHosts(SYSTEM.timers, (warning) => {
+    if (warning !== null) warn(warning);
+    wake({ due: true });
+  });
   const balancer = new Balancer({
     haproxy,
+    hosts,
     listen: flags.listen,
     https,
     onDemand: flags.onDemand,
@@ -292,6 +298,7 @@ async function serve(
     return EXIT.done;
   } finally {
     clearInterval(timer);
+    hosts.close();
     for (const one of [learning, daily, again]) clearTimeout(one);
     await copy.close();
     if (isInCharge) {

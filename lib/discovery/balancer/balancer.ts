@@ -10,6 +10,7 @@ import type { Haproxy } from './haproxy.js';
 import { listenerKey, mayListenOn } from './ownership.js';
 import { planOf, type Plan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
+import type { ServerHosts } from './server-hosts.js';
 
 export interface BalancerOptions {
   readonly haproxy: Haproxy;
@@ -19,6 +20,8 @@ export interface BalancerOptions {
   readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
   /** See `PlanOptions`. */
   readonly onDemand?: boolean | undefined;
+  /** Without it, only HAProxy's own checks find a silent host. */
+  readonly hosts?: ServerHosts | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: Plan) => void;
 }
@@ -42,15 +45,26 @@ export class Balancer {
   }
 
   async apply(services: readonly api.DiscoveredService[]): Promise<void> {
+    const { haproxy, hosts } = this.options;
+    const lost = hosts?.takeLost();
+    try {
+      await this.applyPlan(services);
+    } finally {
+      if (lost !== undefined && lost.size > 0) await haproxy.closeConnectionsTo(lost);
+    }
+  }
+
+  private async applyPlan(services: readonly api.DiscoveredService[]): Promise<void> {
     const { haproxy, listen, https, onDemand, onApplied } = this.options;
     if (!haproxy.running) this.applied = null;
-    const plan = planOf(services, {
+    const whole = planOf(services, {
       host: parseAddress(listen).host,
       sharedPort: parseAddress(listen).port,
       httpsPort: https?.port,
       onDemand,
       obstacles: await this.obstacles(services),
     });
+    const plan = this.options.hosts?.steer(whole, services) ?? whole;
     const pems = (await https?.certificates.select(plan.https?.claims ?? [])) ?? this.pems;
     const hasSamePems = isDeepStrictEqual(pems, this.pems);
     const before = this.applied;

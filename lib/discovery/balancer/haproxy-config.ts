@@ -3,7 +3,7 @@ import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 
 export type Listener = Pick<Frontend, 'port' | 'address'>;
 
-/** Finds an agent that died before the masters do. */
+/** Finds an instance that has died on a host that the masters do not hear, and a dead host whose firewall drops probes. */
 export const SERVER_OPTIONS = 'check inter 2s fall 2 rise 1';
 
 const HEAD = `# Written by tepui lb. Changes to this file are overwritten.

@@ -154,6 +154,19 @@ export class Haproxy {
     return (await this.ask(`@1 ${line}`)).trim();
   }
 
+  /** Closes the connections to the servers at these IP addresses. A replaced worker takes no command that names a server. */
+  async closeConnectionsTo(addresses: ReadonlySet<string>): Promise<void> {
+    for (const [i, pid] of (await this.workers()).entries()) {
+      const listing = await this.ask(`@!${pid} show sess`);
+      const commands = [...listing.matchAll(/^(0x\w+): .* be=(\S+) srv=((\S+):\d+) /gm)]
+        .filter((match) => addresses.has(match[4]!))
+        .map(([, id, backend, server]) =>
+          i === 0 ? `sessions server ${backend}/${server}` : `session ${id}`,
+        );
+      for (const command of new Set(commands)) await this.ask(`@!${pid} shutdown ${command}`);
+    }
+  }
+
   /** Stops accepting, and gives open connections `graceMs` to end. */
   async stop(graceMs: number): Promise<void> {
     if (!this.running) return;

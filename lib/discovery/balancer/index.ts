@@ -6,3 +6,4 @@ export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';
 export { planOf, type Outcome, type Plan } from './plan.js';
 export { newHaproxy, takeOver, type HaproxySettings } from './takeover.js';
+export { ServerHosts } from './server-hosts.js';

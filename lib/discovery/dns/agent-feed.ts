@@ -147,7 +147,12 @@ function neededByAgents(service: Service): Service {
     earlier: earlier.map((one) => bare(one.ports)),
     instances: instances
       .filter((one) => one.ready || one.ordinal !== undefined || one.cluster_network)
-      .map((one) => ({ ...one, id: one.cluster_network ? one.id : '', agent_id: '', version: 0 })),
+      .map(({ gateway: _, ...one }) => ({
+        ...one,
+        id: one.cluster_network ? one.id : '',
+        agent_id: '',
+        version: 0,
+      })),
     vacancies,
   };
 }

@@ -4,6 +4,7 @@ import type { Desired } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { conditionOf } from '../services/condition.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
+import { instancesInTraffic } from '../services/traffic.js';
 
 /** With 16 lookups, their record stays below the limit of the store. */
 const MOST_ENDPOINTS = 500;
@@ -39,18 +40,13 @@ export function findEndpoints(
 }
 
 function readyEndpoints(world: World, records: ServiceRecords, name: string): Endpoint[] {
-  const idle = records.status()?.idle ?? [];
-  return records
-    .instances()
+  return instancesInTraffic(world, records)
     .flatMap((instance) => {
-      const { tasks, passing } = conditionOf(world, instance);
+      const { tasks } = conditionOf(world, instance);
       const { ordinal, clusterNetwork, agentId } = instance;
       const ip = clusterNetwork ? tasks[0]?.address : world.agent(agentId)?.ip;
       const port = instance.ports.find((one) => one.name === name)?.port;
-      const isLeaving = instance.killAtMs !== undefined || idle.includes(instance.hash);
-      return ip && port && !isLeaving && passing
-        ? { ip, port, ...(ordinal !== undefined && { ordinal }) }
-        : [];
+      return ip && port ? { ip, port, ...(ordinal !== undefined && { ordinal }) } : [];
     })
     .sort((a, b) => (a.ip === b.ip ? a.port - b.port : a.ip < b.ip ? -1 : 1));
 }

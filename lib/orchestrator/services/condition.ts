@@ -44,6 +44,16 @@ export function conditionOf(world: World, instance: Instance): Condition {
   return { phase: 'running', tasks, passing, culprit, restarts };
 }
 
+/** Whether an unreachable instance ran and passed its checks at its agent's last report. */
+export function passedWhenLastHeard({ phase, tasks, culprit }: Condition, instance: Instance): boolean {
+  if (phase !== 'unreachable' || culprit !== null || instance.readyMs === undefined) return false;
+  return tasks.every((task) => {
+    const checks = instance.checks[instance.taskIds.indexOf(task.id)]!;
+    const isUp = !task.killRequested && task.restarts?.down !== true;
+    return task.terminal || (isUp && passes(task, checks, (task.restarts?.count ?? 0) === 0));
+  });
+}
+
 function passes(
   task: TaskFacts,
   { health, ready }: Instance['checks'][number],

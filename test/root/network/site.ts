@@ -76,8 +76,11 @@ export class NetworkSite {
       'each master votes',
       async () => (await this.operator.status(5000)).members.filter(({ voter }) => voter).length === masters,
     );
-    for (const host of this.hosts.slice(0, agents)) this.joinAgent(host);
-    await until('each host has an agent', async () => (await this.operator.agents()).items.length === agents);
+    // In turn: on a busy machine, three task supervisors that start together miss their time limit.
+    for (const [i, host] of this.hosts.slice(0, agents).entries()) {
+      this.joinAgent(host);
+      await until(`${host.name} has an agent`, async () => (await this.operator.agents()).items.length > i);
+    }
   }
 
   /** `command` is one that Tepui printed. */

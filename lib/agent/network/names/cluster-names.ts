@@ -8,6 +8,8 @@ import type { Attached, NetworkUser, Router } from '../types.js';
 import { HostTable } from './host-table.js';
 import { HostTasks, type HostTasksOptions } from './host-tasks.js';
 import { localTask } from './local-task.js';
+import { PeerHosts } from './peer-hosts.js';
+import { resetConnections } from './resets.js';
 import { NamesTable, type TableInput } from './table.js';
 import { clusterServices, isOfService, otherGroups, type LocalTask } from './view.js';
 
@@ -61,8 +63,19 @@ export class ClusterNames implements NetworkUser {
     await this.down();
     for (const { container, address } of members) this.tasks.set(address, localTask(container, address));
     await this.catalogue.load();
-    const table = new NamesTable(router, () => this.viewFor(router), this.logger);
-    const stops = [this.catalogue.watch(() => this.changed())];
+    const peers = new PeerHosts(
+      router,
+      { onChange: () => this.changed(), onLost: (subnet) => this.reset(subnet) },
+      this.logger,
+    );
+    const steered = (view: TableInput): TableInput => ({ ...view, services: peers.steer(view.services) });
+    const table = new NamesTable(router, () => steered(this.viewFor(router)), this.logger);
+    peers.follow(this.catalogue);
+    const stops = [
+      this.catalogue.watch(() => this.changed()),
+      this.catalogue.watch(() => peers.follow(this.catalogue)),
+      () => peers.close(),
+    ];
     const hostTable = new HostTable(
       router,
       () => this.viewFor(router),
@@ -146,6 +159,13 @@ export class ClusterNames implements NetworkUser {
     await once(listed.signal, 'abort');
     clearTimeout(timer);
     unwatch();
+  }
+
+  private async reset(subnet: string): Promise<void> {
+    if (this.joined === null) return;
+    const { router, table } = this.joined;
+    await table.update();
+    await resetConnections(router, table.flows, [...this.tasks.keys()], subnet);
   }
 
   private async updateHost(): Promise<void> {

@@ -3,7 +3,7 @@ import type { Router } from '../types.js';
 import { addAccessRules } from './access-rules.js';
 import { KeptTable } from './kept-table.js';
 import type { Ruleset } from './ruleset.js';
-import { UdpFlows, hasLostBackend } from './udp-flows.js';
+import { Flows, hasLostBackend } from './flows.js';
 import type { Group, LocalTask, Service } from './view.js';
 import { addVirtualRules, arrangeBackends, type Backends } from './virtual-rules.js';
 
@@ -15,7 +15,7 @@ export interface TableInput {
 
 /** Keeps the table `ip names` of a router equal to its input. */
 export class NamesTable extends KeptTable {
-  readonly flows: UdpFlows;
+  readonly flows: Flows;
   private readonly router: Router;
   private readonly input: () => TableInput;
   private backends: Backends = new Map();
@@ -24,7 +24,7 @@ export class NamesTable extends KeptTable {
     super('ip names', (script) => router.nft(script));
     this.router = router;
     this.input = input;
-    this.flows = new UdpFlows(router, logger);
+    this.flows = new Flows(router, logger);
   }
 
   async start(): Promise<void> {

@@ -1,0 +1,24 @@
+// Which instances get traffic. The masters' silence alone takes none out.
+import { isGone, type World } from '../engine/world.js';
+import { conditionOf, passedWhenLastHeard } from './condition.js';
+import type { Instance, ServiceRecords } from './records.js';
+
+export function instancesInTraffic(world: World, records: ServiceRecords): Instance[] {
+  const { idle = [], count = 0 } = records.status() ?? {};
+  const passing: Instance[] = [];
+  const reached: Instance[] = [];
+  const doubtful: Instance[] = [];
+  for (const instance of records.instances()) {
+    const agent = world.agent(instance.agentId);
+    if (instance.killAtMs !== undefined || idle.includes(instance.hash) || isGone(agent)) continue;
+    const condition = conditionOf(world, instance);
+    if (condition.passing) passing.push(instance);
+    else if (agent !== null && passedWhenLastHeard(condition, instance)) {
+      // The tasks of an agent that has returned stay unreachable for a moment.
+      if (agent.status !== 'unreachable' || agent.silence?.peers === 'reached') reached.push(instance);
+      else if (agent.silence?.peers === 'unknown') doubtful.push(instance);
+    }
+  }
+  const needed = reached.filter(({ replacedMs }) => replacedMs === undefined || passing.length < count);
+  return passing.length + needed.length > 0 ? [...passing, ...needed] : doubtful;
+}
