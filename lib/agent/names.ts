@@ -97,3 +97,8 @@ export function foldersIn(folder: string): string[] {
 export function realPaths(directories: readonly string[]): string[] {
   return directories.filter((one) => fs.existsSync(one)).map((one) => fs.realpathSync(one));
 }
+
+/** Compares two paths in a sandbox, however they are spelt. */
+export function isSamePath(one: string, other: string): boolean {
+  return path.relative(`/${one}`, `/${other}`) === '';
+}

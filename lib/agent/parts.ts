@@ -155,7 +155,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const pods: PodIsolator = new PodIsolator({
       podOf: (container) => records.podOf(container),
       executorOf: ({ run }) => containers.get(executorProcess(run)),
-      volumeAt: (executor, containerPath) => volumeIsolator.writableAt(executor, containerPath),
+      volumeAt: (executor, containerPath) => volumeIsolator.podVolumeAt(executor, containerPath),
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));

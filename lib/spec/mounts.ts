@@ -57,7 +57,7 @@ function contentFinder(spec: Spec): (mount: Mount) => Content {
     ])
       marks.mark(name, MARK.FETCHED);
   }
-  const volumes = new Set(spec.kind === 'service' ? spec.volumes.map((volume) => `/${volume.path}`) : []);
+  const volumes = new Set(volumePaths(spec).map((volume) => `/${volume}`));
   const hasArchive = spec.uris.some(isArchive);
   // For Mesos a relative source is a directory of the sandbox, and for Docker a volume that keeps its data.
   const isScratch = spec.kind === 'service' && hasMesosContainer(spec);

@@ -83,13 +83,14 @@ function mountClashes({ mounts }: ContainerSpec, at: KeyPath, isPod: boolean): P
 /** `judge` gets each volume that is inside another, and whether it is listed before that one. */
 function eachNestedVolume(spec: Spec, judge: (isFirst: boolean) => string | false): Problem[] {
   const volumes = volumePaths(spec);
+  const ownCount = volumes.length - spec.sharedVolumes.length;
   return volumes.flatMap((inner, i) => {
     const outer = volumes.findLastIndex((other) => isInside(inner, other));
     const outcome = outer >= 0 && judge(i < outer);
     if (outcome === false) return [];
     const beside = JSON.stringify(inner.replaceAll('/', '-'));
     const text = `${JSON.stringify(inner)} is inside the volume ${JSON.stringify(volumes[outer])}, ${outcome}. Write a path beside it, such as ${beside}`;
-    return { path: [spec.sharedVolumes.length > 0 ? 'sharedVolumes' : 'volumes', i, 'path'], text };
+    return { path: i < ownCount ? ['volumes', i, 'path'] : ['sharedVolumes', i - ownCount, 'path'], text };
   });
 }
 

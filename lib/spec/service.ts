@@ -254,8 +254,6 @@ function checkSharing(spec: Fields, refuse: Refuse): void {
     if (own !== undefined)
       refuse(['sharedVolumes', i, 'path'], `overlaps the volume ${own.path}: choose another path`);
   }
-  if (spec.sidecars.length > 0)
-    refuse(['sharedVolumes'], 'do not go with sidecars: make each container a service');
   if (spec.instances === 'per-agent')
     refuse(['sharedVolumes'], 'are on one agent, so they do not go with instances: per-agent');
   if (writesSharedVolume(spec) && spec.update.strategy !== 'rolling')

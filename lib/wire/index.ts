@@ -175,6 +175,7 @@ export {
   PROTOCOL_OF_RESTARTS,
   PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
+  PROTOCOL_OF_SHARING_PODS,
   PROTOCOL_OF_WORKING_DIRS,
 } from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { between, pick } from '../../lib/base/index.js';
+import { checkKeysKnown } from '../../lib/orchestrator/api/levels.js';
 import { planApply } from '../../lib/orchestrator/api/apply.js';
 import { deleteWrites, killWrites, restartWrites, scaleWrites } from '../../lib/orchestrator/api/changes.js';
 import { moveKey, type Move } from '../../lib/orchestrator/volumes/core/move-records.js';
@@ -95,6 +96,50 @@ describe('shared volumes', () => {
     for (const id of ['a0', 'a1']) cluster.changeAgent(id, { protocol: 1 });
     await deploy(volume('v'), user('db', ['v']));
     assert.deepEqual(agentsOfTasks(), ['a2']);
+  });
+
+  describe('of a pod', () => {
+    const pod = (from: string, source = from): ServiceInput =>
+      user('pod', [from], { sidecars: [{ name: 'side', command: 'side', mounts: [`${source}:files`] }] });
+
+    for (const upgraded of ['a0', 'a2'])
+      it(`are placed on ${upgraded} if only that agent can give them to a pod`, async () => {
+        cluster.changeAgent(upgraded, { protocol: 3 });
+        await deploy(volume('v'), pod('v'));
+        assert.deepEqual(agentsOfTasks(), [upgraded]);
+      });
+
+    it('are refused while a master is below command level 14', () => {
+      assert.throws(
+        () => checkKeysKnown(parseSpec(pod('v')), (level) => (level > 13 ? ['m2'] : null)),
+        /sharedVolumes with sidecars: needs command level 14.*upgrade m2/,
+      );
+    });
+
+    it("are not swapped under a sidecar's mount without consent", async () => {
+      cluster.changeAgent('a0', { protocol: 3 });
+      await deploy(volume('v'), pod('v'), user('other', ['v']));
+      assert.throws(
+        () => cluster.apply(volume('w'), pod('w')),
+        /files of side would be the volume w, without the data in v/,
+      );
+    });
+
+    it('can be mounted only as a whole', () => {
+      assert.throws(() => cluster.apply(volume('v'), pod('v', 'v/part')), /can mount only whole volumes/);
+    });
+
+    it('must not be nested, and the error names the inner one', () => {
+      const volumes = [{ path: 'own', size: 1 }];
+      const sharedVolumes = [
+        { from: 'v', path: 'v' },
+        { from: 'w', path: 'v/w' },
+      ];
+      assert.throws(
+        () => cluster.apply(volume('v'), volume('w'), { ...pod('v'), volumes, sharedVolumes }),
+        /sharedVolumes\W1\W+path: "v\/w" is inside/,
+      );
+    });
   });
 
   it('keep a database running, and its volume, when a second user comes and goes', async () => {

@@ -121,6 +121,34 @@ describe('shared volumes on a secure cluster', function () {
     await eventually(() => cluster.directories('v1').length === 1, PATIENCE_MS);
   });
 
+  it("are seen by each container of a pod beside the pod's own volume, and move with that", async () => {
+    const note = (name: string): string => `echo ${name} | tee -a own/${name} >> v4/${name}`;
+    const side = { name: 'side', cpus: 0.1, mem: 32, mounts: ['v4:mounted'] };
+    await cluster.operator.services.apply([
+      volume('v4'),
+      {
+        ...service('pod', note('main'), 'v4'),
+        volumes: [{ path: 'own', size: 1 }],
+        sidecars: [{ ...side, command: `${note('side')}; echo side >> mounted/more; exec sleep 600` }],
+      },
+    ]);
+    const hasStarted = async (times: number): Promise<void> => {
+      for (const name of ['pod', 'v4'])
+        for (const container of ['main', 'side'])
+          await holds(name, container, `${container}\n`.repeat(times));
+      await holds('v4', 'more', 'side\n'.repeat(times));
+      await cluster.healthy('pod');
+    };
+    await hasStarted(1);
+    for (const [i, moved] of ['v4', 'pod:0'].entries()) {
+      const to = (await cluster.volumeOf('v4')).agentName === 'a1' ? 'a2' : 'a1';
+      await cluster.succeeds(`volumes move ${moved} --to ${to}`);
+      await hasStarted(2 + i);
+      for (const name of ['pod', 'v4']) assert.equal((await cluster.volumeOf(name)).agentName, to);
+    }
+    await cluster.succeeds('delete pod v4 --volumes --yes');
+  });
+
   it('leave a drained agent with their users', async () => {
     const from = (await cluster.volumeOf('v1')).agentName;
     await cluster.succeeds(`agents drain ${from} --move-volumes`);

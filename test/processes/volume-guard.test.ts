@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { Launch } from '../../lib/agent/link.js';
 import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
-import type { VolumeUse } from '../../lib/wire/index.js';
+import { emptyLaunch, withTaskLaunch, type VolumeUse } from '../../lib/wire/index.js';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { launch, statesOf, type LaunchOptions } from '../support/agent/launches.js';
 import { WAIT_MS, ending, linesOf, restarted, written } from '../support/agent/limited-tasks.js';
@@ -73,6 +73,27 @@ describe('a launch whose volume has a user', () => {
       (await ending(rig, share('s4', 'cache', []))).message,
       /the shared volume s no longer exists/,
     );
+  });
+
+  it("holds a whole pod at its executor's lock, and fails it if the shared volume is gone", async () => {
+    const pod = (name: string, lock: string, executorVolumes = volume('p')): Launch[] => {
+      const shared_volumes = [{ id: 'p', path: 'data', read_only: false, lock }];
+      const info = { type: 'DEFAULT', executor_id: { value: name } } as const;
+      const executor = withTaskLaunch(info, { ...emptyLaunch(), shared_volumes });
+      const common = {
+        frameworkId: ORCHESTRATOR_ID,
+        group: `${name}1`,
+        executorRevision: rig.master.revision + 1,
+        executorVolumes,
+      };
+      return [1, 2].map((n) => write(`${name}${n}`, { ...common, task: { executor } }));
+    };
+    for (const one of [...pod('db', 'db'), ...pod('web', 'web')])
+      await eventually(() => statesOf(rig.master, one).includes('RUNNING'), WAIT_MS);
+    for (const one of pod('twin', 'db'))
+      assert.equal(await waits(one), 'Waiting for volume p, which task db1 still uses');
+    const [main] = pod('cache', 'cache', []);
+    assert.match((await ending(rig, main!)).message, /the shared volume p no longer exists/);
   });
 
   it('can be killed while it waits, and leaves the volume to the next one alone', async () => {

@@ -92,6 +92,24 @@ describe("a service's volume on agents that run as root and enforce limits", fun
     assert.ok(fs.readFileSync(await cluster.file('open', 'blob')).equals(BLOB));
   });
 
+  it('keeps its owner under a pod if it is shared and has files, and stops the pod when it exceeds its size', async () => {
+    const sharing = { role: 'db', cpus: 0.1, sharedVolumes: [{ from: 'spool', path: 'spool' }] };
+    await cluster.operator.services.apply([
+      { name: 'spool', role: 'db', shared: true, volumes: [{ path: 'data', size: 1 }] },
+      { ...sharing, kind: 'job', name: 'seed', command: 'touch spool/seed' },
+    ]);
+    assert.equal((await cluster.operator.jobs.wait('seed', 0)).state, 'succeeded');
+    const side = { name: 'side', user: 'nobody', cpus: 0.1, command: 'exec sleep 600' };
+    await cluster.deploy('pod', side.command, { ...sharing, volumes: [], sidecars: [side] });
+    assert.equal(fs.statSync(await cluster.file('spool', '')).uid, 0);
+    fs.writeFileSync(await cluster.file('spool', 'blob'), BLOB);
+    await eventually(async () => {
+      const { lastFailure } = await cluster.operator.services.get('pod');
+      return /the volume spool has \d MB, and its size is 1 MB/.test(lastFailure?.message ?? '');
+    }, PATIENCE_MS);
+    await cluster.succeeds('delete pod');
+  });
+
   it('stops its instance when it holds more than its size, until it has grown', async () => {
     fs.writeFileSync(await cluster.file('db', 'more'), BLOB);
     await eventually(

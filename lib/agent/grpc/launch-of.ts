@@ -19,6 +19,7 @@ import {
 } from '../../wire/index.js';
 import { SANDBOX } from '../images/process.js';
 import type { Launch } from '../link.js';
+import { isSamePath } from '../names.js';
 import {
   runOf,
   type AttachedVolume,
@@ -90,16 +91,18 @@ function uploadDir({ command, container }: mesos.TaskInfo): string | undefined {
 function podLaunchOf(message: WireLaunch, given: ExecutorToRun): Launch {
   const { frameworkUser: _, authorized: __, ...executor } = given;
   const { task, shared } = splitPodTask(message.task);
-  const volumes = shared.map(({ source, container_path: containerPath, mode }) => ({
-    path: source?.sandbox_path?.path ?? '',
-    containerPath,
-    readOnly: mode === 'RO',
-    inImage: hasImage(task.container),
-  }));
+  const { shared_volumes: ofExecutor } = readTaskLaunch(message.frameworkId, message.task.executor);
+  const volumes = shared.map(({ source, container_path: containerPath, mode }) => {
+    const path = source?.sandbox_path?.path ?? '';
+    const readOnly = mode === 'RO' || ofExecutor.some((one) => one.read_only && isSamePath(one.path, path));
+    return { path, containerPath, readOnly, inImage: hasImage(task.container) };
+  });
+  const missing = findMissingVolume(ofExecutor, message.executorVolumes);
   return {
     kind: 'launch',
     task: {
       ...commandTaskOf({ ...message, task }),
+      ...(missing && { command: missing }),
       pod: { run: runOf(executor), group: message.group, volumes },
     },
     executor: { ...executor, command: PAUSE, builtin: true },
@@ -110,15 +113,11 @@ function podLaunchOf(message: WireLaunch, given: ExecutorToRun): Launch {
 function taskOf(message: WireLaunch, shared: readonly api.TaskLaunchSharedVolume[] = []): TaskToRun {
   const { task: info, framework } = message;
   const grace = info.kill_policy?.grace_period;
-  // Its mount would otherwise be an empty directory of the sandbox.
-  const missing = shared.find(({ id }) => !message.volumes.some(({ volume }) => volume.id === id));
   return {
     ...frameworkPart(message),
     taskId: info.task_id.value as TaskId,
     name: info.name,
-    command: missing
-      ? { problem: `the shared volume ${missing.id} no longer exists` }
-      : commandOf(info, 'task'),
+    command: findMissingVolume(shared, message.volumes) ?? commandOf(info, 'task'),
     resources: amountsOf(info.resources ?? []),
     killGraceMs: grace === undefined ? KILL_GRACE_MS : clampGrace(millisecondsOf(grace)),
     ...(message.volumes.length === 0
@@ -130,6 +129,15 @@ function taskOf(message: WireLaunch, shared: readonly api.TaskLaunchSharedVolume
   };
 }
 
+/** Its mount would otherwise be an empty directory of the sandbox. */
+function findMissingVolume(
+  shared: readonly api.TaskLaunchSharedVolume[],
+  uses: readonly VolumeUse[],
+): Unrunnable | undefined {
+  const missing = shared.find(({ id }) => !uses.some(({ volume }) => volume.id === id));
+  return missing && { problem: `the shared volume ${missing.id} no longer exists` };
+}
+
 function executorOf(
   message: WireLaunch,
   info: mesos.ExecutorInfo,
@@ -137,13 +145,14 @@ function executorOf(
 ): ExecutorToRun {
   const id = { value: message.frameworkId };
   const grace = info.shutdown_grace_period;
+  const { shared_volumes: shared } = readTaskLaunch(message.frameworkId, info);
   return {
     ...frameworkPart(message),
     executorId: info.executor_id.value as ExecutorId,
     revision: message.executorRevision,
     ...(message.executorVolumes.length === 0
       ? {}
-      : { volumes: attachedVolumes(message.executorVolumes, info.resources) }),
+      : { volumes: attachedVolumes(message.executorVolumes, info.resources, shared) }),
     command: commandOf(info, 'executor'),
     ...(grace === undefined ? {} : { shutdownGraceMs: clampGrace(millisecondsOf(grace)) }),
     executorInfo: mesosCodecs.executorInfo.encode({ ...info, framework_id: id }).toString('base64'),

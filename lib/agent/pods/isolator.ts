@@ -5,12 +5,14 @@ import type { Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import { fileName, realPaths } from '../names.js';
 import type { Pod, SharedVolume } from '../types.js';
+import { hasEntries, isFresh } from '../volumes/first-content.js';
+import { findGate } from '../volumes/gates.js';
 
 export interface PodIsolatorOptions {
   readonly podOf: (container: Container) => Pod | undefined;
   /** The container of the pod's executor, once its process runs. */
   readonly executorOf: (pod: Pod) => Container | undefined;
-  /** The directory of the writable persistent volume that an executor has at this path. */
+  /** The directory of the persistent volume that an executor has at this path. */
   readonly volumeAt: (executor: Container, containerPath: string) => string | undefined;
   /** Resolves when the executor's process runs or is gone, or the signal is aborted. */
   readonly settled: (pod: Pod, signal: AbortSignal) => Promise<void>;
@@ -62,9 +64,12 @@ export class PodIsolator implements Isolator {
     const pod = this.options.podOf(container);
     const executor = pod && this.options.executorOf(pod);
     if (pod === undefined || executor === undefined) return [];
-    return pod.volumes.flatMap(
-      (volume) => this.options.volumeAt(executor, volume.path) ?? (isMounted(volume) ? [] : executor.sandbox),
-    );
+    return pod.volumes.flatMap((volume) => {
+      const persistent = this.options.volumeAt(executor, volume.path);
+      const gate = persistent === undefined ? undefined : findGate(persistent);
+      if (persistent !== undefined && gate === undefined) return persistent;
+      return isMounted(volume) ? [] : (gate ?? executor.sandbox);
+    });
   }
 
   /** The real paths of the directories that a task of a pod was given links to. No link in a sandbox has a say in them. */
@@ -85,8 +90,7 @@ export class PodIsolator implements Isolator {
   private sourceOf(executor: Container, volume: SharedVolume, order: SpawnOrder): string {
     const directory =
       this.options.volumeAt(executor, volume.path) ?? makeShared(executor.sandbox, volume.path);
-    // The first task that uses it becomes its owner.
-    if (fs.statSync(directory).uid === 0) giveRoot(directory, order);
+    if (takesOwnership(directory, volume)) giveRoot(directory, order);
     return directory;
   }
 
@@ -96,6 +100,14 @@ export class PodIsolator implements Isolator {
       throw new Error(`executor ${pod.run.executorId} is not running`);
     return executor;
   }
+}
+
+/** The first task that uses a directory becomes its owner. A volume that other services share goes only to a writer, while it is empty. */
+function takesOwnership(directory: string, { readOnly }: SharedVolume): boolean {
+  if (fs.statSync(directory).uid !== 0) return false;
+  if (findGate(directory) === undefined) return true;
+  // A fresh volume was empty when the executor started, so what a quick sidecar has written does not count.
+  return !readOnly && (isFresh(directory) || !hasEntries(directory));
 }
 
 function withNetworkOf({ executor, pid }: Container, order: SpawnOrder): SpawnOrder {

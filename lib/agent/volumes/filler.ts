@@ -1,9 +1,9 @@
 import fs from 'node:fs';
-import path from 'node:path';
 import { giveRoot } from '../confined/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { VolumeLimit } from '../isolation/disk.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import { isSamePath } from '../names.js';
 import { endFreshness, fill, finishFill, hasEntries, isFresh } from './first-content.js';
 import { findGate } from './gates.js';
 
@@ -37,8 +37,8 @@ export class VolumeFiller implements Isolator {
         if (hasEntries(directory)) endFreshness(directory);
       });
     for (const mount of container.task === undefined ? [] : container.launch.filled_mounts) {
-      const volume = volumesOf(podExecutorOf(container) ?? container).find(
-        ({ containerPath }) => path.relative(`/${containerPath}`, `/${mount.source}`) === '',
+      const volume = volumesOf(podExecutorOf(container) ?? container).find(({ containerPath }) =>
+        isSamePath(containerPath, mount.source),
       );
       const source = imageDirectory(container, mount.path);
       if (volume === undefined || source === undefined) continue;

@@ -4,6 +4,7 @@ import { hasImage } from '../../wire/index.js';
 import { addEntry, giveRoot, makeRoot, removeLink, statEntry } from '../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
+import { isSamePath } from '../names.js';
 import type { AttachedVolume } from '../types.js';
 import { findGate } from './gates.js';
 import type { VolumeStore } from './store.js';
@@ -91,10 +92,10 @@ export class VolumeIsolator implements Isolator {
     });
   }
 
-  /** The directory of the volume that a container may write at this path. */
-  writableAt(container: Container, containerPath: string): string | undefined {
+  /** The directory of the volume that an executor passes on to its pod from this path: a writable or a shared one. */
+  podVolumeAt(container: Container, containerPath: string): string | undefined {
     const use = this.usesOf(container).find(
-      (one) => !one.readOnly && path.relative(`/${one.containerPath}`, `/${containerPath}`) === '',
+      (one) => (!one.readOnly || one.keepsOwner === true) && isSamePath(one.containerPath, containerPath),
     );
     return use && this.store.pathOf(use.volume);
   }

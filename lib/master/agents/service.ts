@@ -361,7 +361,10 @@ export class AgentService {
       frameworkUser: framework?.user ?? '',
       framework: framework && frameworkInfoOf(framework),
       volumes: [...volumeUses(agent, resources), ...borrowedUses(agent, { frameworkId, role }, task)],
-      executorVolumes: volumeUses(agent, executor?.resources ?? []),
+      executorVolumes: [
+        ...volumeUses(agent, executor?.resources ?? []),
+        ...borrowedUses(agent, { frameworkId, role }, task.executor),
+      ],
       // Programs that use gRPC have never seen that state.
       reportStarting: framework !== null && framework.streamId !== '',
       executorRevision: executor?.launchedRevision ?? 0,

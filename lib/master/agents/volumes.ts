@@ -20,14 +20,14 @@ export function volumeUses(agent: AgentView | null, resources: Resources): Volum
   });
 }
 
-/** The volumes that a task has without holding them: shared ones, and those that a job reads beside their instance. */
+/** The volumes that a task or executor has without holding them: shared ones, and those that a job reads beside their instance. */
 export function borrowedUses(
   agent: AgentView | null,
   { frameworkId, role }: Pick<TaskView, 'frameworkId' | 'role'>,
-  task: mesos.TaskInfo,
+  info: mesos.TaskInfo | mesos.ExecutorInfo | undefined,
 ): VolumeUse[] {
   if (agent === null || frameworkId !== ORCHESTRATOR_ID) return [];
-  const launch = readTaskLaunch(frameworkId, task);
+  const launch = readTaskLaunch(frameworkId, info);
   const usesOf = (id: string): VolumeUse[] =>
     volumeUses(
       agent,

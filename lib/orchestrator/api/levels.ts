@@ -12,6 +12,9 @@ export const NAMED_VOLUMES_LEVEL = 14;
 /** A leader below it would refuse to scale a spec with more ports. */
 const MANY_PORTS = { above: 64, level: 13 };
 
+/** A leader below it would not give the shared volumes to a pod's executor. */
+const SHARING_POD_LEVEL = 14;
+
 /** A leader below it would have the check made without TLS. */
 const HTTPS_READINESS_LEVEL = 13;
 
@@ -39,6 +42,13 @@ export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
       MANY_PORTS.level,
       mastersBelow,
       `keep ${MANY_PORTS.above} ports`,
+    );
+  if (spec.sharedVolumes.length > 0 && containersOf(spec).length > 1)
+    checkLevel(
+      `service ${spec.name}: sharedVolumes with sidecars`,
+      SHARING_POD_LEVEL,
+      mastersBelow,
+      'make each container a service',
     );
   if (containersOf(spec).some(({ ready }) => ready?.type === 'https'))
     checkLevel(`service ${spec.name}: ready`, HTTPS_READINESS_LEVEL, mastersBelow, 'use http');

@@ -92,12 +92,20 @@ function useFaults({ world, access, given }: Proposal, spec: Spec): string[] {
     : [`sharedVolumes: ${describeSplit(placed[0]!.from, apart.from, placed[0]!.agentId)}, and apply again`];
 }
 
-/** Where the container finds each volume, by that path. */
+/** Where the containers find each volume, by that path. */
 function volumesByTarget(spec: Spec): Map<string, string> {
+  const sidecars = spec.kind === 'service' ? spec.sidecars : [];
   return new Map(
     spec.sharedVolumes.flatMap(({ from, path }): [string, string][] => {
-      const own = spec.mounts.filter(({ source }) => `${source}/`.startsWith(`${path}/`));
-      return own.length === 0 ? [[path, from]] : own.map((mount) => [posix.join(mount.path, '.'), from]);
+      const targetsIn = (container: Pick<Spec, 'mounts'>): string[] =>
+        container.mounts
+          .filter(({ source }) => `${source}/`.startsWith(`${path}/`))
+          .map((mount) => posix.join(mount.path, '.'));
+      const own = targetsIn(spec);
+      const ofSidecars = sidecars.flatMap((one) =>
+        targetsIn(one).map((target) => `${target} of ${one.name}`),
+      );
+      return [...(own.length === 0 ? [path] : own), ...ofSidecars].map((target) => [target, from]);
     }),
   );
 }

@@ -78,7 +78,7 @@ export function renderFor(
 /** The LAUNCH of a task, or the LAUNCH_GROUP of a pod. Throws INVALID_ARGUMENT if a template cannot be rendered. */
 export function launchOperation(given: Spec, grant: Place, identity: Identity): mesos.OfferOperation {
   const { agent, role } = grant;
-  const { id, self, masterPort, volumes = [] } = identity;
+  const { id, self, masterPort, volumes = [], shared = [] } = identity;
   const hostPorts = self?.ports ?? hostPortsOf(given, grant.ports);
   const ports = reachablePorts(given, agent, hostPorts);
   const { hostname: host, ip } = agent;
@@ -96,7 +96,10 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const onHost = new Map(published.ports.map(({ name }) => [name, hostPorts[name]!]));
   const containers = containersOf(spec).map((one) => pinned(one, identity.pins ?? {}));
   const isPod = containers.length > 1;
-  const paths = volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? '');
+  const paths = [
+    ...volumes.map(({ traits }) => traits?.disk?.volume?.containerPath ?? ''),
+    ...shared.map(({ path }) => path),
+  ];
   const heldPorts = new Set(Object.values(hostPorts));
   if (masterPort !== undefined && self?.ordinal === 0) heldPorts.add(masterPort);
   if (identity.launcherPort !== undefined) heldPorts.add(identity.launcherPort);

@@ -15,6 +15,7 @@ import {
   PROTOCOL_OF_REWRITES,
   PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
+  PROTOCOL_OF_SHARING_PODS,
   PROTOCOL_OF_WORKING_DIRS,
   emptyLaunch,
   type api,
@@ -65,18 +66,23 @@ export function taskLaunch(
     filled_mounts: filledMounts(spec, container),
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
-    shared_volumes: shared,
+    shared_volumes: isPod ? [] : shared,
   };
 }
 
 /** For a pod's executor, which holds the pod's network and volumes. */
-export function podLaunch(spec: Spec, { used = [] }: LaunchFacts, agent: Grant['agent']): api.TaskLaunch {
+export function podLaunch(
+  spec: Spec,
+  { used = [], shared = [] }: LaunchFacts,
+  agent: Grant['agent'],
+): api.TaskLaunch {
   return {
     ...emptyLaunch(),
     // The agent must know whose pod it is before the tasks start.
     ...(isInClusterNetwork(spec, agent) && launchOwner(spec)),
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),
     used_volume_paths: used,
+    shared_volumes: shared,
   };
 }
 
@@ -84,6 +90,8 @@ export function podLaunch(spec: Spec, { used = [] }: LaunchFacts, agent: Grant['
 export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
   if (allowed?.imageUsers !== undefined)
     return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
+  if (spec.sharedVolumes.length > 0 && containersOf(spec).length > 1)
+    return { needs: { protocol: PROTOCOL_OF_SHARING_PODS, key: 'sharedVolumes with sidecars' } };
   if (spec.sharedVolumes.length > 0)
     return { needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' } };
   const { lookups, secrets } = onChangeOf(spec);

@@ -260,6 +260,57 @@ describe('a cluster with an image in a local registry', () => {
     client.operator.close();
   });
 
+  it("gives a pod's containers shared volumes with or without an image, fills them, and lets none write to a read-only one", async () => {
+    const client = new ServiceClient([master.address]);
+    const volumes = ['pages', 'spool', 'rules'];
+    const common = { command: 'exec sleep 600', stopGrace: 0, cpus: 0.1 };
+    const refusals = (...files: string[]): string => `touch ${files.join(' ')} 2>&1 | grep -c Read-only`;
+    const read = 'cat pages/index.html spool/f rules/f';
+    // Without an image, `exec` does not get the task's mounts.
+    const command = `until [ -s rules/f ]; do sleep 0.1; done; echo mail > spool/f
+      (${read}; ${refusals('rules/x', 'again/x')}) > seen; touch finished; exec sleep 600`;
+    fs.chmodSync(scratch.path, 0o755);
+    for (const name of volumes)
+      await client.apply({ name, shared: true, volumes: [{ path: 'data', size: 1 }] });
+    await client.apply({
+      ...common,
+      name: 'sharing',
+      image: web,
+      sharedVolumes: volumes.map((from) => ({ from, path: from, readOnly: from === 'rules' })),
+      mounts: ['pages:/www', 'rules/:/rules'],
+      sidecars: [
+        { ...common, name: 'image', image: web },
+        { ...common, name: 'plain', command, user: 'nobody', mounts: ['rules:again'] },
+      ],
+      update: { stableFor: 0.1 },
+    });
+    const [main, image, plain] = (await client.healthy('sharing')).instances[0]!.task_ids;
+    const inside = async (task: string, script: string): Promise<string> =>
+      (await tepui('exec', task, '--', 'sh', '-c', `cd $MESOS_SANDBOX; echo $(${script})`)).stdout;
+    await client.operator.services.apply([
+      {
+        kind: 'job',
+        name: 'author',
+        cpus: 0.1,
+        command: 'umask 022; echo rule > rules/f',
+        sharedVolumes: [{ from: 'rules', path: 'rules' }],
+      },
+    ]);
+    assert.equal((await client.operator.jobs.wait('author', 0)).state, 'succeeded');
+    await eventually(async () => (await inside(plain!, 'ls')).includes('finished'), WAIT_MS);
+    assert.equal(await inside(plain!, 'cat seen'), 'hello mail rule 2\n');
+    assert.equal(
+      await inside(main!, `${read} /rules/f; ${refusals('rules/x', '/rules/x')}`),
+      'hello mail rule rule 2\n',
+    );
+    assert.equal(
+      await inside(image!, `${read}; ${refusals('rules/x')}; stat -c %u spool rules`),
+      'hello mail rule 1 65534 0\n',
+    );
+    await client.remove('sharing');
+    client.operator.close();
+  });
+
   it('pulls with a stored config.json, and gives a container its secrets without writing them to disk', async () => {
     const value = randomBytes(16).toString('hex');
     const auth = Buffer.from(`${ACCOUNT.username}:${ACCOUNT.password}`).toString('base64');

@@ -4,7 +4,7 @@ import type { Spec } from '../../../spec/index.js';
 import type { Want } from '../../engine/core.js';
 import { footprintOf } from '../../engine/amounts.js';
 import type { World } from '../../engine/world.js';
-import { demandOf, networkNeeds } from '../../launch/index.js';
+import { agentNeeds, demandOf, networkNeeds } from '../../launch/index.js';
 import { declarationOf } from '../stored.js';
 
 /** The other operators compare an instance with its siblings. */
@@ -30,9 +30,19 @@ export function withRoomFor(
   const disk = Math.max(room.scalars?.['disk'] ?? 0, want.request.scalars?.['disk'] ?? 0);
   const network =
     users.some((spec) => networkNeeds(spec).clusterNetwork) && ({ clusterNetwork: true } as const);
+  const [needs] = [want.request, ...users.map((spec) => agentNeeds(spec))]
+    .flatMap((one) => one.needs ?? [])
+    .sort((a, b) => b.protocol - a.protocol);
   return {
     ...want,
-    request: { ...want.request, ...room, scalars: { ...room.scalars, disk }, constraints, ...network },
+    request: {
+      ...want.request,
+      ...room,
+      scalars: { ...room.scalars, disk },
+      constraints,
+      ...network,
+      ...(needs && { needs }),
+    },
   };
 }
 
