@@ -326,6 +326,8 @@ function onOrder(
       return questions.answered(order);
     case 'kill':
       return table.kill(order);
+    case 'describeVolume':
+      return volumes.describe(order.volume, order.resource);
     case 'deleteVolume':
       // The masters ask again.
       if (table.volumeGuard.isUsed(order) || volumeUsers.isUsed(volumes.pathOf(order))) return;

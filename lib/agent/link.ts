@@ -67,6 +67,7 @@ export type Order =
   | { readonly kind: 'relayed-call'; readonly call: RelayedCall }
   | ExecutorMessage
   | ({ readonly kind: 'deleteVolume' } & VolumeName)
+  | { readonly kind: 'describeVolume'; readonly volume: VolumeName; readonly resource: mesos.Resource }
   | { readonly kind: 'shutdown-executor'; readonly run: RunRef }
   | { readonly kind: 'executor-exit-committed'; readonly run: RunRef; readonly revision: number };
 

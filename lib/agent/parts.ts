@@ -144,7 +144,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       folder.root,
       () => checkpoint.model.agentId,
       { ...VOLUME_SETTINGS, ...options.volumes },
-      logger,
+      options,
     );
     volumes.recover(disksOf(options));
     const volumeUsers = new VolumeUsers(
@@ -238,7 +238,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       logger,
     });
     const holder = limitStarts(options, new PreparingHolder(supervisor, sandboxes, fetcher, containers));
-    const fitness = makeFitness(options, { folder, checkpoint, fetcher, containers, sandboxes });
+    const fitness = makeFitness(options, { folder, checkpoint, fetcher, containers, sandboxes, volumes });
     const oversubscription = makeOversubscription(options, containers, records, supervisor);
     const outbox = makeOutbox(options);
     const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes, containers, fitness });

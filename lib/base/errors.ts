@@ -73,6 +73,7 @@ export type ErrorCode =
   | 'UPLOADS_FULL'
   | 'UNKNOWN_SERVICE'
   | 'UNKNOWN_VOLUME'
+  | 'NOT_IN_TRASH'
   | 'VOLUME_IN_USE'
   | 'COPY_FAILED'
   | 'COPY_LOST'
@@ -402,6 +403,12 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'No volume has this name, or the agent or instance has no such volume.',
     remedy:
       '`tepui volumes` lists those that exist, and `tepui volumes orphans` those that the masters do not know.',
+  },
+  NOT_IN_TRASH: {
+    certainty: 'not-done',
+    meaning: 'No connected agent has the volume in its trash.',
+    remedy:
+      '`tepui volumes trash` lists what is there. An empty volume is not kept, and a full disk ends the time early.',
   },
   VOLUME_IN_USE: {
     certainty: 'not-done',

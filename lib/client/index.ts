@@ -75,6 +75,7 @@ export type { Quota, QuotaOptions, Quotas } from './sharing/quotas.js';
 export type { Reservation, Reservations, ReserveOptions, UnreserveOptions } from './sharing/reservations.js';
 export type { ExplainReply, RoleStatus } from './sharing/roles.js';
 export type { Volume, VolumeName, VolumeSpec, Volumes } from './sharing/volumes.js';
+export type { TrashEntry, VolumeTrash } from './volume-trash.js';
 export type { Weights } from './sharing/weights.js';
 export type { GangQueue, JobRun, Jobs, JobStatus, JobTask } from './jobs.js';
 export type { ForwardOptions, PortForward } from './forward/port-forward.js';

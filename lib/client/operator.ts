@@ -56,6 +56,7 @@ import { receiveSnapshot, type SnapshotSink } from './snapshot.js';
 import { NamedVolumes } from './named-volumes.js';
 import { TaskFiles, type AskAgent } from './task-files.js';
 import { VolumeData } from './volume-data.js';
+import { VolumeTrash } from './volume-trash.js';
 
 const { methods } = operatorService;
 
@@ -89,6 +90,7 @@ export class Operator {
     (method, request, extraMs = 0) => this.invoke(method, request, this.timeoutMs + extraMs),
     () => this.services,
   );
+  readonly volumeTrash: VolumeTrash = new VolumeTrash((...call) => this.invoke(...call));
   readonly volumeData: VolumeData = new VolumeData(
     (method, request, extraMs = 0) => this.invoke(method, request, this.timeoutMs + extraMs),
     () => this.ports.world.timers,

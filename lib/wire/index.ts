@@ -17,6 +17,7 @@ export {
   type TaskExit,
   type TaskRef,
   type TaskReport,
+  PROTOCOL_OF_TRASH,
   type VolumeName,
   type VolumeUse,
 } from './services/agent.js';

@@ -116,6 +116,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
       for (const name of ['file', 'dir/f0']) fs.writeFileSync(`${from}/${name}`, 'image');
       confined.moveEntries(from, tree);
     },
+    moveRoot: () => confined.moveRoot(tree, tree),
     makeRoot: () => confined.makeRoot(tree, OWNER),
     giveRoot: () => confined.giveRoot(tree, OWNER),
     openToAll: () => confined.openToAll(tree),

@@ -7,6 +7,7 @@ import { VolumeStore } from '../../lib/agent/volumes/store.js';
 import type { AgentId } from '../../lib/base/index.js';
 import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
+import { VirtualTime } from '../support/virtual-time.js';
 
 const VOLUME = { id: 'v', instance: 1, root: '' };
 
@@ -25,7 +26,12 @@ describe('the first content of a volume', () => {
     scratch = tempFolder();
     const fail = (_: object, message: string): never => assert.fail(message);
     const logger = { debug: () => {}, info: () => {}, warn: fail, error: fail, child: () => logger };
-    store = new VolumeStore(scratch.path, () => 'A1' as AgentId, VOLUME_SETTINGS, logger);
+    const time = new VirtualTime();
+    store = new VolumeStore(scratch.path, () => 'A1' as AgentId, VOLUME_SETTINGS, {
+      clock: time,
+      timers: time,
+      logger,
+    });
     volume = store.open(VOLUME, true);
   });
   afterEach(() => scratch.remove());

@@ -33,7 +33,9 @@ describe('a web service, a counter and a cron job on three hosts', function () {
     const files = fs.existsSync(volumes)
       ? fs.readdirSync(volumes, { recursive: true, encoding: 'utf8' })
       : [];
-    return files.filter((file) => path.basename(file) === name).map((file) => path.join(volumes, file));
+    return files
+      .filter((file) => path.basename(file) === name && !file.includes('/.trash/'))
+      .map((file) => path.join(volumes, file));
   }
 
   async function crash(instance: Instance): Promise<void> {

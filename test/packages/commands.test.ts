@@ -173,9 +173,8 @@ jobs:
   it('replace an instance with an empty one', async () => {
     assert.match(
       (await run('catalog', 'run', 'demo', 'replace', '0')).stderr,
-      /deletes the data of .*Add --yes/s,
+      /warning: .*deletes the data of .*go to the trash/s,
     );
-    await output(run('catalog', 'run', 'demo', 'replace', '0', '--yes'));
     assert.match((await run('catalog', 'run', 'demo', 'log')).stderr, /No such file/);
   });
 

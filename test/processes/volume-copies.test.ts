@@ -32,7 +32,7 @@ describe('the data of volumes, on a secure cluster', function () {
   it('is exported to standard output for GNU tar, with a warning while the instance runs', async () => {
     const { code, out, err } = await cluster.piped('volumes export db 0');
     assert.equal(code, 0, err);
-    assert.match(err, /^warning: volume db-0\.\S+ is in use/);
+    assert.match(err, /^warning: volume db:0\/data is in use/);
     assert.ok(execFileSync('tar', ['-xO', './blob'], { input: out, maxBuffer: 1 << 22 }).equals(BLOB));
     archive = out;
   });
@@ -194,7 +194,7 @@ describe('the data of volumes, on a secure cluster', function () {
     );
   });
 
-  it('is named by each command that would lose it, which changes nothing without a confirmation', async () => {
+  it('is named by each command that would lose it, which asks on a terminal', async () => {
     await cluster.stopService('db');
     const { id, agentId } = await cluster.volumeOf('db');
     const lines = [
@@ -205,7 +205,7 @@ describe('the data of volumes, on a secure cluster', function () {
       `volumes destroy a1 ${id}`,
     ];
     for (const line of lines) {
-      const { exitCode, err } = await cluster.tepui(line);
+      const { exitCode, err } = await cluster.tepui(line, 'n');
       assert.deepEqual(
         [line, exitCode, err.includes(`${id} on agent a1 (data of db 0, 150 MB)`)],
         [line, 2, true],
@@ -236,7 +236,7 @@ describe('the data of volumes, on a secure cluster', function () {
       (await cluster.tepui('volumes adopt db 0')).err,
       /no agent has orphaned volumes of instance 0/,
     );
-    await cluster.succeeds('agents remove a1 --yes');
+    assert.match((await cluster.succeeds('agents remove a1')).err, /^warning: .*stay on the agent's disk/s);
     await eventually(
       async () => (await cluster.operator.volumeData.orphans()).items.some(({ id }) => id === before.id),
       PATIENCE_MS,

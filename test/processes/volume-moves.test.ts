@@ -34,12 +34,10 @@ describe('a move of a stateful instance', function () {
   const counted = (): number[] => fs.readFileSync(journal, 'utf8').trim().split('\n').map(Number);
 
   async function until(service: string, condition: (move: Move) => boolean): Promise<Move> {
-    let found: Move | undefined;
-    await eventually(
-      async () => (found = (await cluster.operator.volumeData.moves(service)).find(condition)),
-      PATIENCE_MS,
-    );
-    return found!;
+    return eventually(async () => {
+      const moves = await cluster.operator.volumeData.moves(service);
+      return moves.find(condition) ?? assert.fail(`awaited ${String(condition)} in ${JSON.stringify(moves)}`);
+    }, PATIENCE_MS);
   }
 
   /** Begins a move, and freezes the new agent once it has written a part of the copy. */

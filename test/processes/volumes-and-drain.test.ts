@@ -81,7 +81,7 @@ describe('an agent with a reserved disk and revocable CPUs', function () {
     assert.equal(fs.readdirSync(volumes).length, 1);
     await cluster.change('/api/v1', { type: 'DESTROY_VOLUMES', destroy_volumes: named });
     await cluster.change('/api/v1', { type: 'CREATE_VOLUMES', create_volumes: named });
-    await eventually(() => fs.readdirSync(volumes).length === 0, PATIENCE_MS);
+    await eventually(() => fs.readdirSync(volumes).join() === '.trash', PATIENCE_MS);
     await run('newcomer', 'test -d var/db && test ! -e var/db/file');
     await cluster.change('/api/v1', { type: 'DESTROY_VOLUMES', destroy_volumes: named });
   });

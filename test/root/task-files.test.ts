@@ -19,7 +19,10 @@ type User = keyof typeof USERS;
 let rig: AgentRig;
 
 async function startRig(options: RigOptions = {}): Promise<void> {
-  rig = new AgentRig({ options: { http: { listen: '127.0.0.1:0' }, ...options.options } });
+  // Without a trash, the agent walks a destroyed volume at once.
+  rig = new AgentRig({
+    options: { http: { listen: '127.0.0.1:0' }, volumes: { trashMs: 0 }, ...options.options },
+  });
   fs.chmodSync(path.dirname(rig.folder), 0o755);
   await rig.start();
 }

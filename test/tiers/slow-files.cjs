@@ -119,6 +119,7 @@ const NIGHTLY_ONLY = [
   'processes/two-hundred-tasks',
   'processes/volume-copies',
   'processes/volume-moves',
+  'processes/volume-trash',
   'processes/volumes-and-drain',
   'processes/zookeeper-import',
   'processes/zookeeper-partitions',

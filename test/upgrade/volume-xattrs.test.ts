@@ -5,6 +5,7 @@ import { listXattrs, setXattr } from '../../lib/agent/confined/xattrs.js';
 import type { Move, StoredVolume } from '../../lib/client/index.js';
 import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
+import { tepui } from '../support/tepui-process.js';
 import { MixedCluster, WAIT_MS } from './cluster.js';
 import { buildRelease02 } from './release.js';
 
@@ -56,6 +57,19 @@ describe('extended attributes of a volume, beside an agent of release 0.2.0', ()
       Promise.resolve(),
     );
     assert.match(warnings.join(), /left out any extended attributes and ACLs; upgrade agent/);
+  });
+
+  it('are not deleted by a script without --yes, since the old agent has no trash', async () => {
+    const { code, stderr } = await tepui([
+      'services',
+      'replace',
+      'db',
+      '0',
+      '--masters',
+      cluster.addresses.join(),
+    ]);
+    assert.match(stderr, /cannot be undone on agent .*Add --yes/s);
+    assert.equal(code, 2);
   });
 
   it('stay in the original after a move from the old agent', async () => {

@@ -15,7 +15,7 @@ export { measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
-export { giveRoot, makeRoot, moveEntries, openToAll } from './roots.js';
+export { giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';
 export type { TreeEntry, Xattrs } from './tree.js';
 export { TreeReader } from './tree-reader.js';
 export { TreeWriter } from './tree-writer.js';

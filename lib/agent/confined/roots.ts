@@ -34,6 +34,13 @@ export function openToAll(root: string): void {
   fs.chmodSync(root, fs.statSync(root).mode | 0o055);
 }
 
+/** Renames it. An agent without root can give a directory another parent only if its owner may write to it. */
+export function moveRoot(root: string, to: string): void {
+  const { mode } = fs.statSync(root);
+  if (!isRoot() && (mode & 0o200) === 0) fs.chmodSync(root, mode | 0o200);
+  fs.renameSync(root, to);
+}
+
 /** Moves what is in `from`, which no task can enter, into `root`, and gives that its mode. What `root` has already stays. */
 export function moveEntries(from: string, root: string): void {
   within(Directory.open(from), (source) =>

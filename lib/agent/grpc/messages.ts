@@ -127,6 +127,7 @@ export function masterMessage(message: wire.MasterMessage): MasterMessage {
   switch (message.kind) {
     case 'registered':
     case 'deleteVolume':
+    case 'describeVolume':
     case 'answer':
     case 'heartbeat':
       return message;

@@ -4,6 +4,7 @@ import type { Containers } from '../isolation/containers.js';
 import type { AgentFolder } from '../names.js';
 import type { AgentOptions } from '../options.js';
 import type { Sandboxes } from '../processes/sandboxes.js';
+import type { VolumeStore } from '../volumes/store.js';
 import { probeDisk } from './disk-probe.js';
 import { Fitness } from './fitness.js';
 
@@ -13,15 +14,23 @@ interface Watched {
   readonly fetcher: Fetcher;
   readonly containers: Containers;
   readonly sandboxes: Sandboxes;
+  readonly volumes: VolumeStore;
 }
 
-/** Joins `Fitness` to the agent's directories and caches. Volumes are neither watched nor collected. */
+/** Joins `Fitness` to the agent's directories and caches. Of volumes, only the trash is collected. */
 export function makeFitness(
   { diskPressure = {}, monitor, timers, logger }: AgentOptions,
-  { folder, checkpoint, fetcher, containers, sandboxes }: Watched,
+  { folder, checkpoint, fetcher, containers, sandboxes, volumes }: Watched,
 ): Fitness {
+  const reclaimTrash = async (): Promise<boolean> =>
+    volumes.trash.reclaim((await probeDisk(folder.meta, diskPressure, 1)) ? folder.meta : folder.tasks);
   // What can be downloaded again goes before the output of tasks.
-  const sources = [() => fetcher.reclaim?.(), () => containers.reclaim(), () => sandboxes.reclaim()];
+  const sources = [
+    () => fetcher.reclaim?.(),
+    () => containers.reclaim(),
+    () => sandboxes.reclaim(),
+    reclaimTrash,
+  ];
   return new Fitness({
     // Each of them may be a mount of its own.
     probe: async (margin) =>

@@ -64,7 +64,7 @@ export class Import {
     return { offset: this.offset, done, warnings: done ? this.writer.notes.lines() : [] };
   }
 
-  /** Deletes what is in the staging directory: the copy, or after a commit the former content. */
+  /** Deletes the copy, unless it was committed. */
   async close(): Promise<void> {
     this.closed.abort();
     this.input.destroy();

@@ -1,10 +1,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { must, type AgentId, type Logger } from '../../base/index.js';
-import { isSharedVolumeId, type VolumeName, type api } from '../../wire/index.js';
+import { isSharedVolumeId, type VolumeName, type api, type mesos } from '../../wire/index.js';
 import { closeToOthers, makeRoot, openToAll, removeTree } from '../confined/index.js';
 import type { AgentMessage } from '../link.js';
-import { fileName, foldersIn } from '../names.js';
+import { agentFolder, fileName, foldersIn } from '../names.js';
+import { VolumeDescriptions } from './descriptions.js';
 import {
   COPIED,
   endFreshness,
@@ -16,6 +17,7 @@ import {
 } from './first-content.js';
 import { behindGate, findGate, isGate, withoutGate } from './gates.js';
 import type { VolumeSettings } from './settings.js';
+import { VolumeTrash, type TrashPorts } from './trash.js';
 
 /** Beside a volume: its former content while an import is swapped in, and what an import has unpacked. */
 const REPLACED = '.replaced';
@@ -23,6 +25,8 @@ const STAGING = /\.import-[0-9a-f]+$/;
 
 /** The directories of persistent volumes. One is made at its first use, and removed only when the masters ask for that. */
 export class VolumeStore {
+  readonly trash: VolumeTrash;
+  private readonly descriptions: VolumeDescriptions;
   private readonly dataDir: string;
   private readonly agentId: () => AgentId | null;
   private readonly settings: VolumeSettings;
@@ -30,11 +34,13 @@ export class VolumeStore {
   private readonly deleting: Set<string> = new Set();
   private send: ((message: AgentMessage) => void) | null = null;
 
-  constructor(dataDir: string, agentId: () => AgentId | null, settings: VolumeSettings, logger: Logger) {
+  constructor(dataDir: string, agentId: () => AgentId | null, settings: VolumeSettings, ports: TrashPorts) {
     this.settings = settings;
     this.dataDir = dataDir;
     this.agentId = agentId;
-    this.logger = logger;
+    this.logger = ports.logger;
+    this.trash = new VolumeTrash(settings, ports);
+    this.descriptions = new VolumeDescriptions(path.join(agentFolder(dataDir).meta, 'volumes'));
   }
 
   connected(send: (message: AgentMessage) => void): void {
@@ -43,6 +49,14 @@ export class VolumeStore {
 
   disconnected(): void {
     this.send = null;
+  }
+
+  describe(volume: VolumeName, resource: mesos.Resource): void {
+    try {
+      this.descriptions.set(this.pathOf(volume), resource);
+    } catch (error) {
+      this.logger.warn({ volume: volume.id, error: String(error) }, 'cannot record the owner of a volume');
+    }
   }
 
   /** Agents may share a disk, and an instance is unique only under one agent id. */
@@ -68,21 +82,26 @@ export class VolumeStore {
   }
 
   private tops(disks: readonly string[]): string[] {
+    return this.parents(disks).flatMap(foldersIn);
+  }
+
+  private parents(disks: readonly string[], formerIds: readonly string[] = []): string[] {
     const agentId = this.agentId();
-    const onDisks =
-      agentId === null ? [] : disks.map((root) => path.join(root, 'volumes', fileName(agentId)));
-    return [...foldersIn(path.join(this.dataDir, 'volumes')), ...onDisks].flatMap(foldersIn);
+    const ids = agentId === null ? formerIds : [...formerIds, fileName(agentId)];
+    const onDisks = disks.flatMap((root) => ids.map((id) => path.join(root, 'volumes', id)));
+    return [...new Set([...foldersIn(path.join(this.dataDir, 'volumes')), ...onDisks])];
   }
 
   /** Undoes the imports that the previous agent process did not finish, and completes its fills. */
   recover(disks: readonly string[]): void {
+    this.trash.load(this.parents(disks, this.descriptions.agentIds()));
     for (const left of this.directories(disks)) {
-      if (left.endsWith(REPLACED)) undoSwap(left.slice(0, -REPLACED.length));
+      if (left.endsWith(REPLACED)) this.endSwap(left.slice(0, -REPLACED.length));
       if (left.endsWith(COPIED))
         finishFill(left.slice(0, -COPIED.length)).catch((error: unknown) =>
           this.logger.warn({ directory: left, error: String(error) }, 'cannot finish filling a volume'),
         );
-      if (left.endsWith(REPLACED) || STAGING.test(left))
+      if (STAGING.test(left))
         removeTree(left).catch((error: unknown) =>
           this.logger.warn({ directory: left, error: String(error) }, 'cannot delete what an import left'),
         );
@@ -107,10 +126,11 @@ export class VolumeStore {
     return staging;
   }
 
-  /** Exchanges the volume's directory with `staging`. After a crash the volume has all of the one or all of the other. */
+  /** Makes `staging` the volume's directory, and puts the former one in the trash. After a crash the volume has all of the one or all of the other. */
   swap(volume: VolumeName, staging: string): void {
     const directory = this.open(volume);
     if (findGate(directory) === undefined) this.setPrivacy(staging);
+    this.endSwap(directory);
     fs.renameSync(directory, directory + REPLACED);
     try {
       fs.renameSync(staging, directory);
@@ -119,7 +139,27 @@ export class VolumeStore {
     }
     syncDirectory(path.dirname(directory));
     endFreshness(directory);
-    fs.renameSync(directory + REPLACED, staging);
+    this.endSwap(directory);
+  }
+
+  /** If the trash fails, the former files stay beside the volume until the next try. */
+  private endSwap(directory: string): void {
+    const warn = (error: unknown): void =>
+      this.logger.warn({ directory, error: String(error) }, 'cannot remove the former files of a volume');
+    undoSwap(directory);
+    try {
+      this.keepInTrash(directory, directory + REPLACED);
+      if (!fs.existsSync(directory + REPLACED)) return;
+      const rest = stagingOf(directory);
+      fs.renameSync(directory + REPLACED, rest);
+      removeTree(rest).catch(warn);
+    } catch (error) {
+      warn(error);
+    }
+  }
+
+  private keepInTrash(directory: string, files: string): void {
+    if (mayHaveEntries(files)) this.trash.put(directory, files, this.descriptions.get(directory));
   }
 
   /** As for any volume, a directory that all may write is its owner's choice. */
@@ -185,8 +225,10 @@ export class VolumeStore {
       this.checkRoot(volume);
       endFreshness(directory);
       await finishFill(directory);
+      this.keepInTrash(directory, directory);
       await removeTree(findGate(directory) ?? directory);
-      this.logger.info({ directory }, 'deleted a destroyed volume');
+      this.descriptions.delete(directory);
+      this.logger.info({ directory }, 'removed a destroyed volume');
       this.send?.({ ...volume, kind: 'volumeDeleted' });
     } catch (error) {
       this.logger.warn({ directory, error: String(error) }, 'cannot delete a destroyed volume');
@@ -197,6 +239,15 @@ export class VolumeStore {
 
   private checkRoot({ id, root }: VolumeName): void {
     if (root !== '' && !fs.existsSync(root)) throw new Error(`the disk ${root} of volume ${id} is missing`);
+  }
+}
+
+/** A task can close its volume to an agent without root. */
+function mayHaveEntries(directory: string): boolean {
+  try {
+    return hasEntries(directory);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ENOENT';
   }
 }
 

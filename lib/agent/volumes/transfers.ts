@@ -5,6 +5,7 @@ import type { VolumeGuard } from './guard.js';
 import { Import } from './import.js';
 import { VolumeMeter } from './meter.js';
 import type { VolumeStore } from './store.js';
+import { TrashSource } from './trash-source.js';
 import type { VolumeUsers } from './users.js';
 import { copyFailure, unlessAborted } from './waiting.js';
 
@@ -12,9 +13,9 @@ const LIMITS = { transfers: 16, idleMs: 60_000 } as const;
 const MEGABYTE = 2 ** 20;
 
 interface Transfer {
-  readonly work: Export | Import;
+  readonly work: Export | Import | TrashSource;
   /** Lets tasks have the volume again. */
-  readonly release: () => void;
+  release: () => void;
   timer?: TimerHandle;
 }
 
@@ -43,6 +44,14 @@ export class VolumeTransfers {
     const { verb, volume } = call;
     try {
       if (verb === 'LIST_ORPHANS') return { orphans: store.possibleOrphans() };
+      if (verb === 'LIST_TRASH')
+        return { trash: store.trash.list(call.trash_entry), trash_ms: store.trash.keepMs };
+      if (verb === 'PURGE')
+        return await unlessAborted(store.trash.purge(call.trash_entry), signal).then(() => ({}));
+      if (verb === 'MARK_RESTORED') {
+        store.trash.markRestored(call.trash_entry);
+        return {};
+      }
       if (volume === undefined) throw new TepuiError('INVALID_ARGUMENT', "this call needs 'volume'");
       if (verb === 'MEASURE')
         return {
@@ -65,6 +74,7 @@ export class VolumeTransfers {
   close(): void {
     this.meter.close();
     for (const key of this.open.keys()) this.end(key);
+    this.parts.store.trash.close();
   }
 
   private transfer(
@@ -80,7 +90,7 @@ export class VolumeTransfers {
       this.end(key);
       return {};
     }
-    const starts = verb === 'START_EXPORT' || verb === 'START_IMPORT';
+    const starts = verb === 'START_EXPORT' || verb === 'START_IMPORT' || verb === 'START_RESTORE';
     const transfer = this.open.get(key) ?? (starts ? this.start(call, volume) : lost(volume));
     this.open.set(key, transfer);
     transfer.timer?.cancel();
@@ -91,7 +101,10 @@ export class VolumeTransfers {
       return verb === 'READ' ? work.read(call.offset, signal) : lost(volume);
     }
     if (verb === 'START_IMPORT') return { offset: work.offset };
-    if (verb === 'WRITE') return work.write(call, signal);
+    if (verb === 'START_RESTORE')
+      return { offset: work.offset, done: work.state === 'staged' || work.state === 'committed' };
+    if (verb === 'HOLD') return work.state === 'committed' ? {} : this.hold(transfer, directory);
+    if (verb === 'WRITE' && work instanceof Import) return work.write(call, signal);
     if (verb !== 'COMMIT') return lost(volume);
     if (work.state !== 'committed') this.commit(work, volume);
     this.meter.forget(directory);
@@ -99,11 +112,30 @@ export class VolumeTransfers {
     return { offset: work.offset, done: true };
   }
 
+  private hold(transfer: Transfer, directory: string): Partial<api.TransferReply> {
+    const { users } = this.parts;
+    const releaseEarlier = transfer.release;
+    transfer.release = users.hold(directory, 'replace');
+    releaseEarlier();
+    return { in_use: users.hasTask(directory) };
+  }
+
   private start(call: api.VolumeCall, volume: VolumeName): Transfer {
-    const { store, users, guard, enforcesSize } = this.parts;
+    const { store, users, guard } = this.parts;
     const directory = store.pathOf(volume);
     if (this.open.size >= LIMITS.transfers)
       throw new TepuiError('OVERLOADED', `the agent is copying ${LIMITS.transfers} volumes`);
+    if (call.verb === 'START_RESTORE') {
+      const work =
+        call.trash_entry === ''
+          ? this.startImport(call, volume)
+          : new TrashSource(store.trash, call.trash_entry);
+      return { work, release: users.hold(directory, 'read') };
+    }
+    if (call.verb === 'START_EXPORT' && call.trash_entry !== '') {
+      const { files, release } = store.trash.borrow(call.trash_entry);
+      return { work: new Export(files, true), release };
+    }
     if (call.verb === 'START_EXPORT') {
       if (call.used && !store.exists(volume))
         throw new Error(`the directory of volume ${volume.id} is missing on its agent`);
@@ -114,16 +146,20 @@ export class VolumeTransfers {
     if (guard.mayBeUsed(volume) || users.isUsed(directory)) throw inUse(volume);
     if (!call.replace && !store.isEmpty(volume))
       throw new TepuiError('INVALID_ARGUMENT', `volume ${volume.id} has files; set \`replace\` to lose them`);
+    return { work: this.startImport(call, volume), release: users.hold(directory, 'replace') };
+  }
+
+  private startImport(call: api.VolumeCall, volume: VolumeName): Import {
+    const { store, enforcesSize } = this.parts;
     const maxBytes = enforcesSize ? call.size_mb * MEGABYTE : Infinity;
-    const work = new Import(store.stage(volume), {
+    return new Import(store.stage(volume), {
       exact: call.exact,
       privileged: call.privileged,
       maxBytes,
     });
-    return { work, release: users.hold(directory, 'replace') };
   }
 
-  private commit(work: Import, volume: VolumeName): void {
+  private commit(work: Import | TrashSource, volume: VolumeName): void {
     const { store, users, logger } = this.parts;
     if (work.state !== 'staged')
       throw new TepuiError('INVALID_ARGUMENT', `the import into volume ${volume.id} is not complete`);
@@ -131,6 +167,7 @@ export class VolumeTransfers {
     if (users.hasTask(store.pathOf(volume))) throw inUse(volume);
     store.swap(volume, work.staging);
     work.state = 'committed';
+    if (work instanceof TrashSource) store.trash.markRestored(work.entry);
     logger.info({ volume: volume.id, bytes: work.offset }, 'replaced the content of a volume');
   }
 

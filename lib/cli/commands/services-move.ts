@@ -64,8 +64,9 @@ export function addAdoptVerb(volumes: Command, run: Run): void {
       if (!(error instanceof TepuiError) || error.code !== 'VOLUME_IN_USE') throw error;
     }
     const present = await volumesWithData(operator, { service: name.replace(/^\//, '') });
-    await confirmLoss(context, {
+    await confirmLoss(context, operator, {
       action: 'Adopting the orphans deletes',
+      needsYes: true,
       volumes: present.filter((one) => one.ordinal === ordinal),
       advice: `\`tepui volumes export ${name} ${ordinal}\` saves it.`,
     });

@@ -7,6 +7,7 @@ import { YES_HELP } from '../volumes/confirm.js';
 import { exportVolume, importVolume, type CopyFlags } from '../volumes/copy.js';
 import { NAME_HELP } from '../volumes/named.js';
 import { addAdoptVerb, addVolumeMoveVerb } from './services-move.js';
+import { addTrashVerbs } from './trash.js';
 import { withOperator } from './with-operator.js';
 
 export function addVolumeDataVerbs(volumes: Command, run: Run): void {
@@ -49,6 +50,7 @@ export function addVolumeDataVerbs(volumes: Command, run: Run): void {
     .description('List the volumes that agents have on disk and the masters do not know');
   addListingFlags(orphans).action(() => run(orphans.optsWithGlobals<ClientFlags>(), listOrphans));
   addAdoptVerb(volumes, run);
+  addTrashVerbs(volumes, run);
 }
 
 const ORPHAN_COLUMNS: readonly Column[] = ['VOLUME', 'AGENT', 'INSTANCE', 'PATH', 'DIRECTORY'].map(

@@ -127,7 +127,7 @@ export function addVolumes(program: Command, run: Run): void {
     const volumes = found.filter(
       (one) => (role ?? one.role) === one.role && !one.inUse && !['source', 'target'].includes(one.move),
     );
-    await confirmLoss(context, {
+    await confirmLoss(context, operator, {
       action: 'This deletes',
       volumes,
       advice: '`tepui volumes export` saves it.',

@@ -1,5 +1,5 @@
 // What the commands that delete or forget the data of volumes show and ask first.
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, formatDuration } from '../../base/index.js';
 import type { Operator, StoredVolume } from '../../client/index.js';
 import type { ClientFlags, Context } from '../context.js';
 import { count, printable } from '../table.js';
@@ -56,12 +56,20 @@ export interface Loss {
   readonly advice?: string;
   /** A flag of the command has asked for this loss, which is enough for a script. */
   readonly requested?: boolean;
+  /** A script needs --yes although the files are kept. */
+  readonly needsYes?: boolean;
+  /** The cluster only forgets the volumes. */
+  readonly staysOnDisk?: boolean;
   /** Standard input carries data. */
   readonly cannotAsk?: boolean;
 }
 
-/** Says what would be lost. Throws USAGE unless the user agrees, on the terminal or with a flag. */
-export async function confirmLoss(context: Context<ConfirmFlags>, loss: Loss): Promise<void> {
+/** Says what would be lost. A terminal asks. A script gets a warning if the files are kept, and otherwise needs a flag. */
+export async function confirmLoss(
+  context: Context<ConfirmFlags>,
+  operator: Operator,
+  loss: Loss,
+): Promise<void> {
   const { volumes, advice } = loss;
   if (volumes.length === 0) return;
   const lines = [
@@ -69,17 +77,60 @@ export async function confirmLoss(context: Context<ConfirmFlags>, loss: Loss): P
     ...volumes.slice(0, VOLUMES_SHOWN).map((one) => `  ${describeVolume(one)}`),
     ...(volumes.length > VOLUMES_SHOWN ? [`  and ${volumes.length - VOLUMES_SHOWN} more`] : []),
   ];
-  const shown = `${lines.join('\n')}\n`;
+  const fate = loss.staysOnDisk === true ? ON_DISK : await findFate(operator, volumes);
+  const shown = `${[...lines, fate.text].join('\n')}\n`;
   const advised = advice === undefined ? shown : `${shown}${advice}\n`;
-  const asks = context.flags.yes !== true && !context.json && loss.cannotAsk !== true;
-  const answer = (asks ? context.io.ask?.(`${advised}Go on? Type yes: `) : null) ?? null;
-  if (answer !== null) {
-    if (/^y(?:es)?$/i.test((await answer).trim())) return;
-    throw new TepuiError('USAGE', 'that was not confirmed, so nothing was changed');
-  }
-  if (context.flags.yes !== true && loss.requested !== true)
+  if (loss.cannotAsk !== true && (await askOnTerminal(context, advised))) return;
+  const isConfirmed = context.flags.yes === true || loss.requested === true;
+  if (!isConfirmed && (loss.needsYes === true || !fate.isKept))
     throw new TepuiError('USAGE', `${advised}Nothing was changed. Add --yes to go on`);
-  if (!context.json) context.io.err(shown);
+  if (!context.json) context.io.err(isConfirmed ? shown : `warning: ${shown}`);
+}
+
+/** False with --yes, and where nobody can be asked. Throws USAGE if the user does not agree. */
+export async function askOnTerminal(
+  { flags, json, io }: Context<ConfirmFlags>,
+  text: string,
+): Promise<boolean> {
+  const answer = flags.yes === true || json ? null : await io.ask?.(`${text}Go on? Type yes: `);
+  if (typeof answer !== 'string') return false;
+  if (/^y(?:es)?$/i.test(answer.trim())) return true;
+  throw new TepuiError('USAGE', 'that was not confirmed, so nothing was changed');
+}
+
+/** What becomes of the files. */
+interface Fate {
+  readonly isKept: boolean;
+  readonly text: string;
+}
+
+const ON_DISK: Fate = {
+  isKept: true,
+  text: "The files stay on the agent's disk: if it returns, `tepui volumes adopt` gives a service its volumes back.",
+};
+
+async function findFate(operator: Operator, volumes: readonly StoredVolume[]): Promise<Fate> {
+  let shortestMs = Infinity;
+  for (const [agentId, name] of new Map(volumes.map((one) => [one.agentId, one.agentName]))) {
+    const { keepMs = Infinity } = await operator.volumeTrash.list(agentId).catch((error: unknown) => {
+      if (error instanceof TepuiError && error.code === 'UNSUPPORTED') return { keepMs: 0 };
+      throw error;
+    });
+    if (keepMs === 0)
+      return {
+        isKept: false,
+        text: `This cannot be undone on agent ${printable(name)}: its trash is turned off, or it or a master needs an upgrade.`,
+      };
+    shortestMs = Math.min(shortestMs, keepMs);
+  }
+  const when =
+    shortestMs === Infinity
+      ? 'when their agent returns'
+      : `for ${formatDuration(shortestMs)}, or until the disk needs the space`;
+  return {
+    isKept: true,
+    text: `The files go to the trash ${when}; \`tepui volumes restore\` brings them back.`,
+  };
 }
 
 /** Before an agent is removed, at once or at the end of its drain. */
@@ -88,12 +139,12 @@ export async function confirmRemoval(
   operator: Operator,
   agentId: string,
 ): Promise<void> {
-  await confirmLoss(context, {
+  await confirmLoss(context, operator, {
     action: 'Without this agent, the cluster no longer has',
     volumes: await volumesWithData(operator, { agentId }),
     advice:
-      '`tepui agents drain --move-volumes` moves those of services, and `tepui volumes export` saves any. ' +
-      "The files stay on the agent's disk: if it returns, `tepui volumes adopt` gives a service its volumes back.",
+      '`tepui agents drain --move-volumes` moves those of services, and `tepui volumes export` saves any.',
+    staysOnDisk: true,
   });
 }
 
@@ -109,10 +160,11 @@ export async function confirmDeletion(
   services: readonly string[],
   { requested } = { requested: true },
 ): Promise<void> {
-  await confirmLoss(context, {
+  await confirmLoss(context, operator, {
     action: '--volumes deletes',
     volumes: await volumesOf(operator, services),
     requested,
+    needsYes: !requested,
   });
 }
 
@@ -126,7 +178,7 @@ export async function confirmReplacement(
   const instances = /^\d+$/.test(instance) ? [] : (await operator.services.get(service)).instances;
   const { ordinal = Number(instance) } =
     instances.find(({ id, taskIds }) => [id, ...taskIds].includes(instance)) ?? {};
-  await confirmLoss(context, {
+  await confirmLoss(context, operator, {
     action: 'Replacing the instance deletes',
     volumes: (await volumesWithData(operator, { service })).filter((one) => one.ordinal === ordinal),
     advice: `\`tepui services move ${service} ${ordinal}\` takes it to another agent with its data.`,

@@ -93,10 +93,11 @@ export function importVolume(context: Context<CopyFlags>, owner: string, which?:
     if (volume.inUse) throw new TepuiError('VOLUME_IN_USE', `a task uses volume ${describeVolume(volume)}`);
     const input = file === '-' ? context.io.openInput({ raw: false, onResize: () => {} }) : openFile(file);
     try {
-      await confirmLoss(context, {
+      await confirmLoss(context, operator, {
         action: 'The import replaces',
         volumes: volume.empty ? [] : [volume],
         advice: '`tepui volumes export` saves it.',
+        needsYes: true,
         cannotAsk: file === '-',
       });
       const chunks = async function* (): AsyncGenerator<Uint8Array> {

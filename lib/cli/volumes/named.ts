@@ -181,5 +181,5 @@ async function confirm(
 ): Promise<void> {
   const all = await volumesWithData(operator, { service: holder });
   const volumes = all.filter((one) => shared || one.ordinal === ordinal);
-  await confirmLoss(context, { action, volumes, advice: '`tepui volumes export` saves it.' });
+  await confirmLoss(context, operator, { action, volumes, advice: '`tepui volumes export` saves it.' });
 }

@@ -1,7 +1,7 @@
 import type { AgentId, TimerHandle } from '../../base/index.js';
-import { reservedRole, volumeId, type Resources } from '../../resources/index.js';
+import { quantityOf, reservedRole, toMesos, volumeId, type Resources } from '../../resources/index.js';
 import { ORCHESTRATOR_ID, isVolume, type AgentView, type TaskView } from '../../state/index.js';
-import { readTaskLaunch, type VolumeUse, type mesos } from '../../wire/index.js';
+import { PROTOCOL_OF_TRASH, readTaskLaunch, type VolumeUse, type mesos } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import type { AgentStream } from './stream.js';
 
@@ -41,12 +41,13 @@ export function borrowedUses(
   ];
 }
 
-/** Asks agents to delete the directories of destroyed volumes, until their answers are committed. */
+/** Asks agents to remove the directories of destroyed volumes, until their answers are committed. */
 export class VolumeDeletions {
   private readonly context: MasterContext;
   private readonly attached: ReadonlyMap<AgentId, AgentStream>;
   /** The instances that were sent since the timer last fired. */
   private readonly sent: Map<AgentStream, Set<number>> = new Map();
+  private readonly described: WeakMap<AgentStream, ReadonlySet<string>> = new WeakMap();
   private timer: TimerHandle | null = null;
 
   constructor(context: MasterContext, attached: ReadonlyMap<AgentId, AgentStream>) {
@@ -63,6 +64,7 @@ export class VolumeDeletions {
     const stream = this.attached.get(agentId);
     const agent = stream && this.context.replica.machine.agents.get(agentId);
     if (!stream || !agent || agent.protocol === 0) return;
+    if (stream.protocol >= PROTOCOL_OF_TRASH && agent.volumes.length > 0) this.describe(stream, agent);
     for (const { id, instance, root, destroyed } of agent.volumes) {
       if (!destroyed || this.sent.get(stream)?.has(instance) === true) continue;
       this.sent.set(stream, (this.sent.get(stream) ?? new Set<number>()).add(instance));
@@ -75,6 +77,27 @@ export class VolumeDeletions {
     const volumes = this.context.replica.machine.agents.get(agentId)?.volumes ?? [];
     if (volumes.some((one) => one.destroyed && one.instance === instance))
       proposeCommand(this.context, { kind: 'volume-deleted', agentId, instance }, () => undefined);
+  }
+
+  /** In advance, since the state no longer has a volume's resource once it is destroyed. */
+  private describe(stream: AgentStream, agent: AgentView): void {
+    const byName = new Map(
+      agent.resources.map((one) => [`${reservedRole(one)} ${volumeId(one) ?? ''}`, one]),
+    );
+    const described = new Set<string>();
+    for (const { id, instance, root, role, destroyed } of agent.volumes) {
+      const resource = byName.get(`${role} ${id}`);
+      if (destroyed || resource === undefined) continue;
+      const key = `${instance} ${quantityOf([resource], 'disk')} ${resource.key}`;
+      described.add(key);
+      if (this.described.get(stream)?.has(key) !== true)
+        stream.write({
+          kind: 'describeVolume',
+          volume: { id, instance, root },
+          resource: toMesos([resource])[0]!,
+        });
+    }
+    this.described.set(stream, described);
   }
 
   private resend(): void {

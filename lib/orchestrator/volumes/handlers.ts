@@ -11,6 +11,7 @@ import { limitMbOf, tenantsIn, volumeAt, volumeTarget, volumesOn, type KnownVolu
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
 import { namedHandlers } from './named-handlers.js';
 import { listOrphans } from './orphans.js';
+import { trashHandlers } from './trash/handlers.js';
 
 const LONGEST_TRANSFER_ID = 64;
 
@@ -60,6 +61,7 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
     writeImport: part('WRITE', 'volume.import'),
     commitImport: audited('volume.import', 'COMMIT'),
     closeTransfer: part('CLOSE', 'volume.export', 'volume.import'),
+    ...trashHandlers(parts),
     listOrphans: (request, { access }) => listOrphans(parts, access, request),
     ...moveHandlers(parts),
   };

@@ -53,6 +53,9 @@ export interface ExecutorExit {
   readonly waitStatus: number | null;
 }
 
+/** Agents keep removed volumes in a trash from this protocol on. */
+export const PROTOCOL_OF_TRASH = 3;
+
 /** The directory behind a persistent volume. */
 export interface VolumeName {
   readonly id: string;
@@ -187,6 +190,7 @@ export type MasterMessage =
       readonly launchRevision: number;
     } & TaskRef)
   | ({ readonly kind: 'deleteVolume' } & VolumeName)
+  | { readonly kind: 'describeVolume'; readonly volume: VolumeName; readonly resource: Resource }
   | ({ readonly kind: 'refused' } & Refusal)
   | {
       readonly kind: 'heartbeat';
@@ -347,6 +351,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
     }),
   ),
   deleteVolume: nested(volumeName),
+  describeVolume: nested(struct({ volume: nested(volumeName), resource: nested(foreign<Resource>()) })),
   refused: nested(refusal),
   relayedCall: nested(relayed),
   answer: nested(agentAnswer),

@@ -1,0 +1,51 @@
+import { volumesService, type api } from '../wire/index.js';
+import { camel, type Camel } from './camel.js';
+import type { Invoke } from './services.js';
+
+/** protos/tepui/v1/volumes.proto describes the fields. */
+export type TrashEntry = Camel<api.TrashEntry>;
+type EntryId = Pick<TrashEntry, 'agentId' | 'id'>;
+type Progress = Camel<api.RestoreVolumesReply>;
+
+interface RestoreOptions {
+  /** The name of another volume of the same role, which gets the files of the only entry. */
+  readonly into?: string | undefined;
+  readonly dryRun?: boolean;
+  readonly signal?: AbortSignal;
+  readonly onProgress?: (progress: Progress) => void;
+}
+
+const { methods } = volumesService;
+const PATIENCE_MS = 30_000;
+
+/** The files of removed and replaced volumes, which their agents keep for a time. */
+export class VolumeTrash {
+  private readonly invoke: Invoke;
+
+  constructor(invoke: Invoke) {
+    this.invoke = invoke;
+  }
+
+  async list(agentId?: string): Promise<Camel<api.ListTrashReply>> {
+    return camel(await this.invoke(methods.listTrash, { agent_id: agentId }, PATIENCE_MS));
+  }
+
+  /** Puts the files back, and restarts the instances that use the volumes. Resolves as `done`, `cancelled` or `planned`. */
+  async restore(
+    entries: readonly EntryId[],
+    { into, dryRun, signal, onProgress }: RestoreOptions = {},
+  ): Promise<Progress> {
+    const ids = entries.map(({ agentId, id }) => ({ agent_id: agentId, id }));
+    for (;;) {
+      const request = { entries: ids, into, dry_run: dryRun, cancel: signal?.aborted };
+      const progress = camel(await this.invoke(methods.restoreVolumes, request, PATIENCE_MS));
+      if (['done', 'cancelled', 'planned'].includes(progress.state)) return progress;
+      onProgress?.(progress);
+    }
+  }
+
+  /** Deletes the files for good. False if the trash does not have the entry. */
+  async purge({ agentId, id }: EntryId): Promise<boolean> {
+    return (await this.invoke(methods.purgeVolume, { agent_id: agentId, id }, PATIENCE_MS)).found;
+  }
+}
