@@ -182,15 +182,18 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.deepEqual(await found(team), ['ours ports.0.hostPort']);
   });
 
-  it('secrets delete names the users that the caller may see, counts the others, and needs --force', async () => {
+  it('secrets remove names the users that the caller may see, counts the others, and needs --force', async () => {
     const mine = idle('mine', 'role: team\nsidecars: [{name: s, command: run, secretFiles: {key: /shared}}]');
     const theirs = 'kind: job\nname: theirs\nmanual: true\ncommand: run\nsecrets: {A: shared}';
     await apply(`${mine}---\n${theirs}`, ['--manager', 'secrets']);
-    assert.match((await tepui(['secrets', 'delete', 'shared'])).err, /used by job theirs, service mine;/);
-    const { err, exitCode } = await tepui(['secrets', 'delete', 'shared', '--token', team]);
+    assert.match((await tepui(['secrets', 'remove', 'shared'])).err, /used by job theirs, service mine;/);
+    const { err, exitCode } = await tepui(['secrets', 'remove', 'shared', '--token', team]);
     assert.match(err, /used by service mine, 1 service or job that you may not see;.*\n.*--force/);
     assert.equal(exitCode, 3);
     assert.equal((await tepui(['secrets', 'delete', 'shared', '--force'])).out, 'deleted secret shared\n');
+    await tepui(['secrets', 'set', 'shared']);
+    const former = await tepui(['secrets', 'delete', 'shared']);
+    assert.match(former.err + former.out, /^warning: secret shared is used by .*\ndeleted secret shared\n$/);
     await tepui(['secrets', 'set', 'unused']);
     assert.equal((await tepui(['secrets', 'delete', 'unused'])).out, 'deleted secret unused\n');
   });
@@ -262,13 +265,11 @@ describe("apply's warnings and guards on a cluster", () => {
     }
   });
 
-  it('--prune without --manager needs consent, and deletes only what it showed', async () => {
+  it('--prune without --manager asks on a terminal, warns a script, and deletes only what it showed', async () => {
     await apply(idle('p/old'));
-    for (const more of [{}, { ask: () => Promise.resolve('') }]) {
-      const { exitCode, err } = await apply(idle('p/new'), ['--prune'], more);
-      assert.match(err, 'ask' in more ? /not confirmed/ : /\n {2}service p\/old\n.*--yes/);
-      assert.deepEqual([exitCode, await services('p/')], [2, ['p/old']]);
-    }
+    const { exitCode, err } = await apply(idle('p/new'), ['--prune'], { ask: () => Promise.resolve('') });
+    assert.match(err, /not confirmed/);
+    assert.deepEqual([exitCode, await services('p/')], [2, ['p/old']]);
     const ask = async (question: string): Promise<string> => {
       assert.match(question, /:\n {2}service p\/old\nDelete it\?/);
       await cluster.operator.services.apply([{ name: 'p/meanwhile', command: 'run', instances: 0 }]);
@@ -278,6 +279,8 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.deepEqual(await services('p/'), ['p/meanwhile', 'p/new']);
     assert.match((await apply(idle('p/new'), ['--prune', '--yes'])).out, /- service p\/meanwhile: delete/);
     assert.equal((await apply(idle('p/new'), ['--prune'])).exitCode, 0);
+    assert.match((await apply(idle('p/last'), ['--prune'])).err, /warning: .*\n {2}service p\/new\n/);
+    assert.deepEqual(await services('p/'), ['p/last']);
   });
 
   it("apply and undo change a volume's path only with --abandon-volumes", async () => {

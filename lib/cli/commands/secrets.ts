@@ -5,7 +5,8 @@ import { jobsService, secretName, secretsService, type api } from '../../wire/in
 import { addClientFlags, readBytes, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList, addShow } from '../nouns.js';
-import { table, type Column } from '../table.js';
+import { printable, table, type Column } from '../table.js';
+import { askOnTerminal } from '../volumes/confirm.js';
 import { withOperator } from './with-operator.js';
 
 interface SetFlags extends ClientFlags {
@@ -43,7 +44,9 @@ export function addSecrets(program: Command, run: Run): void {
     .argument('<name>', 'the name of the secret')
     .option('--force', 'delete it even if services or jobs use it');
   addClientFlags(remove).action((name: string) =>
-    run(remove.optsWithGlobals<DeleteFlags>(), (context) => deleteSecret(context, name)),
+    run(remove.optsWithGlobals<DeleteFlags>(), (context) =>
+      deleteSecret(context, name, command.args[0] === 'delete'),
+    ),
   );
 }
 
@@ -97,11 +100,17 @@ async function valueOf({ flags: { file }, io }: Context<SetFlags>, name: string)
   return readBytes('--file', file);
 }
 
-function deleteSecret(context: Context<DeleteFlags>, name: string): Promise<number> {
+/** Scripts for 5dbb4db2 use the former verb `delete`, which deleted a secret in use. */
+function deleteSecret(context: Context<DeleteFlags>, name: string, isFormerVerb: boolean): Promise<number> {
   return withOperator(context, async (operator) => {
     const { index } = await (context.flags.force === true
       ? operator.invoke(methods.deleteSecret, { name })
-      : deleteUnused(operator, name));
+      : deleteUnused(operator, name).catch(async (error: unknown) => {
+          if (!isFormerVerb || !(error instanceof TepuiError) || error.code !== 'SECRET_IN_USE') throw error;
+          const warning = `warning: ${printable(error.message)}\n`;
+          if (!(await askOnTerminal(context, warning)) && !context.json) context.io.err(warning);
+          return operator.invoke(methods.deleteSecret, { name });
+        }));
     context.print({ name, index }, () => `deleted secret ${name}\n`);
     return EXIT.done;
   });
