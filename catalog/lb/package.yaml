@@ -1,5 +1,5 @@
 name: lb
-version: 1.0.0
+version: 1.1.0
 description: The load balancer on every agent, with HTTPS. The agents need HAProxy
 
 parameters:
@@ -11,6 +11,24 @@ parameters:
     min: 0
     max: 65535
     description: The port of routes with a certificate. 0 if a proxy in front ends TLS, and sets X-Forwarded-For.
+  readyPort:
+    type: integer
+    default: 0
+    min: 0
+    max: 65535
+    description: A port of its own for the readiness checks of a load balancer in front, over HTTP or TCP. 0 is none.
+  stopDelay:
+    type: integer
+    default: 10
+    min: 0
+    max: 600
+    description: For how many seconds it goes on serving after its readiness check has begun to fail, if anything checks that.
+  stopGrace:
+    type: integer
+    default: 15
+    min: 0
+    max: 1800
+    description: How many seconds open connections then get to finish.
   address: { default: 0.0.0.0, values: [0.0.0.0, 127.0.0.1], description: The IP address that it listens on. }
   label: { default: '', description: 'With `KEY=VALUE`, only services with that label are routed to.' }
   groups:
@@ -31,6 +49,8 @@ parameters:
 
 assert:
   - { that: params.httpPort != params.httpsPort, else: httpPort and httpsPort must differ }
+  - that: params.readyPort == 0 or params.readyPort != params.httpPort and params.readyPort != params.httpsPort
+    else: readyPort must differ from httpPort and httpsPort
 
 programs:
   - { name: haproxy, else: 'Install HAProxy 2.6 or later there, as with `apt-get install haproxy`' }
@@ -47,6 +67,7 @@ services:
     mem: ${{ params.mem }}
     limits: { cpus: unlimited, mem: '${{ params.mem | times: 4 }}' }
     priority: 90
+    stopGrace: '${{ params.stopDelay | plus: params.stopGrace | plus: 5 }}'
     env:
       TEPUI_MASTERS: "${{ params.masters | join: ',' }}"
       TEPUI_TIMEOUT: 60s
@@ -56,12 +77,15 @@ services:
     # Another HOME hides the saved contexts of the host's user, which may hold an admin token.
     # HAProxy reads the keys from files in TMPDIR, which must not reach a disk.
     # `tepui apply` reads status.json, to say where a Compose file's ports are served.
+    # An agent of release 0.2.0 has a `tepui lb` without the flags for stopping.
     command: |
       rm -f status.json
       export HOME="$MESOS_SANDBOX"
       [ ! -d /dev/shm ] || export TMPDIR=/dev/shm
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
-      exec "$TEPUI_PROGRAM" lb --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
+      stopping='--stop-delay ${{ params.stopDelay }} --stop-grace ${{ params.stopGrace }}${% if params.readyPort > 0 %} --ready-port ${{ params.readyPort }}${% endif %}'
+      "$TEPUI_PROGRAM" lb --help | grep -q -e --stop-delay || stopping=
+      exec "$TEPUI_PROGRAM" lb $stopping --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
         ${% if params.masters == empty %}--learn-masters${% endif %} \
         ${% for group in params.groups %}--group='${{ group }}' ${% endfor %}--no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}

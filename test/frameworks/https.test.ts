@@ -13,6 +13,7 @@ import { authority, certificate, type Years } from '../support/certificates.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { eventually } from '../support/eventually.js';
+import { httpGet } from '../support/http-get.js';
 import { TepuiProcess, tepui } from '../support/tepui-process.js';
 import { runTool } from './install.js';
 
@@ -49,10 +50,10 @@ describe('HTTPS with a real HAProxy', () => {
     ready: { path: '/', interval: 0.1 },
   });
 
-  function startLb(masters: readonly string[] = cluster.grpcAddresses): void {
+  function startLb(masters: readonly string[] = cluster.grpcAddresses, ...more: string[]): void {
     const ports = ['--listen', `127.0.0.1:${httpPort}`, '--https-port', String(httpsPort)];
     const flags = ['--masters', masters.join(), '--state-file', path.join(temporary, 'state/routes')];
-    lb = new TepuiProcess(['lb', ...ports, ...flags], { env: { TMPDIR: temporary } });
+    lb = new TepuiProcess(['lb', ...ports, ...flags, ...more], { env: { TMPDIR: temporary } });
   }
 
   async function open(host: string, options: https.RequestOptions = {}): Promise<http.IncomingMessage> {
@@ -77,6 +78,11 @@ describe('HTTPS with a real HAProxy', () => {
 
   const serves = (host: string, expected: string, options: https.RequestOptions = {}) =>
     eventually(async () => (await secure(host, options).catch(() => '')) === expected, PATIENCE_MS, expected);
+  const isClosed = (port: number) =>
+    eventually(
+      async () => (await httpGet(`http://127.0.0.1:${port}/`).catch(String)).includes('ECONNREFUSED'),
+      PATIENCE_MS,
+    );
   const warns = (text: RegExp) => eventually(() => text.test(lb.stderr), PATIENCE_MS, String(text));
 
   before(async () => {
@@ -192,15 +198,18 @@ describe('HTTPS with a real HAProxy', () => {
     assert.doesNotMatch(lb.stdout + lb.stderr, /BEGIN|a password/);
   });
 
-  it('runs on each agent as the package lb', async () => {
+  it('runs on each agent as the package lb, and finishes its requests when the agent stops it', async () => {
     const settings = {
       address: '127.0.0.1',
       httpPort: httpPort + 2,
       httpsPort: httpsPort + 2,
+      stopDelay: 1,
+      stopGrace: 600,
     };
     const flags = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]);
     const { code, stderr } = await tepui([
       'install',
+      '--timeout=120s',
       'lb',
       '--masters',
       cluster.grpcAddresses.join(),
@@ -208,7 +217,40 @@ describe('HTTPS with a real HAProxy', () => {
     ]);
     assert.equal(code, 0, stderr);
     await serves('y.apps.test', 'CN=apps-2 apps https', { port: httpsPort + 2 });
-    await client.remove('lb/proxy');
+    const held = await open('y.apps.test', { port: httpsPort + 2, path: '/hold' });
+    const body = held.toArray().then((parts) => parts.join(''), String);
+    const removed = client.remove('lb/proxy');
+    await isClosed(httpsPort + 2);
+    await secure('y.apps.test', { path: '/release' });
+    assert.equal(await body, 'held released');
+    await removed;
+  });
+
+  it('fails its readiness check at a stop, and serves on until the delay or a second signal', async () => {
+    const [ready, readyPort] = ['/.well-known/tepui/ready', httpPort + 4];
+    await lb.end();
+    startLb(cluster.grpcAddresses, '--stop-delay', '1h', '--ready-port', String(readyPort));
+    await eventually(
+      async () => (await httpGet(`http://127.0.0.1:${readyPort}/`)) === 'ready\n',
+      PATIENCE_MS,
+    );
+    assert.equal(await plain('shop.test', ready), '200 ready\n');
+    await serves('shop.test', 'CN=shop-2 ready\n', { path: ready });
+    lb.child.kill('SIGTERM');
+    await isClosed(readyPort);
+    assert.equal(await plain('any.test', ready), '503 not ready\n');
+    assert.equal(await secure('shop.test'), 'CN=shop-2 shop https');
+    assert.equal((await lb.end()).code, 0);
+
+    startLb(cluster.grpcAddresses, '--stop-delay', '0.1s');
+    await serves('shop.test', 'CN=shop-2 ready\n', { path: ready });
+    assert.match((await lb.end()).stderr, /the ports close in 0.1 s/);
+  });
+
+  it('stops without the delay if nobody checks its readiness', async () => {
+    startLb(cluster.grpcAddresses, '--stop-delay', '1h');
+    await serves('shop.test', 'CN=shop-2 shop https');
+    assert.equal((await lb.end()).code, 0);
   });
 
   it('starts with its last routes and certificates while no master answers', async () => {

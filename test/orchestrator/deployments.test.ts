@@ -188,6 +188,30 @@ describe('instances', () => {
     );
   });
 
+  it('per-agent services leave a draining agent after the others, the highest priority last', async () => {
+    const cluster = await running(web({ instances: 1 }), 1);
+    const perAgent = { command: 'run', instances: 'per-agent' } as const;
+    cluster.apply({ ...perAgent, name: 'balancer', priority: 90 }, { ...perAgent, name: 'logs' });
+    await cluster.run(20_000);
+    const seen = new Set<string>();
+    cluster.observers.push(() => {
+      const there = cluster.live().filter(({ facts }) => facts.agentId === 'a0');
+      const states = there.map(
+        ({ env, facts }) => `${env['TEPUI_SERVICE']}${facts.killRequested ? ' stops' : ''}`,
+      );
+      seen.add(states.sort().join());
+    });
+    cluster.changeAgent('a0', { mode: 'draining' });
+    await cluster.run(60_000);
+    assert.equal(cluster.live().length, 3);
+    cluster.addAgent('a1');
+    await cluster.run(60_000);
+    assert.deepEqual(
+      [...seen].filter((state) => state.includes('stops') || state === ''),
+      [`balancer,logs,${name} stops`, 'balancer,logs stops', 'balancer stops', ''],
+    );
+  });
+
   it('an instance that is killed with `scale` is not replaced', async () => {
     const cluster = await running(web());
     const [victim, ...others] = cluster.live();

@@ -17,6 +17,7 @@ import {
   renderConfig,
   newHaproxy,
   planOf,
+  Readiness,
   takeOver,
   ungroupedWarnings,
   type Haproxy,
@@ -26,6 +27,7 @@ import {
 import { parseAddress } from '../../net/index.js';
 import { authService, discoveryService, type api } from '../../wire/index.js';
 import { addClientFlags, collect, type ClientFlags, type Context, type Run } from '../context.js';
+import { durationFlag } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import { withOperator } from './with-operator.js';
@@ -42,6 +44,9 @@ interface LbFlags extends ClientFlags {
   readonly savedKeys: boolean;
   readonly onDemand?: boolean;
   readonly learnMasters?: boolean;
+  readonly readyPort?: string;
+  readonly stopDelay: string;
+  readonly stopGrace: string;
   readonly print?: boolean;
 }
 
@@ -56,7 +61,6 @@ const DENIALS: readonly string[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
 const DENIED_RETRY_MS = 5000;
 const DAY_MS = 86_400_000;
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
-const STOP_GRACE_MS = 5000;
 
 export function addLb(program: Command, run: Run): void {
   addClientFlags(
@@ -102,6 +106,16 @@ export function addLb(program: Command, run: Run): void {
       '--learn-masters',
       'also turn to masters that have joined since, at the addresses that they advertise',
     )
+    .option(
+      '--ready-port <port>',
+      'also answer readiness checks, over HTTP or TCP, on this port of the same host',
+    )
+    .option(
+      '--stop-delay <duration>',
+      'at a stop, go on serving for this long while the readiness check fails; only if that was checked in the last five minutes',
+      '5s',
+    )
+    .option('--stop-grace <duration>', 'then give open connections this long to finish', '5s')
     .option('--print', "print HAProxy's configuration, and exit")
     .action((flags: LbFlags) => run(flags, lb));
 }
@@ -116,6 +130,7 @@ function lb(context: Context<LbFlags>): Promise<number> {
   }
   const { host, port } = parseAddress(listen);
   const httpsPort = httpsPortOf(context.flags);
+  stopSettings(context.flags);
   if (group.some((name) => !/^[^,\s](?:[^,]*[^,\s])?$/.test(name)))
     throw new TepuiError('USAGE', '--group must be one name, such as external; repeat it for several');
   const labelled = selector(label);
@@ -165,6 +180,23 @@ function httpsPortOf({ httpsPort: text, listen, print }: LbFlags): number | unde
   if (print === true)
     throw new TepuiError('USAGE', '--print writes no certificates, so it does not go with --https-port');
   return port;
+}
+
+/** Throws USAGE. */
+function stopSettings(flags: LbFlags): { delayMs: number; graceMs: number; readyPort: number | undefined } {
+  const { readyPort: text, listen, httpsPort } = flags;
+  const port = Number(text);
+  const isTaken = port === parseAddress(listen).port || port === Number(httpsPort);
+  if (text !== undefined && (!/^\d+$/.test(text) || port < 1 || port > 65_535 || isTaken))
+    throw new TepuiError(
+      'USAGE',
+      `--ready-port must be a port other than those of --listen and --https-port, such as 8404, not ${JSON.stringify(text)}`,
+    );
+  return {
+    delayMs: durationFlag('--stop-delay', flags.stopDelay),
+    graceMs: durationFlag('--stop-grace', flags.stopGrace),
+    readyPort: text === undefined ? undefined : port,
+  };
 }
 
 function settingsOf({ flags, io }: Context<LbFlags>): HaproxySettings {
@@ -245,7 +277,15 @@ async function serve(
     onDemand: flags.onDemand,
     onApplied: reporter(context, warn),
   });
-  const stopInterrupts = io.onInterrupt(() => wake({ stopped: true }));
+  const { delayMs, graceMs, readyPort } = stopSettings(flags);
+  const readiness = new Readiness(haproxy);
+  let delay: NodeJS.Timeout | undefined;
+  const stopInterrupts = io.onInterrupt(() => {
+    readiness.fail();
+    if (delay !== undefined || !readiness.isWatched) return wake({ stopped: true });
+    io.err(`tepui: the readiness check fails now, and the ports close in ${delayMs / 1000} s\n`);
+    delay = setTimeout(() => wake({ stopped: true }), delayMs).unref();
+  });
   const timer = setInterval(() => wake({ due: true }), RETRY_MS);
   const learn = (): void => void operator.learnMasters().catch(() => {});
   const learning = flags.learnMasters === true ? setInterval(learn, LEARN_MS) : undefined;
@@ -281,13 +321,16 @@ async function serve(
     });
   const daily = setInterval(() => void warnOfExpiry(operator, warn), DAY_MS);
   try {
+    await readiness.start();
     watch();
     if (flags.learnMasters === true) learn();
     void warnOfExpiry(operator, warn);
-    if (hasSaved) await new Promise<void>((resolve) => (state.wake = resolve));
+    if (hasSaved && !state.stopped) await new Promise<void>((resolve) => (state.wake = resolve));
     if (hasSaved && !isWatched && !state.stopped)
       warn('no master answers yet; starting with the last routes');
     if (!state.stopped) await balancer.apply(services());
+    if (!state.stopped && delay === undefined && readyPort !== undefined)
+      await readiness.openPort(parseAddress(flags.listen).host, readyPort);
     isInCharge ||= state.failure === null;
     while (!state.stopped) {
       if (!state.due) await new Promise<void>((resolve) => (state.wake = resolve));
@@ -302,9 +345,10 @@ async function serve(
     for (const one of [learning, daily, again]) clearTimeout(one);
     await copy.close();
     if (isInCharge) {
-      await haproxy.stop(STOP_GRACE_MS);
+      await haproxy.stop(graceMs);
       await rm(haproxy.directory, { recursive: true, force: true });
     }
+    readiness.close();
     stopInterrupts();
   }
 }

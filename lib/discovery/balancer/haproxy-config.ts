@@ -30,6 +30,10 @@ export const CERTIFICATE_LIST = 'certificates.list';
 /** A line of HAProxy's configuration has at most 64 words. */
 export const HOSTS_PER_LINE = 40;
 
+/** In HAProxy's private directory. `tepui lb` answers the requests for `READINESS_PATH` there. */
+export const READINESS_SOCKET = 'ready';
+const READINESS_PATH = '/.well-known/tepui/ready';
+
 const REDIRECT = 'tepui-https';
 /** Without its port, and without the dot that ends an absolute name. */
 const HOST = 'req.hdr(host),field(1,:),lower,rtrim(.)';
@@ -65,9 +69,19 @@ export function renderConfig(
     ...(frontends.length > 0 || sockets === null
       ? []
       : [['frontend tepui-idle', `bind ${quoted(`unix@${sockets}/idle`)} mode 600`]]),
+    ...(sockets === null ? [] : [readinessLines(sockets)]),
     ...(sockets === null ? [] : [['backend tepui-worker', 'server replaced unix@/dev/null disabled']]),
   ];
   return [HEAD, ...sections.map((lines) => `${lines.join('\n  ')}\n`)].join('\n');
+}
+
+/** The limit keeps a flood of checks in HAProxy's queue. */
+function readinessLines(directory: string): string[] {
+  return [
+    'backend tepui-ready',
+    'mode http',
+    `server lb ${quoted(`unix@${directory}/${READINESS_SOCKET}`)} maxconn 32`,
+  ];
 }
 
 function httpsSections({ port, rules }: Https, bind: string, directory: string): string[][] {
@@ -110,7 +124,12 @@ function frontendSections(
   head.push(`bind ${socket} mode 600 accept-proxy`);
   if (mode === 'tcp') return [[...head, ...routes]];
   return [
-    [...head, `use_backend tepui-current-${port} if { stopping } { srv_is_up(${REPLACED}) }`, ...routes],
+    [
+      ...head,
+      `use_backend tepui-ready if { path ${READINESS_PATH} }`,
+      `use_backend tepui-current-${port} if { stopping } { srv_is_up(${REPLACED}) }`,
+      ...routes,
+    ],
     [
       `backend tepui-current-${port}`,
       'mode http',

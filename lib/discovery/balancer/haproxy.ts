@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
+import type { Readable } from 'node:stream';
+import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { TepuiError, index } from '../../base/index.js';
@@ -25,6 +27,8 @@ export interface HaproxyOptions {
   readonly onOutput: (text: string) => void;
 }
 
+/** Starts its arguments as a process whose parent has exited, and writes the pid to descriptor 3. */
+const START_ORPHAN = '"$0" "$@" 3>&- & echo $! >&3';
 const START_LIMIT_MS = 30_000;
 const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
@@ -124,7 +128,7 @@ export class Haproxy {
     const before = this.running ? await this.workers() : [];
     if (this.running) await this.command(`enable server ${REPLACED}`).catch(() => {});
     if (this.running) this.signal('SIGUSR2');
-    else this.start(['-W', '-S', `${this.socket},mode,600`, ...files(this.file)]);
+    else await this.start(['-W', '-S', `${this.socket},mode,600`, ...files(this.file)]);
     for (let waitedMs = 0; this.running && waitedMs < START_LIMIT_MS; waitedMs += POLL_MS) {
       if ((await this.workers()).some((pid) => !before.includes(pid))) return this.endOldestWorkers();
       await delay(POLL_MS);
@@ -181,14 +185,24 @@ export class Haproxy {
     else if (this.running) signalIfAlive(this.adopted.master.pid, signal);
   }
 
-  private start(args: readonly string[]): void {
-    // In a process group of its own, so that Ctrl-C does not drop its connections.
-    const child = spawn(this.options.program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-    for (const output of [child.stdout, child.stderr])
-      output.setEncoding('utf8').on('data', this.options.onOutput);
-    child.on('error', (error) => this.options.onOutput(`${error.message}\n`));
-    this.child = child;
-    this.adopted = null;
+  /**
+   * HAProxy drops its connections at SIGINT and SIGTERM. So it has a process group of its own, which Ctrl-C does not reach. On Linux
+   * it is no descendant of this process either, since an agent that stops a task sends SIGTERM to all of those.
+   */
+  private async start(args: readonly string[]): Promise<void> {
+    const { program, onOutput } = this.options;
+    const isOrphan = identityOf(process.pid) !== null;
+    const child = isOrphan
+      ? spawn('/bin/sh', ['-c', START_ORPHAN, program, ...args], {
+          stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+          detached: true,
+        })
+      : spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+    for (const output of [child.stdout!, child.stderr!]) output.setEncoding('utf8').on('data', onOutput);
+    child.on('error', (error) => onOutput(`${error.message}\n`));
+    const master = isOrphan ? identityOf(Number(await readAll(child.stdio[3] as Readable))) : null;
+    this.child = isOrphan ? null : child;
+    this.adopted = master && { master, listeners: [] };
   }
 
   private async ask(line: string): Promise<string> {

@@ -4,6 +4,7 @@ export { Certificates } from './certificates.js';
 export { inGroups, labelWarnings, ungroupedWarnings } from './groups.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';
+export { Readiness } from './readiness.js';
 export { planOf, type Outcome, type Plan } from './plan.js';
 export { newHaproxy, takeOver, type HaproxySettings } from './takeover.js';
 export { ServerHosts } from './server-hosts.js';

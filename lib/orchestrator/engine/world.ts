@@ -142,6 +142,8 @@ export interface World {
   task(id: string): TaskFacts | null;
   agent(id: string): AgentFacts | null;
   agents(): AgentFacts[];
+  /** The keys of the records that have this `Claim.agentId`. */
+  keysOn(agentId: string): string[];
   /** By task id, or by executor id for a pod. Null unless a step asked to measure its agent. */
   usage(id: string): Usage | null;
   /** Null unless the last step asked for a delivery to this instance. */
@@ -246,6 +248,10 @@ export class Mirror implements World {
 
   agents(): AgentFacts[] {
     return [...this.agentFacts.values()];
+  }
+
+  keysOn(agentId: string): string[] {
+    return [...(this.residents.get(agentId) ?? [])];
   }
 
   usage(id: string): Usage | null {

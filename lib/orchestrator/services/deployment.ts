@@ -104,7 +104,8 @@ function underWay(rollout: Rollout, status: Status): Status {
     pass.isHeardFrom(one) &&
     !takesTasks(pass.world.agent(one.instance.agentId));
   const isDone = (one: Member): boolean => rollout.isCurrent(one) || isStranded(one);
-  const up = pass.members.filter((one) => isDone(one) && rollout.isAvailable(one));
+  const isCounted = (one: Member): boolean => spec.instances !== 'per-agent' || !rollout.isEvicted(one);
+  const up = pass.members.filter((one) => isDone(one) && isCounted(one) && rollout.isAvailable(one));
   const available = up.length;
   const old = pass.members.filter((one) => !isDone(one) && one.phase !== 'unreachable');
   const leaving = pass.members.filter((one) => !isActive(one) && one.phase !== 'unreachable');

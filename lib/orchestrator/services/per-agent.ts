@@ -4,6 +4,7 @@ import type { Want } from '../engine/core.js';
 import { placerFacts } from '../engine/placement.js';
 import { takesTasks, type AgentFacts, type World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
+import { servicesLeavingFirst } from './drain-order.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
 import type { Instance } from './records.js';
@@ -11,13 +12,19 @@ import type { Rollout } from './rollout.js';
 
 /** The agents that should have an instance. One that takes no new tasks counts only if it has one. */
 export function agentsFor(world: World, spec: ServiceSpec, members: readonly Member[]): AgentFacts[] {
-  const tests = spec.constraints.map((rule) => ({ field: rule.field, holds: valueTest(rule) }));
+  const meetsConstraints = constraintTest(spec);
   const occupied = new Set(members.map(({ instance }) => instance.agentId));
   return world.agents().filter((agent) => {
     if (agent.mode === 'draining' || agent.status === 'unreachable') return false;
     if (!occupied.has(agent.id) && !takesTasks(agent)) return false;
-    return tests.every(({ field, holds }) => holds(fieldOf(placerFacts(agent), field)));
+    return meetsConstraints(agent);
   });
+}
+
+/** The part of the constraints that depends on the agent alone. */
+export function constraintTest({ constraints }: ServiceSpec): (agent: AgentFacts) => boolean {
+  const tests = constraints.map((rule) => ({ field: rule.field, holds: valueTest(rule) }));
+  return (agent) => tests.every(({ field, holds }) => holds(fieldOf(placerFacts(agent), field)));
 }
 
 export function stepPerAgent(rollout: Rollout): void {
@@ -28,7 +35,7 @@ export function stepPerAgent(rollout: Rollout): void {
   const placed: Member[] = [];
   for (const member of pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable')) {
     if (vacant.delete(member.instance.agentId)) placed.push(member);
-    else rollout.stop(member);
+    else stopInTurn(rollout, member);
   }
   const old = placed.filter((one) => !rollout.isCurrent(one));
   let places = quota - (placed.length - old.length);
@@ -44,4 +51,14 @@ export function stepPerAgent(rollout: Rollout): void {
     .filter(({ instance }) => takesTasks(pass.world.agent(instance.agentId)))
     .toSorted((a, b) => Number(a.passing) - Number(b.passing));
   rollout.stopWithin(replaceable, available - Math.min(rollout.minHealthy, count - 1), places);
+}
+
+/** An instance that must go only because its agent is draining waits for the other services there. */
+function stopInTurn(rollout: Rollout, member: Member): void {
+  const { pass, spec, desired } = rollout;
+  const agent = pass.world.agent(member.instance.agentId);
+  const mayStay = agent?.mode === 'draining' && !desired.stopped && constraintTest(spec)(agent);
+  const awaited = mayStay ? servicesLeavingFirst(pass.world, spec, agent.id) : [];
+  if (awaited.length === 0) rollout.stop(member);
+  pass.watches.push(...awaited);
 }

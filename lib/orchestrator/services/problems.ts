@@ -210,7 +210,8 @@ function drains(world: World, evidence: Evidence, staying: Instances): api.Servi
     if (one.state === 'unreachable' || world.agent(one.agent_id)?.mode !== 'draining') continue;
     if (held.get(one.agent_id)?.push(one) === undefined) held.set(one.agent_id, [one]);
   }
-  if (held.size === 0) return [];
+  // A per-agent instance only waits for the other services, which report their own obstacles.
+  if (held.size === 0 || evidence.spec.instances === 'per-agent') return [];
   const [cause, remedy] = drainObstacle(evidence);
   return [...held].slice(0, DRAINS_SHOWN).map(([agentId, instances]) => ({
     ...problem(

@@ -60,7 +60,13 @@ export class Progress extends Checker implements Observer {
     const staying = standing(live).filter(({ agent }) => !agent.isDrained);
     if (spec.instances === 'per-agent') {
       const bare = capacity.takers(spec, nowMs).find((agent) => !live.some((one) => one.agent === agent));
-      const drained = live.find((one) => !staying.includes(one));
+      // It leaves after the services that are not per-agent.
+      const earlier = this.cluster.releases
+        .services()
+        .flatMap(({ spec: other }) => (other.instances === 'per-agent' ? [] : this.reachable(other.name)));
+      const drained = live.find(
+        (one) => !staying.includes(one) && !earlier.some(({ agent }) => agent === one.agent),
+      );
       return (
         (bare && `${name} has no instance on ${bare.name}`) ??
         (drained && `${drained.id} has not left its agent`)
