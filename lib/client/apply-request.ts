@@ -1,7 +1,7 @@
 // How specs are sent, so that masters of earlier releases understand them.
 import { TepuiError } from '../base/index.js';
 import type { JobInput, ServiceInput } from '../spec/index.js';
-import { laterKeysInUse, withoutLaterDefaults } from '../spec/stored/index.js';
+import { DEFAULT_REPLACE_AFTER, laterKeysInUse, withoutLaterDefaults } from '../spec/stored/index.js';
 import type { api, Given } from '../wire/index.js';
 
 type Input = ServiceInput | JobInput;
@@ -25,11 +25,18 @@ export function specsToApply(
     const state =
       states.size === 0 ? undefined : states.get(`${spec.kind ?? 'service'} ${spec.name.replace(/^\//, '')}`);
     return {
-      json: JSON.stringify(withoutLaterDefaults(spec)),
+      json: JSON.stringify(withoutLaterDefaults(withoutAuto(spec))),
       expected_version: state?.version,
       expected_change_id: state?.changeId,
     };
   });
+}
+
+/** Each master fills in its own default for the replacement of lost instances. */
+function withoutAuto(spec: Input): Input {
+  if (spec.kind === 'job' || spec.unreachable?.replaceWhenGone !== 'auto') return spec;
+  const { replaceWhenGone: _, replaceAfter, ...rest } = spec.unreachable;
+  return { ...spec, unreachable: replaceAfter === DEFAULT_REPLACE_AFTER ? rest : { ...rest, replaceAfter } };
 }
 
 /** An older master calls a later key unknown, as it does a misspelt one. Other errors pass. */

@@ -2,7 +2,8 @@ import { childOf, definedKeys, isRecord, type Shape } from '../documents/index.j
 import { checkSpec, shapeOfKind, type Spec } from './parse.js';
 
 /** The keys whose default depends on other keys, after the key of their section. */
-const DERIVED = /^(?:\.(?:role|network|stateful|drainDelay)|(?:health|ready)\.(?:type|port))$/;
+const DERIVED =
+  /^(?:\.(?:role|network|stateful|drainDelay)|(?:health|ready)\.(?:type|port)|unreachable\.replaceWhenGone)$/;
 
 /** Sections that are absent by default, and so mean something even when empty. */
 const OPTIONAL: ReadonlySet<string> = new Set(['health', 'ready', 'imageCheck', 'lb', 'gang']);
@@ -49,7 +50,12 @@ function strip(value: unknown, shape: Shape | undefined, filled: unknown, sectio
   for (const key of definedKeys(shape)) {
     const full = value[key];
     const child = childOf(shape, key);
-    if (full === undefined || full === child?.default) continue;
+    // Even with its default value, a written `replaceAfter` turns `replaceWhenGone` off.
+    const isWritten =
+      key === 'replaceAfter' &&
+      value['replaceWhenGone'] === undefined &&
+      filledAt('replaceWhenGone') === 'auto';
+    if (full === undefined || (full === child?.default && !isWritten)) continue;
     const short = strip(full, child, filledAt(key), key);
     // The cluster network is never a default, and a guess without it would be refused for the keys that need it.
     const isDerived = DERIVED.test(`${section}.${key}`) && !(key === 'network' && full === 'cluster');

@@ -51,3 +51,4 @@ export { writesSharedVolume } from './shared-volumes.js';
 export { BUNDLE_DIRECTORY } from './bundle.js';
 export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';
 export type { VolumeInput, VolumeSpec } from './volume.js';
+export { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';

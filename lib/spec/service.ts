@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { isRecord } from '../documents/index.js';
 import {
   MOST_EXTRA_CHECKS,
   healthCheck,
@@ -12,6 +13,7 @@ import { onChange } from './lookups.js';
 import { CLUSTER_NETWORK, checkNameFields, nameFields } from './names.js';
 import type { PortSpec } from './ports.js';
 import { writesSharedVolume } from './shared-volumes.js';
+import { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 import {
   checkProcess,
   checkWorkload,
@@ -93,18 +95,33 @@ const restart = z.strictObject({
   maxDelay: seconds.default(300).describe('The longest wait.'),
 });
 
-const unreachable = z.strictObject({
+const unreachableFields = z.strictObject({
   replaceAfter: z
     .union([seconds, never])
-    .default(60)
+    .default(DEFAULT_REPLACE_AFTER)
     .describe(
       'How long an instance may be unreachable before another is started. Stateful instances are never replaced this way.',
+    ),
+  replaceWhenGone: z
+    .union([z.boolean(), z.literal('auto')])
+    .optional()
+    .describe(
+      'Whether an instance is replaced within seconds if neither the masters nor other hosts reach its host. Default: `auto`, which is true for a new service that does not set `replaceAfter`.',
     ),
   forgetAfter: z
     .union([seconds, never])
     .default(600)
     .describe('How long an instance that was replaced stays listed as unreachable.'),
 });
+
+/** Once the defaults are filled in, only `auto` shows that `replaceAfter` was not written. */
+const unreachable = z.preprocess(
+  (given: z.input<typeof unreachableFields>) =>
+    isRecord(given) && given.replaceAfter === undefined && given.replaceWhenGone === undefined
+      ? { ...given, replaceWhenGone: 'auto' }
+      : given,
+  unreachableFields,
+);
 
 const autoscale = z.strictObject({
   min: count.min(1).default(1).describe('The fewest instances.'),
@@ -189,6 +206,24 @@ const fields = z.strictObject({
 });
 
 type Fields = z.output<typeof fields>;
+
+const ONLY_REPLICAS =
+  'does not go with stateful, volumes, sharedVolumes or per-agent, whose instances stay on their agents: remove it';
+
+/** Drops an `auto` that has no effect. */
+function checkedUnreachable(
+  given: Fields['unreachable'],
+  isReplicated: boolean,
+  refuse: Refuse,
+): Fields['unreachable'] {
+  const { replaceWhenGone, ...rest } = given;
+  if (replaceWhenGone === 'auto')
+    return isReplicated && rest.replaceAfter === DEFAULT_REPLACE_AFTER ? given : rest;
+  if (replaceWhenGone === true && !isReplicated) refuse(['unreachable', 'replaceWhenGone'], ONLY_REPLICAS);
+  else if (replaceWhenGone === true && rest.replaceAfter === 'never')
+    refuse(['unreachable', 'replaceWhenGone'], 'does not go with replaceAfter: never: remove one');
+  return given;
+}
 
 /** Fills in the port of a check that names none. */
 function withPort<T extends HealthCheck | ReadinessCheck>(
@@ -296,6 +331,7 @@ export const serviceSchema = fields.transform((spec, context) => {
     refuse(['role'], 'cannot be * for a stateful service, since nothing can be reserved for it');
   const isBalanced = network === CLUSTER_NETWORK || spec.ports.some(({ lb }) => lb !== undefined);
   const drainDelay = spec.drainDelay ?? (isBalanced ? BALANCED_DRAIN_SECONDS : 0);
+  const isReplicated = hasReplicas({ ...spec, stateful });
   const instances = spec.shared ? 0 : spec.instances;
   return {
     ...withCheckPorts(spec, spec.ports, refuse),
@@ -307,6 +343,7 @@ export const serviceSchema = fields.transform((spec, context) => {
     network,
     stateful,
     drainDelay,
+    unreachable: checkedUnreachable(spec.unreachable, isReplicated, refuse),
     sidecars,
   };
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { withoutAutoReplacement } from '../../lib/orchestrator/api/digest.js';
 import { decodeRecord, encodeRecord } from '../../lib/orchestrator/engine/records.js';
 import {
   canonicalJson,
@@ -66,7 +67,8 @@ describe('a record that 5dbb4db2 wrote', () => {
 
   for (const input of SAMPLES) {
     it(`for ${input.name} is read as the same input is today, and keeps its text, hash and bytes`, () => {
-      const spec = parseSpec(input);
+      // As the masters read it for a service that they have stored.
+      const spec = withoutAutoReplacement(parseSpec(input));
       const [, head, json] = /^(\w+) (.*)$/.exec(records.get(`${spec.kind}/${spec.name}`)!)!;
       const bytes = Buffer.concat([Buffer.from(head!, 'hex'), Buffer.from(json!)]);
       const written = JSON.parse(json!) as { spec: Spec; hash?: string };

@@ -17,6 +17,7 @@ import { gangFaultFinder } from './gang-faults.js';
 import { jobEffects, leftToService } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
 import { jobWaitFaults } from './job-waits.js';
+import { withKeptTiming } from './kept-timing.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
@@ -73,7 +74,10 @@ export interface Situation {
 /** What an apply would change. Throws if any part of it is not allowed or cannot work. */
 export function planApply(situation: Situation, sent: Application): Planned[] {
   const { world, agents, access } = situation;
-  const specs = sent.specs.map((one) => ({ ...one, spec: withoutEchoedPorts(world, one.spec) }));
+  const specs = sent.specs.map((one) => ({
+    ...one,
+    spec: withoutEchoedPorts(world, withKeptTiming(world, situation.mastersBelow, one.spec)),
+  }));
   const application = { ...sent, specs };
   const given = new Map<Owner, Spec>();
   const grants = new Map<Spec, SpecGrant | undefined>();

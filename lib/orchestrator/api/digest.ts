@@ -2,6 +2,7 @@
 import { remembered } from '../../base/index.js';
 import type { Task } from '../../offload/index.js';
 import {
+  canonicalJson,
   encodeSpec,
   instanceHash,
   labelRoutes,
@@ -79,3 +80,17 @@ export function adopt({ spec, json, launchFaults, refused, doubts, hash }: Diges
   if (spec.kind === 'service') hashes.set(spec, hash);
   return spec;
 }
+
+/** The spec as a release without `replaceWhenGone: auto` reads it. What is known about the spec is not worked out again. */
+export const withoutAutoReplacement = remembered((spec: Spec): Spec => {
+  if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;
+  const { replaceWhenGone: _, ...unreachable } = spec.unreachable;
+  return adopt({
+    spec: { ...spec, unreachable },
+    json: jsonOf(spec).replace(canonicalJson(spec.unreachable), canonicalJson(unreachable)),
+    launchFaults: launchFaultsOf(spec),
+    refused: ownRefusals(spec),
+    doubts: ownWarnings(spec),
+    hash: specHash(spec),
+  });
+});

@@ -9,7 +9,7 @@ import type { Desired } from '../engine/core.js';
 import { ownerOf, type Kind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
 import { FAULTS_SHOWN, type Application } from './apply.js';
-import { DIGEST_SPEC, adopt, jsonOf, type Digest } from './digest.js';
+import { DIGEST_SPEC, adopt, jsonOf, withoutAutoReplacement, type Digest } from './digest.js';
 import { prepareJobEffects } from './job-changes.js';
 import { prepareLabels } from './service-ports.js';
 
@@ -60,7 +60,7 @@ export async function readApplication(
   refuseUnlaunchable(view, digests);
   await prepareLabels(
     view.world(),
-    digests.map(({ spec }) => spec),
+    digests.flatMap(({ spec }) => [spec, withoutAutoReplacement(spec)]),
   );
   return application;
 }
@@ -75,9 +75,11 @@ function checkRole(access: Access, text: string): void {
 
 /** Only a launch limits the number of a spec's secrets and resources, and planning takes time for each. */
 function refuseUnlaunchable(view: OrchestratorView, digests: readonly Digest[]): void {
-  const faults = digests.flatMap(({ spec: { kind, name }, json, launchFaults }) => {
+  const faults = digests.flatMap(({ spec, json, launchFaults }) => {
+    const { kind, name } = spec;
     const stored = view.world().record<Desired<Spec>>(ownerOf(kind, name))?.value.spec;
-    if (launchFaults.length === 0 || json === (stored && jsonOf(stored))) return [];
+    if (launchFaults.length === 0) return [];
+    if (stored && [json, jsonOf(withoutAutoReplacement(spec))].includes(jsonOf(stored))) return [];
     return launchFaults.map((fault) => `${kind} ${name}: ${fault}`);
   });
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));

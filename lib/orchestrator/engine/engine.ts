@@ -77,9 +77,12 @@ export class Engine {
   changed(changes: Changes): void {
     // The times in these changes may be from after a step of the clock.
     if (this.isConnected) this.world.stopwatch.read(this.ports.clock);
-    // The allocator does not know who is in the cluster network.
-    for (const [id, agent] of changes.agents)
-      if (!isDeepStrictEqual(agent?.network, this.world.agent(id)?.network)) this.planner.agentChanged(id);
+    // The allocator does not know who is in the cluster network, or who is silent.
+    for (const [id, agent] of changes.agents) {
+      const before = this.world.agent(id);
+      if (!isDeepStrictEqual([agent?.network, agent?.silence], [before?.network, before?.silence]))
+        this.planner.agentChanged(id);
+    }
     this.planner.networkStart.note(changes.agents);
     // The engine's own records concern no core.
     const isOwn = ([key]: Changes['records'][number]): boolean =>

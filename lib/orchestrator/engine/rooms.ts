@@ -123,8 +123,9 @@ function isOrdinary({ traits }: Resource): boolean {
   return traits.disk === null && !traits.revocable && !isHeld;
 }
 
-function closedReason({ status, mode, fault }: AgentFacts): string | null {
+function closedReason({ status, mode, fault, silence }: AgentFacts): string | null {
   if (status !== 'connected') return `the agent is ${status}`;
+  if (silence !== undefined) return 'the agent is silent';
   if (mode !== 'active') return `the agent is ${mode}`;
   return fault === undefined ? null : `the agent cannot start tasks: ${fault}`;
 }

@@ -80,8 +80,17 @@ export function isGone(agent: AgentFacts | null): boolean {
   return agent?.silence?.peers === 'unreached';
 }
 
+/** Not one that is only disconnected: it may be restarting, or moving to another master. */
+export function isLost(agent: AgentFacts | null): boolean {
+  return agent === null || agent.status === 'unreachable' || isGone(agent);
+}
+
+export function isHeard(agent: AgentFacts | null): boolean {
+  return agent?.status === 'connected' && agent.silence === undefined;
+}
+
 export function takesTasks(agent: AgentFacts | null): boolean {
-  return agent?.status === 'connected' && agent.mode === 'active' && agent.fault === undefined;
+  return isHeard(agent) && agent?.mode === 'active' && agent.fault === undefined;
 }
 
 /** What a command task or a pod used between the last two samples. */

@@ -1,8 +1,8 @@
 // The instances that a deployment does without: the cluster has lost their place, so no version could run them.
-import type { ServiceSpec } from '../../spec/index.js';
+import { hasReplicas, type ServiceSpec } from '../../spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey } from '../engine/records.js';
-import { takesTasks, type AgentFacts } from '../engine/world.js';
+import { isLost, takesTasks, type AgentFacts } from '../engine/world.js';
 import { countToResume } from './autoscale.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import type { Deployment, DesiredService, Scaling, Status } from './records.js';
@@ -64,11 +64,6 @@ function stillVacant({ members }: Pass, { placed = 0, vacant = 0 }: Deployment, 
   return Math.min(vacant, Math.max(0, Math.min(placed, count) - sum(placesOf(ready))));
 }
 
-/** Not one that is only disconnected: it may be restarting, or moving to another master. */
-function isLost(agent: AgentFacts | null): boolean {
-  return agent === null || agent.status === 'unreachable';
-}
-
 function isAway(agent: AgentFacts | null): boolean {
   return isLost(agent) || agent?.mode !== 'active' || agent.fault !== undefined;
 }
@@ -127,13 +122,7 @@ function hasOld({ members }: Pass, { hash }: Deployment): boolean {
 
 /** Whether a new instance is unreachable but will be replaced. The deadline rests meanwhile. */
 export function awaitsReplacement({ members }: Pass, spec: ServiceSpec, { hash }: Deployment): boolean {
-  if (
-    spec.stateful ||
-    spec.sharedVolumes.length > 0 ||
-    spec.instances === 'per-agent' ||
-    spec.unreachable.replaceAfter === 'never'
-  )
-    return false;
+  if (!hasReplicas(spec) || spec.unreachable.replaceAfter === 'never') return false;
   return members.some((one) => one.instance.hash === hash && isAwaited(one));
 }
 
@@ -143,7 +132,8 @@ export function launchObstacle({ world, records }: Pass): WaitingRecord['obstacl
 }
 
 /** The end of a sentence about an agent that takes no tasks. */
-export function whyUnusable({ mode, status, fault }: AgentFacts): string {
+export function whyUnusable({ mode, status, fault, silence }: AgentFacts): string {
   if (mode !== 'active') return `which is ${mode}`;
-  return status === 'connected' ? `which cannot start tasks: ${fault}` : `which is ${status}`;
+  if (status !== 'connected') return `which is ${status}`;
+  return silence === undefined ? `which cannot start tasks: ${fault}` : 'which is silent';
 }

@@ -1,4 +1,4 @@
-import type { TaskFacts, World } from '../engine/world.js';
+import { isGone, type TaskFacts, type World } from '../engine/world.js';
 import type { Instance } from './records.js';
 
 /** What the tasks of an instance say about it. */
@@ -30,7 +30,8 @@ export function conditionOf(world: World, instance: Instance): Condition {
     restarts,
   });
   if (live.length === 0) return failing('ended');
-  if (live.some(({ state }) => state === 'TASK_UNREACHABLE')) return failing('unreachable');
+  if (live.some(({ state }) => state === 'TASK_UNREACHABLE') || isHostGone(world, instance))
+    return failing('unreachable');
   if (culprit !== null || live.some(({ killRequested, state }) => killRequested || state === 'TASK_KILLING'))
     return failing('ending');
   if (live.some((task) => task.state !== 'TASK_RUNNING' || task.restarts?.down === true))
@@ -52,6 +53,12 @@ export function passedWhenLastHeard({ phase, tasks, culprit }: Condition, instan
     const isUp = !task.killRequested && task.restarts?.down !== true;
     return task.terminal || (isUp && passes(task, checks, (task.restarts?.count ?? 0) === 0));
   });
+}
+
+/** A host that has rebooted answers probes again, so an instance that was replaced stays lost until its agent is heard. */
+function isHostGone(world: World, { agentId, replacedMs }: Instance): boolean {
+  const agent = world.agent(agentId);
+  return isGone(agent) || (replacedMs !== undefined && agent?.silence !== undefined);
 }
 
 function passes(

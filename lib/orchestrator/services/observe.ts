@@ -1,5 +1,5 @@
 // Brings the instances' records in line with their tasks, and finds the failures.
-import type { TaskFacts } from '../engine/world.js';
+import { isGone, type TaskFacts } from '../engine/world.js';
 import type { Member, Pass } from './pass.js';
 import type { Failure, Instance } from './records.js';
 
@@ -32,7 +32,7 @@ export function observe(pass: Pass): Failed[] {
 }
 
 function note(pass: Pass, member: Member): void {
-  const { readyMs, recoveredMs, evictedMs, lostMs, killAtMs, agentId, streak } = member.instance;
+  const { readyMs, recoveredMs, evictedMs, killAtMs, agentId, streak } = member.instance;
   const { nowMs } = pass;
   if (killAtMs !== undefined) return;
   if (member.passing && readyMs === undefined) pass.update(member, { readyMs: nowMs });
@@ -41,12 +41,21 @@ function note(pass: Pass, member: Member): void {
   const isEvicted = pass.world.agent(agentId)?.mode === 'draining';
   if (isEvicted !== (evictedMs !== undefined))
     pass.update(member, { evictedMs: isEvicted ? nowMs : undefined });
-  const isLost = member.phase === 'unreachable';
-  if (isLost !== (lostMs !== undefined))
-    pass.update(member, { lostMs: isLost ? nowMs : undefined, replacedMs: undefined });
+  noteLoss(pass, member);
   const upSinceMs = upSince(member.instance);
   if (streak !== undefined && upSinceMs !== null && pass.hasAged(upSinceMs, SETTLED_MS))
     pass.update(member, { streak: undefined, lastUpMs: undefined });
+}
+
+function noteLoss(pass: Pass, member: Member): void {
+  const { lostMs, goneMs, replacedMs, agentId } = member.instance;
+  const isLost = member.tasks.some(({ state }) => state === 'TASK_UNREACHABLE');
+  if (isLost !== (lostMs !== undefined)) pass.update(member, { lostMs: isLost ? pass.nowMs : undefined });
+  const isHostGone = isGone(pass.world.agent(agentId));
+  if (isHostGone !== (goneMs !== undefined))
+    pass.update(member, { goneMs: isHostGone ? pass.nowMs : undefined });
+  if (replacedMs !== undefined && member.phase !== 'unreachable')
+    pass.update(member, { replacedMs: undefined });
 }
 
 /** Since when it has passed its checks without a break. */

@@ -1,5 +1,5 @@
 import type { Step, Subject, Want, Write } from '../engine/core.js';
-import type { World } from '../engine/world.js';
+import { isHeard, type World } from '../engine/world.js';
 import { conditionOf, type Condition } from './condition.js';
 import { ServiceRecords, type Instance } from './records.js';
 
@@ -64,7 +64,13 @@ export class Pass {
 
   /** Whether what its tasks say is current. */
   isHeardFrom({ instance }: Member): boolean {
-    return this.world.agent(instance.agentId)?.status === 'connected';
+    return isHeard(this.world.agent(instance.agentId));
+  }
+
+  /** The masters have lost it, but other hosts reach its host, and may send it traffic. */
+  servesUnheard({ instance, phase }: Member): boolean {
+    const isReached = this.world.agent(instance.agentId)?.silence?.peers === 'reached';
+    return isReached && phase === 'unreachable' && instance.readyMs !== undefined;
   }
 
   update(member: Member, changes: Partial<Instance>): void {

@@ -2,7 +2,7 @@
 import { fieldOf, valueTest } from '../../client/placement/index.js';
 import type { Want } from '../engine/core.js';
 import { placerFacts } from '../engine/placement.js';
-import { takesTasks, type AgentFacts, type World } from '../engine/world.js';
+import { isLost, takesTasks, type AgentFacts, type World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import { servicesLeavingFirst } from './drain-order.js';
 import { instanceWant } from './launches.js';
@@ -15,7 +15,7 @@ export function agentsFor(world: World, spec: ServiceSpec, members: readonly Mem
   const meetsConstraints = constraintTest(spec);
   const occupied = new Set(members.map(({ instance }) => instance.agentId));
   return world.agents().filter((agent) => {
-    if (agent.mode === 'draining' || agent.status === 'unreachable') return false;
+    if (agent.mode === 'draining' || isLost(agent)) return false;
     if (!occupied.has(agent.id) && !takesTasks(agent)) return false;
     return meetsConstraints(agent);
   });
@@ -34,6 +34,8 @@ export function stepPerAgent(rollout: Rollout): void {
   const vacant = new Set(agents.map(({ id }) => id));
   const placed: Member[] = [];
   for (const member of pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable')) {
+    // An agent is unreachable a moment before its tasks are. They may be well when it returns.
+    if (isLost(pass.world.agent(member.instance.agentId))) continue;
     if (vacant.delete(member.instance.agentId)) placed.push(member);
     else stopInTurn(rollout, member);
   }

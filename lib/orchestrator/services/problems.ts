@@ -144,12 +144,13 @@ function crashes({ status, retries }: Evidence, staying: Instances): api.Service
 
 function unreachable(world: World, { spec }: Evidence, instances: Instances): api.ServiceProblem[] {
   if (instances.length === 0) return [];
-  const { replaceAfter } = spec.unreachable;
+  const { replaceAfter, replaceWhenGone = false } = spec.unreachable;
+  const sooner = replaceWhenGone === false ? '' : ', or within seconds if its host alone is gone';
   const remedy = spec.stateful
     ? 'Start the agent again. If its host is gone for good, `tepui services replace` starts the instance elsewhere, with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
     : replaceAfter === 'never' || spec.sharedVolumes.length > 0 || spec.instances === 'per-agent'
       ? 'Start the agent again. If its host is gone for good, remove it with `tepui agents remove`.'
-      : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}.`;
+      : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}${sooner}.`;
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
   return [problem('unreachable', message, remedy, 'tepui agents')];
 }

@@ -83,6 +83,8 @@ export interface Instance {
   /** When it was first seen unreachable, and when another was let take its place. Absent again once it returns. */
   readonly lostMs?: number | undefined;
   readonly replacedMs?: number | undefined;
+  /** When its host was first seen gone. See `isGone`. */
+  readonly goneMs?: number | undefined;
   /** When its agent was first seen draining. */
   readonly evictedMs?: number | undefined;
   /** Absent if its version follows no lookup and no secret. */

@@ -3,6 +3,7 @@ import { writesSharedVolume } from '../../spec/index.js';
 import type { Want } from '../engine/core.js';
 import { placesForWriters } from './shared-volumes.js';
 import { inKeepingOrder } from './balance.js';
+import { giveUpLost } from './host-loss.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
 import type { Instance, Version } from './records.js';
@@ -13,7 +14,8 @@ const PLACEMENT_MS = 3_000;
 
 export function stepReplicas(rollout: Rollout): void {
   const { pass, count, quota, fallback } = rollout;
-  const active = pass.members.filter((one) => isActive(one) && !isGivenUp(rollout, one));
+  const givenUp = giveUpLost(rollout, pass.members.filter(isActive));
+  const active = pass.members.filter((one) => isActive(one) && !givenUp.has(one));
   const staying = active.filter((one) => !rollout.isEvicted(one));
   const current = staying.filter((one) => rollout.isCurrent(one));
   const old = staying.filter((one) => !rollout.isCurrent(one));
@@ -48,22 +50,6 @@ function evict(rollout: Rollout, active: readonly Member[], serving: number): vo
     !retries.arePending &&
     evicted.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
   rollout.stopWithin(evicted, serving - count + (overdue ? rollout.drainBudget : 0));
-}
-
-/** Whether it has been unreachable for so long that another takes its place. After longer still, it is forgotten. */
-function isGivenUp({ pass, spec }: Rollout, member: Member): boolean {
-  const { replaceAfter, forgetAfter } = spec.unreachable;
-  if (member.phase !== 'unreachable' || replaceAfter === 'never') return false;
-  // Its replacement would need the same agent.
-  if (member.instance.shares !== undefined) return false;
-  const { lostMs = pass.nowMs, replacedMs } = member.instance;
-  if (replacedMs === undefined) {
-    if (!pass.hasLasted(lostMs, replaceAfter * 1000)) return false;
-    pass.update(member, { replacedMs: pass.nowMs });
-  }
-  if (forgetAfter !== 'never' && pass.hasAged(replacedMs ?? pass.nowMs, forgetAfter * 1000) && !pass.isFull)
-    pass.forget(member);
-  return true;
 }
 
 /** Those beyond `keep` that are least missed: first what serves nobody, then versions that never ran well, then the most crowded. */

@@ -123,7 +123,9 @@ export class Rollout {
     let [left, stopped] = [allowance, 0];
     for (const member of members) {
       const cost = Number(this.isServing(member));
-      const getsTraffic = member.passing && !this.status.idle.includes(member.instance.hash);
+      const getsTraffic =
+        (member.passing || this.pass.servesUnheard(member)) &&
+        !this.status.idle.includes(member.instance.hash);
       if (stopped >= limit || (getsTraffic && left < cost)) continue;
       this.stop(member);
       left -= cost;

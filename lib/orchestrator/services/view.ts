@@ -2,7 +2,7 @@
 import { earlyExitStatus, type api } from '../../wire/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey, splitOwner, type Owner } from '../engine/records.js';
-import type { World } from '../engine/world.js';
+import { isHeard, type World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import { countToResume } from './autoscale.js';
 import { conditionOf } from './condition.js';
@@ -254,7 +254,7 @@ function instanceView(
       ? null
       : true;
   const agent = world.agent(instance.agentId);
-  const heard = agent?.status === 'connected' && !silent.has(agent.id);
+  const heard = isHeard(agent) && !silent.has(instance.agentId);
   const down = tasks.some((task) => task.restarts?.down === true);
   const states = {
     starting: down ? 'restarting' : 'starting',

@@ -110,4 +110,5 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'job', path: ['gang', 'startTimeLimit'], default: 600, level: 13 },
   { kind: 'job', path: ['gang', 'mpi'], default: false, level: 13 },
   { kind: 'job', path: ['upload'], level: 13 },
+  { kind: 'service', path: ['unreachable', 'replaceWhenGone'], level: 14 },
 ];

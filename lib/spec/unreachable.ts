@@ -1,0 +1,13 @@
+/** When an instance on a lost host is replaced. It loads no schema, so the SDK can import it. */
+export const DEFAULT_REPLACE_AFTER = 60;
+
+interface Kind {
+  readonly stateful: boolean;
+  readonly instances: number | 'per-agent';
+  readonly sharedVolumes: readonly unknown[];
+}
+
+/** Whether the service's instances are interchangeable, and bound to no agent. */
+export function hasReplicas({ stateful, instances, sharedVolumes }: Kind): boolean {
+  return !stateful && instances !== 'per-agent' && sharedVolumes.length === 0;
+}
