@@ -131,6 +131,7 @@ export const SERVICES: readonly ServiceRow[] = [
     stopServices: 'service.write',
     startServices: 'service.write',
     restartService: 'service.write',
+    rebalanceService: 'service.write',
     undoService: 'service.write',
     promoteService: 'service.write',
     cancelDeployment: 'service.write',

@@ -182,6 +182,11 @@ export class Services {
     return this.invoke(methods.restartService, { name });
   }
 
+  /** Moves instances that share an agent to agents that have fewer. `Service.rebalancing` shows how that goes. */
+  rebalance(name: string): Promise<ServiceChange> {
+    return this.invoke(methods.rebalanceService, { name });
+  }
+
   /** Deploys an earlier version. Default: the stable one during a deployment, otherwise the previous one. */
   undo(
     name: string,

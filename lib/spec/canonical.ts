@@ -22,6 +22,7 @@ const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'update',
   'restart',
   'unreachable',
+  'rebalance',
   'drainDelay',
   'maxUnavailable',
   'autoscale',

@@ -52,3 +52,4 @@ export { BUNDLE_DIRECTORY } from './bundle.js';
 export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';
 export type { VolumeInput, VolumeSpec } from './volume.js';
 export { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
+export { rebalanceObstacle, wantsRebalancing } from './rebalance.js';

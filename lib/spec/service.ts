@@ -175,6 +175,12 @@ const fields = z.strictObject({
   update: update.prefault({}).describe('How a new version replaces the old one.'),
   restart: restart.prefault({}).describe('The back-off after failures.'),
   unreachable: unreachable.prefault({}).describe("What happens when an instance's agent cannot be reached."),
+  rebalance: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether instances that share an agent are moved to agents that have fewer. Default: true, except with `affinity`, a writable mount from the host or `replaceAfter: never`, and for Marathon apps.',
+    ),
   drainDelay: seconds
     .optional()
     .describe(
@@ -332,6 +338,9 @@ export const serviceSchema = fields.transform((spec, context) => {
   const isBalanced = network === CLUSTER_NETWORK || spec.ports.some(({ lb }) => lb !== undefined);
   const drainDelay = spec.drainDelay ?? (isBalanced ? BALANCED_DRAIN_SECONDS : 0);
   const isReplicated = hasReplicas({ ...spec, stateful });
+  if (spec.rebalance === true && !isReplicated) refuse(['rebalance'], ONLY_REPLICAS);
+  else if (spec.rebalance === true && spec.packing === 'binpack')
+    refuse(['rebalance'], 'does not go with packing: binpack: remove one');
   const instances = spec.shared ? 0 : spec.instances;
   return {
     ...withCheckPorts(spec, spec.ports, refuse),

@@ -17,6 +17,7 @@ import { describeService, servicesTable, versionsTable } from '../services/views
 import { YES_HELP, confirmReplacement, type ConfirmFlags } from '../volumes/confirm.js';
 import { changing, serviceVerb } from './change-service.js';
 import { addMoveVerb } from './services-move.js';
+import { addRebalanceVerb } from './services-rebalance.js';
 import { addSeveralVerbs } from './services-several.js';
 import { withOperator } from './with-operator.js';
 
@@ -105,6 +106,7 @@ function addChanges(noun: Command, run: Run): void {
     return { make: (services) => services.scale(name, count), begun: `scaling to ${instances(count)}` };
   });
   addSeveralVerbs(noun, run);
+  addRebalanceVerb(noun, run);
   for (const [verb, description, done] of [
     ['kill', 'Stop one instance; another takes its place, with the same volumes', 'is being stopped'],
     [

@@ -16,6 +16,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui services start shop/',
   'tepui services restart web',
   'tepui services remove web',
+  'tepui services rebalance web',
   'tepui services kill web 0',
   'tepui services replace db 0',
   'tepui services move db 0 --to a2',

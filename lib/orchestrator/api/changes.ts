@@ -13,7 +13,7 @@ import {
 import { jobsDone } from '../services/prerequisites.js';
 import { goodVersions } from '../services/verdicts.js';
 import { changeIdOf, rescaled, revertedTo, versionWrites } from '../services/versions.js';
-import { encodeSpec, kindOf, mostInstances } from '../../spec/index.js';
+import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../spec/index.js';
 import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
@@ -24,6 +24,8 @@ import { secretWarnings } from './warnings.js';
 
 /** A leader below it would go on with the deployment. */
 const CANCEL_LEVEL = 13;
+/** A leader below it would never answer the request. */
+const REBALANCE_LEVEL = 14;
 
 function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
@@ -187,6 +189,19 @@ export function promoteWrites({ world, access }: Situation, { name }: api.Servic
   if (desired.spec.update.strategy === 'rolling' || over)
     invalid(`service ${records.name} has no canary or blue/green deployment under way`);
   return [{ key: records.key, value: { ...desired, promoted: true } }];
+}
+
+export function rebalanceWrites(
+  { world, access, mastersBelow }: Situation,
+  { name }: api.ServiceName,
+): Write[] {
+  const { records, desired } = findService(world, access, 'service.write', name);
+  checkLevel('rebalancing a service', REBALANCE_LEVEL, mastersBelow, 'restart the service');
+  const obstacle = rebalanceObstacle(desired.spec);
+  if (obstacle !== null) invalid(`service ${records.name} cannot be rebalanced: ${obstacle}`);
+  const status = records.status();
+  if (status === null || status.rebalancing?.requested) return [];
+  return [{ key: records.statusKey, value: { ...status, rebalancing: { requested: true } } }];
 }
 
 export function cancelWrites(

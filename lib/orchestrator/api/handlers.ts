@@ -16,6 +16,7 @@ import {
   deleteWrites,
   killWrites,
   promoteWrites,
+  rebalanceWrites,
   restartWrites,
   scaleWrites,
   undoWrites,
@@ -70,6 +71,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
     stopServices: switching(planStop),
     startServices: switching(planStart),
     restartService: change(restartWrites),
+    rebalanceService: change(rebalanceWrites),
     undoService: change(undoWrites),
     promoteService: change(promoteWrites),
     cancelDeployment: async (request, caller) => ({

@@ -69,6 +69,8 @@ export interface Want {
   readonly reserved?: Resources;
   /** It uses up one of a few attempts, so a single failure on an agent outweighs every preference for it. */
   readonly isRetry?: boolean;
+  /** The owner can do without it, and wants it only on these agents. If none has space, it does not count as waiting. */
+  readonly optionalOn?: ReadonlySet<string>;
   /** Spreads count only the records with this `hash`, so that instances about to be replaced do not skew them. */
   readonly hash?: string;
   /** Constraints too count only those, because two versions are kept up side by side. */

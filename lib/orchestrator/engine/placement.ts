@@ -185,7 +185,8 @@ export class Placement {
           );
         };
       }
-      this.unmet.push({ request, ...failure, victims: [], hold: null, explain });
+      if (request.want.optionalOn === undefined)
+        this.unmet.push({ request, ...failure, victims: [], hold: null, explain });
     }
   }
 
@@ -235,6 +236,7 @@ export class Placement {
     const { closed, left, facts } = this.pool(agentId)!;
     const reason = closed ?? unsuitable(want.request, facts);
     if (reason !== null) return reason;
+    if (want.optionalOn?.has(agentId) === false) return 'it has its share of the instances';
     if (clusterNetwork && named === undefined && this.cluster.isNetworkStarting) return AWAITS_NETWORK;
     if (priority < (this.cluster.floors.get(agentId) ?? priority)) return KEPT_FOR_PRIORITY;
     return want.reserved === undefined || contains(left, want.reserved) ? null : 'its reservation is in use';

@@ -17,6 +17,7 @@ import { stopOtherBuilds } from './other-builds.js';
 import { Pass, isActive } from './pass.js';
 import { agentsFor, stepPerAgent } from './per-agent.js';
 import { withPins } from './pins.js';
+import { stepRebalancing } from './rebalance.js';
 import type { DesiredService, Status } from './records.js';
 import { stepReplicas } from './replicas.js';
 import { holdingOf } from '../volumes/core/reservations.js';
@@ -88,6 +89,7 @@ function runPass(pass: Pass): Step {
   const status = {
     ...keepingReleases(pass.records, advance(rollout)),
     signalled,
+    rebalancing: stepRebalancing(rollout),
     backoff: retries.finish(),
     notes: pass.notes.slice(0, NOTES_KEPT),
   };

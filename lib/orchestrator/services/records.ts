@@ -24,6 +24,8 @@ export interface Version {
 
 export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly promoted?: true;
+  /** Absent until a release that rebalances applies a version, so that an upgrade moves no instance. */
+  readonly mayRebalance?: true;
   /** Its virtual address is this far into the virtual range. It keeps the number until its records are deleted. */
   readonly virtualNumber?: number;
   /** The service ports that the masters assigned, also to the ports of earlier versions. */
@@ -83,6 +85,8 @@ export interface Instance {
   /** When it was first seen unreachable, and when another was let take its place. Absent again once it returns. */
   readonly lostMs?: number | undefined;
   readonly replacedMs?: number | undefined;
+  /** It runs on top of the service's number until it is available. Then the instance with this id stops. */
+  readonly relieves?: string | undefined;
   /** When its host was first seen gone. See `isGone`. */
   readonly goneMs?: number | undefined;
   /** When its agent was first seen draining. */
@@ -254,6 +258,7 @@ export interface Status {
   readonly backoff: { readonly failures: number; readonly sinceMs: number; readonly untilMs: number } | null;
   readonly lastFailure: Failure | null;
   readonly autoscale: Scaling | null;
+  readonly rebalancing?: Rebalancing | undefined;
   /** The `signal` digest that a ready instance was last given. */
   readonly signalled?: string | undefined;
   /** Of a shared volume: it is being moved, or waits for something other than room on an agent. */
@@ -283,6 +288,21 @@ export interface RequiredRun {
   readonly state: 'open' | 'succeeded' | 'failed';
   /** Since when it has waited for an agent, or for another run. */
   readonly idleMs?: number | undefined;
+}
+
+export interface Rebalancing {
+  /** Someone has asked for it, so moves follow each other without a wait. */
+  readonly requested?: true | undefined;
+  /** Why the last request was given up. */
+  readonly fault?: string | undefined;
+  /** Since when a move has been possible, and the number of suitable agents has not risen. */
+  readonly due?: { readonly sinceMs: number; readonly agents: number };
+  /** The move `last` waits for its new instance to be placed. */
+  readonly placing?: true;
+  /** How things stood when the last move began. `setbacks` counts the moves before it that had no lasting effect. */
+  readonly last?:
+    | { readonly atMs: number; readonly crowding: number; readonly agents: number; readonly setbacks: number }
+    | undefined;
 }
 
 export interface Watch {

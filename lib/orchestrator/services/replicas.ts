@@ -6,6 +6,7 @@ import { inKeepingOrder } from './balance.js';
 import { giveUpLost } from './host-loss.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
+import { settleMove } from './rebalance.js';
 import type { Instance, Version } from './records.js';
 import type { Rollout } from './rollout.js';
 
@@ -25,7 +26,7 @@ export function stepReplicas(rollout: Rollout): void {
   for (const member of pass.members)
     if (!counted.has(member)) pass.uncounted.add(pass.records.keyOf('instance', member.instance.id));
 
-  for (const member of surplus(rollout, current, quota)) rollout.stop(member);
+  for (const member of surplus(rollout, settleMove(rollout, current), quota)) rollout.stop(member);
   let most = Infinity;
   if (fallback === null && quota === count) {
     retire(rollout, old, current);

@@ -19,7 +19,7 @@ export function markSteady(
   inputs: Inputs,
 ): void {
   const active = pass.members.filter(isActive);
-  const isDraining = active.some(({ instance }) => instance.evictedMs !== undefined);
+  const isMoving = active.some(({ instance }) => (instance.evictedMs ?? instance.relieves) !== undefined);
   const hasOld = active.some((one) => one.instance.hash !== deployment.hash || inputs.isStale(one));
   // The image may have no check.
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
@@ -30,7 +30,7 @@ export function markSteady(
     const isCurrent = hash === deployment.hash;
     // An agent that returns has its tasks in their last known state until it has reported what became of them.
     const isUnbroken = streak === 0 && recoveredMs === undefined;
-    const isShort = ranWell(verdicts?.[hash]) && isUnbroken && !isDraining && !(isCurrent && hasOld);
+    const isShort = ranWell(verdicts?.[hash]) && isUnbroken && !isMoving && !(isCurrent && hasOld);
     const usualMs = (isShort ? SHORT_TRIAL_MS : TRIAL_MS)[kind];
     const setMs = spec.update.stableFor * 1000;
     const isDeploying = isCurrent && deployment.state !== 'complete';

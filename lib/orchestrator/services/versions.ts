@@ -33,6 +33,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     manager: next.manager ?? before?.manager ?? '',
     createdMs: before?.createdMs ?? nowMs,
     ...(before?.promoted === true && before.hash === hash && { promoted: true }),
+    ...((cause === 'apply' || before?.mayRebalance) && { mayRebalance: true }),
     ...(before?.stopped && before.deleted !== true && { stopped: before.stopped }),
     ...(before?.virtualNumber !== undefined && { virtualNumber: before.virtualNumber }),
     ...(before?.servicePorts && before.deleted !== true && { servicePorts: before.servicePorts }),

@@ -68,6 +68,7 @@ export function serviceView(
     ...(stop && stoppingView(instances)),
   };
   const failure = status?.lastFailure ?? null;
+  const { requested = false, fault = '' } = status?.rebalancing ?? {};
   const facts = {
     name,
     version: desired.version,
@@ -82,6 +83,7 @@ export function serviceView(
     restarts: status?.restarts ?? 0,
     watched: deployment.state === 'complete' && status?.watch !== undefined && stop === undefined,
     ...(stop && { stop }),
+    ...((requested || fault !== '') && { rebalancing: { running: requested, fault } }),
     deployment,
     instances,
     waiting: waitingOf(world, records.key),

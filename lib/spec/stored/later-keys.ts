@@ -111,4 +111,5 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'job', path: ['gang', 'mpi'], default: false, level: 13 },
   { kind: 'job', path: ['upload'], level: 13 },
   { kind: 'service', path: ['unreachable', 'replaceWhenGone'], level: 14 },
+  { kind: 'service', path: ['rebalance'], level: 14 },
 ];

@@ -1,0 +1,29 @@
+/** Which services may have their instances moved to spread them. */
+import { MARATHON_ANNOTATION } from './marathon/environment.js';
+import type { ServiceSpec } from './service.js';
+import { hasReplicas } from './unreachable.js';
+import { containersOf } from './views.js';
+
+/** Null if the service can be rebalanced. */
+export function rebalanceObstacle(spec: ServiceSpec): string | null {
+  if (!hasReplicas(spec))
+    return 'instances that are stateful, are per-agent or have volumes stay on their agents';
+  if (spec.packing === 'binpack')
+    return '`packing: binpack` keeps its instances together; remove that key first';
+  return null;
+}
+
+/** Without the key `rebalance`, any sign that an instance is where it should be, or must not have a twin, opts out. */
+export function wantsRebalancing(spec: ServiceSpec): boolean {
+  if (rebalanceObstacle(spec) !== null) return false;
+  if (spec.rebalance !== undefined) return spec.rebalance;
+  const writesToHost = containersOf(spec).some(({ mounts }) =>
+    mounts.some(({ source, readOnly }) => source.startsWith('/') && !readOnly),
+  );
+  return (
+    !writesToHost &&
+    spec.affinity.length === 0 &&
+    spec.unreachable.replaceAfter !== 'never' &&
+    spec.annotations[MARATHON_ANNOTATION] === undefined
+  );
+}
