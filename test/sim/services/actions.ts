@@ -33,6 +33,9 @@ function act(cluster: Cluster, action: Action): Promise<unknown> | void {
     case 'promote':
     case 'restart':
       return operator.change(action[0], action[1], services[action[0]](action[1]));
+    case 'rebalance':
+      operator.rebalanced.add(action[1]);
+      return services.rebalance(action[1]);
     case 'stop':
     case 'start':
       return operator.stopOrStart(action[0], action.slice(1));
@@ -71,6 +74,8 @@ function act(cluster: Cluster, action: Action): Promise<unknown> | void {
       return operator.reactivate(cluster.agent(action[1]));
     case 'cut-off':
       return cluster.agent(action[1]).cutOff();
+    case 'isolate':
+      return cluster.agent(action[1]).isolate();
     case 'power-off':
       return cluster.agent(action[1]).powerOff();
     case 'bring-back':

@@ -27,12 +27,15 @@ const HEARTBEAT_MS = 3_000;
 const RECONNECT_MS = 500;
 /** The longest time that a call about a volume takes. */
 const DISK_MS = 300;
+/** The time until a probe without an answer is given up. */
+const PROBE_MS = 1_800;
 
 interface Parts {
   readonly time: Time;
   readonly nowMs: number;
   readonly events: Events;
   readonly masters: Masters;
+  readonly agents: readonly HostState[];
   readonly releases: Releases;
   readonly missing: ReadonlySet<string>;
   readonly spoiled: ReadonlySet<string>;
@@ -60,6 +63,8 @@ export class Agent extends HostState {
   private knownRevision = 0;
   /** What its heartbeats say of its host, once they have had to. */
   private report: { report?: Uint8Array } = {};
+  /** When each address last answered a probe. */
+  private readonly answeredMs = new Map<string, number>();
   private boots = 1;
   private uuids = 0;
   /** Lets another simulator answer further calls. */
@@ -90,15 +95,22 @@ export class Agent extends HostState {
     this.link = null;
   }
 
-  powerOff(): void {
+  /** Its tasks run on, but nobody reaches them. */
+  isolate(): void {
     this.cutOff();
+    this.isolatedMs ??= this.cluster.nowMs;
+  }
+
+  powerOff(): void {
+    this.isolate();
+    this.answeredMs.clear();
     this.boots++;
     this.transfers.loseAll();
     for (const task of this.tasks.values()) task.loseWithHost();
   }
 
   bringBack(): void {
-    this.lostMs = null;
+    this.lostMs = this.isolatedMs = null;
     this.connect();
   }
 
@@ -228,9 +240,10 @@ export class Agent extends HostState {
     }
   }
 
-  /** Only calls about volumes, and the release of a held task, are answered. */
+  /** Only probes, calls about volumes, and the release of a held task, are answered. */
   private serve(call: RelayedCall): void {
     const request = agentRequest.decode(call.body);
+    if (request.probe) return this.serveProbe(call, request.probe);
     if (request.volume) return this.serveVolume(call, volumeCall.decode(request.volume));
     const rewrite = request.rewrite && rewriteCall.decode(request.rewrite);
     if (!rewrite?.release) return;
@@ -242,6 +255,19 @@ export class Agent extends HostState {
       refused: isReleased
         ? null
         : { code: 'UNKNOWN_TASK', message: 'it is not prepared', outcomeUnknown: false },
+    });
+  }
+
+  private serveProbe(call: RelayedCall, { address }: api.ProbeCall): void {
+    const { link } = this;
+    const { time, agents, nowMs } = this.cluster;
+    const answered = agents.some(({ ip, isolatedMs }) => ip === address && isolatedMs === null);
+    if (answered) this.answeredMs.set(address, nowMs);
+    const lastMs = this.answeredMs.get(address);
+    const probe = { answered, ...(lastMs !== undefined && { silent_ms: Math.round(nowMs - lastMs) }) };
+    const body = agentReply.encode({ busy: false, probe });
+    time.after(answered ? 1 : PROBE_MS, () => {
+      if (this.link === link) link?.send({ ...call, kind: 'relayedReply', body, refused: null });
     });
   }
 

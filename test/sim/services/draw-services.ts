@@ -94,7 +94,12 @@ export class ServiceDraw {
         ...this.sometimes(0.25, { stableFor: pick(random, [1, 4]) }),
       },
       restart: { maxDelay: 30 },
-      unreachable: { replaceAfter: pick(random, [5, 20]) },
+      unreachable: pick(random, [
+        { replaceAfter: 5 },
+        { replaceAfter: 20 },
+        { replaceAfter: 20, replaceWhenGone: kind === 'stateless' && shape?.sharedVolumes === undefined },
+        {},
+      ]),
       ...shape,
     };
   }

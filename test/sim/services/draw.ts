@@ -1,6 +1,7 @@
 // From a seed to a scenario. Each seed has only some kinds of faults, so that rare states are not drowned by common ones.
 import { SeededRandom, between, chance, pick, type Random } from '../../../lib/base/index.js';
 import { drawGangs } from './draw-gangs.js';
+import { drawHostLoss } from './draw-host-loss.js';
 import { drawJobs, drawMigration } from './draw-jobs.js';
 import { ServiceDraw, type Shape } from './draw-services.js';
 import { SHARED_VOLUMES, drawMoves, drawVolumeUser } from './draw-volumes.js';
@@ -44,9 +45,20 @@ const PLOTS = ['none', 'moved', 'shared', 'none', 'halved', 'none', 'full', 'non
 
 type Plot = (typeof PLOTS)[number];
 
-/** Every fifth seed is about gangs. */
+/** Every fifth seed is about gangs, and every tenth about lost hosts. */
 export function drawScenario(seed: number): Scenario {
+  if (seed % 10 === 0) return drawHostLossScenario(seed);
   return seed % 5 === 4 ? drawGangScenario(seed) : drawServiceScenario(seed);
+}
+
+function drawHostLossScenario(seed: number): Scenario {
+  const random = new SeededRandom(seed);
+  const { agents, steps, calmAt } = drawHostLoss(random, seed / 10);
+  // They begin after the first replacements, and many meet the first move.
+  const faults = drawFaults(random, agents, ['web', 'cache'], [calmAt - 20], calmAt).filter(
+    ([at]) => at > 45,
+  );
+  return arrange(random, { seed, agents, steps: [...steps, ...faults], calmAt });
 }
 
 function drawGangScenario(seed: number): Scenario {

@@ -18,6 +18,8 @@ export class HostState {
   cutBeforeMs = -Infinity;
   /** When the network or the power was lost; null while it has both. */
   lostMs: number | null = null;
+  /** Since when other hosts do not reach it either; null while they do. */
+  isolatedMs: number | null = null;
   /** When it was last drained; unlimited while it is. */
   drainedMs = -Infinity;
   /** When its drain may kill its tasks. */

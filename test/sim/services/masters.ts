@@ -4,6 +4,8 @@ import { ClusterNames } from '../../../lib/discovery/dns/cluster-names.js';
 import { ServiceDirectory } from '../../../lib/discovery/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../../../lib/master/agents/index.js';
 import { MASTER_LIMITS, createMaster } from '../../../lib/master/index.js';
+import type { AgentContact } from '../../../lib/master/liveness/index.js';
+import { ReachLoop } from '../../../lib/master/reach/index.js';
 import type { Spawned } from '../../../lib/orchestrator/host/thread.js';
 import {
   OrchestratorHost,
@@ -34,6 +36,17 @@ const LIMITS = {
   checkpointIntervalMs: 3_600_000,
 };
 const AGENT_LIMITS = { ...AGENT_SERVICE_LIMITS, heartbeatMs: 10_000 };
+
+/** Simulated agents send a heartbeat this much less often than real ones. */
+const SLOWER_HEARTBEAT_MS = 2_000;
+
+function allowingForSlowHeartbeats(contact: AgentContact): AgentContact {
+  return {
+    limits: contact.limits,
+    silenceOf: (id) => contact.silenceOf(id) - SLOWER_HEARTBEAT_MS,
+    silentAgents: (ms) => contact.silentAgents(ms + SLOWER_HEARTBEAT_MS),
+  };
+}
 
 /** One direction of the channel between a master and its thread. */
 interface Pipe {
@@ -118,7 +131,9 @@ export class Masters {
     const names = new ClusterNames(replica, directory);
     const parts = { ...context, view, relay: agents.relay };
     const mover = new VolumeMover(parts, context.logger);
-    for (const part of [master, agents, view, orchestrator, mover, names]) part.start();
+    const contact = allowingForSlowHeartbeats(master.contact);
+    const reach = new ReachLoop(context, { contact, relay: agents.relay, isNeeded: () => true });
+    for (const part of [master, agents, reach, view, orchestrator, mover, names]) part.start();
     const api = { ...orchestratorHandlers(parts), ...jobsHandlers(parts), ...volumesHandlers(parts) };
     return { host, replica, master, agents, view, api, directory, names, endings };
   }

@@ -27,6 +27,8 @@ export class Operator {
   readonly answers: Answer[] = [];
   /** The ids of the instances that a person stopped. */
   readonly killed = new Set<string>();
+  /** The services that a person has asked to rebalance. */
+  readonly rebalanced = new Set<string>();
   /** When a person stopped runs of a job. */
   readonly stoppedRunsAt: number[] = [];
   /** Their drains began while the leader's clock was wrong. */

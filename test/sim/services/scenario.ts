@@ -13,7 +13,7 @@ export interface AgentPlan {
 export type Action =
   | readonly ['apply', ...specs: (ServiceInput | JobInput)[]]
   | readonly ['scale', service: string, instances: number]
-  | readonly ['undo' | 'promote' | 'restart', service: string]
+  | readonly ['undo' | 'promote' | 'restart' | 'rebalance', service: string]
   | readonly ['remove', service: string, deleteVolumes?: boolean]
   | readonly ['kill', service: string, instance: number]
   | readonly ['stop' | 'start', ...services: string[]]
@@ -22,7 +22,7 @@ export type Action =
   | readonly ['replace', service: string, ordinal: number]
   | readonly ['run' | 'stop-runs' | 'remove-job', job: string]
   | readonly ['drain', agent: string, deadline?: number]
-  | readonly ['reactivate' | 'cut-off' | 'power-off' | 'bring-back' | 'repair', agent: string]
+  | readonly ['reactivate' | 'cut-off' | 'isolate' | 'power-off' | 'bring-back' | 'repair', agent: string]
   /** Every launch fails. The agent may notice, and say so in its heartbeats. */
   | readonly ['break', agent: string, notices?: boolean]
   /** One process dies. */

@@ -14,6 +14,8 @@ export type Rule =
   | 'generations'
   | 'truth'
   | 'durations'
+  | 'host-loss'
+  | 'rebalance'
   | 'gangs'
   | 'gang-queue'
   | 'volumes';

@@ -161,6 +161,8 @@ export class Durations extends Checker implements Observer {
     const successor = others.find(({ launchedMs }) => launchedMs > lostMs);
     const dueMs = AGENT_TIMEOUT_MS + replaceAfter * 1000;
     if (successor !== undefined) {
+      if (spec.unreachable.replaceWhenGone && task.agent.isolatedMs !== null)
+        return this.excuse('its host is gone');
       const wasWhole =
         this.cluster
           .tasksOf(spec.name)

@@ -5,12 +5,14 @@ import { Durations } from './durations.js';
 import { GangQueue } from './gang-queue.js';
 import { Gangs } from './gangs.js';
 import { Generations } from './generations.js';
+import { HostLoss } from './host-loss.js';
 import { LastGood } from './last-good.js';
 import { LocalFailure } from './local-failure.js';
 import { Lookups } from './lookups.js';
 import { NoOutage } from './no-outage.js';
 import { Placement } from './placement.js';
 import { Progress } from './progress.js';
+import { Rebalance } from './rebalance.js';
 import { Safety } from './safety.js';
 import { Success } from './success.js';
 import { Truth } from './truth.js';
@@ -28,6 +30,8 @@ const CHECKERS = [
   Generations,
   Truth,
   Durations,
+  HostLoss,
+  Rebalance,
   Gangs,
   GangQueue,
   Volumes,
