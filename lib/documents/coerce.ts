@@ -91,9 +91,9 @@ function scalar(value: unknown, text: string, shape: Shape, key: string): unknow
   if (value === null) return value;
   const takesNumber = alternativeOf(shape, 'number', 'integer') !== undefined;
   const takesBoolean = alternativeOf(shape, 'boolean') !== undefined;
-  // Beside a number, a fixed word such as `never` does not make `5m` text.
+  // Beside a number or a boolean, a fixed word such as `never` does not make `5m` text.
   const takesText = alternatives(shape).some(
-    (one) => one.type === 'string' && !(takesNumber && wordsIn(one).length > 0),
+    (one) => one.type === 'string' && !((takesNumber || takesBoolean) && wordsIn(one).length > 0),
   );
   // Where both are allowed, `007` and `1.10` keep their spelling.
   if (typeof value === 'number' && takesText && String(value) !== text) return text;

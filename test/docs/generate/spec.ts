@@ -55,7 +55,7 @@ function kindOf(shape: Shape): string {
   const number = alternativeOf(shape, 'number', 'integer');
   const words = wordsIn(shape).map(code);
   if (number !== undefined) return [UNITS[String(number['unit'])] ?? 'number', ...words].join(', ');
-  if (words.length > 0) return words.join(', ');
+  if (words.length > 0) return [...(alternativeOf(shape, 'boolean') ? ['boolean'] : []), ...words].join(', ');
   if (alternativeOf(shape, 'array')) return alternativeOf(shape, 'string') ? 'text or list' : 'list';
   if (alternativeOf(shape, 'object')) return definedKeys(shape).length > 0 ? 'section' : 'map';
   return shape.type === 'boolean' ? 'boolean' : 'text';
