@@ -17,6 +17,7 @@ export function drawHostLoss(
   });
   const specs = [
     service('web'),
+    service('api', { spread: ['hostname'], unreachable: { replaceAfter: 20, replaceWhenGone: true } }),
     service('cache', pick(random, [{ rebalance: false }, { unreachable: { replaceAfter: 5 } }])),
     service('db', { instances: 2, volumes: [{ path: 'data', size: 10 }] }),
     service('edge', { instances: 'per-agent' }),

@@ -26,7 +26,14 @@ describe('what the simulator of services and jobs found', () => {
         [
           1,
           'apply',
-          { ...web, command: 'serve start=0.5', instances: 2, health: {}, unreachable: { replaceAfter: 5 } },
+          {
+            ...web,
+            command: 'serve start=0.5',
+            instances: 2,
+            health: {},
+            unreachable: { replaceAfter: 5 },
+            rebalance: false,
+          },
         ],
         [10, 'power-off', 'a1'],
         [40, 'bring-back', 'a1'],

@@ -140,7 +140,7 @@ export const MUTANTS: readonly Mutant[] = [
     'surplus-stays',
     'instances beyond the count are never stopped',
     `${SERVICES}/replicas`,
-    'surplus(rollout, current, quota)',
+    'surplus(rollout, settleMove(rollout, current), quota)',
     '[]',
   ),
   mutant(
@@ -164,7 +164,7 @@ export const MUTANTS: readonly Mutant[] = [
     'silent-is-ready',
     'instances of a silent agent are counted as ready',
     `${SERVICES}/view`,
-    '!silent.has(agent.id)',
+    '!silent.has(instance.agentId)',
     'true',
   ),
   mutant(
