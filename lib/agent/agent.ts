@@ -237,13 +237,15 @@ export class Agent {
           );
           onRegistered(parts, registered, send);
           parts.network.connected(registered.clusterId, registered.servesNetwork === true);
-          parts.logins.connected(registered.servesRegistries === true);
+          parts.images.logins.connected(registered.servesRegistries === true);
+          parts.images.prefetcher.connected(registered.servesImages === true);
           parts.catalogue.connected(registered.servesNames === true);
         },
         onDisconnected: () => {
           parts.outbox.disconnected();
           parts.volumes.disconnected();
           parts.questions.disconnected();
+          parts.images.prefetcher.disconnected();
           parts.catalogue.disconnected();
           parts.network.disconnected();
           parts.oversubscription.disconnected();
@@ -345,7 +347,18 @@ function onOrder(
 
 /** Closes every connection. Tasks and executors run on. */
 function letGo(
-  { nested, sandboxes, listener, table, oversubscription, holder, fitness, transfers, tunnels }: AgentParts,
+  {
+    nested,
+    sandboxes,
+    listener,
+    table,
+    oversubscription,
+    holder,
+    fitness,
+    transfers,
+    tunnels,
+    images,
+  }: AgentParts,
   session: Session,
 ): void {
   session.stop();
@@ -358,6 +371,7 @@ function letGo(
   holder.close();
   transfers.close();
   tunnels.close();
+  images.prefetcher.close();
 }
 
 /** Resolves when `register`'s callback is called, at the latest after `limitMs`. */

@@ -26,6 +26,7 @@ export interface Registered {
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
+  readonly servesImages?: boolean;
   /** The address that the agent connected from; empty or absent from an older master. */
   readonly ip?: string;
 }

@@ -21,7 +21,7 @@ import { DrainingHolder } from './holder/upgrade.js';
 import { makeFitness } from './host/disk-watch.js';
 import type { Fitness } from './host/fitness.js';
 import { START_TIMEOUT_MS } from './host/settings.js';
-import { RegistryLogins } from './images/index.js';
+import { makeImageCache, type ImageCache } from './images/cache.js';
 import { CONTAINER_SETTINGS } from './images/settings.js';
 import type { AccessOptions } from './isolation/access.js';
 import { isolatorChain } from './isolation/chain.js';
@@ -96,7 +96,7 @@ export interface AgentParts {
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly questions: Questions;
-  readonly logins: RegistryLogins;
+  readonly images: ImageCache;
   readonly catalogue: AgentCatalogue;
   /** For `listen.dns`. */
   readonly dns: Resolver;
@@ -159,7 +159,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
-    const logins = new RegistryLogins(questions);
+    const images = makeImageCache(options, folder, questions);
     const catalogue = new AgentCatalogue(folder.catalogue, questions, logger);
     const network = makeNetwork(options, folder, questions);
     const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));
@@ -224,7 +224,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
               ),
           (one) => pods.executorOfTask(one),
           network,
-          logins,
+          images.store,
           names.hostTasks,
           writableVolumes,
           [launchers, barrier],
@@ -279,7 +279,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       oversubscription,
       outbox,
       questions,
-      logins,
+      images,
       catalogue,
       dns: new Resolver('host', resolverOptions),
       network,

@@ -24,7 +24,13 @@ import {
 } from '../master/index.js';
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
-import { checkMayDestroy, storedConflicts, storedWarnings, visibleVolumes } from '../orchestrator/index.js';
+import {
+  StandbyImageFeed,
+  checkMayDestroy,
+  storedConflicts,
+  storedWarnings,
+  visibleVolumes,
+} from '../orchestrator/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { COMMAND_LEVEL, DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '../storage/index.js';
@@ -251,15 +257,19 @@ class MasterProcess {
         servesNames: true,
         servesNetwork: true,
         servesRegistries: true,
-        answer: async (agentId, question) =>
-          question.kind === 'catalogue' || question.kind === 'name'
-            ? { names: await names.answer(agentId, question) }
-            : question.kind === 'network'
-              ? { network: await network.planAfter(agentId, question.digest) }
-              : protection.answer(agentId, question),
+        servesImages: true,
+        answer: async (agentId, question) => {
+          const { kind } = question;
+          if (kind === 'catalogue' || kind === 'name')
+            return { names: await names.answer(agentId, question) };
+          if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
+          if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
+          return protection.answer(agentId, question);
+        },
       },
     );
     const orchestrator = makeOrchestrator(replica, master, agents, logger);
+    const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
     const names: NameService = new NameService(replica, orchestrator.directory);
     this.stops.push(() => names.stop());
     this.observer = masterObserver(config, logger, {

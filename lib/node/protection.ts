@@ -99,7 +99,7 @@ export class Protection {
 
   async answer(
     agentId: AgentId,
-    question: Exclude<Question, NamesQuestion | { kind: 'network' }>,
+    question: Exclude<Question, NamesQuestion | { kind: 'network' | 'images' }>,
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);

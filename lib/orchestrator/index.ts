@@ -11,6 +11,7 @@ export { storedConflicts } from './claims/conflicts.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export { isGone, type World } from './engine/world.js';
 export { OrchestratorHost } from './host/host.js';
+export { StandbyImageFeed, imageHolders } from './host/standby-images.js';
 export { spawnWorker } from './host/thread.js';
 export { OrchestratorView } from './host/view.js';
 export { jobsHandlers } from './jobs/handlers.js';

@@ -185,6 +185,12 @@ export type * as api from './generated/tepui.js';
 export * from './generated/services.js';
 export { methodJson, ownCodec, type Given, type MethodJson } from './generated-service.js';
 export { Undecoded, requestFor, takingSameAs, takingUndecoded } from './undecoded.js';
+export {
+  MOST_STANDBY_IMAGES,
+  PROTOCOL_OF_STANDBY_IMAGES,
+  STANDBY_IMAGES,
+  imageKey,
+} from './services/standby-images.js';
 export { hostReport } from './services/host-report.js';
 export { FINDING_CODES } from './services/finding-codes.js';
 export { checkPassed } from './mesos/check-status.js';

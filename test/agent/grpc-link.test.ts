@@ -143,6 +143,7 @@ describe('stream of an agent over gRPC', () => {
       servesNames: false,
       servesNetwork: false,
       servesRegistries: false,
+      servesImages: false,
       ip: '10.0.0.7',
     };
     assert.deepEqual(await tell(registered), registered);

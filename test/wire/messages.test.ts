@@ -248,6 +248,7 @@ describe('messages that carry Mesos', () => {
       servesNames: false,
       servesNetwork: false,
       servesRegistries: false,
+      servesImages: false,
       ip: '10.0.0.7',
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);

@@ -35,6 +35,7 @@ export class HostMonitor {
   private facts: HostFacts | null = null;
   /** Null until it is known, so that an agent at fault does not start as a sound one. */
   private fault: string | null = null;
+  private images: Pick<api.HostReport, 'images'> = {};
   private network: Pick<api.HostReport, 'network'> = {};
 
   constructor(options: HostMonitorOptions) {
@@ -60,6 +61,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setImages(keys: string[]): void {
+    this.images = { images: { keys } };
+    this.encode();
+  }
+
   async families(): Promise<Family[]> {
     return hostFamilies('agent', await hostFacts(this.options), this.loopDelay);
   }
@@ -77,6 +83,7 @@ export class HostMonitor {
       ...this.facts,
       ...this.checks.report(),
       ...this.network,
+      ...this.images,
       fault: this.fault,
     });
     if (this.report === undefined || Buffer.compare(report, this.report) !== 0) this.report = report;

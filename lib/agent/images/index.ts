@@ -16,12 +16,9 @@ import { imageOfBundle } from './runtime/bundle.js';
 import { SANDBOX } from './process.js';
 import { RuntimeIsolator } from './runtime-isolator.js';
 import { CONTAINER_SETTINGS } from './settings.js';
-import type { RegistryLogins } from './store/logins.js';
-import { ImageStore } from './store/store.js';
+import type { ImageStore } from './store/store.js';
 import { imageObstacle } from './tools.js';
 import { resolveIn } from './user.js';
-
-export { RegistryLogins } from './store/logins.js';
 
 export interface ImageIsolators {
   /** Before the isolators that need to know the container's user. */
@@ -45,7 +42,7 @@ export function imageIsolators(
   secrets: SecretIsolator,
   podExecutorOf: (container: Container) => Container | undefined,
   cluster: ClusterNetwork,
-  logins: RegistryLogins,
+  store: ImageStore,
 ): ImageIsolators {
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
@@ -53,7 +50,6 @@ export function imageIsolators(
   if (obstacle !== undefined)
     logger[isDeepStrictEqual(settings, CONTAINER_SETTINGS) ? 'info' : 'warn']({}, obstacle);
   const bundles = new Bundles(path.join(folder.meta, 'containers'), logger);
-  const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger, logins);
   const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container), secrets);
   const network = new NetworkIsolator(settings, bundles, dns, podExecutorOf, cluster);
   const runtime = new RuntimeIsolator({

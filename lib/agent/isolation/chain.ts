@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { quantityOf } from '../../resources/index.js';
-import { imageIsolators, type RegistryLogins } from '../images/index.js';
+import { imageIsolators } from '../images/index.js';
+import type { ImageStore } from '../images/store/store.js';
 import { glooIsolator } from '../gangs/gloo.js';
 import type { AgentFolder } from '../names.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
@@ -29,7 +30,7 @@ export function isolatorChain(
   volumeLimits: (container: Container) => readonly VolumeLimit[],
   podExecutorOf: (container: Container) => Container | undefined,
   network: ClusterNetwork,
-  logins: RegistryLogins,
+  imageStore: ImageStore,
   hostTasks: Isolator,
   writableVolumes: FillerOptions['volumesOf'],
   gangs: readonly Isolator[],
@@ -53,7 +54,7 @@ export function isolatorChain(
     secrets,
     podExecutorOf,
     network,
-    logins,
+    imageStore,
   );
   return [
     images.image,

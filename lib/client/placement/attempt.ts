@@ -29,6 +29,7 @@ export class Attempt {
   private readonly packs: boolean;
   private readonly apart: boolean;
   private readonly avoid: LeaningRequest['avoid'];
+  private readonly prefer: LeaningRequest['prefer'];
   private readonly limits: { tally: Tally; allows: (count: number) => boolean; reason: string }[];
   private readonly spreads: { tally: Tally; weight: number }[];
   private readonly neighbours: { group: string; weight: number }[];
@@ -44,6 +45,7 @@ export class Attempt {
     this.packs = request.strategy === 'binpack';
     this.apart = request.apart === true;
     this.avoid = request.avoid?.size === 0 ? undefined : request.avoid;
+    this.prefer = request.prefer;
     this.candidates = candidates;
     this.plugIns = plugIns;
     this.limits = constraints.filter(countsTasks).map((constraint) => {
@@ -138,8 +140,12 @@ export class Attempt {
     const full = (share(host.used.cpus, cpus, left.cpus) + share(host.used.mem, mem, left.mem)) / 2;
     const failures = this.avoid?.get(host.agent.id) ?? 0;
     // One failure may be chance: it outweighs how full an agent is, but no spread. More outweigh every preference.
-    const unfit = (this.packs ? 1 - full : full) + (failures === 0 ? 0 : 2 - 1 / (1 + failures));
+    let unfit = (this.packs ? 1 - full : full) + (failures === 0 ? 0 : 2 - 1 / (1 + failures));
     let score = failures > 1 ? -AVOIDED_WEIGHT : 0;
+    if (this.prefer?.agentIds.has(host.agent.id) === false) {
+      unfit += 1;
+      if (this.prefer.strongly) score -= AVOIDED_WEIGHT / 2;
+    }
     if (!this.apart) score += STRATEGY_WEIGHT * (1 - unfit);
     else score += STRATEGY_WEIGHT / (1 + (host.tasksByGroup.get(this.spreadGroup) ?? 0) + unfit / 4);
     const { spreads, neighbours } = this;

@@ -82,6 +82,8 @@ export interface LeaningRequest extends PlacementRequest {
   readonly apart?: boolean;
   /** A further group whose tasks are never its victims. */
   readonly spares?: string;
+  /** These agents go before emptier ones. With `strongly`, also before those that spreads and affinities prefer. */
+  readonly prefer?: { readonly agentIds: ReadonlySet<string>; readonly strongly: boolean };
   /** By agent id: how often it has failed there. */
   readonly avoid?: ReadonlyMap<string, number>;
 }

@@ -11,6 +11,7 @@ export interface AgentAnswers {
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
+  readonly servesImages?: boolean;
   answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>>;
 }
 
@@ -20,6 +21,7 @@ const EMPTY: Omit<AgentAnswer, 'id'> = {
   visible: new Uint8Array(0),
   names: new Uint8Array(0),
   network: new Uint8Array(0),
+  images: new Uint8Array(0),
   upload: new Uint8Array(0),
 };
 

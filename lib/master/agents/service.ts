@@ -308,6 +308,7 @@ export class AgentService {
       servesNames: this.answers.servesNames === true,
       servesNetwork: this.answers.servesNetwork === true,
       servesRegistries: this.answers.servesRegistries === true,
+      servesImages: this.answers.servesImages === true,
       ip: stream.sink.ip ?? '',
     });
     for (const update of committed)

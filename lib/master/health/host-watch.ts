@@ -4,7 +4,16 @@ import { LEVEL_OF_ACCEPT, type RecordWrite } from '../../state/index.js';
 import { hostReport, type api } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import { reportWrites } from '../network/records.js';
-import { FAILING, FAULT, HEALTH_NAMESPACE, describeFailure, faultRecord, healthRecord } from './records.js';
+import {
+  FAILING,
+  FAULT,
+  HEALTH_NAMESPACE,
+  IMAGES,
+  describeFailure,
+  faultRecord,
+  healthRecord,
+  imagesRecord,
+} from './records.js';
 
 const OFFSETS_KEPT = 5;
 const FAULT_LENGTH = 500;
@@ -48,6 +57,9 @@ export class HostWatch {
       ...reportWrites(context.replica.machine, agentId, report.network),
     ];
     const { replica } = context;
+    // In a command of their own, so that their refusal cannot hold up the record of a fault.
+    if (writes.length === 0 && replica.machine.alarm === null)
+      writes.push(...imageWrites(context, agentId, report.images));
     if (writes.length === 0 || !replica.allKnow(LEVEL_OF_ACCEPT) || replica.machine.alarm !== null) return;
     this.writing = true;
     proposeCommand(context, essentialWrite(replica, writes), () => (this.writing = false));
@@ -67,6 +79,19 @@ function failureWrites(
   if (before !== null && describeFailure(before) === describeFailure(after)) return [];
   const value = failing.length === 0 ? null : healthRecord.encode(after);
   return [{ namespace: HEALTH_NAMESPACE, key, expectedVersion: stored?.version ?? 0, value }];
+}
+
+function imageWrites(
+  { replica }: MasterContext,
+  agentId: AgentId,
+  images: api.StoredImages | undefined,
+): RecordWrite[] {
+  const key = IMAGES + agentId;
+  const stored = replica.machine.store.get(HEALTH_NAMESPACE, key);
+  const value = images === undefined || images.keys.length === 0 ? null : imagesRecord.encode(images);
+  const isSame =
+    stored === null || value === null ? stored === value : Buffer.compare(stored.value, value) === 0;
+  return isSame ? [] : [{ namespace: HEALTH_NAMESPACE, key, expectedVersion: stored?.version ?? 0, value }];
 }
 
 function faultWrites({ replica, clock }: MasterContext, agentId: AgentId, message: string): RecordWrite[] {

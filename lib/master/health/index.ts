@@ -14,4 +14,5 @@ export {
   failureOf,
   healthWarnings,
   isTakenOut,
+  storedImageKeys,
 } from './records.js';

@@ -3,7 +3,16 @@ import { ANY_VERSION, type Machine, type RecordWrite, type StateEvent } from '..
 import { proposeCommand, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { WRITES_PER_COMMAND } from '../maintenance/inverse-offers.js';
-import { FAILING, FAULT, HEALTH_NAMESPACE, OUT, agentsIn, changedAgent, failureOf } from './records.js';
+import {
+  FAILING,
+  FAULT,
+  HEALTH_NAMESPACE,
+  IMAGES,
+  OUT,
+  agentsIn,
+  changedAgent,
+  failureOf,
+} from './records.js';
 
 export const DEFAULT_MAX_SHARE_OUT = 0.5;
 
@@ -85,12 +94,11 @@ function healthWrites(machine: Machine, maxShareOut: number): RecordWrite[] {
   });
   return [
     ...[...out].filter((agentId) => !wanted.has(agentId)).map((agentId) => write(OUT + agentId, null)),
-    ...failing
-      .filter((agentId) => statusOf(agentId) === 'removed')
-      .map((agentId) => write(FAILING + agentId, null)),
-    ...agentsIn(machine, FAULT)
-      .filter((agentId) => statusOf(agentId) === 'removed')
-      .map((agentId) => write(FAULT + agentId, null)),
+    ...([FAILING, FAULT, IMAGES] as const).flatMap((prefix) =>
+      agentsIn(machine, prefix)
+        .filter((agentId) => statusOf(agentId) === 'removed')
+        .map((agentId) => write(prefix + agentId, null)),
+    ),
     ...[...wanted].filter((agentId) => !out.has(agentId)).map((agentId) => write(OUT + agentId, EMPTY)),
   ];
 }

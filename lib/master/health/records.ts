@@ -8,10 +8,18 @@ export const HEALTH_NAMESPACE = 'health';
 export const FAILING = 'failing/';
 export const OUT = 'out/';
 export const FAULT = 'fault/';
-type Prefix = typeof FAILING | typeof OUT | typeof FAULT;
+export const IMAGES = 'images/';
+type Prefix = typeof IMAGES | typeof FAILING | typeof OUT | typeof FAULT;
 
 export const healthRecord = ownCodec<api.HostHealthRecord>('tepui.v1.HostHealthRecord');
 export const faultRecord = ownCodec<api.AgentFaultRecord>('tepui.v1.AgentFaultRecord');
+export const imagesRecord = ownCodec<api.StoredImages>('tepui.v1.StoredImages');
+
+/** The `imageKey` of each image that the agent keeps as a standby. */
+export function storedImageKeys({ store }: Machine, agentId: string): readonly string[] {
+  const record = store.get(HEALTH_NAMESPACE, IMAGES + agentId);
+  return record === null ? [] : imagesRecord.decode(record.value).keys;
+}
 
 /** Null while the agent's checks pass. */
 export function failureOf({ store }: Machine, agentId: string): api.HostHealthRecord | null {

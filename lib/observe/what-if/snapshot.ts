@@ -5,6 +5,7 @@ import { quotas, roleTree, seesTask } from '../../master/index.js';
 import { parseAddress } from '../../net/index.js';
 import { eachInSlices, inSlice, mapInSlices } from '../../offload/index.js';
 import { agentFacts, runningWorkload, type QuotaSpace } from '../../orchestrator/forecast/index.js';
+import { imageHolders } from '../../orchestrator/index.js';
 import { quantityOf, remaining } from '../../resources/index.js';
 import { agentName, isTerminal, type Machine } from '../../state/index.js';
 import { frameworkName } from '../names.js';
@@ -24,8 +25,10 @@ export async function takeSnapshot(source: ObservedMaster, access: Access): Prom
     const workload = runningWorkload(orchestrator.world(), owner);
     if (workload === null) return [];
     const { kind, name, request } = workload;
+    const holders = kind === 'service' ? imageHolders(replica.machine, orchestrator.world(), name) : null;
     return JSON.stringify({
       ...workload,
+      imageHolders: [...workload.imageHolders, ...(holders ?? [])],
       hidden: !access.allows(`${kind}.read`, { role: request.role, name }),
     });
   });

@@ -1,6 +1,6 @@
 // The interface between the engine and the cores of services and jobs.
 import type { LaunchGrant } from '../../auth/index.js';
-import type { PlacementRequest } from '../../client/placement/index.js';
+import type { LeaningRequest, PlacementRequest } from '../../client/placement/index.js';
 import type { Resources } from '../../resources/index.js';
 import type { api, mesos } from '../../wire/index.js';
 import type { Owner } from './records.js';
@@ -62,6 +62,7 @@ export interface Want {
   readonly request: Omit<PlacementRequest, 'id' | 'group' | 'role'> & {
     readonly role: string;
     readonly clusterNetwork?: true;
+    readonly prefer?: NonNullable<LeaningRequest['prefer']>;
     /** The agent protocol that a key of the spec needs. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };

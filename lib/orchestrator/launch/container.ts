@@ -99,6 +99,7 @@ export function withUlimits(
 
 /** A digest needs no question to the registry. */
 export function pinned(one: ContainerSpec, digests: Readonly<Record<string, string>>): ContainerSpec {
+  if (one.image?.includes('@') === true) return { ...one, pull: 'missing' };
   if (one.image === undefined || !Object.hasOwn(digests, one.image)) return one;
   return { ...one, image: `${one.image}@${digests[one.image]}`, pull: 'missing' };
 }

@@ -25,6 +25,7 @@ import { Retries, retriesAfter } from './retries.js';
 import { Rollout } from './rollout.js';
 import { awaitedTurn } from './sequence.js';
 import { stepSignals } from './signals.js';
+import { chooseStandbys } from './standbys.js';
 import { stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
 
@@ -90,6 +91,7 @@ function runPass(pass: Pass): Step {
     ...keepingReleases(pass.records, advance(rollout)),
     signalled,
     rebalancing: stepRebalancing(rollout),
+    standbys: chooseStandbys(pass, desired, begun),
     backoff: retries.finish(),
     notes: pass.notes.slice(0, NOTES_KEPT),
   };

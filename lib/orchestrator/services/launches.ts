@@ -23,7 +23,11 @@ export function instanceWant(
   const { spec } = version;
   const located = locateFor(rollout, spec);
   return {
-    request: { agentId: located?.agentId ?? agentId, ...requestOf(spec, version.grant) },
+    request: {
+      agentId: located?.agentId ?? agentId,
+      ...requestOf(spec, version.grant),
+      ...imagePreference(rollout, version, more),
+    },
     hash: version.hash,
     grant: (grant) =>
       launchInstance(
@@ -34,6 +38,23 @@ export function instanceWant(
         { ...(located === null ? { priority: spec.priority } : { shares: located.shares }), ...more },
       ),
   };
+}
+
+/** A replacement prefers the agents that have its image. After a failed pull, that outweighs the preferences of its spec. */
+function imagePreference(
+  { pass, status }: Rollout,
+  { hash, spec }: Version,
+  { retried }: Partial<Instance>,
+): Pick<Want['request'], 'prefer'> {
+  if (hash !== status.stable?.hash) return {};
+  const strongly = retried === true && status.lastFailure?.message.includes('cannot pull ') === true;
+  const isReplacement = status.deployment.state === 'complete' && status.standbys !== undefined;
+  if (!strongly && (!isReplacement || spec.packing === 'binpack')) return {};
+  const started = pass.members.filter(
+    ({ instance }) => instance.hash === hash && instance.readyMs !== undefined,
+  );
+  const agentIds = new Set([...(status.standbys ?? []), ...started.map(({ instance }) => instance.agentId)]);
+  return { prefer: { agentIds, strongly } };
 }
 
 export function launchInstance(

@@ -243,6 +243,8 @@ export interface Status {
   readonly releasedBelow?: number;
   /** By hash: the builds that its instances run. See `pins.ts`. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
+  /** The ids of the agents that fetch its images beforehand. See `standbys.ts`. */
+  readonly standbys?: readonly string[] | undefined;
   /** How often instances have failed since the current hash was applied. */
   readonly restarts?: number;
   /** When a failure on each agent last counted against a version. */

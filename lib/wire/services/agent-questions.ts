@@ -42,6 +42,7 @@ export type NamesQuestion =
 export type Question =
   | NamesQuestion
   | { readonly kind: 'network'; readonly digest: string }
+  | { readonly kind: 'images'; readonly digest: string }
   | { readonly kind: 'registry'; readonly address: string }
   | { readonly kind: 'upload'; readonly id: string; readonly offset: number }
   | ({ readonly kind: 'secret' } & SecretQuestion)
@@ -60,6 +61,7 @@ export interface AgentAnswer {
   readonly withoutRoot?: boolean;
   readonly names?: Uint8Array;
   readonly network?: Uint8Array;
+  readonly images?: Uint8Array;
   readonly upload?: Uint8Array;
 }
 
@@ -84,6 +86,7 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     access: nested(access),
     catalogue: nested(struct<{ readonly digest: string }>({ digest: text })),
     network: nested(struct<{ readonly digest: string }>({ digest: text })),
+    images: nested(struct<{ readonly digest: string }>({ digest: text })),
     registry: nested(struct<{ readonly address: string }>({ address: text })),
     upload: nested(struct<{ readonly id: string; readonly offset: number }>({ id: text, offset: uint64 })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
@@ -99,4 +102,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   names: bytes,
   network: bytes,
   upload: bytes,
+  images: bytes,
 });

@@ -156,6 +156,7 @@ export interface AgentRegistered {
   readonly servesNames?: boolean;
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
+  readonly servesImages?: boolean;
   readonly ip?: string;
 }
 
@@ -314,6 +315,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       servesNames: bool,
       servesNetwork: bool,
       servesRegistries: bool,
+      servesImages: bool,
       ip: text,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),

@@ -43,6 +43,8 @@ export class ImageStore {
   private readonly deadlines: Set<AbortSignal> = new Set();
   /** The images of an earlier release that this process has asked the registry about. */
   private readonly askedAbout: Set<string> = new Set();
+  /** The images of the services that this agent could take over. */
+  private kept: readonly ImageSource[] = [];
   private recovered = false;
 
   constructor(root: string, settings: ContainerSettings, logger: Logger, logins?: RegistryLogins) {
@@ -85,6 +87,30 @@ export class ImageStore {
 
   release(containerId: string): void {
     if (this.used.delete(containerId)) this.prune();
+  }
+
+  /** Only a low disk removes these images, and only after all others. */
+  keep(sources: readonly ImageSource[]): void {
+    this.kept = sources;
+  }
+
+  has(source: ImageSource): boolean {
+    return this.cached(source) !== undefined;
+  }
+
+  /** Whether the used and the kept images leave some of the cache's size. False if the cache cannot be read. */
+  hasSpace(): boolean {
+    try {
+      const needed = this.byLastUse().filter(({ directory, isKept }) => isKept || this.isUsed(directory));
+      return needed.reduce((sum, { bytes }) => sum + bytes, 0) < this.settings.imageCacheMb * MEGABYTE;
+    } catch {
+      return false;
+    }
+  }
+
+  /** A container that needs the image meanwhile shares the pull. */
+  async prefetch(source: ImageSource, signal: AbortSignal): Promise<void> {
+    await this.pulls.run(source.key, signal, (own) => this.pullInTurn(source, own));
   }
 
   /** Whether the container waits for a pull that is within its time, its own or one ahead of it. */
@@ -205,8 +231,8 @@ export class ImageStore {
           void this.remove(directory);
       const images = this.byLastUse();
       let excess = images.reduce((sum, { bytes }) => sum + bytes, -this.settings.imageCacheMb * MEGABYTE);
-      for (const { directory, bytes } of images) {
-        if (excess <= 0 || this.isUsed(directory)) continue;
+      for (const { directory, bytes, isKept } of images) {
+        if (excess <= 0 || isKept || this.isUsed(directory)) continue;
         void this.remove(directory);
         excess -= bytes;
       }
@@ -215,14 +241,17 @@ export class ImageStore {
     }
   }
 
-  private byLastUse(): { directory: string; bytes: number; usedMs: number }[] {
+  /** The kept images come last. */
+  private byLastUse(): { directory: string; bytes: number; usedMs: number; isKept: boolean }[] {
+    const kept = new Set(this.kept.map((source) => this.cached(source)));
     return foldersIn(path.join(this.root, 'images'))
       .map((one) => ({
         directory: one,
         bytes: factsOf(one).bytes,
         usedMs: fs.statSync(factsFile(one)).mtimeMs,
+        isKept: kept.has(one),
       }))
-      .sort((a, b) => a.usedMs - b.usedMs);
+      .sort((a, b) => Number(a.isKept) - Number(b.isKept) || a.usedMs - b.usedMs);
   }
 
   /** The image is gone at once, and its space is free when the promise resolves. */

@@ -1,0 +1,41 @@
+import path from 'node:path';
+import { probeDisk } from '../host/disk-probe.js';
+import type { AgentFolder } from '../names.js';
+import type { AgentOptions } from '../options.js';
+import type { Questions } from '../questions.js';
+import { CONTAINER_SETTINGS } from './settings.js';
+import { RegistryLogins } from './store/logins.js';
+import { Prefetcher } from './store/prefetcher.js';
+import { ImageStore } from './store/store.js';
+import { imageObstacle } from './tools.js';
+
+/** Fetching beforehand stops at this multiple of the thresholds of `diskPressure`. */
+const DISK_MARGIN = 4;
+
+export interface ImageCache {
+  readonly logins: RegistryLogins;
+  readonly store: ImageStore;
+  readonly prefetcher: Prefetcher;
+}
+
+export function makeImageCache(
+  { containers, diskPressure = {}, monitor, clock, timers, logger }: AgentOptions,
+  folder: AgentFolder,
+  questions: Questions,
+): ImageCache {
+  const settings = { ...CONTAINER_SETTINGS, ...containers };
+  const logins = new RegistryLogins(questions);
+  const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger, logins);
+  const prefetcher = new Prefetcher({
+    store,
+    settings,
+    questions,
+    obstacle: async () =>
+      imageObstacle(settings) ?? (await probeDisk(folder.meta, diskPressure, DISK_MARGIN))?.message,
+    onStored: (keys) => monitor?.setImages(keys),
+    clock,
+    timers,
+    logger,
+  });
+  return { logins, store, prefetcher };
+}

@@ -1,0 +1,142 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Clock, Logger, TimerHandle, Timers } from '../../../base/index.js';
+import { STANDBY_IMAGES, containerSpecOf, imageKey } from '../../../wire/index.js';
+import type { Questions } from '../../questions.js';
+import type { ContainerSettings } from '../settings.js';
+import { sourceOf, type ImageSource } from './source.js';
+import type { ImageStore } from './store.js';
+
+export interface PrefetcherOptions {
+  readonly store: Pick<ImageStore, 'keep' | 'has' | 'hasSpace' | 'prefetch'>;
+  readonly settings: ContainerSettings;
+  readonly questions: Pick<Questions, 'ask'>;
+  /** Why this host should fetch nothing now, such as a low disk. Never rejects. */
+  readonly obstacle: () => Promise<string | undefined>;
+  /** With the `imageKey` of each wanted image that is stored. */
+  readonly onStored: (keys: string[]) => void;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+const REVIEW_MS = 10_000;
+const DISK_CHECK_MS = 500;
+const ASK_AGAIN_MS = 2000;
+const LONGEST_RETRY_MS = 600_000;
+/** After a pull that filled the disk, since the next would do so again. */
+const REST_MS = 3_600_000;
+
+/** Fetches the images of the services that this agent is a standby of, one at a time. */
+export class Prefetcher {
+  private readonly options: PrefetcherOptions;
+  /** By image, the most important first. */
+  private wanted: ReadonlyMap<string, ImageSource> = new Map();
+  private digest = '';
+  private readonly retries: Map<string, { readonly dueMs: number; readonly delayMs: number }> = new Map();
+  private pull: { readonly image: string; readonly abort: AbortController } | undefined;
+  private stream: AbortController | undefined;
+  private timer: TimerHandle | undefined;
+  private lastObstacle: string | undefined;
+
+  constructor(options: PrefetcherOptions) {
+    this.options = options;
+  }
+
+  /** An older master would end the stream at a question that it does not know. */
+  connected(servesImages: boolean): void {
+    this.disconnected();
+    this.stream = new AbortController();
+    if (servesImages) void this.follow(this.stream.signal);
+  }
+
+  disconnected(): void {
+    this.stream?.abort();
+  }
+
+  close(): void {
+    this.disconnected();
+    this.want([]);
+  }
+
+  private async follow(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        const answer = await this.options.questions.ask({ kind: 'images', digest: this.digest }, signal);
+        signal.throwIfAborted();
+        const { digest, images } = STANDBY_IMAGES.decode(answer.images ?? new Uint8Array(0));
+        this.want(images);
+        this.digest = digest;
+      } catch {
+        await pause(ASK_AGAIN_MS, undefined, { ref: false });
+      }
+    }
+  }
+
+  private want(images: readonly string[]): void {
+    const { store, settings, clock } = this.options;
+    this.wanted = new Map(images.flatMap((image) => sourceEntry(image, settings)));
+    store.keep([...this.wanted.values()]);
+    for (const [image, { dueMs }] of this.retries)
+      if (!this.wanted.has(image) && dueMs <= clock.monotonicMs()) this.retries.delete(image);
+    if (this.pull !== undefined && !this.wanted.has(this.pull.image)) this.pull.abort.abort();
+    void this.review();
+  }
+
+  private async review(): Promise<void> {
+    const { store, clock, timers, onStored } = this.options;
+    const images = [...this.wanted.keys()];
+    const stored = new Set(images.filter((image) => store.has(this.wanted.get(image)!)));
+    onStored([...stored].map(imageKey));
+    this.timer?.cancel();
+    if (images.length > 0) this.timer = timers.after(REVIEW_MS, () => void this.review());
+    const image = images.find(
+      (one) => !stored.has(one) && (this.retries.get(one)?.dueMs ?? -Infinity) <= clock.monotonicMs(),
+    );
+    if (image === undefined || this.pull !== undefined) return;
+    const source = this.wanted.get(image)!;
+    const { abort } = (this.pull = { image, abort: new AbortController() });
+    const obstacle = await this.reportObstacle();
+    if (obstacle === undefined) await this.fetch(image, source, abort);
+    this.pull = undefined;
+    if (obstacle === undefined) void this.review();
+  }
+
+  private async reportObstacle(): Promise<string | undefined> {
+    const { store, obstacle, logger } = this.options;
+    const why = store.hasSpace() ? await obstacle() : 'the images that it needs fill containers.imageCacheMb';
+    if (why !== undefined && why !== this.lastObstacle)
+      logger.warn({ why }, 'this agent fetches no images for the services that it could take over');
+    return (this.lastObstacle = why);
+  }
+
+  private async fetch(image: string, source: ImageSource, abort: AbortController): Promise<void> {
+    const { store, obstacle, clock, timers, logger } = this.options;
+    let delayMs = Math.min(2 * (this.retries.get(image)?.delayMs ?? REVIEW_MS / 2), LONGEST_RETRY_MS);
+    // The size of an image is known only once it is unpacked.
+    const checkDisk = async (): Promise<void> => {
+      const why = await obstacle();
+      if (abort.signal.aborted) return;
+      if (why === undefined) return void (check = timers.after(DISK_CHECK_MS, () => void checkDisk()));
+      delayMs = REST_MS;
+      abort.abort(new Error(why));
+    };
+    let check = timers.after(DISK_CHECK_MS, () => void checkDisk());
+    await store.prefetch(source, abort.signal).catch((error: Error) => {
+      if (this.wanted.has(image))
+        logger.warn({ image, error: error.message }, 'cannot fetch an image beforehand');
+    });
+    abort.abort();
+    check.cancel();
+    // Also after a success, so that an image which is collected at once is not fetched in a loop.
+    this.retries.set(image, { delayMs, dueMs: clock.monotonicMs() + delayMs });
+  }
+}
+
+/** None for a name that a launch would refuse too, so that it does not hold up the others. */
+function sourceEntry(image: string, settings: ContainerSettings): [string, ImageSource][] {
+  try {
+    return [[image, sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), settings)]];
+  } catch {
+    return [];
+  }
+}

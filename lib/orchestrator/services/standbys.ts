@@ -1,0 +1,78 @@
+// A service's standby agents fetch its images beforehand, so that a replacement starts soon and needs no registry.
+import { createHash } from 'node:crypto';
+import { quantitiesByName, quantityOf } from '../../resources/index.js';
+import { containersOf, type ServiceSpec } from '../../spec/index.js';
+import { PROTOCOL_OF_STANDBY_IMAGES } from '../../wire/index.js';
+import { isUsableBy, unsuitable } from '../engine/rooms.js';
+import { takesTasks, type AgentFacts } from '../engine/world.js';
+import { pinned } from '../launch/container.js';
+import { demandOf, requestOf } from '../launch/demand.js';
+import { isActive, type Pass } from './pass.js';
+import { constraintTest } from './per-agent.js';
+import type { Status, Version } from './records.js';
+
+const STANDBYS = 2;
+/** In a larger cluster, it would cost too much to step every service at each change of an agent. */
+const MOST_WATCHED_AGENTS = 50;
+const REVIEW_MS = 60_000;
+
+/** The images of a version whose digests are known, as its launches name them. */
+export function pinnedImages({ spec, hash }: Version, status: Status): string[] {
+  const images = containersOf(spec).flatMap((one) => pinned(one, status.pins?.[hash] ?? {}).image ?? []);
+  return images.filter((image) => image.includes('@'));
+}
+
+/** A standby stays one for as long as it qualifies, so that nothing is fetched in vain. */
+export function chooseStandbys(pass: Pass, desired: Version, status: Status): Status['standbys'] {
+  const { spec } = desired;
+  if (status.count === 0 || !isMovable(spec) || containersOf(spec).every(({ image }) => image === undefined))
+    return undefined;
+  // Until the first instances have their places, any choice could be one of those.
+  if (status.stable === null) return undefined;
+  const agents = pass.world.agents();
+  if (agents.length <= MOST_WATCHED_AGENTS) pass.watches.push('agents');
+  else pass.hasAged(pass.nowMs, REVIEW_MS);
+  const active = pass.members.filter(isActive).map(({ instance }) => instance);
+  const occupied = new Set(active.flatMap(({ agentId, readyMs }) => (readyMs === undefined ? [] : agentId)));
+  const couldRun = suitabilityTest(desired);
+  const qualifies = (agent: AgentFacts): boolean => !occupied.has(agent.id) && couldRun(agent);
+  const chosen = (status.standbys ?? []).filter((id) => {
+    const agent = pass.world.agent(id);
+    // A disconnected agent is usually restarting.
+    return agent !== null && (takesTasks(agent) || agent.status === 'disconnected') && qualifies(agent);
+  });
+  if (chosen.length < STANDBYS) {
+    const others = agents.filter(
+      (agent) => takesTasks(agent) && !chosen.includes(agent.id) && qualifies(agent),
+    );
+    chosen.push(...shuffledIds(spec.name, others).slice(0, STANDBYS - chosen.length));
+  }
+  return chosen.length === 0 ? undefined : chosen;
+}
+
+function isMovable({ stateful, instances, sharedVolumes }: ServiceSpec): boolean {
+  return !stateful && instances !== 'per-agent' && sharedVolumes.length === 0;
+}
+
+/** Whether an instance could be placed on the agent if that were empty. An image must not reach a host that is closed to its service. */
+function suitabilityTest({ spec, grant }: Version): (agent: AgentFacts) => boolean {
+  const [meetsConstraints, request] = [constraintTest(spec), requestOf(spec, grant)];
+  const demand = [...quantitiesByName(demandOf(spec))];
+  return (agent) => {
+    if ((agent.protocol ?? 0) < PROTOCOL_OF_STANDBY_IMAGES) return false;
+    if (!meetsConstraints(agent) || unsuitable(request, agent) !== null) return false;
+    const usable = agent.resources.filter((resource) => isUsableBy(spec.role, resource));
+    return demand.every(([name, amount]) => quantityOf(usable, name) >= amount);
+  };
+}
+
+/** Each service has an order of its own, so the images spread over the agents. */
+function shuffledIds(service: string, agents: readonly AgentFacts[]): string[] {
+  return agents
+    .map(({ id }) => ({
+      id,
+      rank: createHash('sha256').update(`${service} ${id}`).digest().readUIntBE(0, 6),
+    }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ id }) => id);
+}
