@@ -8,6 +8,11 @@ const POLL_GROWTH = 1.2;
 /** However starved the machine is, nothing is waited for longer than so many times its limit. */
 const MOST_PATIENCE = 10;
 
+export const WALL_CLOCK: Pick<FairClock, 'nowMs' | 'starvedMs'> = {
+  nowMs: () => performance.now(),
+  starvedMs: 0,
+};
+
 /**
  * Waits for what only other processes can bring about, and so must be looked at; throws after `limitMs` by the
  * clock, or when aborted.

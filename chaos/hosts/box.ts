@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import path from 'node:path';
+import { readControl, removeCgroup, writeControl } from '../../lib/agent/platform/cgroup-files.js';
+import { WALL_CLOCK, waitFor } from '../cluster/wait.js';
+
+/** On each of three hosts: a master, an agent, and two tasks. */
+const BUSY_PROCESSES = 12;
+
+interface Hierarchy {
+  readonly mountPoint: string;
+  readonly version: 1 | 2;
+  /** The cgroup of this process. */
+  readonly own: string;
+}
+
+function hierarchies(): Hierarchy[] {
+  const memberships = fs
+    .readFileSync('/proc/self/cgroup', 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => line.split(':'));
+  const mounts = fs
+    .readFileSync('/proc/self/mounts', 'utf8')
+    .split('\n')
+    .map((line) => line.split(' '));
+  return mounts.flatMap(([, mountPoint = '', type, options = '']) => {
+    if (type !== 'cgroup' && type !== 'cgroup2') return [];
+    const [, , own = '/'] = memberships.find(([, names = '']) =>
+      type === 'cgroup2' ? names === '' : options.split(',').includes(names.split(',')[0]!),
+    )!;
+    return [{ mountPoint, version: type === 'cgroup' ? 1 : 2, own: path.join(mountPoint, own) }];
+  });
+}
+
+/**
+ * Runs a command with its own processes, network, mounts, /run and cgroups, so that bridges, firewall rules and
+ * containers never touch the host. Its network has only loopback. Resolves with its exit code.
+ * With `interrupt`, the command gets no signal from the terminal. Its standard input ends at the interrupt instead, and
+ * when this process dies.
+ */
+export async function runInBox(
+  command: readonly string[],
+  variables: NodeJS.ProcessEnv = {},
+  interrupt?: AbortSignal,
+): Promise<number | null> {
+  // With version 2, a cgroup that has processes cannot pass controllers on, so the box is made at the root.
+  const boxes = hierarchies().map((one) => ({
+    ...one,
+    box: path.join(one.version === 1 ? one.own : one.mountPoint, `box-${process.pid}`),
+  }));
+  try {
+    for (const { own, box, version, mountPoint } of boxes) {
+      if (version === 2)
+        for (const name of readControl(mountPoint, 'cgroup.controllers')!.match(/\b(cpu|memory|pids)\b/g) ??
+          [])
+          writeControl(mountPoint, 'cgroup.subtree_control', `+${name}`);
+      fs.mkdirSync(version === 1 ? box : path.join(box, 'init'), { recursive: true });
+      for (const file of version === 1 ? ['cpuset.cpus', 'cpuset.mems'] : []) {
+        const value = readControl(own, file);
+        if (value !== undefined) writeControl(box, file, value);
+      }
+    }
+    const enter = (cgroup: string): string => `echo 0 > ${cgroup}/cgroup.procs`;
+    const inside = [
+      // A mount that is only covered stays in mountinfo, where the JDK finds it and fails.
+      ...boxes.map(
+        ({ box, mountPoint }) =>
+          `mount -n --bind ${box} /run; umount -n --lazy ${mountPoint}; mount -n --move /run ${mountPoint}`,
+      ),
+      'mount -t tmpfs tmpfs /run',
+      'ip link set lo up',
+      // This shell stays, since process 1 must collect orphans.
+      '"$@" || exit',
+    ];
+    const outside = [...boxes.map(({ box }) => enter(box)), 'exec "$@"'];
+    // Before the fork: the parent must leave the box's own cgroup too.
+    const between = [
+      ...boxes.filter(({ version }) => version === 2).map(({ box }) => enter(`${box}/init`)),
+      'exec "$@"',
+    ];
+    const unshare = ['unshare', '--mount', '--net', '--pid', '--kill-child', '--mount-proc'];
+    const shell = (lines: readonly string[]): string[] => ['-ec', lines.join('\n'), 'sh'];
+    const env = { ...variables, PATH: `${process.env['PATH']}:/usr/sbin:/sbin`, IN_BOX: '1' };
+    const entered = [...shell(outside), 'unshare', '--cgroup', 'sh', ...shell(between)];
+    const child = spawn('sh', [...entered, ...unshare, 'sh', ...shell(inside), ...command], {
+      env,
+      stdio: [interrupt === undefined ? 'ignore' : 'pipe', 'inherit', 'inherit'],
+      detached: interrupt !== undefined,
+    });
+    interrupt?.addEventListener('abort', () => child.stdin!.destroy());
+    const [code] = (await once(child, 'exit')) as [number | null];
+    return code;
+  } finally {
+    const removeAll = () => boxes.map(({ box }) => removeCgroup(box)).every(Boolean) || null;
+    await waitFor(WALL_CLOCK, 'the cgroups of the box are removed', 30_000, removeAll);
+  }
+}
+
+/**
+ * With cgroups v1, all of a box gets as much of a busy CPU as one process beside it. This gives the box of this process
+ * the share that three hosts' processes would have outside it.
+ */
+export function weighBox(): void {
+  assert.equal(process.env['IN_BOX'], '1', 'this process is in no box');
+  for (const { own } of hierarchies())
+    if (readControl(own, 'cpu.shares') !== undefined)
+      writeControl(own, 'cpu.shares', String(1024 * BUSY_PROCESSES));
+}
