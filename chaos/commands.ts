@@ -7,10 +7,12 @@ import { CHECKERS, checkHistory } from './checkers/check.js';
 import { forPorcupine, registersOf } from './checkers/porcupine.js';
 import { FAULT_KINDS } from './faults/plan.js';
 import { readHistory } from './history/read.js';
+import { runHostLoss } from './host-loss/command.js';
+import { CASE_NAMES } from './host-loss/evidence.js';
 import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { runScenario } from './run-scenario.js';
-import { readScenario, shippedScenarios } from './scenario.js';
+import { HOST_LOSS, readScenario, shippedScenarios } from './scenario.js';
 import { WORKLOADS } from './workloads/names.js';
 
 /** The entry of `tepui chaos`; its flags are in `lib/main/chaos-commands.ts`. */
@@ -19,14 +21,17 @@ export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
   const guarded = runner(io, (code) => (exitCode = code));
   await guarded(flags, async () => {
     if (verb === 'list') return list(flags, io);
-    return verb === 'run' ? runScenario(readScenario(argument), flags, io) : check(argument, flags, io);
+    if (verb === 'check') return check(argument, flags, io);
+    return argument === HOST_LOSS.name
+      ? runHostLoss(flags, io)
+      : runScenario(readScenario(argument), flags, io);
   });
   return exitCode;
 };
 
 function list({ json }: ChaosFlags, io: CliIo): number {
   const scenarios = shippedScenarios().map(readScenario);
-  const names = { faults: FAULT_KINDS, workloads: WORKLOADS, checkers: CHECKERS };
+  const names = { faults: FAULT_KINDS, workloads: WORKLOADS, checkers: CHECKERS, cases: CASE_NAMES };
   if (json === true) {
     io.out(`${JSON.stringify({ scenarios, ...names })}\n`);
     return EXIT.done;

@@ -44,6 +44,7 @@ export async function runScenario(
   io: CliIo,
   unshared = false,
 ): Promise<number> {
+  if (flags.only !== undefined) throw new TepuiError('USAGE', '--only needs the scenario host-loss');
   const seconds = numberFlag('--seconds', flags.seconds, 1, MAX_SECONDS, UNITS.seconds) ?? given.seconds;
   const seed = numberFlag('--seed', flags.seed, 0, 2 ** 32 - 1) ?? randomInt(1_000_000);
   const scenario = { ...given, seconds };
@@ -54,7 +55,16 @@ export async function runScenario(
   if (local !== null && local.namespaces.length > 0 && !unshared)
     return runUnshared(local.namespaces, { scenario, flags: { ...flags, seed: String(seed) } }, io);
   const start = local?.start ?? (await prepareRemote(scenario, seed, flags, io));
-  const repeat = repeatLine(scenario, seed, flags);
+  return runAndReport(start, { name: scenario.name, repeat: repeatLine(scenario, seed, flags) }, flags, io);
+}
+
+/** Gives the run a directory, publishes its report, and resolves with the exit code. */
+export async function runAndReport(
+  start: Prepared,
+  { name, repeat }: { readonly name: string; readonly repeat: string },
+  flags: ChaosFlags,
+  io: CliIo,
+): Promise<number> {
   const progress = (line: string) => io.err(`chaos: ${line}\n`);
   progress(repeat);
   const dir = realpathSync(mkdtempSync(path.join(tmpdir(), 'tepui-chaos-')));
@@ -68,7 +78,7 @@ export async function runScenario(
     );
     if (finished === null) return (exitCode = EXIT.interrupted);
     const { events, judgement, notes } = finished;
-    const report = reportOf(events, judgement, { title: `Scenario ${scenario.name}`, repeat, notes });
+    const report = reportOf(events, judgement, { title: `Scenario ${name}`, repeat, notes });
     return (exitCode = publish(report, history, flags, io));
   } finally {
     release();

@@ -44,6 +44,21 @@ const schema = z.strictObject({
 
 export type Scenario = z.output<typeof schema> & { readonly name: string };
 
+/** It has no file and no drawn plan: `chaos/host-loss` has its cases. */
+export const HOST_LOSS: Scenario = {
+  name: 'host-loss',
+  description: "Hosts die, fall silent, drain and fill up under an application's clients; needs root",
+  masters: 3,
+  agents: 3,
+  cores: 2,
+  seconds: 600,
+  overlap: false,
+  workloads: [],
+  faults: [],
+  optionalFaults: [],
+  checkers: ['application'],
+};
+
 /** How many times slower than at full pace the scenario's clients run on a host with so many cores. */
 export function slowdownOn(hostCores: number, { cores }: Pick<Scenario, 'cores'>): number {
   return Math.max(1, cores / hostCores);
@@ -52,11 +67,13 @@ export function slowdownOn(hostCores: number, { cores }: Pick<Scenario, 'cores'>
 export function shippedScenarios(): string[] {
   return readdirSync(SHIPPED)
     .map((file) => path.basename(file, '.yaml'))
+    .concat(HOST_LOSS.name)
     .sort();
 }
 
 /** A shipped scenario by its name, or a file. Throws USAGE. */
 export function readScenario(name: string): Scenario {
+  if (name === HOST_LOSS.name) return HOST_LOSS;
   const shipped = shippedScenarios();
   const file = shipped.includes(name) ? path.join(SHIPPED, `${name}.yaml`) : name;
   if (!existsSync(file) || statSync(file).isDirectory()) {

@@ -5,6 +5,7 @@ import { checkJob } from '../judges/jobs.js';
 import { judgeRegisters, judgeWire, type Judgement } from '../judges/judge.js';
 import { judgeTasks } from '../judges/tasks.js';
 import { checkTraffic } from '../judges/traffic.js';
+import { checkApplication } from './application.js';
 import { checkFramework, taskKillers } from './framework.js';
 import { checkService, checkUsage, checkVolume } from './ledgers.js';
 
@@ -43,6 +44,7 @@ const BY_NAME = {
   volumes: (events) => named('volume of', evidenceOf(events, 'volume').flatMap(checkVolume)),
   services: (events) => named('service', evidenceOf(events, 'service').flatMap(checkService)),
   traffic: (events) => evidenceOf(events, 'traffic').flatMap(checkTraffic),
+  application: checkApplication,
 } satisfies Record<string, Checker>;
 
 export type CheckerName = keyof typeof BY_NAME;

@@ -1,13 +1,14 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Cluster } from '../cluster/cluster.js';
 import type { History } from '../history/history.js';
+import type { CaseName } from '../host-loss/evidence.js';
 import type { Fault } from './fault.js';
 import { groupsOf, type FaultKind, type Plan, type PlannedFault } from './plan.js';
 
 /** A fault as it happened. It weighs on the cluster from `beginNs` until all masters serve again at `endNs`. */
 export interface FaultWindow {
   readonly number: number;
-  readonly kind: FaultKind;
+  readonly kind: FaultKind | CaseName;
   readonly victims: readonly string[];
   readonly beginNs: number;
   readonly endNs: number;

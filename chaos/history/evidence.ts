@@ -1,3 +1,4 @@
+import type { ClientRequest, Excuse, Expectation } from '../host-loss/evidence.js';
 import type { JobEvidence } from '../judges/jobs.js';
 import type { Register } from '../judges/register.js';
 import type { Traces } from '../judges/tasks.js';
@@ -38,6 +39,9 @@ export type Evidence =
   | ({ readonly kind: 'job' } & JobEvidence)
   | ({ readonly kind: 'traffic' } & TrafficEvidence)
   | UsageEvidence
+  | ClientRequest
+  | Excuse
+  | Expectation
   | {
       readonly kind: 'service';
       readonly name: string;

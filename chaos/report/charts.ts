@@ -1,3 +1,4 @@
+import type { RouteReport } from './application.js';
 import type { CounterExample } from './counter-example.js';
 import { markup, type Markup } from './markup.js';
 import type { Interval, Report } from './report.js';
@@ -42,6 +43,13 @@ function shades({ faults }: Report, x: Scale): Markup[] {
   });
 }
 
+function grid(marks: readonly number[], y: Scale): Markup[] {
+  return marks.map(
+    (mark) =>
+      markup`<path class="grid" d="M${LEFT} ${y(mark)}H${RIGHT}"/><text x="${LEFT - 6}" y="${y(mark) + 4}" text-anchor="end">${mark}</text>`,
+  );
+}
+
 type Line = readonly [style: string, value: (interval: Interval) => number | null];
 
 function chart(
@@ -52,10 +60,6 @@ function chart(
   lines: readonly Line[],
 ): Markup {
   const x = scale(report.fromMs, report.toMs, LEFT, RIGHT);
-  const grid = marks.map(
-    (mark) =>
-      markup`<path class="grid" d="M${LEFT} ${y(mark)}H${RIGHT}"/><text x="${LEFT - 6}" y="${y(mark) + 4}" text-anchor="end">${mark}</text>`,
-  );
   const paths = lines.map(([style, valueOf]) => {
     const points = report.series.map((interval, i) => {
       const value = valueOf(interval);
@@ -64,7 +68,12 @@ function chart(
     });
     return markup`<path class="line ${style}" d="${points}"/>`;
   });
-  return svg(label, BOTTOM + 24, [shades(report, x), grid, paths, timeAxis(report, x, BOTTOM + 18)]);
+  return svg(label, BOTTOM + 24, [
+    shades(report, x),
+    grid(marks, y),
+    paths,
+    timeAxis(report, x, BOTTOM + 18),
+  ]);
 }
 
 export function throughputChart(report: Report): Markup {
@@ -80,6 +89,33 @@ export function latencyChart(report: Report): Markup {
   return chart('Latency in ms', report, marks, (value) => y(Math.log10(value)), [
     ['second', ({ p99Ms }) => p99Ms],
     ['first', ({ p50Ms }) => p50Ms],
+  ]);
+}
+
+/** A stacked bar for each second, with the failed requests at the bottom. */
+export function requestsChart(report: Report, { name, series }: RouteReport): Markup {
+  const marks = ticks(
+    1.1 * Math.max(0, ...series.map(({ prompt, slow, failed }) => prompt + slow + failed)),
+    4,
+  );
+  const x = scale(report.fromMs, report.toMs, LEFT, RIGHT);
+  const y = scale(0, marks.at(-1)!, BOTTOM, TOP);
+  const area = (style: string, heightOf: (second: RouteReport['series'][number]) => number): Markup => {
+    const bars = series
+      .filter((second) => heightOf(second) > 0)
+      .map(
+        (second) =>
+          markup`M${x(second.atMs)} ${BOTTOM}V${y(heightOf(second))}H${x(second.atMs + 1000)}V${BOTTOM}z`,
+      );
+    return markup`<path class="${style}" d="${bars}"/>`;
+  };
+  return svg(`Requests per second to ${name}`, BOTTOM + 24, [
+    shades(report, x),
+    grid(marks, y),
+    area('prompt', ({ prompt, slow, failed }) => prompt + slow + failed),
+    area('slow', ({ slow, failed }) => slow + failed),
+    area('failed', ({ failed }) => failed),
+    timeAxis(report, x, BOTTOM + 18),
   ]);
 }
 

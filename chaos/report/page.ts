@@ -1,5 +1,6 @@
 import { describeStarvation, percent } from '../history/starvation.js';
-import { latencyChart, leadersChart, throughputChart, timelineChart } from './charts.js';
+import { describeCounts } from './application.js';
+import { latencyChart, leadersChart, requestsChart, throughputChart, timelineChart } from './charts.js';
 import { Markup, markup } from './markup.js';
 import type { Outage, Report } from './report.js';
 
@@ -26,6 +27,7 @@ svg { width: 100% } text { font-size: 12px; fill: var(--dim) } .inside { fill: v
 .grid { stroke: var(--rule) } .line { fill: none; stroke-width: 1.6; stroke-linecap: round; stroke-linejoin: round }
 .first { stroke: var(--first); color: var(--first) } .second { stroke: var(--second); color: var(--second) }
 .fault { fill: #e8830c; opacity: .3 } .recovery { fill: #e8830c; opacity: .1 } .bar { fill: var(--first) } .impossible { fill: var(--violated) }
+.prompt { fill: color-mix(in srgb, var(--first) 35%, var(--page)) } .slow { fill: var(--second); stroke: var(--second) } .failed { fill: var(--violated); stroke: var(--violated) }
 `);
 
 export function describeHost({ host }: Report): string | null {
@@ -37,25 +39,29 @@ export function describeHost({ host }: Report): string | null {
     : `On the host's ${cores}, ${wait}.`;
 }
 
+export function describeWork({ application, operations }: Report): string {
+  if (application !== null) return `Requests: ${describeCounts(application)}.`;
+  return `Operations: ${operations.acknowledged} acknowledged, ${operations.refused} refused, ${operations.unknown} unknown.`;
+}
+
 export function describeFaults({ faults }: Outage): string {
   return faults.map(({ number, kind }) => `${number} ${kind}`).join(', ') || 'no fault';
 }
 
 /** The report as one page that loads nothing and runs no script. */
 export function pageOf(report: Report): string {
-  const { verdict, title, operations, faults, counterExample } = report;
+  const { verdict, title, faults, counterExample } = report;
   return markup`<!doctype html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
 <title>${title}: ${verdict}</title><style>${STYLE}</style>
 <h1 class="${verdict}">${VERDICTS[verdict]}</h1>
-<p>${title}. ${faults.length} faults in ${Math.round((report.toMs - report.fromMs) / 1000)} s. Operations: ${operations.acknowledged} acknowledged,
-${operations.refused} refused, ${operations.unknown} of unknown outcome. ${describeHost(report) ?? ''}</p>
+<p>${title}. ${faults.length} faults in ${Math.round((report.toMs - report.fromMs) / 1000)} s. ${describeWork(report)} ${describeHost(report) ?? ''}</p>
 ${counterExample === null ? '' : markup`<h2>Smallest counter-example</h2><p>${counterExample.title}</p>${timelineChart(counterExample)}`}
 ${list('Violations', report.violations)}${list('Failures of the run', report.failures)}
 <h2>Repeat it</h2><pre>${report.repeat}</pre>
 ${list('Notes', report.notes)}
-${operationCharts(report)}
+${operationCharts(report)}${applicationSections(report)}
 ${report.leaders.length === 0 ? '' : markup`<h2>Leaders and terms</h2>${leadersChart(report)}`}
 ${unavailability(report)}
 ${outages(report)}
@@ -75,6 +81,34 @@ function operationCharts(report: Report): Markup | '' {
   return markup`<h2>Throughput</h2><p>Acknowledged operations per second. A dark band is a fault; a light one lasts until all masters serve again.</p>
 ${throughputChart(report)}
 <h2>Latency</h2><p>In ms: <b class="first">median</b> and <b class="second">99th percentile</b>.</p>${latencyChart(report)}`;
+}
+
+function applicationSections(report: Report): Markup | '' {
+  if (report.application === null) return '';
+  const { routes, cases } = report.application;
+  const charts = routes.map(
+    (route) => markup`<p><b>${route.name}</b>: ${route.description}.</p>${requestsChart(report, route)}`,
+  );
+  const counts = cases.map(({ number, name, prompt, slow, failed, excused, disturbedMs }) => [
+    `${number} ${name}`,
+    ...[prompt + slow + failed, slow, failed, excused].map(String),
+    disturbedMs === 0 ? '' : seconds(disturbedMs),
+  ]);
+  const expectations = cases.flatMap((each) =>
+    each.expectations.map(({ claim, problem, afterMs }) => [
+      `${each.number} ${each.name}`,
+      problem === null ? 'yes' : 'NO',
+      afterMs === null ? '' : seconds(afterMs),
+      claim,
+    ]),
+  );
+  return markup`<h2>Requests</h2><p>The requests that began in each second: <b class="first">answered within a second</b>,
+<b class="second">slower</b> and <b class="violated">failed</b>. Each has a new connection, and is not repeated. A dark band is a fault; a light one lasts until
+all hosts serve again. A dead or drained host has no client.</p>${charts}
+<h2>Cases</h2><p>A case excuses failures only until a dead host or link can be known, and while packets are lost at random.
+The last column is the time from the fault to the start of its last slow or failed request.</p>
+${table(['Case', 'Requests', 'Slow', 'Failed', 'Of those, excused', 'Disturbed for'], counts)}
+<h2>Expectations</h2><p>Times count from the fault, or from the host's return.</p>${table(['Case', 'Met', 'After', 'Expectation'], expectations)}`;
 }
 
 function unavailability(report: Report): Markup | '' {

@@ -4,7 +4,8 @@ import { TepuiError } from '../../lib/base/index.js';
 import { EXIT, type CliIo } from '../../lib/cli/index.js';
 import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
 import { describeStarvation } from '../history/starvation.js';
-import { VERDICTS, describeFaults, describeHost, pageOf, seconds } from './page.js';
+import { describeCounts } from './application.js';
+import { VERDICTS, describeFaults, describeHost, describeWork, pageOf, seconds } from './page.js';
 import type { Report } from './report.js';
 
 const MAX_LISTED = 20;
@@ -38,7 +39,7 @@ export function publish(report: Report, history: string, flags: ChaosFlags, io: 
 }
 
 function summaryOf(report: Report): string[] {
-  const { verdict, violations, failures, operations, faults, unavailability, outages, repeat } = report;
+  const { verdict, violations, failures, application, faults, unavailability, outages, repeat } = report;
   const listed = (label: string, items: readonly string[]) => [
     ...items.slice(0, MAX_LISTED).map((item) => `  ${label}: ${item}`),
     ...(items.length > MAX_LISTED ? [`  and ${items.length - MAX_LISTED} more`] : []),
@@ -52,7 +53,11 @@ function summaryOf(report: Report): string[] {
     VERDICTS[verdict],
     ...listed('violation', violations),
     ...listed('failure', failures),
-    `Faults: ${faults.length}. Operations: ${operations.acknowledged} acknowledged, ${operations.refused} refused, ${operations.unknown} unknown.`,
+    `Faults: ${faults.length}. ${describeWork(report)}`,
+    ...(application?.cases ?? []).map(
+      (each) =>
+        `  ${each.name}: ${describeCounts(each)}${each.excused === 0 ? '' : ` (${each.excused} excused)`}`,
+    ),
     ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
     ...longest.map(
       (outage) =>

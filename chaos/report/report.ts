@@ -3,6 +3,7 @@ import type { HistoryEvent } from '../history/history.js';
 import { isStarved, starvationIn, type StarvedShare } from '../history/starvation.js';
 import { faultsOf, type RecordedFault } from '../history/windows.js';
 import type { Judgement } from '../judges/judge.js';
+import { applicationReport, type ApplicationReport } from './application.js';
 import { counterExampleOf, type CounterExample } from './counter-example.js';
 
 /** Times count from the start of the history. */
@@ -30,6 +31,8 @@ export interface Report {
   /** Null for a history that does not say. It explains durations, and has no part in the verdict. */
   readonly host: ({ readonly cores: number } & Starvation) | null;
   readonly counterExample: CounterExample | null;
+  /** Null except in the scenario `host-loss`. */
+  readonly application: ApplicationReport | null;
 }
 
 export interface Starvation {
@@ -117,6 +120,7 @@ export function reportOf(
     outages: outagesOf(writes, [fromNs, toNs], faults, shareOf),
     host: host === undefined ? null : { cores: host.cores, ...starvation(shareOf(fromNs, toNs)) },
     counterExample: counterExampleOf(events, violations),
+    application: applicationReport(events, fromNs, toNs),
   };
 }
 

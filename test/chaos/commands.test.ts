@@ -66,6 +66,12 @@ describe('tepui chaos', () => {
     await refuses(run('fault: [delay]'), /line 2: unknown key "fault"/);
     await refuses(run('faults: [delay]\nmasters: 4'), /line 3: masters: must be 3 or 5/);
     await refuses(run('faults: [ring]'), /the fault ring needs five masters/);
+    await refuses(
+      ['run', 'host-loss', '--only', 'drain,flood'],
+      /no case "flood"; choose among .*silent-death/,
+    );
+    await refuses(['run', 'host-loss', '--seconds', '9'], /leave out --seconds/);
+    await refuses(['run', 'smoke', '--only', 'drain'], /--only needs the scenario host-loss/);
     await refuses(['run', 'upgrade'], /rolling-upgrade needs --from/);
     await refuses(['run', 'smoke', '--seconds', '0'], /--seconds/);
     await refuses(['run', 'smoke', '--report', write('file', '')], /--report needs a writable directory/);

@@ -1,0 +1,142 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { selfSignedServer } from '../../lib/pki/index.js';
+import type { History } from '../history/history.js';
+import type { Server } from '../hosts/server.js';
+import type { Site } from '../hosts/site.js';
+import { Clients, clientCommand } from './clients.js';
+import { SERVER_COMMAND, pushImage } from './image.js';
+import { Outside, SITE_NAME } from './outside.js';
+
+const CLIENT_PERIOD_MS = 200;
+
+/** It sets nothing about placement, replacement or timing. With `route`, the load balancers serve that path. */
+export function serverSpec(name: string, image: string, route?: string): object {
+  const lb = route === undefined ? undefined : { hosts: [SITE_NAME], path: route, certificate: 'site' };
+  const ports = [{ name: 'http', containerPort: 8080, lb }];
+  return { name, image, command: [...SERVER_COMMAND, name], network: 'cluster', ports, health: '/' };
+}
+
+export function clientSpec(image: string, command: readonly string[]): object {
+  return { name: 'client', image, command, network: 'cluster', instances: 'per-agent' };
+}
+
+/** Three web servers, a stateful server that stands for a database, a registry, load balancers, and their clients. */
+export class Application {
+  readonly site: Site;
+  readonly history: History;
+  readonly clients: Clients;
+  outside!: Outside;
+  registryHost!: Server;
+  databaseHost!: Server;
+  /** The host without a volume. */
+  statelessHost!: Server;
+  /** Where the instances of the cluster network's first service were started. */
+  firstHosts: readonly string[] = [];
+
+  constructor(site: Site, history: History) {
+    this.site = site;
+    this.history = history;
+    this.clients = new Clients(history);
+  }
+
+  async deploy(): Promise<void> {
+    const { site } = this;
+    await site.tepui('install', 'registry');
+    const [registry] = await site.instances('registry/server');
+    this.registryHost = site.hosts.find(({ name }) => name === registry!.host)!;
+    [this.databaseHost, this.statelessHost] = site.othersThan(this.registryHost) as [Server, Server];
+    const image = await pushImage(site, 'shop');
+    this.outside = new Outside(site.hosts, await this.storeCertificate());
+    await site.apply({ ...serverSpec('web', image, '/'), instances: 3 });
+    this.firstHosts = (await site.instances('web')).map(({ host }) => host);
+    await site.apply({
+      ...serverSpec('db', image),
+      volumes: [{ path: 'data', size: '50M' }],
+      constraints: [`hostname IS ${this.databaseHost.name}`],
+    });
+    await site.tepui('install', 'lb');
+    this.outside.startChecks();
+    await this.untilBalancersReady();
+    await this.clients.listen();
+    await site.apply(clientSpec(image, clientCommand(['web', 'db'], CLIENT_PERIOD_MS)));
+    this.outside.startRequests(this.clients, this.history);
+  }
+
+  close(): void {
+    this.outside?.stop();
+    this.clients.close();
+  }
+
+  /** Brings about the state from which each case starts: every client is served by a web server on every host. */
+  async restore(): Promise<void> {
+    const { site, clients } = this;
+    await site.untilWhole();
+    await this.untilSettled();
+    if (!(await this.isSpread())) await site.tepui('services', 'rebalance', 'web');
+    await this.untilSettled();
+    await this.untilBalancersReady();
+    const fromNs = this.history.now();
+    const reachesAll = (route: string, client: string) =>
+      clients.hostsSince(fromNs, route, client).size === site.hosts.length;
+    await site.until(
+      'each client reaches the database and all web servers',
+      () =>
+        reachesAll('https', 'outside') &&
+        site.hosts.every(
+          ({ name }) => reachesAll('web', name) && clients.hostsSince(fromNs, 'db', name).size > 0,
+        ),
+    );
+  }
+
+  async isSpread(): Promise<boolean> {
+    const instances = await this.site.instances('web');
+    const serves = ({ name }: Server) =>
+      instances.some(({ host, state, ready }) => host === name && state === 'running' && ready);
+    return instances.length === this.site.hosts.length && this.site.hosts.every(serves);
+  }
+
+  /** A line for each instance of each service, which changes if the instance is restarted. */
+  async allInstances(): Promise<string[]> {
+    const { items: services } = await this.site.operator.services.list({ details: true });
+    return services.flatMap(({ instances }) =>
+      instances.map(
+        ({ taskIds, host, restarts }) => `${taskIds.join()} on ${host} with ${restarts} restarts`,
+      ),
+    );
+  }
+
+  /** The ids of the application's tasks, including those that have ended. */
+  async launchedTasks(): Promise<string[]> {
+    const { operator } = this.site;
+    const lists = [await operator.tasks(), await operator.tasks({ completed: true })];
+    return lists
+      .flatMap(({ items }) => items.map(({ id }) => id))
+      .filter((id) => /^(web|db|client|lb|registry)/.test(id));
+  }
+
+  private untilBalancersReady(): Promise<void> {
+    return this.site.until(
+      'each load balancer is ready',
+      () => this.outside.readyHosts().length === this.site.hosts.length,
+    );
+  }
+
+  private untilSettled(): Promise<void> {
+    return this.site.until('each service has its instances, and all are ready', async () => {
+      const { items: services } = await this.site.operator.services.list({ details: true });
+      return services.every(
+        ({ desired, instances }) =>
+          instances.length === desired && instances.every(({ state, ready }) => state === 'running' && ready),
+      );
+    });
+  }
+
+  private async storeCertificate(): Promise<string> {
+    const { cert, key } = await selfSignedServer(SITE_NAME, Date.now());
+    const file = path.join(this.site.dir, 'site.pem');
+    writeFileSync(file, `${cert}\n${key}`, { mode: 0o600 });
+    await this.site.tepui('secrets', 'set', 'site', '--file', file);
+    return cert;
+  }
+}

@@ -1,0 +1,107 @@
+// Faults in which every host and every instance stays alive.
+import type { Server } from '../../hosts/server.js';
+import type { Application } from '../application.js';
+import type { Case, Trial } from '../trial.js';
+
+/** Longer than the masters' 15 s for an agent and the hosts' 30 s for a reset, and shorter than `replaceAfter`. */
+const SILENCE_MS = 35_000;
+/** Longer than the 75 s after which any unreachable instance is replaced. */
+const LOSS_MS = 90_000;
+const RESTART_MS = 3000;
+const MASTER_PORTS = '{ 5060, 5070 }';
+/** Several times as long as the probes need. The report has the true figure. */
+const NOTICE_MS = 10_000;
+
+function fromHosts(hosts: readonly Server[]): string {
+  return `ip saddr { ${hosts.map(({ address }) => address).join(', ')} }`;
+}
+
+async function passPackets(trial: Trial, hosts: readonly Server[]): Promise<void> {
+  const counts = await Promise.all(hosts.map((host) => host.passPackets()));
+  if (counts.includes(0)) throw new Error('the fault has dropped no packet');
+  trial.repaired(`${counts.reduce((sum, count) => sum + count)} packets were dropped`);
+}
+
+async function expectStillInTraffic(
+  trial: Trial,
+  { site, clients, history }: Application,
+  victim: Server,
+): Promise<void> {
+  await site.until('the masters mark the agent unreachable', async () =>
+    (await site.operator.agents()).items.some(
+      ({ name, state }) => name === victim.name && state === 'unreachable',
+    ),
+  );
+  await trial.lastFor(SILENCE_MS);
+  const fromNs = history.now();
+  await trial.expectEventually(
+    "the unreachable agent's instances still serve the clients of all hosts",
+    () =>
+      site.hosts.every(({ name }) =>
+        ['web', 'db'].every((route) => clients.hostsSince(fromNs, route, name).has(victim.name)),
+      ),
+    15_000,
+  );
+}
+
+export const frozenAgent: Case = async (trial, application) => {
+  const victim = application.databaseHost;
+  trial.begin(victim);
+  victim.signal('agent', 'SIGSTOP');
+  await expectStillInTraffic(trial, application, victim);
+  victim.signal('agent', 'SIGCONT');
+  trial.repaired('the masters marked the agent unreachable');
+};
+
+export const cutFromMasters: Case = async (trial, application) => {
+  const { site, databaseHost: victim, statelessHost } = application;
+  await site.makeLeader(statelessHost);
+  trial.begin(victim);
+  const others = site.othersThan(victim);
+  for (const host of site.hosts) {
+    const senders = fromHosts(host === victim ? others : [victim]);
+    await host.dropPackets(`${senders} tcp sport ${MASTER_PORTS}`, `${senders} tcp dport ${MASTER_PORTS}`);
+  }
+  await expectStillInTraffic(trial, application, victim);
+  await passPackets(trial, site.hosts);
+};
+
+/** Two agents stop as in an upgrade, and the third crashes. */
+export const agentRestart: Case = async (trial, application) => {
+  const { site, clients, history, statelessHost } = application;
+  trial.begin(...site.hosts);
+  for (const host of site.hosts) {
+    await host.stop('agent', host === statelessHost ? 'SIGKILL' : 'SIGTERM');
+    const laterNs = history.now() + RESTART_MS * 1e6;
+    await site.until(
+      'a client has worked without its agent',
+      () => clients.since(laterNs, 'db', host.name).length > 0,
+    );
+    site.startDaemon(host, 'agent');
+    await application.restore();
+  }
+  trial.repaired('each agent exited, and registered again');
+};
+
+/** The leader hears both hosts all the time, so they must find out by themselves. */
+export const oneWayPartition: Case = async (trial, application) => {
+  const { site, databaseHost, registryHost: sender, statelessHost: receiver } = application;
+  await site.makeLeader(databaseHost);
+  trial.begin(sender, receiver);
+  await receiver.dropPackets(fromHosts([sender]));
+  await trial.lastFor(NOTICE_MS);
+  trial.excuseSoFar('web', 'https');
+  await trial.lastFor(SILENCE_MS);
+  await passPackets(trial, [receiver]);
+};
+
+/** Each host loses 5 % of what the others send to it. */
+export const lossyNetwork: Case = async (trial, { site }) => {
+  trial.begin(...site.hosts);
+  for (const host of site.hosts)
+    await host.dropPackets(`${fromHosts(site.othersThan(host))} numgen random mod 100 < 5`);
+  await trial.lastFor(LOSS_MS);
+  // TCP's own back-off can exceed a client's patience.
+  trial.excuseSoFar('web', 'db', 'https');
+  await passPackets(trial, site.hosts);
+};

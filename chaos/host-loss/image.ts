@@ -1,0 +1,55 @@
+// The application's image is made of this host's Node, so a run downloads nothing.
+import { createHash } from 'node:crypto';
+import { cpSync, createReadStream, createWriteStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { fileURLToPath } from 'node:url';
+import { create } from 'tar';
+import { pushArchive } from '../../lib/cli/build/push-archive.js';
+import { RegistryClient } from '../../lib/cli/build/registry-client.js';
+import { registriesService } from '../../lib/wire/index.js';
+import type { Site } from '../hosts/site.js';
+
+/** Node keeps its path, since it may look for its libraries relative to that. */
+export const SERVER_COMMAND: readonly string[] = [process.execPath, '/server-main.mjs'];
+export const CLIENT_COMMAND: readonly string[] = [process.execPath, '/client-main.mjs'];
+
+/** Writes the image's files as a tar archive. */
+export async function writeLayer(file: string): Promise<void> {
+  const root = `${file}.files`;
+  const { sharedObjects } = process.report.getReport() as { sharedObjects: string[] };
+  const libraries = sharedObjects.filter((name) => path.isAbsolute(name) && !name.endsWith('.node'));
+  const copy = (from: string, to: string) => cpSync(from, path.join(root, to), { dereference: true });
+  for (const name of [process.execPath, ...libraries]) copy(name, name);
+  for (const name of ['server-main', 'client-main'])
+    copy(fileURLToPath(new URL(`programs/${name}.js`, import.meta.url)), `${name}.mjs`);
+  await pipeline(create({ cwd: root, portable: true }, ['.']), createWriteStream(file));
+  rmSync(root, { recursive: true });
+}
+
+/** Pushes an image to the cluster's registry, and resolves with its reference. Each name gives another digest. */
+export async function pushImage({ dir, operator }: Site, name: string): Promise<string> {
+  const scratch = mkdtempSync(path.join(dir, 'image-'));
+  const file = (base: string) => path.join(scratch, base);
+  try {
+    await writeLayer(file('layer.tar'));
+    const hash = createHash('sha256');
+    await pipeline(createReadStream(file('layer.tar')), hash);
+    const config = {
+      os: 'linux',
+      architecture: process.arch === 'x64' ? 'amd64' : process.arch,
+      config: { Labels: { name } },
+      rootfs: { type: 'layers', diff_ids: [`sha256:${hash.digest('hex')}`] },
+    };
+    writeFileSync(file('config.json'), JSON.stringify(config));
+    writeFileSync(file('manifest.json'), JSON.stringify([{ Config: 'config.json', Layers: ['layer.tar'] }]));
+    await create({ cwd: scratch, file: file('image.tar') }, ['manifest.json', 'config.json', 'layer.tar']);
+    const { listRegistries, getRegistryLogin } = registriesService.methods;
+    const { address } = (await operator.invoke(listRegistries, {})).registries[0]!;
+    const registry = new RegistryClient(await operator.invoke(getRegistryLogin, { address }), name);
+    await pushArchive(registry, '1', file('image.tar'), scratch);
+    return `${address}/${name}:1`;
+  } finally {
+    rmSync(scratch, { recursive: true });
+  }
+}

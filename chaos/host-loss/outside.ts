@@ -1,0 +1,101 @@
+import { once } from 'node:events';
+import type { ClientRequest as HttpRequest, IncomingMessage } from 'node:http';
+import { Agent, request, type RequestOptions } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { createSecureContext } from 'node:tls';
+import type { History } from '../history/history.js';
+import type { Server } from '../hosts/server.js';
+import { REQUEST_TIMEOUT_MS, type Clients } from './clients.js';
+import type { Outcome } from './evidence.js';
+
+export const SITE_NAME = 'shop.test';
+const READY_PATH = '/.well-known/tepui/ready';
+const CHECK_PERIOD_MS = 500;
+const CHECK_TIMEOUT_MS = 2000;
+const REQUEST_PERIOD_MS = 125;
+
+async function outcomeOf(sent: HttpRequest): Promise<Outcome> {
+  try {
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    // From here on, the response reports the errors.
+    sent.on('error', () => undefined);
+    const server = await text(response);
+    return response.statusCode === 200 ? { server } : { error: `HTTP ${response.statusCode}` };
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    return { error: code === 'ABORT_ERR' ? 'timed out' : (code ?? message) };
+  }
+}
+
+/** Clients behind a provider's load balancer, which takes turns among the hosts that pass its readiness check. */
+export class Outside {
+  private readonly hosts: readonly Server[];
+  private readonly agent: Agent;
+  /** The error of each host's last check; null if it passed. */
+  private readonly checks = new Map<Server, string | null>();
+  private timer: NodeJS.Timeout | undefined;
+  private isStopped = false;
+
+  constructor(hosts: readonly Server[], ca: string) {
+    this.hosts = hosts;
+    this.agent = new Agent({ keepAlive: false, secureContext: createSecureContext({ ca }) });
+  }
+
+  startChecks(): void {
+    for (const host of this.hosts) void this.keepChecking(host);
+  }
+
+  startRequests(clients: Clients, history: History): void {
+    let turn = 0;
+    const send = async (): Promise<void> => {
+      const ready = this.readyHosts();
+      const hosts = ready.length > 0 ? ready : this.hosts;
+      const fromNs = history.now();
+      const outcome = await this.get(hosts[turn++ % hosts.length]!, '/');
+      const tookMs = Math.round((history.now() - fromNs) / 1e6);
+      clients.record({ kind: 'request', client: 'outside', route: 'https', fromNs, tookMs, outcome });
+    };
+    this.timer = setInterval(() => void send(), REQUEST_PERIOD_MS);
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    clearInterval(this.timer);
+  }
+
+  readyHosts(): Server[] {
+    return this.hosts.filter((host) => this.checks.get(host) === null);
+  }
+
+  failsCheckWith(host: Server, error: string): boolean {
+    return this.checks.get(host) === error;
+  }
+
+  get(host: Server, path: string, timeoutMs: number = REQUEST_TIMEOUT_MS): Promise<Outcome> {
+    return outcomeOf(this.open(host, { path, signal: AbortSignal.timeout(timeoutMs) }).end());
+  }
+
+  /** Sends the first part of a request. The returned function sends the rest. */
+  beginUpload(host: Server): () => Promise<Outcome> {
+    const upload = this.open(host, { method: 'POST' });
+    const outcome = outcomeOf(upload);
+    upload.write('first part');
+    return () => {
+      upload.end('last part');
+      return Promise.race([outcome, pause(REQUEST_TIMEOUT_MS, { error: 'timed out' }, { ref: false })]);
+    };
+  }
+
+  private open({ address }: Server, options: RequestOptions): HttpRequest {
+    return request({ host: address, headers: { host: SITE_NAME }, agent: this.agent, ...options });
+  }
+
+  private async keepChecking(host: Server): Promise<void> {
+    while (!this.isStopped) {
+      const outcome = await this.get(host, READY_PATH, CHECK_TIMEOUT_MS);
+      this.checks.set(host, 'error' in outcome ? outcome.error : null);
+      await pause(CHECK_PERIOD_MS);
+    }
+  }
+}

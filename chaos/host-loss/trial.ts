@@ -1,0 +1,109 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Server } from '../hosts/server.js';
+import type { Application } from './application.js';
+import type { CaseName, ROUTES } from './evidence.js';
+
+/** Injects a fault, states what must happen, and repairs the fault. It throws only if it cannot go on. */
+export type Case = (trial: Trial, application: Application) => Promise<void>;
+
+/** Records one case in the history. A request that fails is a violation, unless the case excuses it. */
+export class Trial {
+  /** When the fault was injected, or repaired. */
+  changedNs = 0;
+  private readonly fault: { readonly number: number; readonly kind: CaseName };
+  private readonly application: Application;
+  private readonly progress: (line: string) => void;
+
+  constructor(number: number, kind: CaseName, application: Application, progress: (line: string) => void) {
+    this.fault = { number, kind };
+    this.application = application;
+    this.progress = (line) => progress(`${number} ${kind}: ${line}`);
+  }
+
+  begin(...hosts: readonly Server[]): void {
+    const victims = hosts.map(({ name }) => name);
+    this.progress(`begins on ${victims.join(', ')}`);
+    this.mark({ victims });
+  }
+
+  /** `confirmed` says what showed that the fault took effect. */
+  repaired(confirmed: string): void {
+    this.mark({ confirmed });
+  }
+
+  end(): void {
+    this.mark({ over: true });
+  }
+
+  /** Lets the fault last until it is so old. */
+  async lastFor(durationMs: number): Promise<void> {
+    await pause(Math.max(0, durationMs - this.elapsedMs), undefined, {
+      signal: this.application.site.signal,
+    });
+  }
+
+  /** Requests on these routes may have failed between the fault and now. */
+  excuseSoFar(...routes: readonly (keyof typeof ROUTES)[]): void {
+    const { history } = this.application;
+    history.add({
+      type: 'evidence',
+      data: { kind: 'excuse', routes, fromNs: this.changedNs, toNs: history.now() },
+    });
+  }
+
+  expect(claim: string, holds: boolean, seen: string): void {
+    this.record(claim, holds ? null : seen, null);
+  }
+
+  expectEventually(claim: string, holds: () => boolean | Promise<boolean>, limitMs?: number): Promise<void> {
+    return this.expectSuccess(claim, this.application.site.until(claim, holds, limitMs));
+  }
+
+  async expectSuccess(claim: string, work: Promise<unknown>): Promise<void> {
+    await work.then(
+      () => this.record(claim, null, this.elapsedMs),
+      (error: Error) => this.record(claim, error.message, null),
+    );
+  }
+
+  private get elapsedMs(): number {
+    return Math.round((this.application.history.now() - this.changedNs) / 1e6);
+  }
+
+  private mark(step: object): void {
+    this.changedNs = this.application.history.add({ type: 'fault', data: { ...this.fault, ...step } });
+  }
+
+  private record(claim: string, problem: string | null, afterMs: number | null): void {
+    const { history, site } = this.application;
+    site.signal.throwIfAborted();
+    history.add({
+      type: 'evidence',
+      data: { kind: 'expectation', case: this.fault.kind, claim, problem, afterMs },
+    });
+    const time = afterMs === null ? '' : ` (${(afterMs / 1000).toFixed(1)} s)`;
+    this.progress(problem === null ? `${claim}${time}` : `FAILED: ${claim}: ${problem}`);
+  }
+}
+
+/** The same case, which must also leave every instance as it was. */
+export function replacingNothing(run: Case): Case {
+  return async (trial, application) => {
+    const before = await application.allInstances();
+    const launchesBefore = await application.launchedTasks();
+    await run(trial, application);
+    await application.restore();
+    const after = await application.allInstances();
+    const changes = [
+      ...before.filter((instance) => !after.includes(instance)).map((instance) => `lost ${instance}`),
+      ...(await application.launchedTasks())
+        .filter((id) => !launchesBefore.includes(id))
+        .map((id) => `started ${id}`),
+    ];
+    trial.expect(
+      'no instance of the application is started, restarted or stopped',
+      changes.length === 0,
+      changes.join('; '),
+    );
+  };
+}

@@ -1,0 +1,97 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
+import { NamespaceHost, childOf } from './host.js';
+
+const TABLE = 'ip tepui_chaos';
+
+/** A host that runs daemons, and can lose its power or its packets. */
+export class Server extends NamespaceHost {
+  /** The daemons that exited although nobody stopped them. */
+  readonly unexpectedExits: string[] = [];
+  /** The `nsenter` of each daemon. */
+  private readonly daemons = new Map<string, ChildProcess>();
+
+  /** As after a real boot, the host has a new boot id, an empty /run, and its old hardware address. */
+  override async boot(): Promise<void> {
+    await super.boot();
+    const octets = this.address.split('.').map((octet) => Number(octet).toString(16));
+    await this.sh(`
+      ip link set eth0 address 02:00:${octets.join(':')}
+      mount -t tmpfs -o mode=755 tmpfs /run
+      mount -t tmpfs tmpfs /dev/shm
+      echo ${randomUUID()} > /run/boot_id
+      mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
+      echo nameserver 127.0.0.1 > /run/resolv.conf
+      [ ! -e /etc/resolv.conf ] || mount --bind /run/resolv.conf /etc/resolv.conf`);
+  }
+
+  override async powerOff(): Promise<void> {
+    const off = super.powerOff();
+    // An `nsenter` that has stopped with its child would never reap it.
+    for (const nsenter of this.daemons.values()) nsenter.kill('SIGCONT');
+    this.daemons.clear();
+    await off;
+  }
+
+  async dieSilently(): Promise<void> {
+    this.unplug();
+    await this.powerOff();
+  }
+
+  /** The daemon's output goes to a file beside the host's directory. */
+  start(daemon: string, command: readonly string[]): void {
+    const output = openSync(`${this.dir}-${daemon}.out`, 'a');
+    const nsenter = spawn('nsenter', [...this.entry, ...command], {
+      env: { PATH: process.env['PATH'], HOME: this.dir },
+      stdio: ['ignore', output, output],
+    });
+    closeSync(output);
+    this.daemons.set(daemon, nsenter);
+    nsenter.once('exit', (code, signal) => {
+      if (this.daemons.get(daemon) !== nsenter) return;
+      this.daemons.delete(daemon);
+      this.unexpectedExits.push(`the ${daemon} of ${this.name} exited with ${code ?? signal}`);
+    });
+  }
+
+  signal(daemon: string, signal: NodeJS.Signals): void {
+    const nsenter = this.daemons.get(daemon);
+    if (nsenter === undefined) throw new Error(`the ${daemon} of ${this.name} does not run`);
+    process.kill(childOf(nsenter.pid!), signal);
+    if (signal === 'SIGCONT') nsenter.kill(signal);
+  }
+
+  async stop(daemon: string, signal: NodeJS.Signals): Promise<void> {
+    this.signal(daemon, signal);
+    const exited = once(this.daemons.get(daemon)!, 'exit');
+    this.daemons.delete(daemon);
+    await exited;
+  }
+
+  pids(): number[] {
+    return [...this.daemons.values()].flatMap(({ pid }) => {
+      try {
+        return [childOf(pid!)];
+      } catch {
+        // The daemon is starting or exiting.
+        return [];
+      }
+    });
+  }
+
+  /** Drops the arriving packets that meet one of these nftables conditions. Their sender gets no error. */
+  async dropPackets(...conditions: readonly string[]): Promise<void> {
+    const rules = conditions.map((condition) => `iif eth0 ${condition} counter drop;`).join(' ');
+    await this.sh(
+      `nft 'table ${TABLE} { chain arrivals { type filter hook prerouting priority -500; ${rules} }; }'`,
+    );
+  }
+
+  /** Ends `dropPackets`, and resolves with the number of dropped packets. */
+  async passPackets(): Promise<number> {
+    const listed = await this.sh(`nft list table ${TABLE}; nft delete table ${TABLE}`);
+    return [...listed.matchAll(/packets (\d+)/g)].reduce((sum, [, packets]) => sum + Number(packets), 0);
+  }
+}

@@ -1,0 +1,201 @@
+import { execFile } from 'node:child_process';
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { stringify } from 'yaml';
+import { TepuiError, shellLine } from '../../lib/base/index.js';
+import { Operator, type Service } from '../../lib/client/index.js';
+import { FairClock } from '../cluster/fair-clock.js';
+import { waitFor } from '../cluster/wait.js';
+import { weighBox } from './box.js';
+import { Server } from './server.js';
+
+const TEPUI = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
+const ROLES = ['master', 'agent'] as const;
+/** Each disk is a sparse file. */
+const DISK_BYTES = 16 * 2 ** 30;
+const PATIENCE_MS = 120_000;
+const COMMAND_LIMIT_MS = 600_000;
+
+const run = promisify(execFile);
+
+type Role = (typeof ROLES)[number];
+
+interface Initialized {
+  readonly ca: string;
+  readonly token: string;
+  readonly join: Readonly<Record<Role, { readonly command: string }>>;
+}
+
+/**
+ * Three hosts, each with a master and an agent on one disk, as `tepui init` and `tepui join` make them without any
+ * setting. It needs `runInBox` and `createBridge`.
+ */
+export class Site {
+  readonly dir: string;
+  readonly signal: AbortSignal;
+  readonly hosts: readonly Server[];
+  readonly clock: FairClock = new FairClock(() => this.hosts.flatMap((host) => host.pids()));
+  operator!: Operator;
+  private commandEnv: NodeJS.ProcessEnv = {};
+  private readonly mounted: string[] = [];
+
+  constructor(dir: string, signal: AbortSignal) {
+    this.dir = dir;
+    this.signal = signal;
+    this.hosts = [1, 2, 3].map((number) => new Server(`host${number}`, number, dir));
+  }
+
+  async start(): Promise<void> {
+    this.clock.start();
+    weighBox();
+    // Tasks do not run as root, and must reach their sandboxes.
+    chmodSync(this.dir, 0o711);
+    for (const host of this.hosts) await this.mountDisk(host.dir);
+    for (const host of this.hosts) await host.boot();
+    const [first, ...others] = this.hosts;
+    const { ca, token, join } = JSON.parse(
+      await this.install(first!, 'master', 'tepui init --no-context'),
+    ) as Initialized;
+    const addresses = this.hosts.map(({ address }) => `${address}:5060`);
+    this.operator = new Operator({
+      addresses,
+      token,
+      tls: { ca: readFileSync(ca, 'utf8') },
+      timeoutMs: 30_000,
+    });
+    this.commandEnv = {
+      PATH: process.env['PATH'],
+      HOME: this.dir,
+      TEPUI_MASTERS: addresses.join(),
+      TEPUI_TOKEN: token,
+      TEPUI_TLS_CA: ca,
+      TEPUI_TIMEOUT: '60s',
+    };
+    await Promise.all(others.map((host) => this.install(host, 'master', join.master.command)));
+    await Promise.all(this.hosts.map((host) => this.install(host, 'agent', join.agent.command)));
+    await this.untilWhole();
+  }
+
+  /** Only the logs of the masters and agents outlast their disks. */
+  async stop(): Promise<void> {
+    this.clock.stop();
+    this.operator?.close();
+    await Promise.all(this.hosts.map((host) => host.powerOff()));
+    for (const disk of this.mounted.splice(0)) {
+      for (const role of ROLES) {
+        const log = path.join(disk, role, 'log.jsonl');
+        if (existsSync(log)) copyFileSync(log, `${disk}-${role}.jsonl`);
+      }
+      await run('umount', ['--lazy', disk]);
+    }
+  }
+
+  startDaemon(host: Server, role: Role): void {
+    host.start(role, [process.execPath, TEPUI, role, '--config', path.join(host.dir, `${role}.yaml`)]);
+  }
+
+  async revive(host: Server): Promise<void> {
+    await host.boot();
+    for (const role of ROLES) this.startDaemon(host, role);
+  }
+
+  othersThan(...hosts: readonly Server[]): Server[] {
+    return this.hosts.filter((host) => !hosts.includes(host));
+  }
+
+  /** Runs a command of the operator, and resolves with its output. */
+  async tepui(...args: readonly string[]): Promise<string> {
+    const options = { env: this.commandEnv, signal: this.signal, timeout: COMMAND_LIMIT_MS };
+    try {
+      return (await run(process.execPath, [TEPUI, ...args], options)).stdout;
+    } catch (cause) {
+      const { stdout = '', stderr = '' } = cause as { stdout?: string; stderr?: string };
+      throw new Error(`tepui ${shellLine(args)} failed: ${(stdout + stderr).trim().slice(-1000)}`, { cause });
+    }
+  }
+
+  /** Resolves when the specs are deployed. */
+  async apply(...specs: readonly object[]): Promise<void> {
+    const file = path.join(this.dir, 'specs.yaml');
+    writeFileSync(file, specs.map((spec) => stringify(spec)).join('---\n'));
+    await this.tepui('apply', '--file', file);
+  }
+
+  async instances(service: string): Promise<Service['instances']> {
+    return (await this.operator.services.get(service)).instances;
+  }
+
+  /** A call to the masters may fail meanwhile, as during an election. The limit excludes waits for a CPU. */
+  async until(
+    what: string,
+    isMet: () => boolean | Promise<boolean>,
+    limitMs: number = PATIENCE_MS,
+  ): Promise<void> {
+    const look = async (): Promise<true | null> => {
+      const exits = this.hosts.flatMap(({ unexpectedExits }) => unexpectedExits);
+      if (exits.length > 0) throw new Error(exits.join(', and '));
+      try {
+        return (await isMet()) || null;
+      } catch (error) {
+        if (error instanceof TepuiError) return null;
+        throw error;
+      }
+    };
+    await waitFor(this.clock, what, limitMs, look, this.signal);
+  }
+
+  untilWhole(): Promise<void> {
+    return this.until('each host has a voting master and an active agent', async () => {
+      const [{ members }, { items }] = await Promise.all([this.operator.status(), this.operator.agents()]);
+      const voters = members.filter(({ voter, role }) => voter && ['leader', 'follower'].includes(role));
+      const agents = items.filter(({ state, mode }) => state === 'registered' && mode === 'active');
+      return voters.length === this.hosts.length && agents.length === this.hosts.length;
+    });
+  }
+
+  async makeLeader({ name }: Server): Promise<void> {
+    await waitFor(
+      this.clock,
+      `${name} leads`,
+      PATIENCE_MS,
+      async () => {
+        if ((await this.operator.status()).leader === name) return true;
+        await this.operator.transferLeadership(name).catch(() => undefined);
+        return null;
+      },
+      this.signal,
+    );
+  }
+
+  /** Runs a command that sets up a daemon, starts that daemon, and resolves with the command's JSON. */
+  private async install(host: Server, role: Role, command: string): Promise<string> {
+    const args = [...command.split(' ').slice(1), '--dir', host.dir, '--no-start', '--json'];
+    const printed = await host.sh(shellLine(['env', `HOME=${host.dir}`, process.execPath, TEPUI, ...args]));
+    this.signal.throwIfAborted();
+    this.startDaemon(host, role);
+    return printed;
+  }
+
+  private async mountDisk(dir: string): Promise<void> {
+    const file = `${dir}.img`;
+    mkdirSync(dir);
+    writeFileSync(file, '', { mode: 0o600 });
+    truncateSync(file, DISK_BYTES);
+    await run('mkfs.ext4', ['-q', '-m', '0', '-E', 'lazy_journal_init=1', file]);
+    await run('mount', ['-o', 'loop,noinit_itable', file, dir]);
+    this.mounted.push(dir);
+    // The kernel frees the file with its mount, even if the run is killed.
+    rmSync(file);
+  }
+}
