@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { runTool } from '../frameworks/install.js';
+import { mkdirSync } from 'node:fs';
+import { cached, runTool } from '../frameworks/install.js';
 import { exclusively } from './host-lock.js';
 
 /** apt does not wait for its locks on the package lists and the downloads. Shell scripts take this one with `flock`. */
@@ -16,5 +17,15 @@ export function debianPackages(...names: string[]): void {
   exclusively(APT_LOCK, () => {
     runTool('apt-get', ['update'], env);
     runTool('apt-get', install, env);
+  });
+}
+
+/** Unpacks the packages without their dependencies, and returns the directory. Unlike an installation, it starts no daemon. */
+export function unpackedDebianPackages(...names: string[]): string {
+  return cached(`deb-${names.join('-')}`, (directory) => {
+    const script =
+      'cd "$0"; apt-get update; apt-get download "$@"; for deb in *.deb; do dpkg -x "$deb" .; done';
+    mkdirSync(directory);
+    exclusively(APT_LOCK, () => runTool('sh', ['-ec', script, directory, ...names]));
   });
 }
