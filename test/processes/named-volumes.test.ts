@@ -61,7 +61,10 @@ describe('volumes by name', function () {
       /is created on agent a\d/,
     );
     await cluster.succeeds(`volumes import shop/uploads -f ${local}/files`);
-    assert.match((await cluster.succeeds(`apply -f ${local}/specs.yaml`)).out, /volume shop\/uploads: /);
+    assert.match(
+      (await cluster.succeeds(`apply -f ${local}/specs.yaml`)).out,
+      /volume shop\/uploads: .*the volume is ready/s,
+    );
     await cluster.succeeds(`volumes import db:0/data -f ${local}/files.tgz`);
     await cluster.succeeds('services scale db 1');
     await hasStarted(1);
@@ -117,7 +120,7 @@ describe('volumes by name', function () {
 
   it('move with those that are mounted beside them', async () => {
     const to = (await show('db:0')).agentName === 'a1' ? 'a2' : 'a1';
-    await cluster.succeeds(`volumes move shop/uploads --to ${to}`);
+    assert.match((await cluster.succeeds(`volumes move shop/uploads --to ${to}`)).out, /db 0: is on agent/);
     await hasStarted(2);
     assert.deepEqual([(await show('db:0')).agentName, (await show('shop/uploads')).agentName], [to, to]);
   });
@@ -134,7 +137,7 @@ describe('volumes by name', function () {
     await cluster.succeeds(`delete -f ${local}/specs.yaml`);
     for (const name of ['shop/uploads', 'db:0/data']) {
       assert.equal((await show(name)).state, 'kept');
-      await cluster.succeeds(`volumes remove ${name} --yes`);
+      assert.doesNotMatch((await cluster.succeeds(`volumes remove ${name}`)).err, /uploads 0/);
     }
     await eventually(async () => (await cluster.operator.volumeData.list()).length === 0, PATIENCE_MS);
   });

@@ -89,7 +89,12 @@ function moving(
       return withOperator(context, async (operator) => {
         const { holder, ordinal } = given ?? (await findMovable(operator, name));
         const move = await begin(operator, holder, ordinal, context);
-        if (!cancel && !detach) return followMoves(context, operator, [move]);
+        if (!cancel && !detach) {
+          // Scripts that name an ordinal expect the lines of that one move.
+          const group =
+            given === null ? (await operator.volumeData.moves()).filter(({ id }) => id === move.id) : [];
+          return followMoves(context, operator, group.length > 1 ? group : [move]);
+        }
         context.print(
           move,
           () => `${printable(verb.args.join(' '))}: the move ${cancel ? 'is cancelled' : 'has begun'}\n`,

@@ -201,9 +201,7 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
   }
   const { deployment, version, updated, desired, running } = service;
   const state = deployment?.version === version ? deployment.state : 'running';
-  // Only a shared volume has no instances and yet something to say.
-  const ofVolume = desired === 0 && state === 'complete' && deployment?.message;
-  const counts = ofVolume || `${updated} of ${instances(desired)} ready`;
+  const counts = `${updated} of ${instances(desired)} ready`;
   if (deployment !== undefined && deployment.rollbackOf >= awaited.version) {
     const failure = `version ${deployment.rollbackOf} failed: ${deployment.rollbackReason}`;
     if (state === 'complete')
@@ -212,6 +210,8 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       ? is('failed', `${failure}; the rollback failed too: ${deployment.message}`)
       : is('pending', `${failure}; rolling back`);
   }
+  // Only a volume is healthy without instances.
+  if (desired === 0 && service.state === 'healthy') return is('complete', 'the volume is ready');
   const unkept = service.problems.find(({ kind }) => kind === 'unkept-data');
   if (state === 'complete')
     return is(

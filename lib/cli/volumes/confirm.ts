@@ -15,6 +15,7 @@ const VOLUMES_SHOWN = 20;
 
 export function describeVolume(volume: StoredVolume): string {
   const { id, service, ordinal, path, role, agentName, sizeMb } = volume;
+  if (volume.name === service) return printable(`${service} on agent ${agentName}`);
   const whose = ordinal === undefined ? `role ${role}` : `${path} of ${service} ${ordinal}`;
   return printable(`${id} on agent ${agentName} (${whose}, ${count(sizeMb)} MB)`);
 }

@@ -62,7 +62,7 @@ function outageLine({ workload, lost, replaced, unplaced }: Outcome): Line {
     desired === 1
       ? `Run a second instance on another host: \`tepui services scale ${shellWord(name)} 2\`.`
       : isAll && lost >= desired
-        ? 'Spread its instances over several hosts, for example with the constraint `hostname UNIQUE`.'
+        ? `Spread its instances over several hosts with \`tepui services rebalance ${shellWord(name)}\`, or with the constraint \`hostname UNIQUE\`.`
         : `Make its other instances ready; see \`tepui explain ${shellWord(name)}\`.`;
   return unplaced !== null && replaced === 0
     ? { code, severity: 'critical', summary: `${loses} and stay down.`, remedy }
