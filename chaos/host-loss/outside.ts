@@ -94,7 +94,10 @@ export class Outside {
   private async keepChecking(host: Server): Promise<void> {
     while (!this.isStopped) {
       const outcome = await this.get(host, READY_PATH, CHECK_TIMEOUT_MS);
-      this.checks.set(host, 'error' in outcome ? outcome.error : null);
+      const error = 'error' in outcome ? outcome.error : null;
+      // When this process is short of CPU, all checks time out, and requests would then also go to a host that is down.
+      const isOnlyOneLeft = this.readyHosts().every((ready) => ready === host);
+      if (error !== 'timed out' || !isOnlyOneLeft) this.checks.set(host, error);
       await pause(CHECK_PERIOD_MS);
     }
   }
