@@ -413,7 +413,8 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   VOLUME_IN_USE: {
     certainty: 'not-done',
     meaning: 'A task, an export, an import or a move uses the volume.',
-    remedy: 'Stop its users, which `tepui volumes show NAME` lists, or wait until the copy is over.',
+    remedy:
+      'Wait until the copy is over, or stop the users that `tepui volumes show NAME` lists. To remove a shared volume, take it out of their specs.',
   },
   COPY_FAILED: {
     certainty: 'not-done',

@@ -96,7 +96,7 @@ describe('volumes by name', function () {
     assert.match(await refusal(`volumes import db:0 -f ${local}/files --yes`), /tepui services stop db/);
   });
 
-  it('are unknown to another team', async () => {
+  it('are unknown to another team, which can create its own without a right to launch', async () => {
     const { operator } = cluster;
     const rules = [
       { actions: ['state.read'] },
@@ -113,6 +113,9 @@ describe('volumes by name', function () {
       await assert.rejects(other.namedVolumes.find('db'), /no volume "db"$/);
       await assert.rejects(other.namedVolumes.remove('shop/uploads'), { code: 'UNKNOWN_VOLUME' });
       await assert.rejects(other.namedVolumes.place('db:1'), { code: 'UNKNOWN_VOLUME' });
+      await other.namedVolumes.create({ name: 'blog/media', role: 'blog' });
+      assert.equal((await operator.services.get('blog/media')).restrictedAuthor, 'blog');
+      await other.namedVolumes.remove('blog/media');
     } finally {
       other.close();
     }
@@ -140,5 +143,23 @@ describe('volumes by name', function () {
       assert.doesNotMatch((await cluster.succeeds(`volumes remove ${name}`)).err, /uploads 0/);
     }
     await eventually(async () => (await cluster.operator.volumeData.list()).length === 0, PATIENCE_MS);
+  });
+
+  it('come back from the trash together by the name of their instance', async () => {
+    const volumes = ['data', 'wal'].map((one) => ({ path: one, size: 5 }));
+    await cluster.operator.services.apply([
+      { name: 'two', command: 'true', cpus: 0.1, mem: 32, instances: 0, volumes },
+    ]);
+    for (const one of volumes) await cluster.succeeds(`volumes import two:0/${one.path} -f ${local}/files`);
+    await cluster.succeeds('volumes remove two:0');
+    await cluster.succeeds('volumes restore two:0');
+    const restored = await cluster.operator.volumeData.list({ service: 'two', inspect: true });
+    assert.deepEqual(
+      restored
+        .filter(({ empty }) => !empty)
+        .map(({ name }) => name!)
+        .sort(),
+      ['two:0/data', 'two:0/wal'],
+    );
   });
 });

@@ -37,11 +37,10 @@ export function secretRight(name: string): string {
 }
 
 function containerRights(spec: Spec, container: ContainerSpec): string[] {
+  if (kindOf(spec) === 'volume') return [`a volume in the role ${JSON.stringify(spec.role)}`];
   const { user, image, privileged, capabilities = [], capAdd, mounts, secrets, secretFiles = {} } = container;
-  // `rootInImages` allows any user in these cases, so they show no right to that user on the host.
-  const isImageOnly =
-    (image !== undefined || kindOf(spec) === 'volume') &&
-    !container.uris.some(({ uri }) => isHostFileUri(uri));
+  // `rootInImages` allows any user in this case, so it shows no right to that user on the host.
+  const isImageOnly = image !== undefined && !container.uris.some(({ uri }) => isHostFileUri(uri));
   return [
     launchRight(spec.role, user, isImageOnly),
     ...(privileged ? ['a privileged container'] : []),

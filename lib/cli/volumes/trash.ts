@@ -20,6 +20,8 @@ interface Listing {
 }
 
 const ARRIVAL = { pollMs: 250, listMs: 2_000, changeMs: 30_000 } as const;
+/** An agent takes less than this to put all volumes of an instance in its trash. */
+const TOGETHER_MS = 10_000;
 
 const COLUMNS: readonly Column[] = [
   { title: 'VOLUME' },
@@ -55,7 +57,7 @@ export function restoreVolumes(context: Context<TrashFlags>, names: readonly str
   return withOperator(context, async (operator) => {
     if (into === '') throw new TepuiError('USAGE', "--into needs a volume's name");
     const { items } = await readTrash(context, operator, ARRIVAL.changeMs);
-    const entries = names.map((name) => entriesNamed(items, name)[0]!);
+    const entries = names.flatMap((name) => newestOfEach(entriesNamed(items, name), name));
     const { replaces, restarts } = await operator.volumeTrash.restore(entries, { into, dryRun: true });
     const effects = [
       ...replaces.map((name) => `Any files that ${name} had go to the trash.`),
@@ -146,7 +148,22 @@ async function readTrash(
   return { items: entries.filter(({ role }) => role === (flags.role ?? role)), unanswered, arriving };
 }
 
-/** Newest first. Throws unless they are all of one volume. */
+/** A database's files and its log must not come from different moments. */
+function newestOfEach(entries: readonly TrashEntry[], given: string): TrashEntry[] {
+  const newest = entries.filter((entry) => entries.find(({ name }) => name === entry.name) === entry);
+  const { agentId, trashedMs } = newest[0]!;
+  if (newest.every((one) => one.agentId === agentId && trashedMs - one.trashedMs <= TOGETHER_MS))
+    return newest;
+  const names = newest.map(({ name }) => name).join(', ');
+  throw new TepuiError(
+    'USAGE',
+    printable(
+      `the volumes of ${given} went to the trash at different times (${names}); name each one that you mean`,
+    ),
+  );
+}
+
+/** Newest first. Throws unless they are all of one volume, or of one instance. */
 function entriesNamed(all: readonly TrashEntry[], given: string): TrashEntry[] {
   const wanted = given.replace(/^\//, '');
   const exact = all.filter(({ id }) => id === wanted);
@@ -171,7 +188,6 @@ function entriesNamed(all: readonly TrashEntry[], given: string): TrashEntry[] {
       );
   };
   checkOne('add --role', ({ role }) => `role ${role}`);
-  checkOne('name each one that you mean', ({ name }) => name);
   checkOne(
     "use an entry's id from `tepui volumes trash`",
     ({ service, agentId }) => service || `agent ${agentId}`,

@@ -43,15 +43,24 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
     capabilities !== undefined ||
     capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
     mounts.some(({ source }) => source.startsWith('/'));
-  // A shared volume starts no process, so it needs no user of the host either.
-  const runsOnHost = image === undefined && kindOf(spec) !== 'volume';
+  const names = [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one));
+  if (kindOf(spec) === 'volume') return checkVolume(access, role, names);
   return checkLaunch(access, {
     role,
     user,
     privileged,
-    imageOnly: !runsOnHost && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
-    secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one)),
+    imageOnly: image !== undefined && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
+    secrets: names,
   });
+}
+
+/** A volume starts no process, so it needs no right to launch. Its grant only records whether its author is restricted. */
+function checkVolume(access: Access, role: string, secrets: readonly string[]): LaunchGrant {
+  // Its released form may name secrets, which then count as used.
+  for (const secret of secrets) access.check('secret.use', { secret });
+  const allows = (privileged: boolean): boolean =>
+    access.allows('task.launch', { role, user: 'root', privileged });
+  return { root: allows(false), privileged: allows(true) };
 }
 
 /** For an apply that leaves the code as it is. An admin who scales a team's service does not lift the team's limits. */
