@@ -23,7 +23,7 @@ import {
   workloadFields,
   type Refuse,
 } from './workload.js';
-import { checkStoredForm } from './stored/volumes.js';
+import { checkStoredForm } from './stored/volume-form.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;

@@ -206,3 +206,4 @@ export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';
 export { SHARED_VOLUME_SUFFIX, isSharedVolumeId } from './mesos/shared-volume-id.js';
 export { CLAIM_IDS, isDnsClaim, shortPath, type ClaimOrder } from './claim-ids.js';
+export type { Silence } from './silence.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describeService } from '../../lib/discovery/describe.js';
-import type { Silence } from '../../lib/master/reach/index.js';
+import type { Silence } from '../../lib/wire/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from '../orchestrator/support/model-cluster.js';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { specsToApply } from '../../lib/client/apply-request.js';
-import type { Silence } from '../../lib/master/reach/index.js';
+import type { Silence } from '../../lib/wire/index.js';
 import { planApply, type Planned } from '../../lib/orchestrator/api/apply.js';
 import { encodeSpec, parseSpec, withoutDefaults, type ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';

@@ -87,7 +87,7 @@ export function addVolumes(program: Command, run: Run): void {
     .option(
       '--constraint <rule>',
       "with a name: a rule for its agent, such as 'hostname IS h1'; repeatable",
-      (rule: string, rules: readonly string[] = []) => [...rules, rule],
+      (rule: string, rules: readonly string[] | undefined) => [...(rules ?? []), rule],
     )
     .option('--path <path>', "with an id: where it appears in a task's sandbox (default: its id)")
     .option('--shared', 'with an id: let several tasks use it at once')

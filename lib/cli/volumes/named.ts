@@ -59,7 +59,7 @@ export const createVolume: NamedVerb = async (context, operator, name) => {
   const { role, size, constraint: constraints } = context.flags;
   const sizeMb = size === undefined ? undefined : positive('--size', size, UNITS.megabytes);
   const isOwn = name.includes(':');
-  const [before] = await operator.namedVolumes.find(name).catch((error: unknown) => {
+  const [before]: readonly NamedVolume[] = await operator.namedVolumes.find(name).catch((error: unknown) => {
     if (!isOwn && error instanceof TepuiError && error.code === 'UNKNOWN_VOLUME') return [];
     throw error;
   });

@@ -147,7 +147,7 @@ function neededByAgents(service: Service): Service {
     earlier: earlier.map((one) => bare(one.ports)),
     instances: instances
       .filter((one) => one.ready || one.ordinal !== undefined || one.cluster_network)
-      .map(({ gateway: _, ...one }) => ({
+      .map(({ gateway: _gateway, ...one }) => ({
         ...one,
         id: one.cluster_network ? one.id : '',
         agent_id: '',

@@ -1,2 +1,2 @@
 export { ReachLoop } from './loop.js';
-export { changedSilence, recordedSilence, silenceWrite, type Silence } from './records.js';
+export { changedSilence, recordedSilence } from './records.js';

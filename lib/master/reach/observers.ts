@@ -3,10 +3,9 @@ import { isIP } from 'node:net';
 import type { AgentId } from '../../base/index.js';
 import { isLoopbackAddress } from '../../net/index.js';
 import type { AgentView, Machine } from '../../state/index.js';
-import { agentInfoExtension, type api } from '../../wire/index.js';
+import { type Silence, agentInfoExtension, type api } from '../../wire/index.js';
 import { agentAddressOf } from '../agents/address.js';
 import { membershipOf } from '../network/index.js';
-import type { Silence } from './records.js';
 
 const PROTOCOL_OF_PROBES = 3;
 const OBSERVERS = 4;

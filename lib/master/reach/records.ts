@@ -1,19 +1,10 @@
 // The leader's verdict on each agent that the masters do not hear. It is a record, because every master serves the catalogue.
 import type { AgentId } from '../../base/index.js';
 import { ANY_VERSION, type Machine, type RecordWrite, type StateEvent } from '../../state/index.js';
-import { ownCodec, type api } from '../../wire/index.js';
+import { ownCodec, type Silence, type api } from '../../wire/index.js';
 
 const NAMESPACE = 'reach';
 const silenceRecord = ownCodec<api.SilenceRecord>('tepui.v1.SilenceRecord');
-
-export interface Silence {
-  /** When the masters last heard the agent, by the leader's wall clock. */
-  readonly sinceMs: number;
-  /** Whether other hosts reach its host. With `unreached`, the host is gone. */
-  readonly peers: 'reached' | 'unreached' | 'unknown';
-  /** When `peers` got this value. */
-  readonly peersSinceMs: number;
-}
 
 /** Null while the masters hear the agent. A record is void once the agent has registered again. */
 export function recordedSilence({ store, agents }: Machine, agentId: string): Silence | null {

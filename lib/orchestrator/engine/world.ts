@@ -1,9 +1,8 @@
 // What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
 import { index, unindex } from '../../base/index.js';
-import type { Silence } from '../../master/reach/index.js';
 import type { Resources } from '../../resources/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
-import type { api, mesos } from '../../wire/index.js';
+import type { Silence, api, mesos } from '../../wire/index.js';
 import { decodeRecord, ownerOfKey, type Owner } from './records.js';
 import { Stopwatch } from './stopwatch.js';
 

@@ -91,7 +91,7 @@ export function volumeView(
       .filter((one) =>
         access.allows(one.kind === 'job' ? 'job.read' : 'service.read', { role, name: one.name }),
       )
-      .map(({ role: _, ...user }) => user),
+      .map((one) => ({ kind: one.kind, name: one.name, read_only: one.read_only, running: one.running })),
     waiting:
       mayWait && isReadable ? waitingOf(world, volumeOwner(holder.name)).map(({ reason }) => reason) : [],
   };

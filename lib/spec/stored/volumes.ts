@@ -2,10 +2,11 @@
  * The released form of a volume's spec, which records and the API keep: a service with `shared: true`, one volume and no
  * instance. The schema of services accepts that form, and other code reads it through this file.
  */
-import type { Spec } from '../parse.js';
-import type { ServiceInput } from '../service.js';
+import type { JobSpec } from '../job.js';
+import type { ServiceInput, ServiceSpec } from '../service.js';
 import type { VolumeSpec } from '../volume.js';
-import type { Refuse } from '../workload.js';
+
+type Spec = ServiceSpec | JobSpec;
 
 export function toStoredForm({ name, role, size, unlimited, constraints }: VolumeSpec): ServiceInput {
   return { name, role, constraints, shared: true, volumes: [{ path: 'data', size, unlimited }] };
@@ -36,26 +37,6 @@ export function faultLine(spec: Spec, fault: string): string {
 }
 
 /** The stored spec of a volume, with a limit of `size` megabytes. */
-export function withVolumeSize<T extends Extract<Spec, { kind: 'service' }>>(spec: T, size: number): T {
+export function withVolumeSize(spec: ServiceSpec, size: number): ServiceSpec {
   return { ...spec, volumes: spec.volumes.map(({ path }) => ({ path, size, unlimited: false })) };
-}
-
-const LISTS = ['sidecars', 'ports', 'sharedVolumes', 'dependsOn'] as const;
-const VALUES = ['command', 'image', 'autoscale'] as const;
-
-type StoredFields = Record<(typeof LISTS)[number] | 'volumes', readonly unknown[]> &
-  Partial<Record<(typeof VALUES)[number] | 'instances', unknown>>;
-
-/** For a document that is written in the released form. */
-export function checkStoredForm(spec: StoredFields, refuse: Refuse): void {
-  if (spec.volumes.length !== 1) refuse(['volumes'], 'must have exactly one volume with shared: true');
-  for (const key of [
-    ...VALUES.filter((one) => spec[one] !== undefined),
-    ...LISTS.filter((one) => spec[one].length > 0),
-    ...(spec.instances === 0 || spec.instances === 1 ? [] : ['instances']),
-  ])
-    refuse(
-      [key],
-      'does not go with shared: true, which runs nothing. Move it to a service that lists this one in sharedVolumes',
-    );
 }

@@ -172,6 +172,9 @@ export class SimAgent {
       case 'executorMessage':
       case 'relayedCall':
         throw new Error(`${message.kind} for an agent that runs no executor`);
+      // This agent has no trash.
+      case 'describeVolume':
+        return;
       case 'deleteVolume':
         this.ports.tenants?.deletes(this.agentId!, message);
         return this.line?.send({ ...message, kind: 'volumeDeleted' });

@@ -98,7 +98,7 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Entry)
 }
 
 function keptSlot({ replica }: VolumeParts, { ordinal, isShared }: Home, place: Release): Slot {
-  const { hostname: host = '', ip = '' } = agentFacts(replica.machine, place.agentId as AgentId) ?? {};
+  const { hostname: host = '', ip = '' } = agentFacts(replica.machine, place.agentId) ?? {};
   // A shared volume's limit was in its spec. A guess could kill its users, so it has none until it is applied again.
   return { ...place, ordinal, host, ip, ports: {}, ...(isShared && { shared: {} }) };
 }
