@@ -185,7 +185,7 @@ describe("an agent's configuration", () => {
       eviction: { enabled: false },
       systemReserved: { memMb: 512, diskMb: 0 },
       startTimeoutMs: 300_000,
-      volumes: { private: true },
+      volumes: { private: true, trashMs: 7 * 86_400_000 },
       dns: { domains: ['tepui', 'mesos', 'consul'], ttlSeconds: 1, allow: [] },
       executors: EXECUTOR_TIMING,
       fetcher: FETCHER_LIMITS,
