@@ -23,6 +23,7 @@ const SEPARATE = [
   built('upgrade/rollback-services'),
   built('upgrade/rolling'),
   built('upgrade/rolling-services'),
+  built('upgrade/rolling-volumes'),
   built('upgrade/root-in-images'),
   built('upgrade/supervisor'),
   built('upgrade/typed-launches'),

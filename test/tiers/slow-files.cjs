@@ -30,6 +30,7 @@ const SAMPLE = [
   'storage/log-damage',
   'upgrade/fixture',
   'upgrade/services-fixture',
+  'upgrade/volumes-fixture',
 ];
 
 const NIGHTLY_ONLY = [

@@ -7,6 +7,7 @@ const FILES = [
   'rollback-services',
   'rolling',
   'rolling-services',
+  'rolling-volumes',
   'root-in-images',
   'supervisor',
   'typed-launches',

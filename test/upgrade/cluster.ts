@@ -30,16 +30,16 @@ export class MixedCluster {
   /** The task supervisor outlives its agent, for as long as the pipe to the agent that started it is open. */
   private readonly everStarted: TepuiProcess[] = [];
 
-  private constructor(dir: string, masters: number, lease: Lease) {
+  private constructor(dir: string, masters: number, lease: Lease, client: { timeoutMs?: number }) {
     this.dir = dir;
     this.lease = lease;
     this.masters = Array.from({ length: masters }, (_, i) => `m${i + 1}`);
-    this.operator = new Operator({ addresses: this.addresses });
+    this.operator = new Operator({ addresses: this.addresses, ...client });
     fs.mkdirSync(dir, { recursive: true });
   }
 
-  static async in(dir: string, masters: number): Promise<MixedCluster> {
-    return new MixedCluster(dir, masters, await leaseOffset(masters));
+  static async in(dir: string, masters: number, client: { timeoutMs?: number } = {}): Promise<MixedCluster> {
+    return new MixedCluster(dir, masters, await leaseOffset(masters), client);
   }
 
   get addresses(): string[] {
