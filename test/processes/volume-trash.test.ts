@@ -67,7 +67,8 @@ describe('the trash of volumes', function () {
     assert.equal(await read('db'), 'second');
     await cluster.succeeds('volumes restore db:0');
     await startsWith('db', 'first');
-    await cluster.succeeds('volumes restore db:0/data', 'yes');
+    assert.match((await cluster.tepui('volumes restore db:0/data')).err, /would undo an earlier restore/);
+    await cluster.succeeds(`volumes restore ${(await trashed('db:0/data'))[0]!.id}`, 'yes');
     await startsWith('db', 'second');
   });
 
@@ -153,7 +154,6 @@ describe('the trash of volumes', function () {
     await cluster.succeeds('services replace two 0');
     await trashed('two:0/data');
     await eventually(hasSeen(''), PATIENCE_MS);
-    assert.match((await cluster.tepui('volumes restore two:0')).err, /two:0\/data, two:0\/wal.*name each/);
     await cluster.succeeds('volumes restore two:0/data two:0/wal');
     await eventually(hasSeen('xx'), PATIENCE_MS);
 
@@ -207,6 +207,20 @@ describe('the trash of volumes', function () {
       await cluster.succeeds('volumes restore own-data');
       assert.deepEqual(await cluster.operator.volumeData.list({ id: 'own-data' }), [volume]);
       assert.equal(fs.readFileSync(`${cluster.directories('own')[0]}/note`, 'utf8'), 'older');
+    }
+  });
+
+  it('does not choose the newest entry while an agent is silent', async () => {
+    await cluster.succeeds('volumes destroy a1 own-data');
+    await trashed('own-data');
+    cluster.signal('a2', 'SIGSTOP');
+    try {
+      assert.match(
+        (await cluster.tepui('volumes restore own-data')).err,
+        /may have newer files.*name their entries/s,
+      );
+    } finally {
+      cluster.signal('a2', 'SIGCONT');
     }
   });
 });

@@ -17,7 +17,7 @@ import {
 } from './first-content.js';
 import { behindGate, findGate, isGate, withoutGate } from './gates.js';
 import type { VolumeSettings } from './settings.js';
-import { VolumeTrash, type TrashPorts } from './trash.js';
+import { VolumeTrash, type TrashCause, type TrashPorts } from './trash.js';
 
 /** Beside a volume: its former content while an import is swapped in, and what an import has unpacked. */
 const REPLACED = '.replaced';
@@ -127,7 +127,7 @@ export class VolumeStore {
   }
 
   /** Makes `staging` the volume's directory, and puts the former one in the trash. After a crash the volume has all of the one or all of the other. */
-  swap(volume: VolumeName, staging: string): void {
+  swap(volume: VolumeName, staging: string, cause: TrashCause = 'import'): void {
     const directory = this.open(volume);
     if (findGate(directory) === undefined) this.setPrivacy(staging);
     this.endSwap(directory);
@@ -139,16 +139,16 @@ export class VolumeStore {
     }
     syncDirectory(path.dirname(directory));
     endFreshness(directory);
-    this.endSwap(directory);
+    this.endSwap(directory, cause);
   }
 
   /** If the trash fails, the former files stay beside the volume until the next try. */
-  private endSwap(directory: string): void {
+  private endSwap(directory: string, cause?: TrashCause): void {
     const warn = (error: unknown): void =>
       this.logger.warn({ directory, error: String(error) }, 'cannot remove the former files of a volume');
     undoSwap(directory);
     try {
-      this.keepInTrash(directory, directory + REPLACED);
+      this.keepInTrash(directory, directory + REPLACED, cause);
       if (!fs.existsSync(directory + REPLACED)) return;
       const rest = stagingOf(directory);
       fs.renameSync(directory + REPLACED, rest);
@@ -158,8 +158,8 @@ export class VolumeStore {
     }
   }
 
-  private keepInTrash(directory: string, files: string): void {
-    if (mayHaveEntries(files)) this.trash.put(directory, files, this.descriptions.get(directory));
+  private keepInTrash(directory: string, files: string, cause?: TrashCause): void {
+    if (mayHaveEntries(files)) this.trash.put(directory, files, this.descriptions.get(directory), cause);
   }
 
   /** As for any volume, a directory that all may write is its owner's choice. */
@@ -225,7 +225,7 @@ export class VolumeStore {
       this.checkRoot(volume);
       endFreshness(directory);
       await finishFill(directory);
-      this.keepInTrash(directory, directory);
+      this.keepInTrash(directory, directory, 'removal');
       await removeTree(findGate(directory) ?? directory);
       this.descriptions.delete(directory);
       this.logger.info({ directory }, 'removed a destroyed volume');

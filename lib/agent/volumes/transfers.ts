@@ -6,6 +6,7 @@ import { Import } from './import.js';
 import { VolumeMeter } from './meter.js';
 import type { VolumeStore } from './store.js';
 import { TrashSource } from './trash-source.js';
+import type { TrashCause } from './trash.js';
 import type { VolumeUsers } from './users.js';
 import { copyFailure, unlessAborted } from './waiting.js';
 
@@ -16,6 +17,7 @@ interface Transfer {
   readonly work: Export | Import | TrashSource;
   /** Lets tasks have the volume again. */
   release: () => void;
+  readonly isRestore?: true;
   timer?: TimerHandle;
 }
 
@@ -106,7 +108,7 @@ export class VolumeTransfers {
     if (verb === 'HOLD') return work.state === 'committed' ? {} : this.hold(transfer, directory);
     if (verb === 'WRITE' && work instanceof Import) return work.write(call, signal);
     if (verb !== 'COMMIT') return lost(volume);
-    if (work.state !== 'committed') this.commit(work, volume);
+    if (work.state !== 'committed') this.commit(work, volume, transfer.isRestore ? 'restore' : 'import');
     this.meter.forget(directory);
     transfer.release();
     return { offset: work.offset, done: true };
@@ -130,7 +132,7 @@ export class VolumeTransfers {
         call.trash_entry === ''
           ? this.startImport(call, volume)
           : new TrashSource(store.trash, call.trash_entry);
-      return { work, release: users.hold(directory, 'read') };
+      return { work, release: users.hold(directory, 'read'), isRestore: true };
     }
     if (call.verb === 'START_EXPORT' && call.trash_entry !== '') {
       const { files, release } = store.trash.borrow(call.trash_entry);
@@ -159,13 +161,13 @@ export class VolumeTransfers {
     });
   }
 
-  private commit(work: Import | TrashSource, volume: VolumeName): void {
+  private commit(work: Import | TrashSource, volume: VolumeName, cause: TrashCause): void {
     const { store, users, logger } = this.parts;
     if (work.state !== 'staged')
       throw new TepuiError('INVALID_ARGUMENT', `the import into volume ${volume.id} is not complete`);
     // A running executor gets the volume of its next task without waiting.
     if (users.hasTask(store.pathOf(volume))) throw inUse(volume);
-    store.swap(volume, work.staging);
+    store.swap(volume, work.staging, cause);
     work.state = 'committed';
     if (work instanceof TrashSource) store.trash.markRestored(work.entry);
     logger.info({ volume: volume.id, bytes: work.offset }, 'replaced the content of a volume');

@@ -29,7 +29,11 @@ export interface TrashPorts {
   readonly logger: Logger;
 }
 
+export type TrashCause = 'removal' | 'import' | 'restore';
+
 interface EntryRecord {
+  /** Absent if the agent crashed in the middle of a swap. */
+  readonly cause?: TrashCause | undefined;
   readonly volumeId: string;
   readonly trashedMs: number;
   readonly resource?: mesos.Resource | undefined;
@@ -79,19 +83,24 @@ export class VolumeTrash {
   }
 
   /** Moves `files`, the content of the directory `volume`, into the trash. They stay if it is turned off or the disk is full. */
-  put(volume: string, files: string, resource: mesos.Resource | undefined): void {
+  put(volume: string, files: string, resource: mesos.Resource | undefined, cause?: TrashCause): void {
     if (this.keepMs === 0) return;
     const { dir: parent, base } = path.parse(withoutGate(volume));
     const trash = path.join(parent, TRASH);
     const directory = path.join(trash, randomBytes(6).toString('hex'));
-    const record = { volumeId: base.replace(/@\d+$/, ''), trashedMs: this.ports.clock.wallMs(), resource };
+    const record = {
+      volumeId: base.replace(/@\d+$/, ''),
+      trashedMs: this.ports.clock.wallMs(),
+      resource,
+      cause,
+    };
     try {
       for (const one of [trash, directory]) makeRoot(one);
       fs.writeFileSync(path.join(directory, RECORD), JSON.stringify(record), { flush: true });
       for (const one of [directory, trash, parent]) syncDirectory(one);
       moveRoot(files, path.join(directory, FILES));
     } catch (error) {
-      this.erase(directory).catch((cause: unknown) => this.warn(cause));
+      this.erase(directory).catch((failure: unknown) => this.warn(failure));
       if (!['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
       return this.ports.logger.warn({ volume }, 'the disk is too full to keep a volume in the trash');
     }
@@ -111,6 +120,7 @@ export class VolumeTrash {
       volume_id: entry.volumeId,
       trashed_ms: entry.trashedMs,
       restored: this.restored.includes(entry),
+      ...(entry.cause && { cause: entry.cause }),
       ...(entry.resource && { resource: entry.resource }),
       ...(entry.bytes !== undefined && { bytes: entry.bytes }),
     }));

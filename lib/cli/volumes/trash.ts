@@ -31,13 +31,14 @@ const COLUMNS: readonly Column[] = [
   { title: 'SIZE', right: true },
   { title: 'AGE' },
   { title: 'EXPIRES IN' },
+  { title: 'CAUSE' },
 ];
 
 export function listTrash(context: Context<TrashFlags>): Promise<number> {
   return withOperator(context, async (operator) => {
     const listing = await readTrash(context, operator, ARRIVAL.listMs);
     const nowMs = wallMs(context);
-    const rows = listing.items.map(({ name, id, agentName, role, bytes, trashedMs, expiresMs }) => [
+    const rows = listing.items.map(({ name, id, agentName, role, bytes, trashedMs, expiresMs, cause }) => [
       name,
       id,
       agentName,
@@ -45,6 +46,7 @@ export function listTrash(context: Context<TrashFlags>): Promise<number> {
       bytes === undefined ? '' : formatSize(bytes),
       formatAge(nowMs - trashedMs),
       formatAge(expiresMs - nowMs),
+      cause ?? '',
     ]);
     context.print(listing, () => table(COLUMNS, rows));
     return EXIT.done;
@@ -56,8 +58,13 @@ export function restoreVolumes(context: Context<TrashFlags>, names: readonly str
   const { into } = flags;
   return withOperator(context, async (operator) => {
     if (into === '') throw new TepuiError('USAGE', "--into needs a volume's name");
-    const { items } = await readTrash(context, operator, ARRIVAL.changeMs);
-    const entries = names.flatMap((name) => newestOfEach(entriesNamed(items, name), name));
+    const listing = await readTrash(context, operator, ARRIVAL.changeMs);
+    const entries = names.flatMap((name) => newestOfEach(entriesNamed(listing.items, name), name));
+    checkChoice(
+      context,
+      listing,
+      entries.filter(({ id }) => !names.includes(id)),
+    );
     const { replaces, restarts } = await operator.volumeTrash.restore(entries, { into, dryRun: true });
     const effects = [
       ...replaces.map((name) => `Any files that ${name} had go to the trash.`),
@@ -81,6 +88,17 @@ export function restoreVolumes(context: Context<TrashFlags>, names: readonly str
     );
     return EXIT.done;
   });
+}
+
+/** A name stands for its newest entry only where that is surely what is meant. */
+function checkChoice(context: Context, { unanswered }: Listing, chosen: readonly TrashEntry[]): void {
+  const undoes = chosen.some(({ cause }) => cause === 'restore');
+  if (!undoes && (chosen.length === 0 || unanswered.length === 0)) return;
+  const doubt = undoes
+    ? 'this would undo an earlier restore, by bringing back the files that it replaced:'
+    : 'an agent that did not answer may have newer files than these:';
+  const remedy = `Nothing was changed. To restore these files, name their entries: ${chosen.map(({ id }) => id).join(' ')}`;
+  throw new TepuiError('USAGE', lines([doubt, ...describe(context, chosen)]) + remedy);
 }
 
 /** False if the user interrupted it. */

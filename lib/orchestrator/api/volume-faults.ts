@@ -1,6 +1,6 @@
 // Finds the changes after which a stateful instance would start without the data that it has.
 import { posix } from 'node:path';
-import { containersOf, type ServiceSpec, type Spec } from '../../spec/index.js';
+import { containersOf, kindOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
@@ -44,10 +44,11 @@ export function resizeFaults(
     current.find((one) => one.path === path)?.size !== size;
   if (!spec.volumes.some(isResized)) return [];
   const held = volumeSizes(world, slotsOf(world, spec));
+  const isVolume = kindOf(spec) === 'volume';
   const remedy =
     before === null
       ? `delete all its kept volumes and their data with \`tepui services remove ${spec.name} --volumes\``
-      : 'copy its files to a new volume';
+      : `use another ${isVolume ? 'name' : 'path'}`;
   return spec.volumes.flatMap((volume, i) => {
     const { path, size } = volume;
     // Earlier releases let the sizes of the ordinals differ, and so does a growth that was rolled back.
@@ -57,7 +58,7 @@ export function resizeFaults(
     if (size < least)
       return isUndo || volume.unlimited
         ? []
-        : `volumes.${i}.size: the volume ${path} has ${least} MB, and cannot shrink; use at least that size, or ${remedy}`;
+        : `volumes.${i}.size: the volume ${isVolume ? spec.name : path} has ${least} MB, and cannot shrink; use at least that size, or ${remedy}`;
     if (mastersBelow(LEVEL_OF_GROWTH) === null) return [];
     return `volumes.${i}.size: the volume ${path} can grow from ${least} MB once every master is upgraded`;
   });

@@ -27,6 +27,7 @@ export interface Entry {
   readonly trashedMs: number;
   readonly expiresMs: number;
   readonly bytes: number | undefined;
+  readonly cause: string | undefined;
   readonly isRestored: boolean;
 }
 
@@ -75,6 +76,7 @@ export async function readTrash(
       trashedMs: one.trashed_ms,
       expiresMs: one.trashed_ms + answer.trash_ms,
       bytes: one.bytes,
+      cause: one.cause,
       isRestored: one.restored,
     };
   });
@@ -110,7 +112,7 @@ export function entryTarget({ name, role, resource }: Entry): Target {
 }
 
 export function entryStatus(entry: Entry): api.TrashEntry {
-  const { agent, id, name, role, home, bytes } = entry;
+  const { agent, id, name, role, home, bytes, cause } = entry;
   return {
     agent_id: agent.agentId,
     agent_name: agentName(agent),
@@ -121,5 +123,6 @@ export function entryStatus(entry: Entry): api.TrashEntry {
     trashed_ms: entry.trashedMs,
     expires_ms: entry.expiresMs,
     ...(bytes !== undefined && { bytes }),
+    ...(cause !== undefined && { cause }),
   };
 }
