@@ -82,7 +82,11 @@ export class Truth extends Checker implements Observer {
     const listed = instances
       .filter((one) => one.ready && one.state !== 'unknown')
       .map(({ id }) => tasks.get(id));
-    for (const task of new Set([...listed, ...balancer.routed(name)]))
+    const routed = balancer.routed(name);
+    // The masters' silence alone does not take a service's last instances out of traffic. They must not be listed as ready.
+    const isLastResort = routed.length > 0 && routed.every((one) => this.isBeyondProbes(one));
+    if (isLastResort) this.excuse('no agent can probe the last instances');
+    for (const task of new Set([...listed, ...(isLastResort ? [] : routed)]))
       this.expect(
         task !== undefined && this.mayAnswer(task),
         () => `${task?.id} of ${name} is shown as ready, and does not answer`,
@@ -112,6 +116,15 @@ export class Truth extends Checker implements Observer {
     if (isLooping && alike.flatMap(failuresOf).filter((atMs) => crashes.includes(atMs)).length < 3 * desired)
       return this.excuse('a changed lookup reset a crash loop');
     this.expect(!isLooping, () => `${name} is shown as healthy after ${crashes.length} crashes`);
+  }
+
+  /** Its agent is silent, and no other agent could say whether its host is alive. */
+  private isBeyondProbes({ agent }: Task): boolean {
+    const { lostMs } = agent;
+    return (
+      lostMs !== null &&
+      this.cluster.agents.every((one) => one === agent || one.plan.old === true || one.cutMs >= lostMs)
+    );
   }
 
   /** Whether it has answered so recently that the masters cannot know better. */
