@@ -57,13 +57,18 @@ function evict(rollout: Rollout, active: readonly Member[], serving: number): vo
 function surplus(rollout: Rollout, members: readonly Member[], keep: number): Member[] {
   if (members.length <= keep) return [];
   // One that has just come back may have died with its host, which its agent has yet to report.
-  const isDoubtful = (one: Member): boolean =>
-    one.instance.recoveredMs !== undefined && !rollout.isAvailable(one);
+  // So the doubt, from 0 to 1, is the greater the later it has recovered.
+  const { world, nowMs } = rollout.pass;
+  const doubt = (one: Member): number => {
+    const { recoveredMs } = one.instance;
+    if (recoveredMs === undefined || rollout.isAvailable(one)) return 0;
+    return 1 / (1 + Math.max(0, world.ageMs(recoveredMs ?? nowMs, nowMs)));
+  };
   const worth = (one: Member): number =>
     8 * Number(rollout.isServing(one)) +
     4 * Number(rollout.ranWell(one.instance.hash)) +
-    (one.passing ? 2 - Number(isDoubtful(one)) : 0);
-  return inKeepingOrder(rollout.pass.world, rollout.spec, members, worth).slice(keep).reverse();
+    (one.passing ? 2 - doubt(one) : 0);
+  return inKeepingOrder(world, rollout.spec, members, worth).slice(keep).reverse();
 }
 
 /** Stops old instances as far as the healthy minimum allows. */

@@ -228,6 +228,21 @@ describe('what the simulator of services and jobs found', () => {
   );
 
   pin(
+    'an instance that died with its host does not displace one that has just been restarted',
+    {
+      agents: agents(2),
+      steps: [
+        [1, 'apply', { ...web, instances: 2, ready: {}, rebalance: false }],
+        [20, 'power-off', 'a1'],
+        [60, 'crash', 'web', 0],
+        [70, 'crash', 'web', 0],
+        [76, 'bring-back', 'a1'],
+      ],
+    },
+    (cluster) => assert.equal(cluster.tasksOf('web').length, 3),
+  );
+
+  pin(
     'an update that began while an agent was lost keeps minHealthy once that agent is back',
     {
       agents: agents(2),
