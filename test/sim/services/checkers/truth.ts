@@ -86,7 +86,9 @@ export class Truth extends Checker implements Observer {
     // The masters' silence alone does not take a service's last instances out of traffic. They must not be listed as ready.
     const isLastResort = routed.length > 0 && routed.every((one) => this.isBeyondProbes(one));
     if (isLastResort) this.excuse('no agent can probe the last instances');
-    for (const task of new Set([...listed, ...(isLastResort ? [] : routed)]))
+    const known = isLastResort ? [] : routed.filter((one) => !this.isOnlyUnheard(one));
+    if (!isLastResort && known.length < routed.length) this.excuse('only the masters have lost its host');
+    for (const task of new Set([...listed, ...known]))
       this.expect(
         task !== undefined && this.mayAnswer(task),
         () => `${task?.id} of ${name} is shown as ready, and does not answer`,
@@ -116,6 +118,13 @@ export class Truth extends Checker implements Observer {
     if (isLooping && alike.flatMap(failuresOf).filter((atMs) => crashes.includes(atMs)).length < 3 * desired)
       return this.excuse('a changed lookup reset a crash loop');
     this.expect(!isLooping, () => `${name} is shown as healthy after ${crashes.length} crashes`);
+  }
+
+  /** Other hosts reach its host, or did until the last probes. So it keeps its traffic, and nobody can report its failure. */
+  private isOnlyUnheard({ agent: { lostMs, isolatedMs } }: Task): boolean {
+    const { nowMs, lagMs, masters } = this.cluster;
+    if (lostMs === null) return false;
+    return isolatedMs === null || nowMs - Math.max(isolatedMs, masters.electedMs) < SILENT_MS + lagMs;
   }
 
   /** Its agent is silent, and no other agent could say whether its host is alive. */
