@@ -86,7 +86,23 @@ export function advance(rollout: Rollout): Status {
   if (isHeld(deployment)) return status;
   if (fault !== null && status.stable?.hash === desired.hash)
     return rolledBack(rollout, failedWith(status, fault, pass.nowMs));
-  return deployment.state === 'complete' ? status : underWay(rollout, status);
+  if (deployment.state !== 'complete') return underWay(rollout, status);
+  return hasFirstRun(rollout, status) ? beginWatch(rollout, status) : status;
+}
+
+/** A per-agent service that was deployed while it had no agents gets its instances without another deployment. */
+function hasFirstRun(rollout: Rollout, { stable, verdicts }: Status): boolean {
+  const { pass, desired, spec, count } = rollout;
+  if (
+    spec.instances !== 'per-agent' ||
+    stable?.hash === desired.hash ||
+    verdicts?.[desired.hash] === 'failed'
+  )
+    return false;
+  return (
+    count > 0 &&
+    pass.members.filter((one) => rollout.isCurrent(one) && rollout.isAvailable(one)).length >= count
+  );
 }
 
 function underWay(rollout: Rollout, status: Status): Status {

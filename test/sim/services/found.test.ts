@@ -243,6 +243,20 @@ describe('what the simulator of services and jobs found', () => {
   );
 
   pin(
+    'a per-agent version that was deployed without agents, and ran later, is the target of a rollback',
+    {
+      agents: agents(1),
+      steps: [
+        [1, 'drain', 'a1', 0],
+        [2, 'apply', { ...web, instances: 'per-agent' }],
+        [5, 'reactivate', 'a1'],
+        [30, 'apply', { ...web, instances: 'per-agent', command: 'serve v2 for=1 exit=1' }],
+      ],
+    },
+    (cluster) => assert.equal(cluster.releases.of('web').at(-1)!.cause, 'rollback'),
+  );
+
+  pin(
     'an update that began while an agent was lost keeps minHealthy once that agent is back',
     {
       agents: agents(2),
