@@ -121,7 +121,14 @@ export class Placement extends Checker implements Observer {
       return this.excuse('ordinals are missing or moved', 'placement/spread');
     // An instance that is leaving may still have counted against the other place.
     const present = all.filter((one) => one !== task && one.endedMs > sinceMs);
-    const [here, count] = [counter(spec, [task, ...others])(task.agent), counter(spec, present)];
+    // When replicas are rebalanced within a rack, the new instance takes the place of one that shares an agent there.
+    const beside = others.filter(({ agent }) => agent !== task.agent && counter(spec, [task])(agent) > 0);
+    const relieves =
+      others.length === spec.instances && new Set(beside.map(({ agent }) => agent)).size < beside.length;
+    const [here, count] = [
+      counter(spec, relieves ? others : [task, ...others])(task.agent),
+      counter(spec, present),
+    ];
 
     const better = capacity
       .openings(counted, present, sinceMs)
