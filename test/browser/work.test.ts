@@ -209,7 +209,7 @@ describe('daily work in the web UI', () => {
     await tab.shows('db/password');
     await tab.assertAccessible();
     await tab.go('volumes');
-    await tab.shows('db 0', '16 MB', 'In use');
+    await tab.shows('db:0/data', '16 MB', 'In use');
     await tab.assertAccessible();
   });
 
