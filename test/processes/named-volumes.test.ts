@@ -115,6 +115,10 @@ describe('volumes by name', function () {
       await assert.rejects(other.namedVolumes.place('db:1'), { code: 'UNKNOWN_VOLUME' });
       await other.namedVolumes.create({ name: 'blog/media', role: 'blog' });
       assert.equal((await operator.services.get('blog/media')).restrictedAuthor, 'blog');
+      await eventually(
+        async () => (await other.namedVolumes.find('blog/media'))[0].state === 'idle',
+        PATIENCE_MS,
+      );
       await other.namedVolumes.remove('blog/media');
     } finally {
       other.close();
