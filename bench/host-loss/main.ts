@@ -4,7 +4,8 @@ import { HOST_PACKAGES } from '../../chaos/host-loss/command.js';
 import { runInBox } from '../../chaos/hosts/box.js';
 import { createBridge } from '../../chaos/hosts/host.js';
 import { table, wholeNumber } from '../../lib/cli/index.js';
-import { debianPackages, unpackedDebianPackages } from '../../test/support/debian-packages.js';
+import { installDocker } from '../../test/docker/engine.js';
+import { debianPackages } from '../../test/support/debian-packages.js';
 import { tempFolder } from '../../test/support/temp-folder.js';
 import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
@@ -12,7 +13,7 @@ import { VICTIMS, measureRounds, type Round } from './rounds.js';
 import { Swarm } from './swarm.js';
 import { tepui } from './tepui.js';
 
-const SYSTEMS = { tepui, swarm: (dir: string) => new Swarm(dir, process.env['DOCKER_PROGRAMS']!) };
+const SYSTEMS = { tepui, swarm: (dir: string) => new Swarm(dir) };
 
 const { rounds, only, json } = new Command('npm run bench -- host-loss')
   .option(
@@ -59,7 +60,6 @@ if (process.env['IN_BOX'] === '1') {
   );
 } else {
   debianPackages(...Object.keys(HOST_PACKAGES));
-  const variables =
-    only === 'tepui' ? {} : { DOCKER_PROGRAMS: unpackedDebianPackages('docker.io', 'containerd') };
+  const variables = only === 'tepui' ? {} : installDocker();
   process.exitCode = (await runInBox(process.argv, variables)) ?? 1;
 }

@@ -3,6 +3,7 @@ import { SERVER_COMMAND, writeLayer } from '../../chaos/host-loss/image.js';
 import { weighBox } from '../../chaos/hosts/box.js';
 import { Server } from '../../chaos/hosts/server.js';
 import { shellLine } from '../../lib/base/index.js';
+import { coverHostDirectories, dockerPath, engineCommand } from '../../test/docker/engine.js';
 import { until } from '../../test/root/network/site.js';
 import type { System } from './rounds.js';
 
@@ -13,12 +14,11 @@ export class Swarm implements System {
   readonly hosts: readonly [Server, Server, Server];
   private readonly env: readonly string[];
 
-  /** `programs` has the files of Debian's docker.io and containerd. */
-  constructor(dir: string, programs: string) {
+  constructor(dir: string) {
     const host = (n: number) => new Server(`host${n}`, 10 + n, dir);
     this.dir = dir;
     this.hosts = [host(1), host(2), host(3)];
-    this.env = ['env', `HOME=${dir}`, `PATH=${programs}/usr/bin:${programs}/usr/sbin:${process.env['PATH']}`];
+    this.env = ['env', `HOME=${dir}`, `PATH=${dockerPath()}`];
   }
 
   async start(client: readonly string[]): Promise<void> {
@@ -62,17 +62,8 @@ export class Swarm implements System {
 
   private async boot(host: Server): Promise<void> {
     await host.boot();
-    // The engine writes to /etc, /opt and /var/lib, whatever its data directory is.
-    await host.sh(`
-      ${shellLine(['cd', host.dir])}
-      mkdir -p etc work
-      cp /run/resolv.conf etc
-      echo {} > daemon.json
-      mount -t overlay -o lowerdir=/etc,upperdir=etc,workdir=work overlay /etc
-      mount -t tmpfs tmpfs /opt
-      mount -t tmpfs tmpfs /var/lib`);
-    const files = ['--config-file', `${host.dir}/daemon.json`, '--data-root', `${host.dir}/docker`];
-    host.start('engine', [...this.env, 'dockerd', ...files]);
+    await host.sh(coverHostDirectories(host.dir));
+    host.start('engine', [...this.env, ...engineCommand(host.dir)]);
     await until('the engine answers', () => this.docker(host, 'version'));
   }
 
