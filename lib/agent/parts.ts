@@ -1,7 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { must, type TaskId, type TepuiError } from '../base/index.js';
-import type { mesos } from '../wire/index.js';
+import type { TaskId, TepuiError } from '../base/index.js';
 import { Gate } from './api/access.js';
 import { AdvertisedNames } from './api/advertised.js';
 import { AgentListener } from './api/listener.js';
@@ -14,22 +13,17 @@ import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher, type Fetcher } from './fetcher/index.js';
 import { Barrier } from './gangs/barrier.js';
 import { MpiLaunchers } from './gangs/mpi.js';
-import { HolderClient } from './holder/client.js';
-import { holderLauncher } from './holder/launcher.js';
 import type { Holder } from './holder/port.js';
-import { DrainingHolder } from './holder/upgrade.js';
 import { makeFitness } from './host/disk-watch.js';
 import type { Fitness } from './host/fitness.js';
-import { START_TIMEOUT_MS } from './host/settings.js';
 import { makeImageCache, type ImageCache } from './images/cache.js';
 import { CONTAINER_SETTINGS } from './images/settings.js';
 import type { AccessOptions } from './isolation/access.js';
 import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
-import { givenHostAddress } from './host-address.js';
-import { ContainerRecords, infoOf } from './isolation/records.js';
+import { ContainerRecords } from './isolation/records.js';
 import type { Container } from './isolation/types.js';
-import { acquireLock, lockOwner, type FolderLock } from './lock.js';
+import { acquireLock, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
 import { SANDBOX_SETTINGS } from './logs/settings.js';
@@ -38,7 +32,6 @@ import { ClusterNames } from './network/names/cluster-names.js';
 import { AGENT_NETWORK_SETTINGS } from './network/settings.js';
 import { NestedContainers } from './nested/containers.js';
 import {
-  FORMER_SUPERVISOR,
   agentFolder,
   executorSandboxOf,
   listSandboxes,
@@ -50,22 +43,23 @@ import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { refuseCopy } from './origin.js';
 import { thisPlatform, type Platform } from './platform/index.js';
 import { PodIsolator } from './pods/isolator.js';
-import { executorProcess, taskProcess } from './processes/names.js';
-import { executorOrder, taskOrder, type OrderContext } from './processes/order.js';
+import { executorProcess } from './processes/names.js';
+import type { OrderContext } from './processes/order.js';
 import { PreparingHolder } from './processes/preparing-holder.js';
 import { makeSandboxesReachable } from './processes/reachable.js';
 import { Sandboxes } from './processes/sandboxes.js';
-import { TimedHolder } from './processes/timed-holder.js';
 import { Questions } from './questions.js';
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
 import { SecretDirectories } from './secrets/directories.js';
 import { SecretIsolator } from './secrets/isolator.js';
 import { RequestedProbes } from './network/requested-probes.js';
 import { Rewrites } from './tasks/rewrites.js';
-import { TaskTable } from './tasks/table.js';
+import { limitStarts, makeHolder } from './supervision.js';
+import { makeTable } from './task-table.js';
+import type { TaskTable } from './tasks/table.js';
 import { taskEndpoint } from './tunnels/endpoint.js';
 import { Tunnels } from './tunnels/tunnels.js';
-import { runOfTask, type AttachedVolume, type TaskToRun } from './types.js';
+import type { AttachedVolume } from './types.js';
 import { Outbox } from './updates/outbox.js';
 import { VolumeIsolator } from './volumes/isolator.js';
 import { VOLUME_SETTINGS } from './volumes/settings.js';
@@ -299,40 +293,6 @@ function makeFolder(folder: string): string {
   return folder;
 }
 
-function makeHolder(options: AgentOptions, folder: AgentFolder, platform: Platform): Holder {
-  const current = holderClient(options, folder, platform);
-  const former = agentFolder(folder.root, FORMER_SUPERVISOR);
-  if (!fs.existsSync(former.holderJournal) && lockOwner(former.holderLock, platform) === undefined)
-    return current;
-  return new DrainingHolder(
-    holderClient(options, former, platform),
-    current,
-    former.holderJournal,
-    options.logger,
-  );
-}
-
-function limitStarts(
-  { startTimeoutMs = START_TIMEOUT_MS, timers }: AgentOptions,
-  holder: PreparingHolder,
-): Holder {
-  return new TimedHolder(holder, {
-    limitMs: startTimeoutMs,
-    isProgressing: (name) => holder.isProgressing(name),
-    timers,
-  });
-}
-
-function holderClient(options: AgentOptions, folder: AgentFolder, platform: Platform): Holder {
-  const { clock, timers, logger, lifelineFd, holderMain } = options;
-  const launch = holderLauncher({
-    folder,
-    ...(lifelineFd === undefined ? {} : { lifelineFd }),
-    ...(holderMain === undefined ? {} : { mainFile: holderMain }),
-  });
-  return new HolderClient({ folder, platform, launch, clock, timers, logger });
-}
-
 function makeOversubscription(
   options: AgentOptions,
   containers: Containers,
@@ -420,72 +380,6 @@ function orderContext(
     shutdownGraceMs: { ...EXECUTOR_TIMING, ...options.executors }.shutdownGraceMs,
     allowNewPrivileges: options.isolation?.allowNewPrivileges,
   };
-}
-
-function makeTable(
-  options: AgentOptions,
-  parts: Pick<AgentParts, 'checkpoint' | 'holder' | 'outbox' | 'containers' | 'fitness'> & {
-    readonly context: OrderContext;
-    readonly sandboxes: Sandboxes;
-  },
-): TaskTable {
-  const { maxTasks, maxStarts } = { ...AGENT_LIMITS, ...options.limits };
-  const { confirmationMs, volumeWaitMs } = { ...AGENT_TIMING, ...options.timing };
-  const executorTiming = { ...EXECUTOR_TIMING, ...options.executors };
-  const { clock, timers, random, logger } = options;
-  const { context, checkpoint, holder, outbox, sandboxes, containers } = parts;
-  const { folder } = context;
-  const networksOf = (task: TaskToRun): readonly mesos.NetworkInfo[] => {
-    const run = runOfTask(task);
-    const names = [taskProcess(task), ...(run === undefined ? [] : [executorProcess(run)])];
-    return names.flatMap((name) => containers.get(name) ?? []).flatMap((one) => containers.networks(one));
-  };
-  return new TaskTable({
-    checkpoint,
-    holder,
-    outbox,
-    clock,
-    timers,
-    random,
-    logger,
-    maxTasks,
-    maxStarts,
-    fault: () => parts.fitness.fault,
-    startTiming: options.monitor?.starts,
-    executorTiming,
-    confirmationMs,
-    volumeWaitMs,
-    onAdmitted: ({ executor }) => executor && containers.update(executorProcess(executor.run)),
-    destroyContainer: (task) => containers.destroy(taskProcess(task)),
-    taskOrder: (agentId, task) => taskOrder(context, agentId, task),
-    executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
-    networksOf,
-    containerIdOf: (task) =>
-      (
-        containers.get(taskProcess(task)) ??
-        (task.executor && containers.get(executorProcess(task.executor.run)))
-      )?.id,
-    imageDigestOf: (task) => {
-      const container = containers.get(taskProcess(task));
-      return container && containers.imageDigest(container);
-    },
-    unkeptVolumesOf: (task) => {
-      const container = containers.get(taskProcess(task));
-      return container === undefined ? [] : containers.unkeptVolumes(container);
-    },
-    imageHealthcheckOf: (task) => {
-      const container = containers.get(taskProcess(task));
-      return container && containers.imageHealthcheck(container);
-    },
-    probeTarget: (task) => ({
-      address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
-      hostAddress: () => givenHostAddress(infoOf(task)),
-      inside: (command) =>
-        containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command),
-    }),
-    onTaskRemoved: (task) => sandboxes.retire(sandboxOf(folder, task)),
-    onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(folder, run)),
-  });
 }
 
 /** Takes up the tasks of an earlier process of this agent, and notes a restart of the machine since. */

@@ -85,7 +85,7 @@ export const addProcessCommands: AddCommands = (program, _run, { io, finish }) =
   withFlags(program.command('master').description('Run a master'), MASTER_FLAGS).action(
     (flags: MasterFlags) =>
       run(async () => {
-        const { runMaster } = await import('../node/master-process.js');
+        const { runMaster } = await import('../node/run-master.js');
         await runMaster(loadConfig(masterSchema, flags.config, masterOverrides(flags), surroundingsOf(io)));
         return EXIT.done;
       }),

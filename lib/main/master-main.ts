@@ -2,6 +2,6 @@
 import './commands.js';
 import './prepare-process.js';
 import '../cli/program/run.js';
-import '../node/master-process.js';
+import '../node/run-master.js';
 
 export { main } from './main.js';

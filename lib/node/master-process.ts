@@ -8,20 +8,12 @@ import {
   mesosOperatorHandlers,
   schedulerHandlers,
 } from '../api/index.js';
-import { lifelineFd, watchLifeline } from '../agent/settings/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
 import { release } from '../cli/index.js';
 import { NameService } from '../discovery/index.js';
 import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
-import {
-  MASTER_LIMITS,
-  createMaster,
-  parseMinimum,
-  encodeReport,
-  type Master,
-  type VerdictListener,
-} from '../master/index.js';
+import { createMaster, encodeReport, type Master, type VerdictListener } from '../master/index.js';
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
 import {
@@ -35,45 +27,40 @@ import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { COMMAND_LEVEL, DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '../storage/index.js';
 import { NetworkTransport } from '../transport/index.js';
-import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
+import { authSettingsOf } from './auth-settings.js';
 import { startBackups } from './backups/index.js';
 import { notingSaves } from './backups/record.js';
 import type { BackupSchedule } from './backups/schedule.js';
-import { checkApart, checkExposure, checkReachable, isLoopback, parseAddress } from './addresses.js';
+import { checkReachable, isLoopback, parseAddress } from './addresses.js';
 import { CertificateWatch, type LoadedTls, type RenewingDoor } from './certificates.js';
 import { domainInfoOf } from './config/domain.js';
-import { listenOf, type Listen } from './config/doors.js';
+import type { Listen } from './config/doors.js';
 import { flatConfig } from './config/flat.js';
-import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
-import { treeLimitsOf, wordsOf } from './config/zookeeper.js';
-import { leaderSilenceMs, patienceMs, ticksOf } from './config/timing.js';
-import { keepDescriptors } from './descriptors.js';
+import type { MasterConfig } from './config/schema.js';
+import { wordsOf } from './config/zookeeper.js';
+import { leaderSilenceMs, ticksOf } from './config/timing.js';
 import { DivergenceGuard } from './divergence.js';
-import { tuneEngine } from './engine.js';
-import { die, dieOnUncaught } from './fatal.js';
+import { die } from './fatal.js';
 import { FolderSize } from './folder-size.js';
-import { fileLogger, type FileLogger } from './logging.js';
-import { MasterRenewal, issueMasterCertificate } from './master-certificate.js';
+import type { FileLogger } from './logging.js';
+import { MasterRenewal } from './master-certificate.js';
 import { MasterKeys } from './master-keys.js';
+import { masterLimits } from './master-limits.js';
 import { loadMasterModules } from './modules.js';
 import { NetworkFeed } from '../master/network/index.js';
 import { networkLoop, reachLoop } from './network.js';
 import { makeOrchestrator, type Orchestrator } from './orchestrator.js';
 import { masterObserver } from './monitoring.js';
-import { checkPortsFree } from './ports.js';
 import { completeExchange } from './place.js';
-import { openProcessFolder, writePid } from './process-folder.js';
+import { writePid } from './process-folder.js';
 import { Protection } from './protection.js';
-import { readinessNotifier } from './service-manager.js';
 import { generatedServices } from './services.js';
-import { readSecrets, type Secrets } from './secrets.js';
+import type { Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
 import { SpaceWatch, absentWithoutRoom, announcedBudget } from './space-watch.js';
 
 const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
-/** What is in the folder is in the clear: tasks' environments, nodes of the tree whatever their ACL. */
-const PRIVATE = 0o700;
 /** A stop that takes longer than this hangs. */
 const STOP_LIMIT_MS = 3_000;
 
@@ -82,60 +69,8 @@ function every(ms: number, callback: () => void): () => void {
   return () => timer.cancel();
 }
 
-const LISTENERS = ['grpc', 'peer', 'zookeeper', 'http'] as const;
-
-/** The checks that need neither the ports nor the data directory; `tepui config check` makes them too. */
-export function checkMaster(config: MasterConfig): {
-  readonly warnings: string[];
-  readonly secrets: Secrets;
-} {
-  const listen = listenOf(config);
-  const doors = LISTENERS.map((key) => listen[key]).filter((address) => address !== null);
-  checkApart(doors);
-  const warnings = checkExposure(doors, config.tls !== undefined, config.insecure);
-  warnings.push(...authWarnings(config, !doors.every(isLoopback)));
-  loadMasterModules(config.modules);
-  authSettingsOf(config);
-  return { warnings, secrets: readSecrets(config) };
-}
-
-/** Runs a master as the business of this process, until a signal or the end of the lifeline. */
-export async function runMaster(config: MasterConfig): Promise<void> {
-  const listen = listenOf(config);
-  await issueMasterCertificate(config);
-  // Whatever can be known to be wrong is, before the folder is touched.
-  const { warnings, secrets } = checkMaster(config);
-  for (const key of LISTENERS) {
-    const address = listen[key];
-    const other = `set \`listen.${key}\` to another address`;
-    const optional = OPTIONAL_DOORS.some((one) => one === key);
-    const remedy = optional ? `${other}, or to \`${OFF}\`` : other;
-    if (address !== null) await checkPortsFree([address], remedy);
-  }
-  openProcessFolder(config.dataDir, PRIVATE);
-  const logger = fileLogger(config.dataDir, config.logLevel, { member: config.id }, config.logRotation);
-  dieOnUncaught(logger);
-  const notifyReady = readinessNotifier(logger);
-  if (config.auth === undefined) warnings.push(NO_AUTH_WARNING);
-  for (const warning of warnings) {
-    process.stderr.write(`tepui: warning: ${warning}\n`);
-    logger.warn({}, warning);
-  }
-  tuneEngine();
-  keepDescriptors({ peerPort: parseAddress(listen.peer).port, clock: SYSTEM.clock, logger });
-  const process_ = new MasterProcess(config, listen, secrets, logger);
-  // What is up by then would go on without the rest, and even lead.
-  await process_.start().catch((error: unknown) => die(logger, error));
-  const stop = () => process_.stop();
-  process.once('SIGTERM', stop);
-  process.once('SIGINT', stop);
-  const fd = lifelineFd(process.env);
-  if (fd !== undefined) watchLifeline(fd, stop);
-  notifyReady();
-}
-
 /** The composition of one master: what is built first is stopped last. */
-class MasterProcess {
+export class MasterProcess {
   private readonly config: MasterConfig;
   private readonly listen: Listen;
   private readonly secrets: Secrets;
@@ -196,31 +131,7 @@ class MasterProcess {
       pathBytes: LONGEST_PATH_BYTES,
       memoryBudgetBytes: this.budgetBytes(),
     };
-    const { agentTimeoutMs, electionMs } = config.timing;
-    const liveness = { ...MASTER_LIMITS.liveness, agentTimeoutMs, pauseMs: electionMs / 2 };
-    const silenceMs = (limits: { leaderSilenceMs: number }): number =>
-      leaderSilenceMs(config.timing, limits.leaderSilenceMs);
-    const { offerTimeoutMs, zkPath } = config.mesos;
-    const allocator = {
-      ...MASTER_LIMITS.allocator,
-      minimum: parseMinimum(config.mesos.minAllocatableResources),
-      filterGpus: config.mesos.filterGpuResources,
-      unshared: config.mesos.fairSharingExcludedResources,
-    };
-    const limits = {
-      ...MASTER_LIMITS,
-      liveness,
-      scheduler: {
-        ...MASTER_LIMITS.scheduler,
-        leaderSilenceMs: silenceMs(MASTER_LIMITS.scheduler),
-        patienceMs: patienceMs(config.timing),
-      },
-      allocator,
-      offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
-      maxShareOut: config.hostHealth.maxShareOut,
-      collector: { ...MASTER_LIMITS.collector, intervalMs: config.zookeeper.containerCheckIntervalMs },
-      tree: treeLimitsOf(config.zookeeper),
-    };
+    const { agentTimeoutMs } = config.timing;
     const guard = this.makeGuard(disk, replica);
     const verdict: VerdictListener = (one, measured) => guard.judged(one, measured);
     const settings = {
@@ -233,9 +144,9 @@ class MasterProcess {
       ...context,
       replica,
       machineLimits,
-      limits,
+      limits: masterLimits(config),
       verdict,
-      zkPath,
+      zkPath: config.mesos.zkPath,
       settings,
       probes,
       auth: authSettingsOf(config),
@@ -249,7 +160,11 @@ class MasterProcess {
     this.stops.push(network.start(), networkLoop({ ...context, replica }, config).start());
     const agents: AgentService = new AgentService(
       { ...context, replica },
-      { ...AGENT_SERVICE_LIMITS, agentTimeoutMs, leaderSilenceMs: silenceMs(AGENT_SERVICE_LIMITS) },
+      {
+        ...AGENT_SERVICE_LIMITS,
+        agentTimeoutMs,
+        leaderSilenceMs: leaderSilenceMs(config.timing, AGENT_SERVICE_LIMITS.leaderSilenceMs),
+      },
       master.streams,
       master.liveness,
       {

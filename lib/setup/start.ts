@@ -31,7 +31,7 @@ export async function start(setUp: SetUp, io: CliIo): Promise<void> {
   // The command line may hold a join token, which every user of the host could read for as long as the process runs.
   process.title = startCommand(setUp);
   if (role === 'master') {
-    const { runMaster } = await import('../node/master-process.js');
+    const { runMaster } = await import('../node/run-master.js');
     await runMaster(loadConfig(masterSchema, configFile, {}, surroundingsOf(io)));
   } else {
     const { runAgent } = await import('../node/agent-process.js');

@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
 import { checkAgent } from '../agent-process.js';
-import { checkMaster } from '../master-process.js';
+import { checkMaster } from '../run-master.js';
 import { listenOf } from './doors.js';
 import { readConfigFile, type ConfigFile } from './file.js';
 import { loadConfig, surroundingsOf, type Overrides } from './load.js';
