@@ -122,7 +122,7 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   INVALID_ARGUMENT: {
     certainty: 'not-done',
     meaning: 'A field has an invalid value.',
-    remedy: 'Correct the named field.',
+    remedy: 'Correct the value that the message names.',
   },
   UNSUPPORTED: {
     certainty: 'not-done',

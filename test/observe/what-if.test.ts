@@ -135,7 +135,8 @@ describe('the forecast of the loss of a host', () => {
   it("counts the quota limit of a role's parent", async () => {
     await deploy('web', { instances: 2, role: 'a/b' });
     cluster.addAgent('a1');
-    const { replaced, effects } = loss({ quotas: [{ role: 'a', name: 'cpus', milli: 1500 }] });
+    assert.equal(loss({ quotas: [{ role: 'a', name: 'cpus', milli: 0 }] }).replaced, 2);
+    const { replaced, effects } = loss({ quotas: [{ role: 'a', name: 'cpus', milli: -500 }] });
     assert.equal(replaced, 1);
     assert.match(effects[1]!.remedy, /tepui quota set/);
   });

@@ -13,7 +13,7 @@ import {
 } from '../../resources/index.js';
 import { FRAMEWORK_CAPABILITY, type AgentView, type Machine, type RoleShare } from '../../state/index.js';
 import { agentFault, isUnhealthy } from '../health/index.js';
-import { quotas } from '../quota/index.js';
+import { lostWork, quotas, type LostWork } from '../quota/index.js';
 import { clientsOf } from './clients.js';
 import { placementOf } from './constraints.js';
 import { FairOrder } from './fair-order.js';
@@ -82,6 +82,7 @@ export class Inventory {
   /** What was last counted of the state machine's sums. */
   private readonly heldByFramework: Map<FrameworkId, readonly RoleShare[]> = new Map();
   private readonly heldByRole: Map<string, Resources> = new Map();
+  private readonly lostByAgent: Map<AgentId, readonly LostWork[]> = new Map();
 
   /** `region` is the masters' own. Agents in another one are offered to REGION_AWARE frameworks only. */
   constructor(machine: () => Machine, policy: AllocationPolicy, region: string | null) {
@@ -161,6 +162,7 @@ export class Inventory {
     const former = this.agents.get(agentId);
     const view = this.machine().agents.get(agentId);
     const stock = view === null ? null : this.stockOf(view, former);
+    this.refreshLost(agentId, view);
     if (former !== undefined) this.countFree(former, -1);
     if (former?.view !== stock?.view) {
       if (former !== undefined) this.countCapacity(former.view, -1);
@@ -316,6 +318,14 @@ export class Inventory {
       this.order.hold(frameworkId, role, allocated, -1);
       this.refreshRole(role);
     }
+  }
+
+  private refreshLost(agentId: AgentId, view: AgentView | null): void {
+    for (const { role, resources } of this.lostByAgent.get(agentId) ?? []) this.consume(role, resources, 1);
+    const lost = view === null ? [] : lostWork(this.machine(), view);
+    for (const { role, resources } of lost) this.consume(role, resources, -1);
+    if (lost.length === 0) this.lostByAgent.delete(agentId);
+    else this.lostByAgent.set(agentId, lost);
   }
 
   private refreshRole(role: string): void {

@@ -7,9 +7,11 @@ import {
   quantities,
   reservedRole,
   roleAndAncestors,
+  subtract,
   type Resources,
 } from '../../resources/index.js';
 import type { Machine } from '../../state/index.js';
+import { lostWork } from './lost-work.js';
 import { quotas, type Quota } from './records.js';
 
 /** The amounts are quantities, and include those of the roles below. */
@@ -20,7 +22,7 @@ export interface RoleSummary {
   /** What tasks and executors hold. */
   readonly allocated: Resources;
   readonly reserved: Resources;
-  /** What counts against quota: reservations, and what is allocated of unreserved, non-revocable resources. */
+  /** What counts against quota: reservations, and what is allocated of unreserved, non-revocable resources, without `lostWork`. */
   readonly consumed: Resources;
   /** Those that are subscribed to the role itself, or hold resources in it. */
   readonly frameworks: readonly FrameworkId[];
@@ -37,8 +39,11 @@ export function roleTree(machine: Machine): RoleSummary[] {
     addUpwards(allocated, role, held.all);
     addUpwards(consumed, role, held.unreserved);
   }
-  for (const { status, resources } of machine.agents.list()) {
+  const lost = new Map<string, Resources>();
+  for (const agent of machine.agents.list()) {
+    const { status, resources } = agent;
     if (status.kind === 'removed') continue;
+    for (const work of lostWork(machine, agent)) addUpwards(lost, work.role, work.resources);
     for (const resource of resources) {
       const role = reservedRole(resource);
       if (role === null || isRevocable(resource)) continue;
@@ -57,7 +62,7 @@ export function roleTree(machine: Machine): RoleSummary[] {
     quota: quotaByRole.get(role) ?? null,
     allocated: allocated.get(role) ?? NO_RESOURCES,
     reserved: reserved.get(role) ?? NO_RESOURCES,
-    consumed: consumed.get(role) ?? NO_RESOURCES,
+    consumed: subtract(consumed.get(role) ?? NO_RESOURCES, lost.get(role) ?? NO_RESOURCES),
     frameworks: [...(frameworks.get(role) ?? [])],
     share: dominantShare(allocated.get(role) ?? NO_RESOURCES, total),
   }));

@@ -73,7 +73,7 @@ function quotaSpace(machine: Machine): QuotaSpace[] {
     [...(quota?.limits ?? [])].map(([name, limit]) => ({
       role,
       name,
-      milli: Math.max(0, limit - quantityOf(consumed, name)),
+      milli: limit - quantityOf(consumed, name),
     })),
   );
 }

@@ -12,7 +12,7 @@ const TIES: Readonly<
   volumes: {
     why: 'a stateful instance waits for its host',
     remedy:
-      'Run enough replicas on other hosts, or keep a backup. After a loss, `tepui services replace` starts an instance elsewhere, with empty volumes.',
+      'Run enough replicas on other hosts, or keep a backup. After a loss, `tepui volumes replace` starts an instance elsewhere, with empty volumes.',
   },
   'shared-volumes': {
     why: 'it mounts a volume of this host',
@@ -105,7 +105,7 @@ function unplacedLines(
   const summary = `${what} would fit on no other agent${request.preempt === true ? ' without preemption' : ''}: ${reason}.`;
   const remedy =
     cause === 'quota'
-      ? `Raise the limit of role ${request.role} or of its parents with \`tepui quota set\`. Unreachable tasks count against it.`
+      ? `Raise the limit of role ${request.role} or of its parents with \`tepui quota set\`.`
       : "Add an agent, free resources on the others, or relax the spec's constraints and fixed ports.";
   return [{ code: 'no-fit', severity, summary, remedy }];
 }

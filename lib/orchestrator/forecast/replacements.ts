@@ -19,7 +19,7 @@ export interface AgentSpace extends AgentRoom {
   readonly facts: AgentFacts;
 }
 
-/** How many thousandths of a resource are left below a role's limit. Unreachable tasks still count against it. */
+/** How many thousandths of a resource are left below a role's limit. */
 export interface QuotaSpace {
   readonly role: string;
   readonly name: string;
@@ -74,7 +74,7 @@ class Forecast {
   private readonly pools: ReadonlyMap<string, Pool>;
   private readonly hosts: ReturnType<typeof stockedHosts>;
   private readonly placer: Placer;
-  /** What the replacements so far have taken, in thousandths. */
+  /** What the replacements so far have taken, less what the lost instances give back, in thousandths. */
   private readonly quotaUsed: Map<QuotaSpace, number> = new Map();
 
   constructor(loss: Loss) {
@@ -87,6 +87,7 @@ class Forecast {
         new Pool(facts, { unused, withheld: lostAgentIds.has(facts.id) ? LOST : withheld }),
       ]),
     );
+    for (const workload of workloads) this.releaseQuota(workload);
     const running = workloads.flatMap((workload) => this.survivors(workload));
     const byGroup = new Map(workloads.map((workload) => [groupOf(workload), workload]));
     this.hosts = stockedHosts([...this.pools.values()], running);
@@ -118,6 +119,14 @@ class Forecast {
     return { workload, lost, replaced: wanted, unplaced: null };
   }
 
+  /** A stateful instance runs in its reservation, which goes on counting. */
+  private releaseQuota({ instances, request, tie }: Workload): void {
+    if (tie === 'volumes') return;
+    const lost = instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId)).length;
+    for (const quota of this.quotasOf(request.role))
+      this.quotaUsed.set(quota, (this.quotaUsed.get(quota) ?? 0) - lost * quantityOf(scalarsOf(request), quota.name));
+  }
+
   /** For constraints and spreads. They have no size, since the pools have only what is unused. */
   private survivors(workload: Workload): PlacedTask[] {
     const group = groupOf(workload);
@@ -139,7 +148,8 @@ class Forecast {
     // The placer then says what the agent lacks.
     if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
     const drawn = taker(free)(wanted);
-    if (quotas.some((quota) => this.usedWith(quota, drawn) > quota.milli)) return OVER_QUOTA;
+    const counted = quotas.filter(({ name }) => quantityOf(drawn.filter(isUnreservedScalar), name) > 0);
+    if (counted.some((quota) => this.usedWith(quota, drawn) > quota.milli)) return OVER_QUOTA;
     return lacksImage ? NO_IMAGE : null;
   }
 
