@@ -47,6 +47,12 @@ describe('following a deployment', () => {
     assert.match(status(), /^complete 0: version 2 is deployed/);
   });
 
+  it('does not call instances without a check ready before they have stayed up', async () => {
+    cluster.apply({ name, command: 'serve' });
+    await cluster.until(() => cluster.service(name).ready === 1);
+    assert.equal(follow({ version: 1 })(), 'pending 0: version 1, waiting for 1 instance to stay up');
+  });
+
   it('says that an instance fails its health check', async () => {
     cluster.apply(web(SICK));
     await cluster.run(1_000);

@@ -67,6 +67,12 @@ function hasOnlyFailures(service: Service): boolean {
   return failureInDeployment(service) !== undefined || current.some(hasFailed);
 }
 
+/** All instances have started, and no check shows that they work. */
+function isUnproven({ instances: all, updated, desired, spec }: Service): boolean {
+  const isChecked = spec?.ready !== undefined || all.some(({ healthy }) => healthy !== undefined);
+  return !isChecked && desired > 0 && updated === desired && all.length === desired;
+}
+
 function obstacles(service: Service): string[] {
   const { waiting, problems } = service;
   const failure = failureInDeployment(service);
@@ -230,7 +236,7 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       'awaiting-promotion',
       `version ${version} has ${instances(candidates)} ready. Go on with \`tepui rollout promote ${name}\`, or back with \`tepui rollout undo ${name}\``,
     );
-  const standing = hasOnlyFailures(service)
+  const standing = hasOnlyFailures(service) || isUnproven(service)
     ? `waiting for ${instances(desired)} to stay up`
     : `${counts}, ${running} running`;
   return is('pending', [`version ${version}, ${standing}`, ...obstacles(service)].join('; '));
