@@ -236,8 +236,9 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       'awaiting-promotion',
       `version ${version} has ${instances(candidates)} ready. Go on with \`tepui rollout promote ${name}\`, or back with \`tepui rollout undo ${name}\``,
     );
-  const standing = hasOnlyFailures(service) || isUnproven(service)
-    ? `waiting for ${instances(desired)} to stay up`
-    : `${counts}, ${running} running`;
+  const standing =
+    hasOnlyFailures(service) || isUnproven(service)
+      ? `waiting for ${instances(desired)} to stay up`
+      : `${counts}, ${running} running`;
   return is('pending', [`version ${version}, ${standing}`, ...obstacles(service)].join('; '));
 }

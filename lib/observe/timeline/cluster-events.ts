@@ -105,13 +105,8 @@ export class ClusterEvents {
   }
 }
 
-export function leaderEvent(leader: string, term: number, timeMs: number, revision: number): Event {
-  return eventOf(
-    { ...CLUSTER, id: leader, name: leader },
-    ['leader', `elected in term ${term}`],
-    timeMs,
-    revision,
-  );
+export function leaderEvent(leader: string, detail: string, timeMs: number, revision: number): Event {
+  return eventOf({ ...CLUSTER, id: leader, name: leader }, ['leader', detail], timeMs, revision);
 }
 
 function agentMode({ mode }: AgentView): Happening {

@@ -73,9 +73,14 @@ export class Recorder {
   private leadership(view: LeadershipView): void {
     if (view.kind === 'none' || view.term <= this.term) return;
     const { replica, clock } = this.context;
+    // The first leader that a follower hears of may have been elected long ago.
+    const isFound = this.term === 0 && view.kind === 'following';
+    const detail = isFound
+      ? `led in term ${view.term} when master ${replica.memberId} started`
+      : `elected in term ${view.term}`;
     if (this.term > 0) this.leaderChanges++;
     this.term = view.term;
     const leader = view.kind === 'following' ? view.leader : replica.memberId;
-    this.history.add(leaderEvent(leader, view.term, clock.wallMs(), 0));
+    this.history.add(leaderEvent(leader, detail, clock.wallMs(), 0));
   }
 }

@@ -124,7 +124,10 @@ class Forecast {
     if (tie === 'volumes') return;
     const lost = instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId)).length;
     for (const quota of this.quotasOf(request.role))
-      this.quotaUsed.set(quota, (this.quotaUsed.get(quota) ?? 0) - lost * quantityOf(scalarsOf(request), quota.name));
+      this.quotaUsed.set(
+        quota,
+        (this.quotaUsed.get(quota) ?? 0) - lost * quantityOf(scalarsOf(request), quota.name),
+      );
   }
 
   /** For constraints and spreads. They have no size, since the pools have only what is unused. */

@@ -20,7 +20,10 @@ describe('a role at its quota limit that loses an agent', () => {
     cluster.addAgent('a', 'cpus:2;mem:999;disk:999');
     cluster.apply({ ...WEB, name: 'more' });
     await cluster.run(30_000);
-    assert.deepEqual(cluster.launches.map(({ name, agentId }) => `${name} ${agentId}`), ['web a', 'web b']);
+    assert.deepEqual(
+      cluster.launches.map(({ name, agentId }) => `${name} ${agentId}`),
+      ['web a', 'web b'],
+    );
   });
 
   it('gets no offer for the task of a Mesos framework', () => {
