@@ -162,13 +162,14 @@ describe('a host of `init` and `join` whose master and agent share a small disk'
     await succeeds('services', 'remove', 'crasher');
   });
 
-  it('evicts a service that fills its volume, and keeps the volume', async () => {
+  it('evicts a service that fills its volume, keeps the volume, and starts it again once there is space', async () => {
     const grow = `for i in $(seq ${Math.floor((freeMb() - 390) / 20)}); do fallocate -l 20M data/part$i; sleep 0.1; done`;
-    await applyHog('store', grow, { volumes: [{ path: 'data', size: 100 }] });
+    await applyHog('store', grow, { restart: { maxDelay: 2 }, volumes: [{ path: 'data', size: 100 }] });
     await until(/Evicted: .* volume grew by .* it reserves 100 MB/, 'services', 'show', 'store');
-    await running('store', 1);
+    await until(/starts again when the host has more free disk space/, 'services', 'show', 'store');
     assert.ok(freeMb() < 512);
     execFileSync('find', [disk, '-name', 'part[0-9]*', '-delete']);
+    await running('store', 1);
     await succeeds('services', 'remove', 'store');
   });
 

@@ -33,6 +33,9 @@ export class Evictor implements Isolator {
   private readonly closed: AbortController = new AbortController();
   private watches: readonly PressureWatch<Container>[] = [];
   private readonly evictedForDisk: WeakMap<Container, Limitation> = new WeakMap();
+  /** The writers that were evicted for the growth of a volume, by `writerKey`. */
+  private readonly held: Map<string, { readonly gauge: Gauge<Container>; readonly message: string }> =
+    new Map();
   /** A later task of the same id gets the sandbox's path, but not its inode. */
   private ended: { readonly container: Container; readonly atMs: number; readonly inode: number }[] = [];
 
@@ -49,11 +52,22 @@ export class Evictor implements Isolator {
     this.watches = [
       ...memoryGauges(settings, () => this.liveUsers()),
       ...diskGauges(settings, { directory, reclaim, users, signal: this.closed.signal }),
-    ].map(
-      (gauge) =>
-        new PressureWatch(gauge, (cause, level) => this.evict(gauge.resource, cause, level), this.ports),
-    );
+    ].map((gauge) => new PressureWatch(gauge, (cause, level) => this.evict(gauge, cause, level), this.ports));
     for (const watch of this.watches) watch.start();
+  }
+
+  /** An eviction frees nothing of a volume, so its writer would take the rest of the disk. */
+  prepare(container: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder> {
+    const hold = this.held.size === 0 ? undefined : this.held.get(this.writerKey(container));
+    if (hold === undefined) return order;
+    return hold.gauge.level().then(({ free, threshold }) => {
+      if (free < threshold / 2)
+        throw new Error(
+          `${hold.message}. It starts again when the host has more free ${hold.gauge.resource}`,
+        );
+      this.held.delete(this.writerKey(container));
+      return order;
+    });
   }
 
   /** The kill may have come between two processes of the container. */
@@ -82,7 +96,8 @@ export class Evictor implements Isolator {
     for (const watch of this.watches) watch.close();
   }
 
-  private evict(resource: Resource, cause: Cause<Container>, level: Level): void {
+  private evict(gauge: Gauge<Container>, cause: Cause<Container>, level: Level): void {
+    const { resource } = gauge;
     const { task: container } = cause;
     const { frameworkId, executorId } = container;
     const message = evictionMessage(resource, cause, level);
@@ -91,11 +106,20 @@ export class Evictor implements Isolator {
       this.ports.logger.warn(fields, 'evicting a task');
       const reason = resource === 'memory' ? 'CONTAINER_LIMITATION_MEMORY' : 'CONTAINER_LIMITATION_DISK';
       if (resource !== 'memory') this.evictedForDisk.set(container, { reason, message });
+      if (resource !== 'memory' && !cause.startsEmpty)
+        this.held.set(this.writerKey(container), { gauge, message });
       this.options.kill(container, { reason, message });
     } else if (resource !== 'memory' && this.endedUsers().some((one) => one.container === container)) {
       this.ports.logger.warn(fields, 'deleting the files of a task that filled the disk and exited');
       this.freeSandbox(container);
     }
+  }
+
+  /** Another job may still mount the volume, to clean it up. */
+  private writerKey(container: Container): string {
+    const { launch, frameworkId } = container;
+    const directories = this.options.writableVolumes(container).map(({ directory }) => directory);
+    return JSON.stringify([frameworkId, launch.service, launch.job, directories]);
   }
 
   private liveUsers(): DiskUser[] {
