@@ -125,14 +125,17 @@ async function obstacles(
   );
 }
 
-function obstacleLines({ waitsFor = [] }: Progress): string {
+function obstacleLines({ waitsFor = [] }: Progress): string[] {
   const lines = [...waitsFor.map(({ message }) => message), ...new Set(waitsFor.map(({ remedy }) => remedy))];
-  return lines.map((line) => `  ${printable(line)}\n`).join('');
+  return lines.map((line) => `  ${printable(line)}\n`);
 }
 
-function report(context: Context, agent: string, now: Progress): void {
+/** The text leaves out the obstacles that `last` has shown. */
+function report(context: Context, agent: string, now: Progress, last: Progress | null = null): void {
+  const shown = last === null ? [] : obstacleLines(last);
+  const news = obstacleLines(now).filter((line) => !shown.includes(line));
   const left = now.mode === 'draining' ? `: ${now.tasks} ${now.tasks === 1 ? 'task' : 'tasks'} left` : '';
-  context.print(now, () => `agent ${agent} is ${now.mode}${left}\n${obstacleLines(now)}`);
+  context.print(now, () => `agent ${agent} is ${now.mode}${left}\n${news.join('')}`);
 }
 
 /** Prints each change until the drain is over. The cluster drains on without this command. */
@@ -158,7 +161,7 @@ async function follow(
       const waitsAnew = now?.waitsFor !== undefined && !isDeepStrictEqual(now.waitsFor, last?.waitsFor);
       if (now !== null && (waitsAnew || (hasMoved && !hasBar))) {
         bar.clear();
-        report(context, agent, now);
+        report(context, agent, now, last);
       }
       if (hasBar) bar.update(most - now.tasks, most, 'tasks stopped');
       if (now?.mode === 'removed' || (now?.mode === 'drained' && !markGone)) return EXIT.done;

@@ -114,7 +114,9 @@ function agentMode({ mode }: AgentView): Happening {
   if (mode.kind === 'deactivated') return ['deactivated', 'by an operator; it gets no offers'];
   return [
     'draining',
-    `its tasks are killed ${mode.deadlineMs === 0 ? 'now' : `in ${formatDuration(mode.deadlineMs)}`}`,
+    mode.deadlineMs === 0
+      ? 'the instances of services move, and other tasks are killed now'
+      : `its tasks are killed in ${formatDuration(mode.deadlineMs)}`,
   ];
 }
 

@@ -56,8 +56,9 @@ function advanced(rollout: Rollout, state: Rebalancing): Rebalancing {
   const isWhole =
     staying.length === count &&
     staying.every((one) => one.passing && rollout.isCurrent(one) && !rollout.isEvicted(one));
-  if (status.deployment.state !== 'complete' || !isWhole)
-    return givenUp(state, 'an instance is not ready, or is being replaced');
+  if (status.deployment.state !== 'complete')
+    return givenUp(state, 'its deployment is not complete; see `tepui rollout status`');
+  if (!isWhole) return givenUp(state, 'an instance is not ready, or is being replaced');
   const isMoving =
     members.length > count ||
     pass.found.some(({ instance }) => instance.relieves !== undefined && instance.replacedMs === undefined);
