@@ -3,13 +3,13 @@ import { posix } from 'node:path';
 import { index } from '../../../../base/index.js';
 import type { Frame } from '../frame.js';
 import { asLabel } from '../names.js';
+import { describeAgentPath, refuseEngineBind } from './agent-paths.js';
 import { looksLikeData } from './data-paths.js';
 import type { Keepers } from './keepers.js';
 import type { Use } from './mounts.js';
 
 export type Bind = { readonly kind: 'agent' | 'local' } | { readonly kind: 'volume'; readonly key: string };
 
-const ENGINE_SOCKET = /(?:^|\/)(?:docker|podman|containerd)\.sock$|^\/var\/lib\/docker(?:\/|$)/;
 /** What keeps an empty directory in Git. */
 const PLACEHOLDERS: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore']);
 
@@ -46,21 +46,11 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: BindSou
   const refuse = (text: string): undefined => {
     frame.error(at, text);
   };
-  if (ENGINE_SOCKET.test(source))
-    return refuse(
-      `${written} is Docker's, and agents run containers without Docker. Remove this service: the cluster has its own balancer (\`ports\`), logs and web UI`,
-    );
+  if (refuseEngineBind(frame, use, written)) return undefined;
   if (/shared|slave/.test(mount.bind?.propagation ?? ''))
     frame.warn(at, 'its `propagation` is ignored, so later mounts below this path are not passed on');
   if (written.startsWith('/')) {
-    const keys = readOnly ? 'containers.readOnlyHostPaths' : 'containers.hostPaths';
-    const advice = readOnly
-      ? ''
-      : '. Its files stay there if the service moves: for data, use a named volume, or add a placement constraint';
-    frame.warn(
-      at,
-      `${written} is a path on whichever agent runs the service. It must exist there, and be under ${keys} in the agent's configuration${advice}`,
-    );
+    describeAgentPath(frame, use, written);
     return { kind: 'agent' };
   }
   const { files } = frame.loaded;
