@@ -19,6 +19,7 @@ const TIERS = [
   'ui',
   'deploy',
   'compose',
+  'docker',
   'marathon',
 ];
 const BENCH = path.join(__dirname, '..', 'bench');

@@ -72,6 +72,10 @@ export function makeTable(options: AgentOptions, parts: TableParts): TaskTable {
       const container = containers.get(taskProcess(task));
       return container === undefined ? [] : containers.unkeptVolumes(container);
     },
+    replacedVariablesOf: (task) => {
+      const container = containers.get(taskProcess(task));
+      return container && containers.replacedVariables(container);
+    },
     imageHealthcheckOf: (task) => {
       const container = containers.get(taskProcess(task));
       return container && containers.imageHealthcheck(container);

@@ -216,6 +216,8 @@ export interface StatusUpdate extends TaskRef, Status {
   readonly networks?: readonly mesos.NetworkInfo[];
   readonly imageDigest?: string;
   readonly unkeptVolumes?: readonly string[];
+  /** The variables of its image that those of its ports replace. */
+  readonly replacedVariables?: readonly string[];
   /** Absent for a command task. */
   readonly executorId?: ExecutorId;
   readonly restarts?: RestartReport;

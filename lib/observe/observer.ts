@@ -59,7 +59,7 @@ export class Observer {
       doctor: (_request, { access }) => examine(this.options, this.peers, this.timeline, access),
       whatIf: (request, caller) => answerWhatIf(this.options, request, caller),
       timeline: (request, { access }) => this.timeline.answer(request, access),
-      containerSupport: () => containerSupport(this.options),
+      containerSupport: (request) => containerSupport(this.options, request),
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
       supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),
     };

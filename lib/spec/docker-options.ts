@@ -58,6 +58,12 @@ export const dockerFields = {
     .boolean()
     .default(false)
     .describe("Whether the image's files are read-only. Mounts, `tmpfs` and the sandbox stay writable."),
+  noNewPrivileges: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether setuid programs and file capabilities have no effect, as always for a limited caller.',
+    ),
   ulimits: z
     .record(
       line,

@@ -126,7 +126,13 @@ export {
   type PortMapping,
 } from './containers/network.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from '../base/index.js';
-export { IMAGE_PROBE, PROTOCOL_OF_DOCKER_OPTIONS, addsCapabilities } from './containers/parameters.js';
+export {
+  IMAGE_PROBE,
+  INIT_PROBE,
+  PROTOCOL_OF_DOCKER_OPTIONS,
+  PROTOCOL_OF_NEW_PRIVILEGES,
+  addsCapabilities,
+} from './containers/parameters.js';
 export { containerSpecOf, hasImage, registryAuthsOf, type ContainerSpec } from './containers/spec.js';
 export {
   isSecretVolume,

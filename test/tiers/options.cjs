@@ -10,6 +10,7 @@ const SEPARATE = [
   under('browser'),
   under('catalog'),
   under('deploy'),
+  under('docker'),
   under('foreign/compose'),
   under('foreign/clients'),
   under('foreign/marathon'),

@@ -5,6 +5,7 @@ import {
   agentRequest,
   refusalOf,
   IMAGE_PROBE,
+  INIT_PROBE,
   NETWORK_PROBE,
   rewriteCall,
   volumeAnswer,
@@ -14,6 +15,7 @@ import {
   type api,
   type Given,
 } from '../../wire/index.js';
+import { initObstacle } from '../images/runtime/options.js';
 import { exposeAgent } from '../host/metrics.js';
 import { noSandbox } from '../logs/locator.js';
 import { noOutput, readOutput } from '../logs/output.js';
@@ -125,6 +127,7 @@ async function serve(
 async function diagnose(question: string, context: CallContext): Promise<api.AgentReplyOutput> {
   if (question === IMAGE_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify(context.containers.imageObstacle() ?? '')));
+  if (question === INIT_PROBE) return wholeOutput(Buffer.from(JSON.stringify(initObstacle() ?? '')));
   if (question === NETWORK_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify((await context.network?.probe()) ?? null)));
   if (context.monitor === undefined)

@@ -68,6 +68,7 @@ function withDetails(status: wire.mesos.TaskStatus, update: StatusUpdate): wire.
   const key = prepared?.launcherKey;
   return withStatusDetails(frameworkId, status, {
     unkept_volumes: unkeptVolumes,
+    ...(update.replacedVariables && { replaced_variables: { names: update.replacedVariables } }),
     ...(restarts && { restarts: restartsMessage(restarts) }),
     ...(imageDigest !== undefined && { image_digest: imageDigest }),
     ...(prepared && { prepared: { sequence, ...(key !== undefined && { launcher_key: key }) } }),

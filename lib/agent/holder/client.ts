@@ -1,4 +1,5 @@
 import net from 'node:net';
+import { constants } from 'node:os';
 import { TepuiError, type Clock, type Logger, type TimerHandle, type Timers } from '../../base/index.js';
 import { lockOwner } from '../lock.js';
 import type { AgentFolder } from '../names.js';
@@ -78,7 +79,9 @@ export class HolderClient implements Holder {
   run(order: SpawnOrder): void {
     if (order.appendsOutput === true && this.state.kind === 'connected' && !this.state.appendsOutput)
       setOutputAside(order);
-    if (order.stop !== undefined && this.state.kind === 'connected' && !this.state.stop)
+    const isUsualStop =
+      order.stop === undefined || (order.stop.all && order.stop.signal === constants.signals.SIGTERM);
+    if (!isUsualStop && this.state.kind === 'connected' && !this.state.stop)
       this.options.logger.warn(
         { taskId: order.taskId },
         "the task supervisor is of an earlier release, and will send SIGTERM in place of this container's stop signal; drain the agent to replace it",

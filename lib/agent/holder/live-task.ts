@@ -3,6 +3,7 @@ import type { ProcessIdentity } from '../platform/index.js';
 import type { Groups } from './groups.js';
 import type { Limitation, Stop } from './port.js';
 import { killGroup, killProcess } from './signals.js';
+import { signalsAll } from './stop.js';
 import type { Strays } from './strays.js';
 
 type State =
@@ -135,7 +136,8 @@ export class LiveTask {
     const strays = earlier?.strays ?? (this.isReplaced() ? [] : this.strays.of(pid));
     if (earlier === undefined && graceMs > 0) {
       // Not through the wrapper: runc keeps SIGWINCH, which stops Apache, to itself.
-      const asked = this.stop?.all === false ? this.strays.childrenAmong(pid, strays) : strays;
+      const first = this.strays.childrenAmong(pid, strays);
+      const asked = signalsAll(this.stop, first[0]?.pid) ? strays : first;
       if (this.relaysSignals && asked.length > 0) this.signalStrays(asked, this.stop?.signal ?? 'SIGTERM');
       else this.signal(pid, strays, 'SIGTERM');
       // A stopped process would not notice the SIGTERM before its grace period is over.

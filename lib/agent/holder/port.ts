@@ -43,6 +43,11 @@ export interface Stop {
   readonly signal: number;
   /** Whether all its processes get the signal, and not only the first. */
   readonly all: boolean;
+  /**
+   * In place of `all`: all get the signal only while the first is a shell. With `line` that is always so, and with `script`
+   * only if the shell has no trap for the signal.
+   */
+  readonly shell?: 'line' | 'script';
 }
 
 /** The limit, or the failed health check, for which a process was killed. */

@@ -51,3 +51,14 @@ export function environmentOf(image: readonly string[], order: Environment, ofHo
   all.set('MESOS_SANDBOX', SANDBOX);
   return [...all].map(([name, value]) => `${name}=${value}`);
 }
+
+/** Those of `names` that have another value in the container than in its image. */
+export function replacedVariables(
+  image: readonly string[],
+  container: readonly string[],
+  names: readonly string[] = [],
+): string[] {
+  return names.filter((name) =>
+    image.some((entry) => entry.startsWith(`${name}=`) && !container.includes(entry)),
+  );
+}

@@ -5,13 +5,14 @@ import { TepuiError, must } from '../../base/index.js';
 import { hasImage, type ContainerSpec } from '../../wire/index.js';
 import { makeRoot } from '../confined/index.js';
 import type { Command, Mount, SpawnOrder } from '../holder/port.js';
+import { runtimeCgroup } from '../isolation/cgroups/inner.js';
 import { limitOf } from '../isolation/demand.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Bundles } from './bundles.js';
 import { infoOf, type Provision } from './image-isolator.js';
 import type { Attachment } from './network/cni.js';
 import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
-import { argsOf, environmentOf, hostVariables, workingDirOf } from './process.js';
+import { argsOf, environmentOf, hostVariables, replacedVariables, workingDirOf } from './process.js';
 import { bindsOf, giveFetchedFiles, parentsFirst } from './runtime/binds.js';
 import {
   keepInMemory,
@@ -24,9 +25,19 @@ import {
 } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { execCommand, runtimeCall, startCommand } from './runtime/commands.js';
-import { withLateQuota } from './runtime/late-quota.js';
+import { openStreamsHook, visibleLimitsHook, withLateQuota } from './runtime/hooks.js';
 import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci-config.js';
-import { INIT_PATH, checkSysctls, findInit, shmMbOf, stopOf, tmpfsData } from './runtime/options.js';
+import {
+  INIT_PATH,
+  checkSysctls,
+  findInit,
+  gainsPrivileges,
+  isRestricted,
+  shmMbOf,
+  stopOf,
+  tmpfsData,
+} from './runtime/options.js';
+import { checkProgram } from './runtime/program.js';
 import type { ContainerSettings } from './settings.js';
 import { findRuntime } from './tools.js';
 import { unkeptVolumes } from './unkept-volumes.js';
@@ -61,13 +72,19 @@ export class RuntimeIsolator implements Isolator {
     await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
     const record = this.recordOf(container, given, provision, binds);
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
+    hooks.push(visibleLimitsHook(given, container.id), openStreamsHook());
     const memory = this.options.memoryOf(container);
     if (memory !== undefined) keepInMemory(bundle, memory);
     makeLayers(bundle, provision.image.rootfs);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
     this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks });
-    const stop = stopOf(provision.spec, provision.image.config.stopSignal, provision.command.shell ?? true);
+    const stop = stopOf(
+      container,
+      provision.spec,
+      provision.image.config.stopSignal,
+      provision.command.shell ?? true,
+    );
     return { ...asRoot(order, startCommand(bundle)), owner, ...(stop && { stop }) };
   }
 
@@ -91,19 +108,26 @@ export class RuntimeIsolator implements Isolator {
     return asRoot(order, execCommand(bundle, record, processJson(process, order.rlimits)));
   }
 
+  replacedVariables(container: Container): readonly string[] | undefined {
+    if (container.launch.port_variables === undefined) return undefined;
+    return readRecord(this.options.bundles.pathOf(container))?.replacedVariables;
+  }
+
   private recordOf(
     container: Container,
     order: SpawnOrder,
-    { spec, command, image: { config, digest } }: Provision,
+    { spec, command, image: { config, digest, rootfs } }: Provision,
     binds: readonly Mount[],
   ): BundleRecord {
     const ofHost = hostVariables(order.env, command);
     const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env];
     const program = {
-      args: [...(spec.init ? [INIT_PATH, '--'] : []), ...argsOf(spec.type, command, config)],
+      args: argsOf(spec.type, command, config),
       env: environmentOf(imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
+    const mountPoints = [...binds.map(({ target }) => target), ...spec.tmpfs.map((one) => one.path)];
+    checkProgram(rootfs, program, mountPoints);
     const runtime = must(findRuntime(this.options.settings), 'the runtime was found before the pull');
     return {
       id: container.id,
@@ -112,15 +136,13 @@ export class RuntimeIsolator implements Isolator {
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
       healthcheck: config.healthcheck,
-      unkeptVolumes: unkeptVolumes(config.volumes ?? [], [
-        ...binds.map(({ target }) => target),
-        ...spec.tmpfs.map((one) => one.path),
-      ]),
+      unkeptVolumes: unkeptVolumes(config.volumes ?? [], mountPoints),
+      replacedVariables: replacedVariables(config.env, program.env, container.launch.port_variables?.names),
       process: ociProcess(
-        program,
+        spec.init ? { ...program, args: [INIT_PATH, '--', ...program.args] } : program,
         order,
         capabilitiesOf(spec, order, isOnHostNetwork(order, spec)),
-        spec.privileged,
+        !gainsPrivileges(container, spec, order),
       ),
       imageEnv,
       hostVariables: ofHost,
@@ -165,7 +187,8 @@ export class RuntimeIsolator implements Isolator {
       refusesSetId: order.imageOnly === true,
       hostname,
       binds: [
-        ...nameMounts(bundle),
+        // Entrypoints add to /etc/hosts. The disk limit does not count these files.
+        ...nameMounts(bundle).map((one) => ({ ...one, readOnly: spec.readOnlyRoot || isRestricted(order) })),
         ...[...binds, ...tmpfs].map((bind, i) => ({
           ...bind,
           source: path.join(bundle, 'binds', String(i)),
@@ -175,7 +198,7 @@ export class RuntimeIsolator implements Isolator {
       joined,
       devices: this.options.devicesOf(container),
       // Relative, and so below the cgroups that have the container's limits.
-      cgroupsPath: `oci-${container.id}`,
+      cgroupsPath: runtimeCgroup(container.id),
     };
     fs.writeFileSync(path.join(bundle, 'config.json'), ociConfig(input, order.rlimits));
   }

@@ -80,6 +80,10 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.unkeptVolumes?.(container) ?? []);
   }
 
+  replacedVariables(container: Container): readonly string[] | undefined {
+    return this.options.isolators.map((isolator) => isolator.replacedVariables?.(container)).find(Boolean);
+  }
+
   writableLayers(container: Container): string[] {
     return this.options.isolators.flatMap((isolator) => isolator.writableLayers?.(container) ?? []);
   }

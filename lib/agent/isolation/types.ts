@@ -63,6 +63,8 @@ export interface Isolator {
   imageDigest?(container: Container): string | undefined;
   /** The paths at which its image declares a volume, and nothing is mounted. */
   unkeptVolumes?(container: Container): readonly string[] | undefined;
+  /** The variables of its image that those of its ports replace. */
+  replacedVariables?(container: Container): readonly string[] | undefined;
   imageHealthcheck?(container: Container): ImageHealthcheck | undefined;
   /** Why this agent cannot run images now. */
   imageObstacle?(): string | undefined;

@@ -32,6 +32,7 @@ export interface AgentTask {
   unwanted: boolean;
   /** Kept for its last update, which comes after its container is gone. */
   imageDigest?: string | undefined;
+  replacedVariables?: readonly string[] | undefined;
 }
 
 export interface LedgerOptions {
@@ -43,6 +44,7 @@ export interface LedgerOptions {
   readonly networksOf?: (task: TaskToRun) => readonly mesos.NetworkInfo[];
   readonly containerIdOf?: (task: TaskToRun) => string | undefined;
   readonly unkeptVolumesOf?: (task: TaskToRun) => readonly string[];
+  readonly replacedVariablesOf?: (task: TaskToRun) => readonly string[] | undefined;
   readonly imageDigestOf?: (task: TaskToRun) => string | undefined;
 }
 
@@ -129,6 +131,8 @@ export class TaskLedger {
     const networks = this.options.networksOf?.(task.record.task) ?? [];
     const containerId = this.options.containerIdOf?.(task.record.task);
     const imageDigest = (task.imageDigest ??= this.options.imageDigestOf?.(task.record.task));
+    task.replacedVariables ??= this.options.replacedVariablesOf?.(task.record.task);
+    const { replacedVariables = [] } = task;
     const isService = task.record.task.restartPolicy !== undefined;
     const unkeptVolumes = (isService && this.options.unkeptVolumesOf?.(task.record.task)) || [];
     const update = {
@@ -142,6 +146,7 @@ export class TaskLedger {
       ...(networks.length === 0 ? {} : { networks }),
       ...(imageDigest === undefined ? {} : { imageDigest }),
       ...(unkeptVolumes.length === 0 ? {} : { unkeptVolumes }),
+      ...(replacedVariables.length === 0 ? {} : { replacedVariables }),
       ...(run === undefined ? {} : { executorId: run.executorId }),
       ...(restarts && { restarts: restartReport(restarts) }),
     };

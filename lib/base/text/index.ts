@@ -2,6 +2,6 @@
 export { editDistance } from './edit-distance.js';
 export { describeHostLoss } from './host-loss.js';
 export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease } from './releases.js';
-export { downloadRemedy, shownServiceState } from './services.js';
+export { downloadRemedy, replacedVariablesNote, shownServiceState } from './services.js';
 export { shellLine, shellQuote, shellWord } from './shell.js';
 export { UNITS, formatAge, formatDuration, formatSize, parseQuantity, type Unit } from './units.js';

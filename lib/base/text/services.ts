@@ -22,3 +22,7 @@ export function downloadRemedy(message: string): string | null {
     return "Check that the file's server is up, that the agents can reach it, and that it has the file.";
   return null;
 }
+
+export function replacedVariablesNote(names: readonly string[]): string {
+  return `Tepui has replaced the image's ${names.join(', ')}; to keep what the image sets, write \`portVariables: false\``;
+}

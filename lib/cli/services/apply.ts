@@ -19,6 +19,7 @@ import { printable } from '../table.js';
 import type { ApplyFlags } from './apply-flags.js';
 import { describeChanges, describeSteps, isDifference, scheduleLines } from './diff.js';
 import { follow } from './follow.js';
+import { checkInitSupport } from './init-support.js';
 import { confirmPrune } from './prune.js';
 import { describeSchedules, runningIntervals } from './schedules.js';
 import { Warnings, warningLines, type Warning } from './warnings.js';
@@ -173,6 +174,7 @@ async function sendSpecs(
   options: ApplyOptions,
 ): Promise<ApplyResult> {
   const specs = loaded.map(({ spec }) => spec);
+  await checkInitSupport(operator, specs);
   const result = await operator.services.apply(specs, options).catch((error: unknown) => {
     throw withPlaces(error, loaded);
   });

@@ -78,7 +78,9 @@ function obstacles(service: Service): string[] {
   const failure = failureInDeployment(service);
   return [
     ...waiting.map(({ reason }) => reason),
-    ...problems.flatMap(({ kind, message }) => (kind === 'unhealthy' ? message : [])),
+    ...problems.flatMap(({ kind, message }) =>
+      kind === 'unhealthy' || (kind === 'replaced-variables' && !failure) ? message : [],
+    ),
     ...(failure ? [`${failure.taskId} failed: ${failure.message || failure.state}`] : []),
   ];
 }
@@ -218,11 +220,13 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
   }
   // Only a volume is healthy without instances.
   if (desired === 0 && service.state === 'healthy') return is('complete', 'the volume is ready');
-  const unkept = service.problems.find(({ kind }) => kind === 'unkept-data');
+  const notes = service.problems
+    .filter(({ kind }) => kind === 'unkept-data' || kind === 'replaced-variables')
+    .map(({ message }) => `; ${message}`);
   if (state === 'complete')
     return is(
       'complete',
-      `version ${version} is deployed, ${counts}${unkept ? `; ${unkept.message}` : ''}${updated < desired && deployment?.message ? `; ${deployment.message}` : ''}`,
+      `version ${version} is deployed, ${counts}${notes.join('')}${updated < desired && deployment?.message ? `; ${deployment.message}` : ''}`,
     );
   if (state === 'failed') return is('failed', `version ${version} failed: ${deployment?.message}`);
   // The idle side of a blue/green deployment gets no traffic, so it is not counted as `updated`.

@@ -17,6 +17,7 @@ import { gangFaultFinder } from './gang-faults.js';
 import { jobEffects, leftToService } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
 import { jobWaitFaults } from './job-waits.js';
+import { withKeptPrivileges } from './kept-privileges.js';
 import { withKeptTiming } from './kept-timing.js';
 import { checkKeysKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
@@ -76,7 +77,10 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
   const { world, agents, access } = situation;
   const specs = sent.specs.map((one) => ({
     ...one,
-    spec: withoutEchoedPorts(world, withKeptTiming(world, situation.mastersBelow, one.spec)),
+    spec: withKeptPrivileges(
+      world,
+      withoutEchoedPorts(world, withKeptTiming(world, situation.mastersBelow, one.spec)),
+    ),
   }));
   const application = { ...sent, specs };
   const given = new Map<Owner, Spec>();
@@ -252,6 +256,7 @@ function planSpec(
     const value: DesiredJob = {
       spec,
       grant,
+      mayGainPrivileges: true,
       readable,
       version,
       manager,
@@ -280,7 +285,7 @@ function planSpec(
   const hash = hashOf(spec, restart);
   const writes = versionWrites(
     records,
-    { spec, grant, hash, restart, cause: 'apply', manager, jobs, readable },
+    { spec, grant, mayGainPrivileges: true, hash, restart, cause: 'apply', manager, jobs, readable },
     nowMs,
   );
   return planned(action, version, writes, before !== null && !isStopped && hash !== records.desired()?.hash);

@@ -117,6 +117,7 @@ export function restartWrites(situation: Situation, { name }: api.ServiceName): 
     {
       spec,
       grant,
+      mayGainPrivileges: desired.mayGainPrivileges,
       restart,
       hash: hashOf(spec, restart),
       cause: 'restart',

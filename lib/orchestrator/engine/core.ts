@@ -146,6 +146,8 @@ export interface Desired<Spec> {
   readonly spec: Spec;
   /** Absent: its tasks are not restricted. */
   readonly grant?: SpecGrant | undefined;
+  /** Absent if release 0.2.0 or an earlier one stored the spec: its containers keep no_new_privs, as they were promised. */
+  readonly mayGainPrivileges?: true | undefined;
   /** What its `lookups` may see. */
   readonly readable?: readonly Readable[] | undefined;
   /** 1, 2, 3, … */

@@ -34,6 +34,8 @@ export interface TaskFacts {
   readonly imageDigest?: string;
   /** Where that image declares a volume, and nothing is mounted. */
   readonly unkeptVolumes?: readonly string[];
+  /** The variables of its image that those of its ports replace. */
+  readonly replacedVariables?: readonly string[];
   /** Only while its agent holds it, in TASK_STARTING: see `launch/release.ts`. It has its `address` by then. */
   readonly prepared?: api.StatusDetailsPrepared;
 }

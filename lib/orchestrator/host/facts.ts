@@ -1,4 +1,4 @@
-import { TepuiError, type AgentId, type TaskId } from '../../base/index.js';
+import { TepuiError, replacedVariablesNote, type AgentId, type TaskId } from '../../base/index.js';
 import { agentAddressOf } from '../../master/agents/index.js';
 import { whyUnhealthy } from '../../master/health/index.js';
 import { agentInfoOf, reasonName, taskStateName } from '../../master/mesos/index.js';
@@ -25,7 +25,7 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
   const { image_digest: imageDigest = '', unkept_volumes: unkeptVolumes } = details;
   const state = taskStateName(task.state);
   const prepared = state === 'TASK_STARTING' ? details.prepared : undefined;
-  return {
+  const facts: TaskFacts = {
     id,
     agentId,
     role,
@@ -46,6 +46,20 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     ...(/^sha256:[0-9a-f]{64}$/.test(imageDigest) && { imageDigest }),
     ...(unkeptVolumes.length > 0 && { unkeptVolumes }),
     ...(prepared && { prepared }),
+  };
+  return details.replaced_variables ? withReplacedVariables(facts, details.replaced_variables.names) : facts;
+}
+
+/** A program that listens on $HOST and $PORT fails, or fails its checks, with no word of where the values came from. */
+function withReplacedVariables(facts: TaskFacts, replacedVariables: readonly string[]): TaskFacts {
+  const { state, healthy, message, restarts } = facts;
+  const noted = (failure: string): string => `${failure}; ${replacedVariablesNote(replacedVariables)}`;
+  const hasFailed = state === 'TASK_FAILED' || (state === 'TASK_KILLED' && healthy === false);
+  return {
+    ...facts,
+    replacedVariables,
+    ...(hasFailed && { message: noted(message) }),
+    ...(restarts && { restarts: { ...restarts, message: noted(restarts.message) } }),
   };
 }
 

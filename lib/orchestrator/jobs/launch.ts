@@ -118,6 +118,7 @@ export class Launcher {
       id,
       env,
       allowed: (job.grant ?? run.grant) && commonGrant(job.grant, run.grant),
+      mayGainPrivileges: job.mayGainPrivileges,
       borrowed: borrowed?.ids,
       shared: located?.shared,
       used: located?.used,

@@ -84,12 +84,9 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
   const { hostname: host, ip } = agent;
   const spec = renderFor(given, agent, ports, identity, grant.renderMs);
   const allocated = (resources: Resources): mesos.Resource[] => toMesos(resources, { allocatedTo: role });
-  const env = {
-    ...(spec.portVariables && { HOST: host }),
-    TEPUI_HOST_IP: ip,
-    ...(spec.portVariables && portVariables(spec, ports)),
-    ...identity.env,
-  };
+  const ofPorts = spec.portVariables ? portVariables(spec, ports) : {};
+  const env = { ...(spec.portVariables && { HOST: host }), TEPUI_HOST_IP: ip, ...ofPorts, ...identity.env };
+  const portVariableNames = spec.portVariables ? ['HOST', ...Object.keys(ofPorts)] : [];
   const portOf = (name: string | undefined): number =>
     spec.ports.find((port) => port.name === name)?.containerPort ?? ports[name ?? '']!;
   const published = { ...spec, ports: publishedPorts(spec, agent) };
@@ -111,7 +108,13 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
       one,
       withUlimits(one, isPod ? podContainer(one, paths) : taskContainer(published, one, hostPorts)),
     );
-    const launch = taskLaunch(spec, one, identity, { agent, isMain: i === 0, isPod, portOf });
+    const launch = taskLaunch(spec, one, identity, {
+      agent,
+      isMain: i === 0,
+      isPod,
+      portOf,
+      portVariableNames,
+    });
     const imageCheck = i === 0 ? imageCheckOf(spec) : undefined;
     return {
       name: i === 0 ? spec.name : `${spec.name}.${one.name}`,

@@ -11,6 +11,7 @@ import {
 } from '../../spec/index.js';
 import {
   PROTOCOL_OF_DOCKER_OPTIONS,
+  PROTOCOL_OF_NEW_PRIVILEGES,
   PROTOCOL_OF_RESTARTS,
   PROTOCOL_OF_REWRITES,
   PROTOCOL_OF_ROOT_IN_IMAGES,
@@ -35,6 +36,8 @@ export interface LaunchFacts {
   readonly held?: boolean | undefined;
   /** Of a rank of an MPI job. Its task holds it. */
   readonly launcherPort?: number | undefined;
+  /** See `Desired`. */
+  readonly mayGainPrivileges?: true | undefined;
 }
 
 interface Setting {
@@ -43,13 +46,14 @@ interface Setting {
   readonly isMain: boolean;
   readonly isPod: boolean;
   readonly portOf: PortOf;
+  readonly portVariableNames: readonly string[];
 }
 
 export function taskLaunch(
   spec: Spec,
   container: ContainerSpec,
-  { used = [], borrowed = [], shared = [], held, launcherPort }: LaunchFacts,
-  { agent, isMain, isPod, portOf }: Setting,
+  { used = [], borrowed = [], shared = [], held, launcherPort, mayGainPrivileges }: LaunchFacts,
+  { agent, isMain, isPod, portOf, portVariableNames }: Setting,
 ): api.TaskLaunch {
   const isService = spec.kind === 'service';
   const imageCheck = isService && isMain ? spec.imageCheck : undefined;
@@ -67,6 +71,23 @@ export function taskLaunch(
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
     shared_volumes: isPod ? [] : shared,
+    ...(container.image !== undefined &&
+      (agent.protocol ?? 0) >= PROTOCOL_OF_NEW_PRIVILEGES &&
+      imageLaunch(container, portVariableNames, mayGainPrivileges === true)),
+  };
+}
+
+function imageLaunch(
+  { env, secrets, noNewPrivileges, privileged }: ContainerSpec,
+  portVariableNames: readonly string[],
+  mayGainPrivileges: boolean,
+): Pick<api.TaskLaunch, 'new_privileges' | 'port_variables'> {
+  const names = portVariableNames.filter(
+    (name) => !Object.hasOwn(env, name) && !Object.hasOwn(secrets, name),
+  );
+  return {
+    new_privileges: !noNewPrivileges && (mayGainPrivileges || privileged),
+    ...(names.length > 0 && { port_variables: { names } }),
   };
 }
 
@@ -90,6 +111,8 @@ export function podLaunch(
 export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
   if (allowed?.imageUsers !== undefined)
     return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
+  if (containersOf(spec).some(({ privileged, noNewPrivileges }) => privileged && noNewPrivileges))
+    return { needs: { protocol: PROTOCOL_OF_NEW_PRIVILEGES, key: 'noNewPrivileges with privileged' } };
   if (spec.sharedVolumes.length > 0 && containersOf(spec).length > 1)
     return { needs: { protocol: PROTOCOL_OF_SHARING_PODS, key: 'sharedVolumes with sidecars' } };
   if (spec.sharedVolumes.length > 0)

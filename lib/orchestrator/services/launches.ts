@@ -64,7 +64,7 @@ export function launchInstance(
   identity: Identity,
   more: Partial<Instance>,
 ): ReturnType<Want['grant']> {
-  const { spec, grant: allowed, version, hash, versionMs } = launched;
+  const { spec, grant: allowed, mayGainPrivileges, version, hash, versionMs } = launched;
   const { id } = identity;
   const ports = reachablePorts(spec, grant.agent, identity.self?.ports ?? hostPortsOf(spec, grant.ports));
   const digests = inputs.digests(launched);
@@ -96,7 +96,14 @@ export function launchInstance(
   return {
     writes: [{ key: records.keyOf('instance', id), value: instance }],
     operations: [
-      launchOperation(spec, grant, { ...identity, env, allowed, pins, lookups: inputs.lookups(launched) }),
+      launchOperation(spec, grant, {
+        ...identity,
+        env,
+        allowed,
+        mayGainPrivileges,
+        pins,
+        lookups: inputs.lookups(launched),
+      }),
     ],
   };
 }

@@ -1,5 +1,5 @@
 // What is wrong with a service, in the words that the CLI, the UI and the doctor all show.
-import { downloadRemedy, formatDuration, shellWord } from '../../base/index.js';
+import { downloadRemedy, formatDuration, replacedVariablesNote, shellWord } from '../../base/index.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
@@ -38,7 +38,16 @@ export function serviceProblems(world: World, evidence: Evidence): api.ServicePr
       instances.filter(({ draining }) => draining),
     ),
   ].flat();
-  return urgent.length + evidence.status.waiting.length > 0 ? urgent : unkeptData(world, staying);
+  const problems = urgent.length + evidence.status.waiting.length > 0 ? urgent : unkeptData(world, staying);
+  return [...problems, ...replacedVariables(world, evidence, inState('running'))];
+}
+
+/** The message of a failure has the same note. An instance that passes a check has shown that the values suit it. */
+function replacedVariables(world: World, { spec }: Evidence, running: Instances): api.ServiceProblem[] {
+  const isChecked = (spec.health ?? spec.ready) !== undefined;
+  const doubtful = running.find(({ current, ready }) => current && !(isChecked && ready));
+  const names = new Set(doubtful?.task_ids.flatMap((id) => world.task(id)?.replacedVariables ?? []));
+  return names.size === 0 ? [] : [problem('replaced-variables', replacedVariablesNote([...names]))];
 }
 
 /** Docker would give each VOLUME of an image a directory that outlives the container. */

@@ -11,6 +11,7 @@ import type { ClaimOrder } from '../../wire/index.js';
 export interface Version {
   readonly spec: ServiceSpec;
   readonly grant?: SpecGrant | undefined;
+  readonly mayGainPrivileges?: true | undefined;
   readonly version: number;
   /** Instances with this hash run this version. It covers `restart`. */
   readonly hash: string;

@@ -5,7 +5,10 @@ import { goodVersions, verdictsOf } from './verdicts.js';
 const VERSIONS_KEPT = 20;
 const COUNTS_KEPT = 20;
 
-export type NewVersion = Pick<Version, 'spec' | 'grant' | 'hash' | 'restart' | 'cause'> &
+export type NewVersion = Pick<
+  Version,
+  'spec' | 'grant' | 'mayGainPrivileges' | 'hash' | 'restart' | 'cause'
+> &
   Partial<Pick<DesiredService, 'manager' | 'rollback' | 'jobs' | 'readable'>>;
 
 /** The writes that make a spec the service's current version. The first is that of the main record. */
@@ -24,6 +27,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
   const desired: DesiredService = {
     spec,
     ...(grant && { grant }),
+    ...(next.mayGainPrivileges && { mayGainPrivileges: true }),
     hash,
     restart,
     cause,
@@ -69,18 +73,35 @@ function archived({
   version,
   versionMs,
   firstInstances,
+  mayGainPrivileges,
 }: Version): Version {
   const scaled = firstInstances !== undefined && { firstInstances };
-  return { spec, ...(grant && { grant }), hash, restart, cause, version, versionMs, ...scaled };
+  return {
+    spec,
+    ...(grant && { grant }),
+    hash,
+    restart,
+    cause,
+    version,
+    versionMs,
+    ...scaled,
+    ...(mayGainPrivileges && { mayGainPrivileges }),
+  };
 }
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
 export function revertedTo(
-  { spec, grant, hash, restart }: Version,
+  { spec, grant, mayGainPrivileges, hash, restart }: Version,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
   const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
-  return { spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec, grant, hash, restart };
+  return {
+    spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec,
+    grant,
+    mayGainPrivileges,
+    hash,
+    restart,
+  };
 }
 
 /** The same version with another number of instances. */

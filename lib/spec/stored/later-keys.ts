@@ -112,4 +112,5 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'job', path: ['upload'], level: 13 },
   { kind: 'service', path: ['unreachable', 'replaceWhenGone'], level: 14 },
   { kind: 'service', path: ['rebalance'], level: 14 },
+  ...ofContainers(['noNewPrivileges'], { default: false, level: 14 }),
 ];

@@ -18,6 +18,7 @@ import { invalid, quoted, unsupported } from './faults.js';
 
 /** See `Register.protocol` in agent.proto. */
 export const PROTOCOL_OF_DOCKER_OPTIONS = 2;
+export const PROTOCOL_OF_NEW_PRIVILEGES = 3;
 
 export interface Sysctl {
   readonly name: string;
@@ -93,3 +94,5 @@ export function addsCapabilities(parameters: readonly mesos.Parameter[] = []): b
 
 /** The `diagnose` call that asks an agent why it cannot run images. The answer is a JSON string, empty if it can. */
 export const IMAGE_PROBE = '{"kind":"images"}';
+/** The same for containers with an init process. */
+export const INIT_PROBE = '{"kind":"init"}';

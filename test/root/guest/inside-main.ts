@@ -11,6 +11,7 @@ const SUITES: Readonly<Record<string, string>> = {
   limits: '../limits.test.js',
   usage: '../usage.test.js',
   images: '../images/agent-suite.js',
+  'images-limits': '../images/limits-suite.js',
   'images-cluster': '../images/cluster-suite.js',
 };
 

@@ -54,6 +54,11 @@ export class Registry {
     return `${REGISTRY}/${name}:1`;
   }
 
+  /** Adds a layer to the images that are pushed from now on. */
+  extendBase(tar: string): void {
+    runTool('umoci', ['raw', 'add-layer', '--image', `${this.path('layout')}:base`, tar]);
+  }
+
   /** How often a manifest of the repository was fetched by tag, or by digest, as each download does once. */
   requests(name: string, by: '1' | 'sha256'): number {
     return fs.readFileSync(this.path('log'), 'utf8').split(`"GET /v2/${name}/manifests/${by}`).length - 1;

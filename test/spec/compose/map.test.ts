@@ -63,6 +63,7 @@ describe('a Compose project as specs', () => {
       { capAdd: ['CHOWN', 'NET_ADMIN'], capDrop: ['ALL'] },
     ],
     ['stop_signal: SIGINT, stop_grace_period: 1m30s', { stopSignal: 'SIGINT', stopGrace: 90 }],
+    ['security_opt: [no-new-privileges, "label:disable"]', { noNewPrivileges: true }],
     ['init: true, read_only: true, working_dir: /a', { init: true, readOnlyRoot: true, workingDir: '/a' }],
     [
       'extra_hosts: ["db:10.0.0.1"], ulimits: {nproc: 9}',

@@ -9,6 +9,11 @@ const NAMES = ['hostname', 'hosts', 'resolv.conf'] as const;
 const UPSTREAM_SERVERS = '/run/systemd/resolve/resolv.conf';
 const ANY_SERVER = /^\s*nameserver\s.*$/gm;
 const LOOPBACK_SERVER = /^\s*nameserver\s+(127\.|::1\b).*$/gm;
+const USUAL_HOSTS = `127.0.0.1 localhost
+::1 localhost ip6-localhost ip6-loopback
+ff02::1 ip6-allnodes
+ff02::2 ip6-allrouters
+`;
 
 /** Writes the files of a container's /etc that resolve names. */
 export function writeNameFiles(
@@ -20,7 +25,7 @@ export function writeNameFiles(
   const own = `${(attachment && addressesOf(attachment)[0]) ?? '127.0.1.1'} ${hostname}\n`;
   const texts = {
     hostname: `${hostname}\n`,
-    hosts: onHostNetwork ? `${read('/etc/hosts')}\n${own}` : `127.0.0.1 localhost\n::1 localhost\n${own}`,
+    hosts: onHostNetwork ? `${read('/etc/hosts')}\n${own}` : `${USUAL_HOSTS}${own}`,
     'resolv.conf': onHostNetwork ? read('/etc/resolv.conf') : resolverOf(attachment),
   };
   for (const name of NAMES) {

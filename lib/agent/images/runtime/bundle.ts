@@ -30,6 +30,7 @@ export interface BundleRecord {
   /** Of the image. */
   readonly digest?: string | undefined;
   readonly unkeptVolumes?: readonly string[];
+  readonly replacedVariables?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
   readonly process: OciProcess;
   readonly imageEnv: readonly string[];

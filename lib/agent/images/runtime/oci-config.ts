@@ -4,7 +4,7 @@ import type { ContainerSpec } from '../../../wire/index.js';
 import type { Mount, SpawnOrder } from '../../holder/port.js';
 import type { Rlimit } from '../../platform/rlimits.js';
 import type { Capabilities } from './capabilities.js';
-import type { OciHook } from './late-quota.js';
+import type { OciHook } from './hooks.js';
 import { seccompProfile } from './seccomp.js';
 
 /** The `config.json` of the OCI runtime specification. */
@@ -46,7 +46,7 @@ export function ociProcess(
   command: Pick<OciProcess, 'args' | 'env' | 'cwd'>,
   { uid = 0, gid = 0, groups = [], limited, imageOnly }: SpawnOrder,
   capabilities: Capabilities,
-  privileged: boolean,
+  noNewPrivileges: boolean,
 ): OciProcess {
   const effective = capabilities.effective.map((name) => `CAP_${name}`);
   const bounding = capabilities.bounding.map((name) => `CAP_${name}`);
@@ -57,7 +57,7 @@ export function ociProcess(
     // runc looks further groups up in the container's /etc/group, where a group named `1` may have the gid 0.
     user: { uid, gid, additionalGids: limited === true && imageOnly !== true ? [] : groups },
     capabilities: { bounding, effective, permitted: effective, inheritable: ambient, ambient },
-    noNewPrivileges: !privileged,
+    noNewPrivileges,
   };
 }
 
@@ -84,7 +84,10 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
     linux: {
       namespaces: namespacesOf(input),
       cgroupsPath,
-      sysctl: Object.fromEntries(spec.sysctls.map(({ name, value }) => [name, value])),
+      sysctl: {
+        ...(spec.network.kind === 'none' && openToUsers()),
+        ...Object.fromEntries(spec.sysctls.map(({ name, value }) => [name, value])),
+      },
       devices,
       resources: { devices: [{ allow: spec.privileged, access: 'rwm' }, ...(spec.privileged ? [] : rules)] },
       ...(spec.privileged ? {} : { maskedPaths: MASKED, readonlyPaths: READ_ONLY }),
@@ -94,6 +97,17 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
     },
   });
   return `{"process":${processJson(input.process, rlimits)},${rest.slice(1)}`;
+}
+
+/** As in a CNI network, any user may listen on a low port and ping. */
+function openToUsers(): Record<string, string> {
+  // The kernel refuses groups that the agent's user namespace lacks.
+  const map = '/proc/self/gid_map';
+  const hasAllGroups = !fs.existsSync(map) || fs.readFileSync(map, 'utf8').includes('4294967295');
+  return {
+    'net.ipv4.ip_unprivileged_port_start': '0',
+    ...(hasAllGroups && { 'net.ipv4.ping_group_range': '0 2147483647' }),
+  };
 }
 
 function namespacesOf({ spec, joined }: OciInput): object[] {

@@ -1,14 +1,17 @@
 // What the options of `docker run` make of a container.
-import { isOptionFault, parseSignal, type Tmpfs } from '../../../base/index.js';
+import { ORCHESTRATOR_ID, isOptionFault, parseSignal, type Tmpfs } from '../../../base/index.js';
 import type { ContainerSpec } from '../../../wire/index.js';
 import type { SpawnOrder } from '../../holder/port.js';
-import { findTool } from '../tools.js';
+import type { Container } from '../../isolation/types.js';
+import { findTool, toolPath } from '../tools.js';
 
 /** Where a container sees its init. `/dev` is its own, so the image gets no mount point. */
 export const INIT_PATH = '/dev/init';
 
 /** Each is linked statically, and so runs in any image. */
-const INITS = ['catatonit', 'tini-static', 'docker-init'];
+export const INITS: readonly string[] = ['catatonit', 'tini-static', 'docker-init'];
+/** Where the packages of Docker and Podman keep theirs. */
+export const INIT_DIRECTORIES: readonly string[] = ['/usr/libexec/docker', '/usr/libexec/podman'];
 const SIGTERM = 15;
 const MEGABYTE = 2 ** 20;
 /** Every container may have so much of /dev/shm. */
@@ -17,14 +20,32 @@ const LEAST_SHM_MB = 64;
 const HARMLESS_NETWORK_SYSCTL =
   /^net\.(?:core\.somaxconn|ipv4\.(?:ip_local_port_range|ip_local_reserved_ports|ip_unprivileged_port_start|ping_group_range|tcp_(?:syncookies|fin_timeout|tw_reuse|keepalive_(?:time|intvl|probes)))|ipv6\.conf\.\w+\.disable_ipv6)$/;
 
+const NO_INIT = "a container with an init process needs catatonit or tini; install one on the agent's host";
+
+function installedInit(): string | undefined {
+  const directories = [...toolPath().split(':'), ...INIT_DIRECTORIES];
+  return INITS.map((name) => findTool(name, directories)).find((one) => one !== undefined);
+}
+
 /** Throws if the host has none. */
 export function findInit(): string {
-  const file = INITS.map((name) => findTool(name)).find((one) => one !== undefined);
-  if (file === undefined)
-    throw new Error(
-      "a container with an init process needs catatonit or tini; install one on the agent's host",
-    );
+  const file = installedInit();
+  if (file === undefined) throw new Error(NO_INIT);
   return file;
+}
+
+export function initObstacle(): string | undefined {
+  return installedInit() === undefined ? NO_INIT : undefined;
+}
+
+/** Whether its caller must gain no rights on the host. */
+export function isRestricted({ limited, imageOnly }: SpawnOrder): boolean {
+  return limited === true || imageOnly === true;
+}
+
+/** Whether setuid programs and file capabilities take effect. */
+export function gainsPrivileges({ launch }: Container, spec: ContainerSpec, order: SpawnOrder): boolean {
+  return !isRestricted(order) && (launch.new_privileges ?? spec.privileged);
 }
 
 /** Throws if a sysctl would reach beyond the container. */
@@ -43,17 +64,26 @@ export function checkSysctls(spec: ContainerSpec, onHostNetwork: boolean, { limi
 
 /**
  * How the supervisor stops the container, if not by SIGTERM to all its processes. As under Docker only process 1 gets the
- * signal, unless that is the shell of a command line, which would not pass it on.
+ * signal, unless that is a shell, which would not pass it on. The type MESOS and the command lines of frameworks keep
+ * Mesos's rule, by which the whole process tree gets it.
  */
 export function stopOf(
+  { frameworkId }: Container,
   spec: ContainerSpec,
   ofImage: string | undefined,
   isShell: boolean,
 ): SpawnOrder['stop'] {
   const parsed = parseSignal(ofImage ?? '');
   const signal = spec.stopSignal ?? (isOptionFault(parsed) ? undefined : parsed);
-  if (signal === undefined && !spec.init) return undefined;
-  return { signal: signal ?? SIGTERM, all: isShell && !spec.init };
+  if (spec.init) return { signal: signal ?? SIGTERM, all: false };
+  if (frameworkId !== ORCHESTRATOR_ID && (isShell || spec.type === 'MESOS'))
+    return signal === undefined ? undefined : { signal, all: isShell };
+  // A supervisor of release 0.2.0 reads only `all`.
+  return {
+    signal: signal ?? SIGTERM,
+    all: isShell || signal === undefined,
+    shell: isShell ? 'line' : 'script',
+  };
 }
 
 /** The data of its mount(2). No tmpfs is larger than the memory limit, which counts its files where limits are enforced. */

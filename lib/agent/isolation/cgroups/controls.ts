@@ -79,8 +79,12 @@ export function memoryLimitOf(cgroup: string): number {
 }
 
 /** The fields that the controllers of one cgroup know. */
-export function usageOf({ version, controllers }: Parent, cgroup: string): Usage {
-  const cpu = controllers.includes('cpu') ? readCounters(cgroup, 'cpu.stat') : {};
+export function usageOf(
+  { version, controllers }: Parent,
+  cgroup: string,
+  inner: readonly string[] = [],
+): Usage {
+  const cpu = controllers.includes('cpu') ? cpuCounters(cgroup, inner) : {};
   const ticks = controllers.includes('cpuacct') ? readCounters(cgroup, 'cpuacct.stat') : {};
   const memory = controllers.includes('memory') ? readCounters(cgroup, 'memory.stat') : {};
   const [anon, file, mapped] = (
@@ -102,6 +106,15 @@ export function usageOf({ version, controllers }: Parent, cgroup: string): Usage
     threads: threads === undefined ? undefined : Number(threads),
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
+
+/** Throttling is counted where the quota ran out, which may be an inner cgroup with a copy of it. */
+function cpuCounters(cgroup: string, inner: readonly string[]): Partial<Record<string, number>> {
+  const counters = readCounters(cgroup, 'cpu.stat');
+  for (const one of inner)
+    for (const [name, count = 0] of Object.entries(readCounters(one, 'cpu.stat')))
+      counters[name] = Math.max(count, counters[name] ?? 0);
+  return counters;
 }
 
 function per(count: number | undefined, unit: number): number | undefined {

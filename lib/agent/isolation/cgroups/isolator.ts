@@ -15,7 +15,8 @@ import {
   type Hierarchy,
   type Parent,
 } from './hierarchies.js';
-import { passProtectionOn, type MemoryProtection } from './protection.js';
+import { LEAF, innerCgroups, writeCopies } from './inner.js';
+import type { MemoryProtection } from './protection.js';
 
 interface Placement {
   readonly parent: Parent;
@@ -27,8 +28,7 @@ const MEGABYTE = 2 ** 20;
 const MIN_MEMORY_MB = 32;
 const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
-/** With version 2, processes live in a leaf, so that a container runtime can add cgroups beside it. */
-const ENTRY = { 1: 'tasks', 2: 'leaf/cgroup.procs' } as const;
+const ENTRY = { 1: 'tasks', 2: `${LEAF}/cgroup.procs` } as const;
 /** The file that shows whether the kernel can enforce each limit. */
 const NEEDED_FILES = {
   cpus: ['cpu.shares', 'cpu.weight'],
@@ -89,15 +89,20 @@ export class CgroupsIsolator implements Isolator {
     for (const { parent, cgroup } of this.placementsOf(container)) {
       // As in Mesos, the memory limit never falls: an executor may hold on to the memory of a task that has finished.
       const maxBytes = Math.max(limits.maxBytes, memoryLimitOf(cgroup));
-      // In reverse, since the limit with swap must rise first.
-      for (const [file, value] of settingsOf(parent, { ...limits, maxBytes }).toReversed())
-        writeControl(cgroup, file, value);
+      const settings = settingsOf(parent, { ...limits, maxBytes });
+      const inner = innerCgroups(cgroup, container.id);
+      // Version 1 refuses a quota below a child's. In reverse, since the limit with swap must rise first.
+      writeCopies(
+        inner,
+        settingsOf(parent, { ...limits, maxCpus: Infinity, maxBytes: Infinity }).toReversed(),
+      );
+      for (const [file, value] of settings.toReversed()) writeControl(cgroup, file, value);
+      writeCopies(inner, settings);
     }
   }
 
   /** With version 1 the kernel kills one process only, and the rest of the container would run on without it. */
   check(container: Container): Limitation | undefined {
-    for (const cgroup of this.protectable(container)) passProtectionOn(cgroup, `oci-${container.id}`);
     const placement = this.placementsOf(container).find(({ parent }) =>
       parent.files.has('memory.oom_control'),
     );
@@ -111,7 +116,7 @@ export class CgroupsIsolator implements Isolator {
       usage = {
         processes: usage.processes ?? processesIn(cgroup).length,
         ...usage,
-        ...usageOf(parent, cgroup),
+        ...usageOf(parent, cgroup, innerCgroups(cgroup, container.id)),
       };
       const limit = memoryLimitOf(cgroup);
       if (limit < Infinity) usage = { ...usage, mem_limit_bytes: String(limit) };

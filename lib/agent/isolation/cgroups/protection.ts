@@ -69,9 +69,3 @@ async function protect(parent: string): Promise<void> {
   if (parent.endsWith('-tasks.scope')) await setMemoryLow(path.basename(parent), bytes);
   else writeControl(parent, 'memory.low', String(bytes));
 }
-
-/** A container runtime makes a cgroup of its own, to which the protection passes only if the host has `memory_recursiveprot`. */
-export function passProtectionOn(cgroup: string, child: string): void {
-  const directory = path.join(cgroup, child);
-  if (readControl(directory, 'memory.low') === '0') writeControl(directory, 'memory.low', 'max');
-}

@@ -3,7 +3,8 @@ import { parseCapability } from '../../../base/index.js';
 import type { Frame, Workload } from './frame.js';
 
 /** What every container has anyway. */
-const USUAL_SECURITY = /^(?:no-new-privileges(?:[:=]true)?|label[:=]disable|apparmor[:=]unconfined)$/;
+const USUAL_SECURITY = /^(?:no-new-privileges[:=]false|label[:=]disable|apparmor[:=]unconfined)$/;
+const NO_NEW_PRIVILEGES = /^no-new-privileges(?:[:=]true)?$/;
 
 export function mapContainer(frame: Frame, workload: Workload): void {
   const { service, at, draft } = workload;
@@ -26,10 +27,11 @@ export function mapContainer(frame: Frame, workload: Workload): void {
     draft.add('extraHosts', one, [...at, 'extra_hosts', i]);
   mapHostname(frame, workload);
   for (const [i, option] of (service.security_opt ?? []).entries())
-    if (!USUAL_SECURITY.test(option))
+    if (NO_NEW_PRIVILEGES.test(option)) draft.set('noNewPrivileges', true, [...at, 'security_opt', i]);
+    else if (!USUAL_SECURITY.test(option))
       frame.warn(
         [...at, 'security_opt', i],
-        "is ignored: every container has the agent's seccomp filter and no-new-privileges, and no AppArmor or SELinux profile. If it needs more, write cap_add or privileged",
+        "is ignored: every container has the agent's seccomp filter, and no AppArmor or SELinux profile. If it needs more, write cap_add or privileged",
       );
 }
 

@@ -70,7 +70,7 @@ const SERVICE: readonly Row[] = [
   [
     'security_opt',
     'honoured',
-    'The options `no-new-privileges`, `label:disable` and `apparmor:unconfined` are always in effect. Other options are ignored, with a warning',
+    'The option `no-new-privileges` becomes `noNewPrivileges`, and `label:disable` and `apparmor:unconfined` are always in effect. Other options are ignored, with a warning',
   ],
   ['restart', 'honoured', "Decides between a service and a job, and sets a job's `retries`"],
   ['scale', 'honoured', "Becomes `instances`, or a job's `count`"],

@@ -1,0 +1,70 @@
+// The runtime's `createRuntime` hooks. They run on the host, before any code of the container.
+import path from 'node:path';
+import type { SpawnOrder } from '../../holder/port.js';
+import { LEAF, copiedSettings, runtimeCgroup } from '../../isolation/cgroups/inner.js';
+import { toolPath } from '../tools.js';
+
+const QUOTA_FILES = new Set(['cpu.cfs_quota_us', 'cpu.max']);
+
+/** It drains the runtime's message, and leaves a quota that the agent has set meanwhile for a grown executor. */
+const SET_QUOTA = `
+while read -r _; do :; done
+read -r now < "$1" || exit
+case $now in -1 | max*) echo "$2" > "$1" ;; esac`;
+
+/** It reads each limit anew, since an executor may have grown. crun makes no cgroup, and enables no controller for the leaf. */
+const COPY_LIMITS = `
+while read -r _; do :; done
+child=$1; shift
+for control; do
+  cd "\${control%/*}"; file=\${control##*/}
+  if [ -d "$child" ]; then inner=$child; elif [ -d ${LEAF} ]; then inner=${LEAF}; else continue; fi
+  [ -e "$inner/$file" ] || echo "+\${file%%.*}" > cgroup.subtree_control
+  read -r value < "$file"
+  echo "$value" > "$inner/$file"
+done`;
+
+/** The runtime's message has the pid of the container's process, whose pipes runc makes itself. */
+const OPEN_STREAMS = `
+pid=$(sed -n 's/.*"pid": *\\([0-9]*\\).*/\\1/p')
+for fd in 0 1 2; do [ ! -p "/proc/$pid/fd/$fd" ] || set -- "$@" "/proc/$pid/fd/$fd"; done
+[ $# = 0 ] || chmod a+rw "$@"`;
+
+export interface OciHook {
+  readonly path: string;
+  readonly args: readonly string[];
+  readonly env: readonly string[];
+}
+
+/**
+ * Moves the CPU quota from the order to a `createRuntime` hook, so that it does not slow down the runtime's own work. The
+ * hook runs before any code of the container, which does not start if the hook fails.
+ */
+export function withLateQuota(order: SpawnOrder): { order: SpawnOrder; hooks: OciHook[] } {
+  const hooks: OciHook[] = [];
+  const cgroups = order.cgroups?.map((cgroup) => {
+    const quota = cgroup.settings.find(([file, value]) => QUOTA_FILES.has(file) && /^\d/.test(value));
+    if (quota === undefined) return cgroup;
+    const [file, value] = quota;
+    hooks.push(shellHook(SET_QUOTA, path.join(cgroup.path, file), value));
+    return { ...cgroup, settings: cgroup.settings.filter((one) => one !== quota) };
+  });
+  return { order: cgroups === undefined ? order : { ...order, cgroups }, hooks };
+}
+
+/** Copies the limits to the cgroup that the container sees. It must run after the hooks of `withLateQuota`. */
+export function visibleLimitsHook({ cgroups = [] }: SpawnOrder, containerId: string): OciHook {
+  const controls = cgroups.flatMap((cgroup) =>
+    copiedSettings(cgroup.settings).map(([file]) => path.join(cgroup.path, file)),
+  );
+  return shellHook(COPY_LIMITS, runtimeCgroup(containerId), ...controls);
+}
+
+/** Lets a program that has dropped root open /dev/stdout. Only a process that has one of the pipes has a path to it. */
+export function openStreamsHook(): OciHook {
+  return shellHook(OPEN_STREAMS);
+}
+
+function shellHook(script: string, ...words: readonly string[]): OciHook {
+  return { path: '/bin/sh', args: ['sh', '-ec', script, 'sh', ...words], env: [`PATH=${toolPath()}`] };
+}
