@@ -25,7 +25,6 @@ export const HOST_PACKAGES: Readonly<Record<string, () => boolean>> = {
   nftables: () => hasProgram('nft'),
   runc: () => hasProgram('runc') || hasProgram('crun'),
   skopeo: () => hasProgram('skopeo'),
-  umoci: () => hasProgram('umoci'),
 };
 
 /** `tepui chaos run host-loss`. It checks its input, and goes on in namespaces that vanish with the run. */

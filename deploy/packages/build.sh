@@ -105,7 +105,7 @@ Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: libc6 (>= 2.28), libstdc++6, passwd
-Suggests: runc, skopeo, umoci, catatonit, containernetworking-plugins, iptables, iproute2, nftables, conntrack, haproxy
+Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute2, nftables, conntrack, haproxy
 Description: $summary
  The master, the agent and the command line, with a Node.js of their own.
 END

@@ -13,7 +13,7 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= 2.28, libstdc++
 Requires(post): shadow-utils
-Suggests: runc, skopeo, umoci, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools, haproxy
+Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools, haproxy
 
 %description
 The master, the agent and the command line, with a Node.js of their own.

@@ -153,7 +153,10 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       settled: ({ run }, signal) => table.executors.settled(run, signal),
     });
     const volumeIsolator = new VolumeIsolator(volumes, (container) => records.volumesOf(container));
-    const images = makeImageCache(options, folder, questions);
+    const images = makeImageCache(options, folder, questions, (id, report): void => {
+      const container = containers.all().find((one) => one.id === id);
+      if (container !== undefined) table.pulling(container, report);
+    });
     const catalogue = new AgentCatalogue(folder.catalogue, questions, logger);
     const network = makeNetwork(options, folder, questions);
     const secrets = new SecretIsolator(questions, new SecretDirectories(path.join(folder.meta, 'secrets')));

@@ -68,6 +68,10 @@ export function makeTable(options: AgentOptions, parts: TableParts): TaskTable {
       const container = containers.get(taskProcess(task));
       return container && containers.imageDigest(container);
     },
+    architectureWarningOf: (task) => {
+      const container = containers.get(taskProcess(task));
+      return container && containers.architectureWarning(container);
+    },
     unkeptVolumesOf: (task) => {
       const container = containers.get(taskProcess(task));
       return container === undefined ? [] : containers.unkeptVolumes(container);

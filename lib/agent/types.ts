@@ -195,6 +195,8 @@ export interface Status {
   readonly results?: Pick<mesos.TaskStatus, 'healthy' | 'check_status'>;
   /** The task is held at the barrier. */
   readonly prepared?: { readonly launcherKey?: string | undefined };
+  /** The task waits for its image. */
+  readonly pullSteps?: number;
   /** Chosen by an executor; otherwise the agent draws one. */
   readonly uuid?: string;
   /** An executor's whole TaskStatus, which goes to the masters as it is: protobuf as base64. */
@@ -215,6 +217,7 @@ export interface StatusUpdate extends TaskRef, Status {
   /** Absent in the host's network. */
   readonly networks?: readonly mesos.NetworkInfo[];
   readonly imageDigest?: string;
+  readonly architectureWarning?: string;
   readonly unkeptVolumes?: readonly string[];
   /** The variables of its image that those of its ports replace. */
   readonly replacedVariables?: readonly string[];

@@ -69,10 +69,18 @@ function withDetails(status: wire.mesos.TaskStatus, update: StatusUpdate): wire.
   return withStatusDetails(frameworkId, status, {
     unkept_volumes: unkeptVolumes,
     ...(update.replacedVariables && { replaced_variables: { names: update.replacedVariables } }),
-    ...(restarts && { restarts: restartsMessage(restarts) }),
+    ...(restarts && {
+      restarts: restartsMessage({ ...restarts, message: withWarning(restarts.message, update) }),
+    }),
+    ...(update.pullSteps !== undefined && { pull_steps: update.pullSteps }),
+    ...(update.architectureWarning !== undefined && { architecture_warning: update.architectureWarning }),
     ...(imageDigest !== undefined && { image_digest: imageDigest }),
     ...(prepared && { prepared: { sequence, ...(key !== undefined && { launcher_key: key }) } }),
   });
+}
+
+function withWarning(failure: string, { architectureWarning }: StatusUpdate): string {
+  return architectureWarning === undefined ? failure : `${failure}; ${architectureWarning}`;
 }
 
 /** An executor's status that is near the masters' limit on size stays as it is. */
@@ -97,7 +105,7 @@ function statusOf(update: StatusUpdate): wire.mesos.TaskStatus {
   return {
     task_id: { value: update.taskId },
     state: `TASK_${update.state}`,
-    message: shortened(update.message),
+    message: shortened(update.state === 'FAILED' ? withWarning(update.message, update) : update.message),
     source: `SOURCE_${update.source}`,
     // Mesos runs a command task in an executor that has the task's id.
     executor_id: { value: update.executorId ?? update.taskId },

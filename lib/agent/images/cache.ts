@@ -6,7 +6,7 @@ import type { Questions } from '../questions.js';
 import { CONTAINER_SETTINGS } from './settings.js';
 import { RegistryLogins } from './store/logins.js';
 import { Prefetcher } from './store/prefetcher.js';
-import { ImageStore } from './store/store.js';
+import { ImageStore, type PullListener } from './store/store.js';
 import { imageObstacle } from './tools.js';
 
 /** Fetching beforehand stops at this multiple of the thresholds of `diskPressure`. */
@@ -22,10 +22,11 @@ export function makeImageCache(
   { containers, diskPressure = {}, monitor, clock, timers, logger }: AgentOptions,
   folder: AgentFolder,
   questions: Questions,
+  onPull: PullListener,
 ): ImageCache {
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const logins = new RegistryLogins(questions);
-  const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger, logins);
+  const store = new ImageStore(path.join(folder.meta, 'image-cache'), settings, logger, logins, onPull);
   const prefetcher = new Prefetcher({
     store,
     settings,

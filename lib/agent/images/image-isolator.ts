@@ -17,6 +17,7 @@ import { imageOfBundle, readRecord } from './runtime/bundle.js';
 import { checkPrivileges } from './runtime/capabilities.js';
 import { findInit } from './runtime/options.js';
 import type { ContainerSettings } from './settings.js';
+import { architectureWarning } from './store/architecture.js';
 import { sourceOf } from './store/source.js';
 import type { Image, ImageStore } from './store/store.js';
 import { imageObstacle } from './tools.js';
@@ -94,6 +95,10 @@ export class ImageIsolator implements Isolator {
   imageDigest(container: Container): string | undefined {
     if (!hasImage(infoOf(container))) return undefined;
     return this.provisions.get(container)?.image.digest ?? readRecord(this.bundleOf(container))?.digest;
+  }
+
+  architectureWarning(container: Container): string | undefined {
+    return architectureWarning(this.provisions.get(container)?.image.config.architecture);
   }
 
   unkeptVolumes(container: Container): readonly string[] | undefined {

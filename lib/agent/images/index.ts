@@ -12,7 +12,6 @@ import { Bundles } from './bundles.js';
 import { ImageIsolator, infoOf } from './image-isolator.js';
 import { NetworkIsolator } from './network-isolator.js';
 import { bridgeObstacle } from './network/networks.js';
-import { imageOfBundle } from './runtime/bundle.js';
 import { SANDBOX } from './process.js';
 import { RuntimeIsolator } from './runtime-isolator.js';
 import { CONTAINER_SETTINGS } from './settings.js';
@@ -66,7 +65,7 @@ export function imageIsolators(
     network: [bundles, network],
     runtime,
     accountsOf: (container) => {
-      const rootfs = image.provisionOf(container)?.image.rootfs ?? imageOfBundle(bundles.pathOf(container));
+      const rootfs = store.filesOf(container.id);
       return rootfs === undefined ? [] : serviceAccounts(rootfs);
     },
     directoryOf: (container, inside) => {

@@ -75,7 +75,7 @@ export class RuntimeIsolator implements Isolator {
     hooks.push(visibleLimitsHook(given, container.id), openStreamsHook());
     const memory = this.options.memoryOf(container);
     if (memory !== undefined) keepInMemory(bundle, memory);
-    makeLayers(bundle, provision.image.rootfs);
+    makeLayers(bundle, provision.image.lower);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
     this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks });

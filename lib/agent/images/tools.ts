@@ -9,6 +9,7 @@ export interface ToolCall {
   readonly input?: string;
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
+  readonly onSpawn?: (pid: number) => void;
 }
 
 const MOST_OUTPUT_BYTES = 4 << 20;
@@ -44,7 +45,7 @@ export function findRuntime({ runtime }: ContainerSettings): string | undefined 
 /** Why this agent cannot run images, with the remedy. Tools may be installed while the agent runs. */
 export function imageObstacle(settings: ContainerSettings): string | undefined {
   if (process.platform !== 'linux') return 'images need an agent on Linux';
-  const missing = ['skopeo', 'umoci'].filter((name) => findTool(name) === undefined);
+  const missing = findTool('skopeo') === undefined ? ['skopeo'] : [];
   if (findRuntime(settings) === undefined) missing.unshift(settings.runtime ?? 'runc (or crun)');
   const remedies = [
     ...(missing.length > 0 ? [`install ${missing.join(', ')} on its host`] : []),
@@ -77,6 +78,7 @@ export function runTool(file: string, args: readonly string[], call: ToolCall = 
       );
     });
     signal?.addEventListener('abort', kill);
+    if (child.pid !== undefined) call.onSpawn?.(child.pid);
     child.stdin?.on('error', () => {}).end(input);
   });
 }

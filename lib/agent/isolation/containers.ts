@@ -72,6 +72,10 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.imageHealthcheck?.(container) ?? [])[0];
   }
 
+  architectureWarning(container: Container): string | undefined {
+    return this.options.isolators.flatMap((isolator) => isolator.architectureWarning?.(container) ?? [])[0];
+  }
+
   imageObstacle(): string | undefined {
     return this.options.isolators.flatMap((isolator) => isolator.imageObstacle?.() ?? [])[0];
   }

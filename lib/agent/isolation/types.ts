@@ -45,6 +45,8 @@ export interface Isolator {
   restart?(container: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder>;
   /** Whether `prepare` waits for something that has a time limit of its own. That time does not count as the start's. */
   isProgressing?(container: Container): boolean;
+  /** Present if the container's image is for another processor than the host's. */
+  architectureWarning?(container: Container): string | undefined;
   /** The disk is nearly full: deletes one thing that no container needs. False if there is none. */
   reclaim?(): Promise<boolean>;
   /** Changes the order of a further command so that it runs inside the container. */

@@ -135,6 +135,14 @@ export class Processes {
     this.forget(name);
   }
 
+  /** The process waits for its image, which may take hours and must not hold up other starts. */
+  yieldStart(name: TaskRef): void {
+    const process = this.processes.get(taskKey(name));
+    if (process?.phase !== 'starting') return;
+    this.starts.remove(process);
+    this.startNext();
+  }
+
   /** Nothing starts until the masters have confirmed what they still want. */
   allowStarts(allowed: boolean): void {
     this.startsAllowed = allowed;

@@ -33,6 +33,9 @@ export interface AgentTask {
   /** Kept for its last update, which comes after its container is gone. */
   imageDigest?: string | undefined;
   replacedVariables?: readonly string[] | undefined;
+  architectureWarning?: string | undefined;
+  /** As last reported. */
+  pullSteps?: number | undefined;
 }
 
 export interface LedgerOptions {
@@ -45,6 +48,7 @@ export interface LedgerOptions {
   readonly containerIdOf?: (task: TaskToRun) => string | undefined;
   readonly unkeptVolumesOf?: (task: TaskToRun) => readonly string[];
   readonly replacedVariablesOf?: (task: TaskToRun) => readonly string[] | undefined;
+  readonly architectureWarningOf?: (task: TaskToRun) => string | undefined;
   readonly imageDigestOf?: (task: TaskToRun) => string | undefined;
 }
 
@@ -133,6 +137,9 @@ export class TaskLedger {
     const imageDigest = (task.imageDigest ??= this.options.imageDigestOf?.(task.record.task));
     task.replacedVariables ??= this.options.replacedVariablesOf?.(task.record.task);
     const { replacedVariables = [] } = task;
+    const architectureWarning = (task.architectureWarning ??= this.options.architectureWarningOf?.(
+      task.record.task,
+    ));
     const isService = task.record.task.restartPolicy !== undefined;
     const unkeptVolumes = (isService && this.options.unkeptVolumesOf?.(task.record.task)) || [];
     const update = {
@@ -145,6 +152,7 @@ export class TaskLedger {
       ...(containerId === undefined ? {} : { containerId }),
       ...(networks.length === 0 ? {} : { networks }),
       ...(imageDigest === undefined ? {} : { imageDigest }),
+      ...(architectureWarning === undefined ? {} : { architectureWarning }),
       ...(unkeptVolumes.length === 0 ? {} : { unkeptVolumes }),
       ...(replacedVariables.length === 0 ? {} : { replacedVariables }),
       ...(run === undefined ? {} : { executorId: run.executorId }),

@@ -1,5 +1,6 @@
 import type { RestartState } from '../checkpoint/model.js';
 import type { Limitation, LossReason } from '../holder/port.js';
+import type { PullReport } from '../images/store/progress.js';
 import type { Ending } from '../processes/processes.js';
 import type { Exit, Status } from '../types.js';
 
@@ -16,6 +17,11 @@ export function preparedStatus(launcherKey: string | undefined): Status {
     message: 'Prepared; waiting for the other ranks',
     prepared: { launcherKey },
   };
+}
+
+export function pullStatus(report: PullReport | null): Status {
+  if (report === null) return { state: 'STARTING', source: 'AGENT', message: 'Pulled its image' };
+  return { state: 'STARTING', source: 'AGENT', message: report.message, pullSteps: report.steps };
 }
 
 export function volumeWaitStatus(volumeId: string, user: string): Status {

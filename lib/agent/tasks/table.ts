@@ -1,6 +1,8 @@
-import type { Logger } from '../../base/index.js';
+import { ORCHESTRATOR_ID, type Logger, type TaskId } from '../../base/index.js';
 import { Checks, type ChecksOptions } from '../checks/checks.js';
 import { ExecutorTable, type ExecutorTableOptions } from '../executors/table.js';
+import type { PullReport } from '../images/store/progress.js';
+import type { Container } from '../isolation/types.js';
 import type { Kill, Launch, UpdateCommitted } from '../link.js';
 import { Processes, type ProcessesOptions } from '../processes/processes.js';
 import { refOf, type TaskRef, type TaskReport, type TaskToRun } from '../types.js';
@@ -8,7 +10,13 @@ import { VolumeGuard, type GuardOptions } from '../volumes/guard.js';
 import { CommandTasks, type CommandOptions } from './commands.js';
 import { TaskLedger, type AgentTask, type LedgerOptions } from './ledger.js';
 import type { TaskRunner } from './runner.js';
-import { agentFaultStatus, killedUnstartedStatus, overLimitStatus, preparedStatus } from './statuses.js';
+import {
+  agentFaultStatus,
+  killedUnstartedStatus,
+  overLimitStatus,
+  preparedStatus,
+  pullStatus,
+} from './statuses.js';
 
 export interface TableOptions
   extends LedgerOptions, ProcessesOptions, CommandOptions, ChecksOptions, ExecutorTableOptions, GuardOptions {
@@ -154,6 +162,19 @@ export class TaskTable {
   prepared(ref: TaskRef, launcherKey: string | undefined): void {
     const task = this.ledger.get(ref);
     if (task?.phase === 'active') this.ledger.update(task, preparedStatus(launcherKey));
+  }
+
+  /** Null: the task has its image. As in Mesos, the tasks of other frameworks report nothing during a pull. */
+  pulling({ name, frameworkId, task: info }: Container, report: PullReport | null): void {
+    this.processes.yieldStart(name);
+    const task = info && this.ledger.get({ frameworkId, taskId: info.task_id.value as TaskId });
+    if (frameworkId !== ORCHESTRATOR_ID || task?.phase !== 'active') return;
+    const { lastState, lastSequence, committedSequence } = task.record;
+    if ((lastState ?? 'STARTING') !== 'STARTING') return;
+    // Reports must not pile up while the masters are away.
+    if (report !== null && (report.steps === task.pullSteps || committedSequence < lastSequence)) return;
+    task.pullSteps = report?.steps;
+    this.ledger.update(task, pullStatus(report));
   }
 
   /** This update of the task, and all before it, are replicated. */

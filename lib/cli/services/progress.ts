@@ -79,7 +79,9 @@ function obstacles(service: Service): string[] {
   return [
     ...waiting.map(({ reason }) => reason),
     ...problems.flatMap(({ kind, message }) =>
-      kind === 'unhealthy' || (kind === 'replaced-variables' && !failure) ? message : [],
+      kind === 'unhealthy' || kind === 'pulling' || (kind === 'replaced-variables' && !failure)
+        ? message
+        : [],
     ),
     ...(failure ? [`${failure.taskId} failed: ${failure.message || failure.state}`] : []),
   ];
@@ -221,7 +223,7 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
   // Only a volume is healthy without instances.
   if (desired === 0 && service.state === 'healthy') return is('complete', 'the volume is ready');
   const notes = service.problems
-    .filter(({ kind }) => kind === 'unkept-data' || kind === 'replaced-variables')
+    .filter(({ kind }) => kind === 'unkept-data' || kind === 'architecture' || kind === 'replaced-variables')
     .map(({ message }) => `; ${message}`);
   if (state === 'complete')
     return is(

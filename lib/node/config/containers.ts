@@ -47,7 +47,7 @@ export const containersSchema: z.ZodType<ContainerSettings, object> = z.strictOb
     .min(1000)
     .max(86_400_000)
     .default(DEFAULTS.pullTimeoutMs)
-    .describe('The longest time for pulling and unpacking one image.'),
+    .describe('A pull fails when it has downloaded and unpacked nothing for this long.'),
   imageCacheMb: z
     .number()
     .int()

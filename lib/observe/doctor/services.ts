@@ -8,7 +8,16 @@ import type { Finding } from './finding.js';
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
 const ROLLBACK_SHOWN_MS = 86_400_000;
 /** Problems that a deployment has even when all goes well. */
-const PASSING = ['starting', 'not-ready', 'stopping', 'drain', 'unkept-data', 'replaced-variables'];
+const PASSING = [
+  'starting',
+  'pulling',
+  'architecture',
+  'not-ready',
+  'stopping',
+  'drain',
+  'unkept-data',
+  'replaced-variables',
+];
 
 /** At most one for each service. */
 export function serviceFindings(services: readonly ServiceView[], nowMs: number): Finding[] {

@@ -36,6 +36,9 @@ export interface TaskFacts {
   readonly unkeptVolumes?: readonly string[];
   /** The variables of its image that those of its ports replace. */
   readonly replacedVariables?: readonly string[];
+  /** Only while it waits for its image, which `message` describes. Above 0, the pull made progress at `stateMs`. */
+  readonly pullSteps?: number;
+  readonly architectureWarning?: string;
   /** Only while its agent holds it, in TASK_STARTING: see `launch/release.ts`. It has its `address` by then. */
   readonly prepared?: api.StatusDetailsPrepared;
 }

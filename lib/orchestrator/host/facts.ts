@@ -45,6 +45,8 @@ export function taskFacts(machine: Machine, id: string): TaskFacts | null {
     restarts: restartReportOf(details),
     ...(/^sha256:[0-9a-f]{64}$/.test(imageDigest) && { imageDigest }),
     ...(unkeptVolumes.length > 0 && { unkeptVolumes }),
+    ...(state === 'TASK_STARTING' && details.pull_steps !== undefined && { pullSteps: details.pull_steps }),
+    ...(details.architecture_warning !== undefined && { architectureWarning: details.architecture_warning }),
     ...(prepared && { prepared }),
   };
   return details.replaced_variables ? withReplacedVariables(facts, details.replaced_variables.names) : facts;

@@ -188,6 +188,10 @@ export class JobView {
         lines.push(
           `Run ${run.number} waits for the agent on ${lost.hostname}, which is unreachable. After ${this.spec.lostAfter} s of that (lostAfter), the attempt counts as failed.`,
         );
+      const pulling = tasks
+        .flatMap(({ taskIds }) => taskIds.map((id) => this.world.task(id)))
+        .find((task) => task?.pullSteps !== undefined);
+      if (pulling) lines.push(`Run ${run.number} waits for an image (${pulling.message}).`);
       const isInQueue = this.waitingRecord()?.gangs?.some((entry) => entry.run === run.number) === true;
       if (isGangRun(run)) lines.push(...explainGang(this.world, run, tasks, isInQueue));
       const retry = tasks.find(({ taskIds }) => taskIds.length === 0);

@@ -20,6 +20,8 @@ import { CANCELLED, isCancelled, revertedTo, versionWrites } from './versions.js
 import { beginWatch, stepWatch } from './watch.js';
 
 const DEADLINE_PARTS = 20;
+/** A pull that always breaks off halfway must not extend the deadline for ever. */
+const COUNTED_PULL_ATTEMPTS = 3;
 
 type Stall = Pick<Deployment, 'progressMs' | 'stalledMs'>;
 
@@ -138,7 +140,10 @@ function underWay(rollout: Rollout, status: Status): Status {
   // Then nothing is left but to wait for a person, for instances that are stopping, or for `replaceAfter`.
   const isAhead =
     (hasPassed && (rollout.gated || !old.some(isActive))) || awaitsReplacement(pass, spec, deployment);
-  const hasProgressed = available > deployment.best || (!isAhead && !awaitsInstances(deployment));
+  const pulledMs = lastPullProgressMs(rollout);
+  const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
+  const hasProgressed =
+    available > deployment.best || hasPulled || (!isAhead && !awaitsInstances(deployment));
   const counts = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const { deadline } = spec.update;
@@ -160,6 +165,7 @@ function underWay(rollout: Rollout, status: Status): Status {
     message: isAhead ? '' : counts,
     awaitsInstances: !isAhead,
     best: Math.max(available, deployment.best),
+    ...(hasPulled && { pulledMs }),
     ...stall,
   } as const;
   if (hasPassed && status.idle.includes(desired.hash) && (promoted || !rollout.gated))
@@ -167,6 +173,14 @@ function underWay(rollout: Rollout, status: Status): Status {
   if (!hasPassed || !rollout.gated) return change(running);
   if (promoted) pass.write({ key: records.key, value: { ...desired, promoted: true } });
   return change(promoted ? running : { ...running, state: 'awaiting-promotion' });
+}
+
+/** 0 if no new instance is pulling its image. */
+function lastPullProgressMs(rollout: Rollout): number {
+  return rollout.pass.members
+    .filter((one) => one.phase === 'starting' && rollout.isCurrent(one))
+    .flatMap(({ instance, tasks }) => ((instance.streak ?? 0) < COUNTED_PULL_ATTEMPTS ? tasks : []))
+    .reduce((lastMs, { pullSteps = 0, stateMs }) => (pullSteps > 0 ? Math.max(lastMs, stateMs) : lastMs), 0);
 }
 
 /**

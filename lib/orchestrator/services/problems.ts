@@ -31,7 +31,12 @@ export function serviceProblems(world: World, evidence: Evidence): api.ServicePr
     ready < desired ? unreachable(world, evidence, inState('unreachable')) : [],
     unknown(world, inState('unknown')),
     unready(inState('running'), evidence),
-    starting(world, inState('starting')),
+    pulling(world, inState('starting')),
+    starting(
+      world,
+      inState('starting').filter((one) => pullMessage(world, one) === undefined),
+    ),
+    otherArchitecture(world, staying),
     drains(world, evidence, staying),
     stopping(
       world,
@@ -192,6 +197,30 @@ function unready(running: Instances, { spec, status }: Evidence): api.ServicePro
   return [
     ...about('unhealthy', sick, 'fails its health check', 'fail their health check'),
     ...about('not-ready', pending, 'runs, but does not pass its checks', 'run, but do not pass their checks'),
+  ];
+}
+
+function pullMessage(world: World, { task_ids: ids }: api.InstanceStatus): string | undefined {
+  return ids.map((id) => world.task(id)).find((task) => task?.pullSteps !== undefined)?.message;
+}
+
+function pulling(world: World, all: Instances): api.ServiceProblem[] {
+  const instances = all.filter((one) => pullMessage(world, one) !== undefined);
+  if (instances.length === 0) return [];
+  const who = `${counted(instances.length, 'waits', 'wait')} for an image, on ${agents(world, instances)}`;
+  return [problem('pulling', `${who} (${pullMessage(world, instances[0]!)})`)];
+}
+
+function otherArchitecture(world: World, instances: Instances): api.ServiceProblem[] {
+  const taskIds = instances.find(({ current }) => current)?.task_ids ?? [];
+  const [warning] = taskIds.flatMap((id) => world.task(id)?.architectureWarning ?? []);
+  if (warning === undefined) return [];
+  return [
+    problem(
+      'architecture',
+      warning,
+      "Build the image for the host's processor, with `docker build --platform`.",
+    ),
   ];
 }
 

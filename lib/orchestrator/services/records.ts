@@ -180,6 +180,8 @@ export interface Deployment {
   readonly best: number;
   readonly progressMs: number;
   readonly stalledMs?: number;
+  /** When the pull of a new instance's image last made progress, which counts like a rise of `best`. */
+  readonly pulledMs?: number;
   /** It waited for instances at its last step, so its deadline runs. Read it with `awaitsInstances`. */
   readonly awaitsInstances?: boolean;
   readonly failures: number;

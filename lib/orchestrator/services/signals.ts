@@ -49,7 +49,11 @@ export function stepSignals(rollout: Rollout): { deliveries: Delivery[]; signall
   let waiting = 0;
   for (const { member, digest } of due) {
     const { instance, tasks, passing } = member;
-    if (!pass.isHeardFrom(member) || tasks.some(({ state }) => state === 'TASK_STAGING')) continue;
+    if (
+      !pass.isHeardFrom(member) ||
+      tasks.some(({ state, pullSteps }) => state === 'TASK_STAGING' || pullSteps !== undefined)
+    )
+      continue;
     if (!passing && !pass.hasAged(instance.launchedMs, START_MS)) continue;
     // One that gets no traffic costs nothing, and may be waiting for just this.
     if (passing && allowance-- <= 0) {

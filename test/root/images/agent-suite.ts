@@ -251,7 +251,7 @@ describe('an agent with images', () => {
       const script = 'echo $MESOS_TASK_ID >> /www/index.html; wc -l < /www/index.html';
       const together = await Promise.all([1, 2, 3].map(() => output(docker(image), script)));
       assert.deepEqual([...together.flat(), ...(await output(docker(image), script))], ['2', '2', '2', '2']);
-      assert.deepEqual([registry.requests('shared', '1'), registry.requests('shared', 'sha256')], [1, 1]);
+      assert.deepEqual([registry.requests('shared', '1'), registry.requests('shared', 'sha256')], [0, 1]);
     });
 
     it('follows a moved tag only if the pull is forced, and downloads nothing that it has', async () => {
@@ -623,7 +623,7 @@ describe('an agent with images', () => {
     it('learns the digest and stop signal of an image that an earlier release pulled, without a download', async () => {
       const image = registry.push('older', '--config.stopsignal=SIGQUIT', '--config.env=V=older');
       await output(docker(image), 'true');
-      const images = path.join(rig.folder, 'meta/image-cache/images');
+      const images = path.join(rig.folder, 'meta/image-cache/layered');
       const files = fs.readdirSync(images).map((name) => path.join(images, name, 'facts.json'));
       const file = files.find((one) => fs.readFileSync(one, 'utf8').includes('V=older'))!;
       const facts = (): unknown => JSON.parse(fs.readFileSync(file, 'utf8'));
@@ -738,7 +738,7 @@ describe('an agent with images', () => {
     };
     const withPassword = (more: More = {}): mesos.ContainerInfo =>
       unified(plain, more, { docker: { name: plain, config } });
-    const cached = (): number => fs.readdirSync(path.join(rig.folder, 'meta/image-cache/images')).length;
+    const cached = (): number => fs.readdirSync(path.join(rig.folder, 'meta/image-cache/layered')).length;
 
     it("pulls with a framework's password for that framework alone, and prunes the image only after its use", async () => {
       const launched = start(withPassword(), IDLE);
@@ -769,15 +769,15 @@ describe('an agent with images', () => {
     });
   });
 
-  describe('whose host lacks umoci', () => {
+  describe('whose host lacks skopeo', () => {
     // In the mount namespace of the box only.
-    before(() => runTool('mount', ['--bind', '/dev/null', '/usr/bin/umoci']));
-    after(() => runTool('umount', ['/usr/bin/umoci']));
+    before(() => runTool('mount', ['--bind', '/dev/null', '/usr/bin/skopeo']));
+    after(() => runTool('umount', ['/usr/bin/skopeo']));
     withAgent({});
 
     it('names it at its start and in the failure of a task', async () => {
-      assert.match(rig.log(), /install umoci on its host/);
-      assert.match(await refusal(docker(plain)), /install umoci on its host/);
+      assert.match(rig.log(), /install skopeo on its host/);
+      assert.match(await refusal(docker(plain)), /install skopeo on its host/);
     });
   });
 

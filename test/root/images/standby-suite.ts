@@ -24,7 +24,7 @@ describe('images that are fetched beforehand', function () {
   const at = (name: string): string => path.join(scratch.path, name);
   const registry = new Registry(at('registry'));
   const agents: TepuiProcess[] = [];
-  const imagesOn = (id: string): number => foldersIn(at(`${id}/meta/image-cache/images`)).length;
+  const imagesOn = (id: string): number => foldersIn(at(`${id}/meta/image-cache/layered`)).length;
   let master: LoneMaster;
   let client: ServiceClient;
 

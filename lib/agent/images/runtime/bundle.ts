@@ -13,7 +13,7 @@ import type { OciProcess } from './oci-config.js';
  *     network.json    written before the network is touched
  *     net             the network namespace
  *     record.json     this and the following: only with an image
- *     lower           a link to the image's files
+ *     lower           a link to the image's `rootfs`: see `overlay.ts`
  *     upper, work     the writable layer
  *     rootfs, binds   mount points, used only in the runtime's own mount namespace
  *     state, pid      the runtime's

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { constants } from 'node:os';
 import { enterOwnMountNamespace, mountFrom } from '../../confined/index.js';
 import { closeOnExec, libc } from '../../platform/libc.js';
+import { mountWritable } from '../overlay.js';
 import { readRecord } from './bundle.js';
 
 /**
@@ -14,24 +15,6 @@ const SIG_DFL = 0;
 /** As with `docker run`. */
 const NOT_STARTED = 125;
 
-function mountLayers(): void {
-  try {
-    // Relative paths, since a comma or colon in the data directory's would end an option.
-    libc(
-      'mount',
-      'overlay',
-      'rootfs',
-      'overlay',
-      MS_NODEV,
-      Buffer.from('lowerdir=lower,upperdir=upper,workdir=work\0'),
-    );
-  } catch (cause) {
-    const remedy =
-      "the agent's data directory must be on a file system that overlayfs can write to, such as ext4";
-    throw new Error(`${(cause as Error).message}; ${remedy}`, { cause });
-  }
-}
-
 /** Not left to the runtime: runc 1.1.5 replaces the mode with that of the image's directory. */
 function mountTmpfs(mountPoint: string, options: string): void {
   fs.mkdirSync(mountPoint);
@@ -42,7 +25,7 @@ function start(bundle: string): void {
   const { id, runtime, runOptions, sources, tmpfs = [] } = readRecord(bundle)!;
   process.chdir(bundle);
   enterOwnMountNamespace();
-  mountLayers();
+  mountWritable(fs.readlinkSync('lower'));
   sources.forEach((source, i) => mountFrom(source, `binds/${i}`));
   tmpfs.forEach((options, i) => mountTmpfs(`binds/${sources.length + i}`, options));
   // Node ignores these signals and closes these files on exec.

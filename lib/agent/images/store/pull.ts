@@ -2,8 +2,13 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import type { ImageHealthcheck } from '../../checks/image-check.js';
-import { runTool } from '../tools.js';
+import { linkLayers } from '../overlay.js';
+import { runTool, type ToolCall } from '../tools.js';
+import { headDigest } from './head.js';
+import type { LayerStorage } from './layer-storage.js';
+import type { PullProgress } from './progress.js';
 import { sha256, type ImageSource } from './source.js';
+import type { Layer } from './storage-files.js';
 
 /** What an image says about its process. */
 export interface ImageConfig {
@@ -16,6 +21,7 @@ export interface ImageConfig {
   /** The paths of its VOLUME lines. */
   readonly volumes?: readonly string[] | undefined;
   readonly healthcheck?: ImageHealthcheck | undefined;
+  readonly architecture?: string | undefined;
 }
 
 export interface ImageFacts {
@@ -24,13 +30,19 @@ export interface ImageFacts {
   readonly bytes: number;
   /** An earlier release recorded neither this nor the stop signal. */
   readonly digest?: string;
+  /** The bytes of each layer, by scope and id. An image of release 0.2.0 has neither this nor the repository. */
+  readonly layers?: Readonly<Record<string, number>>;
+  readonly repository?: string;
 }
 
-const MOST_JSON_BYTES = 4 << 20;
-const descriptor = z.object({ digest: z.string().regex(/^sha256:[0-9a-f]{64}$/) });
 const strings = z.array(z.string()).nullish();
 const amount = z.number().optional();
 const configSchema = z.object({
+  architecture: z
+    .string()
+    .regex(/^\w{1,20}$/)
+    .optional()
+    .catch(undefined),
   config: z
     .object({
       User: z.string().nullish(),
@@ -53,81 +65,123 @@ export class Pull {
   private readonly source: ImageSource;
   private readonly cwd: string;
   private readonly signal: AbortSignal;
-  /** Its configuration loses the health check when skopeo converts it to OCI's format. */
-  private isDockerFormat = false;
+  private readonly progress: PullProgress;
 
-  constructor(source: ImageSource, directory: string, signal: AbortSignal) {
+  constructor(source: ImageSource, directory: string, progress: PullProgress, signal: AbortSignal) {
     this.source = source;
     this.cwd = directory;
+    this.progress = progress;
     this.signal = signal;
   }
 
-  /** Asks the registry which manifest the name stands for now. */
+  /** Asks the registry which manifest the name stands for now. That also proves the right to use a stored image. */
   async digest(): Promise<string> {
-    const { registry, name, auth, ca } = this.source;
-    // In a file, since every user of the host can read the arguments of a process.
-    const auths = auth === undefined ? {} : { [registry]: { auth } };
-    fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
-    if (ca !== undefined) {
-      fs.mkdirSync(path.join(this.cwd, 'certs'));
-      fs.writeFileSync(path.join(this.cwd, 'certs/ca.crt'), ca);
-    }
-    const pinned = name.split('@')[1];
-    const manifest = await this.inspect(['--raw'], name);
-    this.isDockerFormat = /vnd\.docker\.distribution\.manifest\.v2/.test(manifest.toString());
-    return pinned ?? `sha256:${sha256(manifest)}`;
+    const { name, pinned } = this.source;
+    const found =
+      (await headDigest(this.source, this.signal)) ??
+      `sha256:${sha256(await this.skopeo(['inspect', '--raw', ...this.access('--'), `docker://${name}`]))}`;
+    return pinned?.digest ?? found;
   }
 
   /** Asks for the configuration alone, for an image whose files are there. */
-  async describe(digest: string): Promise<ImageConfig> {
-    const options = ['--config', ...(this.isDockerFormat ? ['--raw'] : [])];
-    const json = await this.inspect(options, `${this.source.repository}@${digest}`);
-    return imageConfig(configSchema.parse(JSON.parse(json.toString())));
+  describe(digest: string): Promise<ImageConfig> {
+    return this.config(...this.access('--'), `docker://${this.source.repository}@${digest}`);
   }
 
-  private inspect(options: readonly string[], name: string): Promise<Buffer> {
-    const access = ['--authfile=auth.json', ...(this.source.insecure ? ['--tls-verify=false'] : [])];
-    if (this.source.ca !== undefined) access.push('--cert-dir=certs');
-    return this.run('skopeo', 'inspect', ...options, ...access, `docker://${name}`);
+  /** Adds the missing layers to the storage, and makes the image's directory. */
+  async store(digest: string, storage: LayerStorage, directory: string): Promise<void> {
+    const id = path.basename(directory);
+    const layers = await this.copyWhileProgressing(digest, storage, id);
+    const facts: ImageFacts = {
+      config: await this.config(storage.reference(id)),
+      bytes: layers.reduce((sum, layer) => sum + layer['diff-size'], 0),
+      digest,
+      layers: Object.fromEntries(
+        layers.map((layer) => [`${this.source.scope}/${layer.id}`, layer['diff-size']]),
+      ),
+      repository: this.source.repository,
+    };
+    const made = path.join(this.cwd, 'image');
+    linkLayers(
+      made,
+      directory,
+      layers.map((layer) => storage.filesOf(layer)),
+    );
+    fs.writeFileSync(path.join(made, 'facts.json'), JSON.stringify(facts));
+    // The pull of another tag may have brought the same image meanwhile.
+    if (fs.existsSync(directory)) return;
+    fs.renameSync(made, directory);
+    void storage.sync(directory);
   }
 
-  /** Leaves the image's files in `image/rootfs`. */
-  async unpack(digest: string): Promise<ImageFacts> {
-    const { repository, insecure } = this.source;
-    const options = ['--quiet', '--remove-signatures', '--retry-times=2', '--src-authfile=auth.json'];
-    if (this.source.ca !== undefined) options.push('--src-cert-dir=certs');
-    const from = [...(insecure ? ['--src-tls-verify=false'] : []), `docker://${repository}@${digest}`];
-    await this.run('skopeo', 'copy', ...options, ...from, 'oci:layout:pulled');
-    const config = this.isDockerFormat ? await this.describe(digest) : this.config();
-    fs.mkdirSync(path.join(this.cwd, 'image'));
-    await this.run('umoci', 'raw', 'unpack', '--image', 'layout:pulled', 'image/rootfs');
-    const kilobytes = Number.parseInt((await this.run('du', '-sk', 'image')).toString(), 10);
-    return { config, bytes: kilobytes * 1024, digest };
+  /** Tries again after each failure that left the storage with more layers. */
+  private async copyWhileProgressing(digest: string, storage: LayerStorage, id: string): Promise<Layer[]> {
+    for (;;) {
+      const before = storage.index().layers.length;
+      try {
+        return await this.copy(digest, storage, id);
+      } catch (error) {
+        void storage.sync();
+        if (storage.index().layers.length <= before) throw error;
+      }
+    }
   }
 
-  private config(): ImageConfig {
-    const blob = ({ digest }: { digest: string }): string => `blobs/${digest.replace(':', '/')}`;
-    const index = this.read('index.json', z.object({ manifests: z.tuple([descriptor]) }));
-    const manifest = this.read(blob(index.manifests[0]), z.object({ config: descriptor }));
-    return imageConfig(this.read(blob(manifest.config), configSchema));
+  private async copy(digest: string, storage: LayerStorage, id: string, isRepeat = false): Promise<Layer[]> {
+    const { progress, source } = this;
+    fs.mkdirSync(progress.directory, { recursive: true });
+    const options = ['--quiet', '--remove-signatures', '--retry-times=2', ...this.access('--src-')];
+    const names = [`docker://${source.repository}@${digest}`, storage.reference(id)];
+    await this.skopeo([`--tmpdir=${progress.directory}`, 'copy', ...options, ...names], {
+      onSpawn: (pid) => progress.copying(pid, storage),
+    });
+    const index = storage.index();
+    const top = index.entries.find((entry) => entry.id === id)!.layer;
+    const layers = index.chain(top);
+    // skopeo 1.9 builds on the incomplete layer of a pull that is killed beside it, until its next start.
+    if (layers.at(-1)?.id === top && layers[0]?.parent === undefined) return layers;
+    if (isRepeat) throw new Error('skopeo left one of its layers incomplete');
+    return this.copy(digest, storage, id, true);
   }
 
-  private read<T>(name: string, schema: z.ZodType<T>): T {
-    const file = path.join(this.cwd, 'layout', name);
-    if (fs.statSync(file).size > MOST_JSON_BYTES) throw new Error('its configuration is larger than 4 MiB');
-    const { data } = schema.safeParse(JSON.parse(fs.readFileSync(file, 'utf8')));
+  /** Raw, since the conversion to OCI's format loses the health check. */
+  private async config(...image: string[]): Promise<ImageConfig> {
+    const json = await this.skopeo(['inspect', '--config', '--raw', ...image]);
+    const { data } = configSchema.safeParse(JSON.parse(json.toString() || 'null'));
     if (data === undefined) throw new Error('its manifest or configuration is not that of a container image');
-    return data;
+    return imageConfig(data);
   }
 
-  private run(tool: string, ...args: string[]): Promise<Buffer> {
-    return runTool(tool, args, { cwd: this.cwd, signal: this.signal });
+  /** Writes the files that skopeo needs to reach the registry, and returns its options. */
+  private access(prefix: string): string[] {
+    const { registry, auth, ca, insecure } = this.source;
+    const options = insecure ? ['tls-verify=false'] : [];
+    // Even an empty file would keep skopeo 1.18 from using `docker login` and credential helpers.
+    if (auth !== undefined) {
+      // In a file, since every user of the host can read the arguments of a process.
+      const auths = { [registry]: { auth } };
+      fs.writeFileSync(path.join(this.cwd, 'auth.json'), JSON.stringify({ auths }), { mode: 0o600 });
+      options.push('authfile=auth.json');
+    }
+    if (ca !== undefined) {
+      fs.mkdirSync(path.join(this.cwd, 'certs'), { recursive: true });
+      fs.writeFileSync(path.join(this.cwd, 'certs/ca.crt'), ca);
+      options.push('cert-dir=certs');
+    }
+    return options.map((option) => prefix + option);
+  }
+
+  private skopeo(args: readonly string[], call: ToolCall = {}): Promise<Buffer> {
+    return this.progress.watch(this.signal, (signal) =>
+      runTool('skopeo', args, { ...call, cwd: this.cwd, signal }),
+    );
   }
 }
 
-function imageConfig({ config }: z.output<typeof configSchema>): ImageConfig {
+function imageConfig({ config, architecture }: z.output<typeof configSchema>): ImageConfig {
   const { User, Env, Entrypoint, Cmd, WorkingDir, StopSignal, Volumes, Healthcheck } = config ?? {};
   return {
+    architecture,
     user: User ?? '',
     env: Env ?? [],
     entrypoint: Entrypoint ?? [],

@@ -16,6 +16,11 @@ export interface ImageSource {
   readonly ca?: string;
   /** Its key in the cache. What one framework's password pulled is not found without that password. */
   readonly key: string;
+  /**
+   * The images with which it shares layers. Any manifest that names a stored layer gets that layer, so what a
+   * framework's password pulled is shared only within its repository, to which the registry controls access.
+   */
+  readonly scope: string;
   /** Its key, had it been named by this digest. */
   keyOf(digest: string): string;
   /** For a name with a digest: that, and the key of its tag, which may have brought the same image. */
@@ -46,6 +51,7 @@ export function sourceOf({ image, auths }: ContainerSpec, settings: ContainerSet
     auth: own ?? configured,
     insecure,
     key: keyOfName(name),
+    scope: own === undefined ? 'shared' : sha256(repository),
     keyOf: (digest) => keyOfName(`${repository}@${digest}`),
     ...(image.digest !== undefined && { pinned: { digest: image.digest, tagKey } }),
   };

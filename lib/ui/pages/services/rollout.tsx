@@ -47,7 +47,7 @@ export function Rollout({ service }: { service: api.ServiceStatus }) {
       {problems
         .filter(({ kind }) => kind !== 'starting' && kind !== 'stopping')
         .map(({ kind, message: text, remedy }) => (
-          <Notice tone={GRAVE.includes(kind) ? 'bad' : 'warn'}>
+          <Notice tone={GRAVE.includes(kind) ? 'bad' : kind === 'pulling' ? 'quiet' : 'warn'}>
             <strong>{message(text)}</strong> <Prose text={remedy} />
           </Notice>
         ))}

@@ -1,0 +1,68 @@
+// An image's directory has `rootfs`, and above it `layers/0`, `layers/1`, …, which are links into a layer storage.
+// Release 0.2.0 unpacked all files into `rootfs`. An image with layers leaves it empty.
+import fs from 'node:fs';
+import path from 'node:path';
+import { libc } from '../platform/libc.js';
+
+const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, NOEXEC: 8 };
+const MNT_DETACH = 2;
+/** The kernel reads 4 KiB of a mount's options. Docker allows 125. */
+const MAX_LAYERS = 160;
+
+export const OVERLAY_REMEDY =
+  "the agent's data directory must be on a file system that overlayfs can write to, such as ext4";
+
+/** `layers` are directories, the lowest first. The links are made for the image's `finalDirectory`. */
+export function linkLayers(directory: string, finalDirectory: string, layers: readonly string[]): void {
+  if (layers.length > MAX_LAYERS)
+    throw new Error(`it has ${layers.length} layers; build it with at most ${MAX_LAYERS}`);
+  for (const name of ['rootfs', 'layers']) fs.mkdirSync(path.join(directory, name), { recursive: true });
+  for (const [i, layer] of layers.entries())
+    fs.symlinkSync(
+      path.relative(path.join(finalDirectory, 'layers'), layer),
+      path.join(directory, 'layers', String(i)),
+    );
+}
+
+/** Mounts the image on `rootfs` of the working directory, below its `upper`. */
+export function mountWritable(rootfs: string): void {
+  mountOverlay(rootfs, 'rootfs', MS.NODEV, ['upperdir=upper', 'workdir=work']);
+}
+
+/** Returns a descriptor of the image's merged files. No mount table lists them, and they vanish with the descriptor. */
+export function openMerged(rootfs: string): number {
+  if (countLayers(rootfs) === 0) return fs.openSync(rootfs, 'r');
+  mountOverlay(rootfs, rootfs, MS.RDONLY | MS.NOSUID | MS.NODEV | MS.NOEXEC, []);
+  try {
+    return fs.openSync(rootfs, 'r');
+  } finally {
+    libc('umount2', rootfs, MNT_DETACH);
+  }
+}
+
+/** Cleans up after an agent that died within `openMerged`. */
+export function detachLeftMount(rootfs: string): void {
+  if (countLayers(rootfs) > 0 && fs.statSync(rootfs).dev !== fs.statSync(path.dirname(rootfs)).dev)
+    libc('umount2', rootfs, MNT_DETACH);
+}
+
+function countLayers(rootfs: string): number {
+  const links = path.join(rootfs, '../layers');
+  return fs.existsSync(links) ? fs.readdirSync(links).length : 0;
+}
+
+function mountOverlay(rootfs: string, target: string, flags: number, options: readonly string[]): void {
+  const descriptors: number[] = [];
+  try {
+    // Their paths are short, and have no comma or colon, which would end an option.
+    for (let i = countLayers(rootfs) - 1; i >= 0; i--)
+      descriptors.push(fs.openSync(path.join(rootfs, `../layers/${i}`), 'r'));
+    descriptors.push(fs.openSync(rootfs, 'r'));
+    const lower = `lowerdir=${descriptors.map((fd) => `/proc/self/fd/${fd}`).join(':')}`;
+    libc('mount', 'overlay', target, 'overlay', flags, Buffer.from(`${[lower, ...options].join()}\0`));
+  } catch (cause) {
+    throw new Error(`${(cause as Error).message}; ${OVERLAY_REMEDY}`, { cause });
+  } finally {
+    for (const fd of descriptors) fs.closeSync(fd);
+  }
+}

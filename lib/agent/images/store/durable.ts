@@ -1,0 +1,26 @@
+// A power failure may leave the files of a directory empty, unless it has a file `synced`.
+import { randomUUID } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import { runTool } from '../tools.js';
+
+export function isSynced(directory: string): boolean {
+  return fs.existsSync(path.join(directory, 'synced'));
+}
+
+/** Marks the directories, in order, once their files are on the disk. That takes long on a busy disk, so no task waits for it. */
+export async function syncAndMark(directories: readonly string[]): Promise<void> {
+  // A directory that is removed and made again meanwhile loses this file.
+  const pending = `syncing-${randomUUID()}`;
+  const unsynced = directories.filter((directory) => !isSynced(directory));
+  if (unsynced.length === 0) return;
+  for (const directory of unsynced) fs.writeFileSync(path.join(directory, pending), '');
+  await runTool('sync', ['-f', path.dirname(unsynced[0]!)]);
+  for (const directory of unsynced.filter((one) => fs.existsSync(path.join(one, pending))))
+    fs.renameSync(path.join(directory, pending), path.join(directory, 'synced'));
+}
+
+export function unmark(directory: string): void {
+  for (const name of fs.existsSync(directory) ? fs.readdirSync(directory) : [])
+    if (name.startsWith('sync')) fs.unlinkSync(path.join(directory, name));
+}

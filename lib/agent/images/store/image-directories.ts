@@ -1,0 +1,148 @@
+import { randomUUID } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Logger } from '../../../base/index.js';
+import { removeTree } from '../../confined/index.js';
+import { foldersIn } from '../../names.js';
+import { openMerged } from '../overlay.js';
+import { LayerStorage } from './layer-storage.js';
+import type { ImageFacts } from './pull.js';
+import { sha256, type ImageSource } from './source.js';
+
+/** Release 0.2.0 must not find an image with layers after a rollback, so each format has its own directories. */
+const LAYERED = { images: 'layered', names: 'layered-names' };
+const FLAT = { images: 'images', names: 'names' };
+const FORMATS = [FLAT, LAYERED];
+
+/**
+ * The files of the image cache. Each change is one rename.
+ *
+ *     layered/ID           an image: see `overlay.ts` and `durable.ts`. ID is a hash of its repository and digest.
+ *     layered/ID/facts.json   its time is the image's last use
+ *     layered-names/KEY    a link to the image that a name stood for at the last pull
+ *     images, names        the same for the images that release 0.2.0 unpacked
+ *     storage/SCOPE        skopeo's layers
+ *     scratch/             pulls under way, and pruned images
+ */
+export class ImageDirectories {
+  private readonly root: string;
+  private readonly logger: Logger;
+  private readonly opened: Map<string, LayerStorage> = new Map();
+  /** The descriptor of each image's merged files, by directory. */
+  private readonly merged: Map<string, number> = new Map();
+
+  constructor(root: string, logger: Logger) {
+    this.root = path.resolve(root);
+    this.logger = logger;
+  }
+
+  all(): string[] {
+    return FORMATS.flatMap(({ images }) => foldersIn(path.join(this.root, images)));
+  }
+
+  find(source: ImageSource): string | undefined {
+    const found = this.lookUp(source.key);
+    if (found !== undefined || source.pinned === undefined) return found;
+    const byTag = this.lookUp(source.pinned.tagKey);
+    return byTag === this.directoryOf(source, source.pinned.digest) ? byTag : undefined;
+  }
+
+  /** Where the image is, or else will be. */
+  directoryOf({ repository }: ImageSource, digest: string): string {
+    const id = sha256(`${repository}@${digest}`);
+    const flat = path.join(this.root, FLAT.images, id);
+    return fs.existsSync(flat) ? flat : path.join(this.root, LAYERED.images, id);
+  }
+
+  /** The image's merged files. The path is valid only in this process, and until the image is removed. */
+  filesOf(directory: string): string {
+    const fd = this.merged.get(directory) ?? openMerged(path.join(directory, 'rootfs'));
+    this.merged.set(directory, fd);
+    return `/proc/self/fd/${fd}`;
+  }
+
+  name(key: string, directory: string): void {
+    const link = this.scratchPath();
+    fs.symlinkSync(path.join('..', path.relative(this.root, directory)), link);
+    fs.renameSync(link, path.join(this.root, LAYERED.names, key));
+    if (this.lookUp(key) !== directory) fs.unlinkSync(path.join(this.root, FLAT.names, key));
+  }
+
+  storage(scope: string): LayerStorage {
+    const storage =
+      this.opened.get(scope) ??
+      new LayerStorage({
+        root: path.join(this.root, 'storage', scope),
+        imageIds: () =>
+          new Set(foldersIn(path.join(this.root, LAYERED.images)).map((one) => path.basename(one))),
+        remove: (directory) => this.moveAndDiscard(directory),
+        logger: this.logger,
+      });
+    this.opened.set(scope, storage);
+    return storage;
+  }
+
+  /** Resolves with whether any layer was deleted. */
+  async collectLayers(leftovers: 'keep' | 'delete'): Promise<boolean> {
+    const storages = foldersIn(path.join(this.root, 'storage')).map((one) =>
+      this.storage(path.basename(one)),
+    );
+    return (await Promise.all(storages.map((storage) => storage.collect(leftovers)))).includes(true);
+  }
+
+  /** The image is gone at once. Its layers stay until they are collected. */
+  remove(directory: string): Promise<void> {
+    const removal = this.moveAndDiscard(directory);
+    const fd = this.merged.get(directory);
+    this.merged.delete(directory);
+    if (fd !== undefined) fs.close(fd);
+    for (const links of FORMATS.map(({ names }) => path.join(this.root, names)))
+      for (const key of fs.existsSync(links) ? fs.readdirSync(links) : [])
+        if (!fs.existsSync(path.join(links, key))) fs.unlinkSync(path.join(links, key));
+    return removal;
+  }
+
+  /** A new directory that only root can enter. */
+  makeScratch(): string {
+    for (const name of [LAYERED.images, LAYERED.names, 'scratch'])
+      fs.mkdirSync(path.join(this.root, name), { recursive: true, mode: 0o700 });
+    return fs.mkdtempSync(path.join(this.root, 'scratch/'));
+  }
+
+  clearScratch(): void {
+    for (const directory of foldersIn(path.join(this.root, 'scratch'))) void this.discard(directory);
+  }
+
+  discard(directory: string): Promise<void> {
+    return removeTree(directory).catch((error: unknown) =>
+      this.logger.warn({ directory, error: String(error) }, 'cannot remove a directory'),
+    );
+  }
+
+  private moveAndDiscard(directory: string): Promise<void> {
+    // A disk without a free block or inode has no room for a new directory.
+    const aside = this.scratchPath();
+    fs.mkdirSync(path.dirname(aside), { recursive: true, mode: 0o700 });
+    fs.renameSync(directory, aside);
+    return this.discard(aside);
+  }
+
+  private scratchPath(): string {
+    return path.join(this.root, 'scratch', randomUUID());
+  }
+
+  private lookUp(key: string): string | undefined {
+    const link = FORMATS.map(({ names }) => path.join(this.root, names, key)).find((one) =>
+      fs.existsSync(one),
+    );
+    return link && path.resolve(path.dirname(link), fs.readlinkSync(link));
+  }
+}
+
+export function factsFile(directory: string): string {
+  return path.join(directory, 'facts.json');
+}
+
+export function factsOf(directory: string): ImageFacts {
+  return JSON.parse(fs.readFileSync(factsFile(directory), 'utf8')) as ImageFacts;
+}

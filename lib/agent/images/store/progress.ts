@@ -1,0 +1,100 @@
+import fs from 'node:fs';
+import path from 'node:path';
+import { foldersIn } from '../../names.js';
+import type { LayerStorage } from './layer-storage.js';
+
+/** What a container that waits for its image reports. */
+export interface PullReport {
+  readonly message: string;
+  /** Changes with each progress of the pull, or of the pulls that it waits for. */
+  readonly steps: number;
+}
+
+const SAMPLE_MS = 500;
+/** An idle skopeo writes a few bytes too, to wake its threads. */
+const MIN_WRITE_BYTES = 16_384;
+const SAMPLES_PER_SYNC = 20;
+
+/** Watches one pull. skopeo prints its progress only on a terminal, so this looks at what skopeo writes. */
+export class PullProgress {
+  steps = 0;
+  /** skopeo downloads into subdirectories of this. */
+  readonly directory: string;
+  private readonly stall: AbortController = new AbortController();
+  private readonly limitMs: number;
+  private copy: { readonly pid: number; readonly storage: LayerStorage } | undefined;
+  private last = { downloaded: 0, written: 0, unpackSteps: 0 };
+  private isUnpacking = false;
+  private idleMs = 0;
+  private samples = 0;
+
+  constructor(directory: string, limitMs: number) {
+    this.directory = directory;
+    this.limitMs = limitMs;
+  }
+
+  /** The work's signal is aborted when it has made no progress for the limit. */
+  async watch<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    this.idleMs = 0;
+    const timer = setInterval(() => this.sample(), SAMPLE_MS);
+    try {
+      return await work(AbortSignal.any([signal, this.stall.signal]));
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  copying(pid: number, storage: LayerStorage): void {
+    this.copy = { pid, storage };
+    this.last = { downloaded: 0, written: 0, unpackSteps: storage.unpackSteps };
+  }
+
+  hasStalled(): boolean {
+    return this.stall.signal.aborted;
+  }
+
+  describe(): string {
+    if (this.steps === 0) return 'waiting for the registry';
+    return `${(this.last.downloaded / 2 ** 20).toFixed(1)} MB downloaded${this.isUnpacking ? ', unpacking' : ''}`;
+  }
+
+  private sample(): void {
+    this.idleMs += SAMPLE_MS;
+    if (this.copy !== undefined) this.measure(this.copy.pid, this.copy.storage);
+    if (this.idleMs >= this.limitMs)
+      this.stall.abort(new Error(`it made no progress for containers.pullTimeoutMs, ${this.limitMs} ms`));
+  }
+
+  private measure(pid: number, storage: LayerStorage): void {
+    const { last } = this;
+    const downloaded = Math.max(
+      last.downloaded,
+      orZero(() => downloadedBytes(this.directory)),
+    );
+    const written = orZero(() => Number(/wchar: (\d+)/.exec(fs.readFileSync(`/proc/${pid}/io`, 'utf8'))![1]));
+    const isBusy = downloaded > last.downloaded || written - last.written >= MIN_WRITE_BYTES;
+    this.isUnpacking = orZero(() => storage.index().incomplete.length) > 0;
+    if (isBusy && this.isUnpacking) storage.unpackSteps++;
+    if (isBusy || storage.unpackSteps > last.unpackSteps) {
+      this.steps++;
+      this.idleMs = 0;
+    }
+    this.last = { downloaded, written, unpackSteps: storage.unpackSteps };
+    if (++this.samples % SAMPLES_PER_SYNC === 0) void storage.sync();
+  }
+}
+
+function downloadedBytes(directory: string): number {
+  return foldersIn(directory)
+    .flatMap((one) => fs.readdirSync(one).map((name) => fs.statSync(path.join(one, name)).size))
+    .reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** skopeo may exit, and take its files along, at any moment. */
+function orZero(read: () => number): number {
+  try {
+    return read();
+  } catch {
+    return 0;
+  }
+}

@@ -1,0 +1,59 @@
+import { Gate } from '../../holder/gate.js';
+import type { PullProgress, PullReport } from './progress.js';
+import type { ImageSource } from './source.js';
+
+const PULLS_PER_REGISTRY = 3;
+
+interface Line {
+  readonly gate: Gate;
+  /** With the key of each pull's source. */
+  readonly active: Map<PullProgress, string>;
+  pulls: number;
+}
+
+/** Each registry has its own queue, so one that hangs holds up no other. */
+export class PullQueue {
+  private readonly lines: Map<string, Line> = new Map();
+
+  async run(
+    { registry, key }: ImageSource,
+    progress: PullProgress,
+    pull: () => Promise<void>,
+  ): Promise<void> {
+    const line: Line = this.lines.get(registry) ?? {
+      gate: new Gate(PULLS_PER_REGISTRY),
+      active: new Map(),
+      pulls: 0,
+    };
+    this.lines.set(registry, line);
+    line.pulls++;
+    try {
+      await line.gate.run(() => {
+        line.active.set(progress, key);
+        return pull();
+      });
+    } finally {
+      line.active.delete(progress);
+      if (--line.pulls === 0) this.lines.delete(registry);
+    }
+  }
+
+  isEmpty(): boolean {
+    return this.lines.size === 0;
+  }
+
+  /** Whether a pull from the registry is within its time. One that a dead disk keeps from ending is not. */
+  isMoving({ registry }: ImageSource): boolean {
+    return [...(this.lines.get(registry)?.active.keys() ?? [])].some((progress) => !progress.hasStalled());
+  }
+
+  report({ registry, key, name }: ImageSource): PullReport {
+    const active = [...(this.lines.get(registry)?.active ?? [])];
+    const own = active.findLast(([, one]) => one === key)?.[0];
+    const state = own?.describe() ?? `waiting for ${active.length} other pulls from its registry`;
+    return {
+      message: `Pulling ${name.replace(/(@sha256:.{12}).*/, '$1')}: ${state}`,
+      steps: own?.steps ?? active.reduce((sum, [{ steps }]) => sum + steps, 0),
+    };
+  }
+}
