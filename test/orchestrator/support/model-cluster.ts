@@ -206,6 +206,7 @@ export class ModelCluster {
     const task = { facts, hidden: null, info, env, held, acknowledged: false };
     this.tasks.set(id, task);
     this.update(task, {});
+    if (env['FAULT'] === 'staging') return;
     this.later(5, 200, () => {
       this.update(task, { state: 'TASK_RUNNING' });
       if (env['FAULT'] === 'crash') this.later(5, 300, () => this.end(task, 'TASK_FAILED'));

@@ -45,7 +45,7 @@ describe('the images of a cluster', () => {
   }
 
   before(async () => {
- weighBox();
+    weighBox();
     await registry.start();
     await proxy.start();
     master = await LoneMaster.in(scratch.path);
@@ -56,7 +56,7 @@ describe('the images of a cluster', () => {
       dataDir: at('agent'),
       masters: [master.address],
       listen: { http: 'off' },
-      resources: 'cpus:64;mem:64000;disk:1000',
+      resources: { cpus: 64, mem: 64_000 },
       containers,
     };
     fs.writeFileSync(at('agent.yaml'), stringify(config));

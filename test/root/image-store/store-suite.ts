@@ -71,7 +71,7 @@ describe('an image store', () => {
     void proxy.faults.set(digest, (response) => response.writeHead(404).end());
 
   before(async () => {
- weighBox();
+    weighBox();
     fs.mkdirSync(at('bin'));
     const { SKOPEO_DIRECTORY = '/usr/bin', PATH } = process.env;
     Object.assign(process.env, { PATH: `${at('bin')}:${SKOPEO_DIRECTORY}:${PATH}`, HOME: scratch.path });
@@ -146,7 +146,9 @@ describe('an image store', () => {
   });
 
   it('mounts up to 160 layers', () => {
-    const layers = Array.from({ length: 160 }, () => path.dirname(fs.mkdtempSync(`${fs.mkdtempSync(`${root}/`)}/`)));
+    const layers = Array.from({ length: 160 }, () =>
+      path.dirname(fs.mkdtempSync(`${fs.mkdtempSync(`${root}/`)}/`)),
+    );
     assert.throws(() => linkLayers(root, root, [...layers, root]), /161 layers; build it with at most 160/);
     linkLayers(root, root, layers);
     assert.equal(fs.readdirSync(`/proc/self/fd/${openMerged(`${root}/rootfs`)}`).length, 160);
@@ -175,7 +177,10 @@ describe('an image store', () => {
     open({ pullTimeoutMs: 10_000 });
     const [first, second] = [randomLayer('first'), randomLayer('second')];
     proxy.faults.set(second.digest, (response) => response.write(second.blob.subarray(0, 100)));
-    await assert.rejects(pull('stuck', [first, second]), /no progress for containers.pullTimeoutMs, 10000 ms/);
+    await assert.rejects(
+      pull('stuck', [first, second]),
+      /no progress for containers.pullTimeoutMs, 10000 ms/,
+    );
     proxy.faults.clear();
     await synced();
     open();
