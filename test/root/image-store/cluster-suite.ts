@@ -53,6 +53,7 @@ describe('the images of a cluster', () => {
     client = new ServiceClient([master.address]);
     const containers = { registries: [{ host: PROXY, insecure: true, ...ACCOUNT }] };
     const config = {
+      id: 'agent',
       dataDir: at('agent'),
       masters: [master.address],
       listen: { http: 'off' },
