@@ -15,6 +15,8 @@ export interface LogOptions {
   readonly tailLines?: number;
   /** Called when rotation deleted output before it was read. */
   readonly onSkipped?: () => void;
+  /** The last `tailLines` lines are too large, so fewer follow. */
+  readonly onTailCut?: () => void;
 }
 
 /** The output and the sandbox of one task, also an ended one. Paths are relative to the sandbox. */
@@ -34,6 +36,7 @@ export class TaskFiles {
         (await this.ask({ read_output: { stderr, cursor, wait: follow, ...tail } })).output,
       );
       if (output.skipped) options.onSkipped?.();
+      if (output.tail_cut === true) options.onTailCut?.();
       if (output.data.length > 0) yield output.data;
       if (!output.more && (output.ended || !follow)) return;
       cursor = output.cursor;

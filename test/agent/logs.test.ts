@@ -132,6 +132,21 @@ describe('reading a sandbox', () => {
       assert.deepEqual([readOn(cursor).text, readOn(cursor).skipped], ['newer', true]);
     });
 
+    it('returns all the last lines that were asked for, also beyond 1 MiB', () => {
+      const lines = Array.from({ length: 3000 }, (_, i) => `${String(i).padEnd(1023)}\n`);
+      write('stdout', lines.slice(0, 2500).join(''));
+      rotate(lines.slice(2500).join(''));
+      assert.ok(readOn('', 2000).text === lines.slice(1000).join(''));
+      assert.equal(readOutput(sandbox, { stderr: false, cursor: '', tail_lines: 2000 }).tail_cut, undefined);
+    });
+
+    it('cuts a tail that is too large at the start of a line, and says so', () => {
+      write('stdout', `first\n${'x'.repeat(2 << 20)}\nlast\n`);
+      const { data, tail_cut: isCut } = readOutput(sandbox, { stderr: false, cursor: '', tail_lines: 2 });
+      assert.equal(isCut, true);
+      assert.equal(Buffer.from(data).toString(), 'last\n');
+    });
+
     it('counts the last lines across files', () => {
       write('stdout', '1\n2\n3');
       rotate('3\n4\n');

@@ -6,7 +6,9 @@ import { openConfined, readAt, statEntry, type OpenFile, type Sandbox } from '..
 import { MAX_LOG_FILES } from './settings.js';
 import { OutputTimes } from './times.js';
 
-const TAIL_LIMIT_BYTES = 1 << 20;
+/** How far back a tail reaches. The search blocks the agent, and a few lines of a progress bar can fill a file. */
+const TAIL_BYTES = { least: 1 << 20, perLine: 16 << 10, most: 32 << 20 } as const;
+const SEARCH_BYTES = 256 << 10;
 const FINGERPRINT_BYTES = 64;
 const LINE_FEED = 0x0a;
 
@@ -15,6 +17,8 @@ interface Position {
   readonly age: number;
   readonly offset: number;
   readonly skipped: boolean;
+  /** A tail starts here although it has fewer lines than were asked for. */
+  readonly isCut?: true;
 }
 
 type Request = Omit<api.AgentRequestReadOutput, 'wait'>;
@@ -80,6 +84,7 @@ function pieceAt(files: readonly OpenFile[], start: Position, times?: OutputTime
     cursor: cursorOf(file, end),
     more: end < file.stats.size || age > newest,
     skipped: start.skipped,
+    ...(start.isCut && { tail_cut: true }),
     ...(span && { times: { marks: span.marks } }),
   };
 }
@@ -170,17 +175,25 @@ function resume(files: readonly OpenFile[], cursor: string, offset: number): Pos
 
 function startOf(files: readonly OpenFile[], tailLines: number | null, newest = 0): Position {
   if (tailLines === 0) return { age: newest, offset: files[newest]!.stats.size, skipped: false };
+  if (tailLines === null) return oldest(files);
+  const limitBytes = Math.min(Math.max(tailLines * TAIL_BYTES.perLine, TAIL_BYTES.least), TAIL_BYTES.most);
   let [lines, seenBytes] = [0, 0];
-  for (const [age, file] of tailLines === null ? [] : files.entries()) {
+  let lineStart: Position | undefined;
+  for (const [age, file] of files.entries()) {
     if (age < newest) continue;
-    const from = Math.max(0, file.stats.size - (TAIL_LIMIT_BYTES - seenBytes));
-    const data = readAt(file, from, TAIL_LIMIT_BYTES);
-    for (let i = data.length - 1; i >= 0; i--, seenBytes++) {
+    for (let end = file.stats.size; end > 0;) {
+      if (seenBytes >= limitBytes) return { age, offset: end, skipped: false, ...lineStart, isCut: true };
+      const from = Math.max(0, end - SEARCH_BYTES);
       // The very last line feed ends the last line and starts none.
-      if (data[i] === LINE_FEED && seenBytes > 0 && ++lines === tailLines)
-        return { age, offset: from + i + 1, skipped: false };
+      const data = readAt(file, from, end - from - (seenBytes === 0 ? 1 : 0));
+      for (let i = data.length - 1; i >= 0; i--)
+        if (data[i] === LINE_FEED && ++lines === tailLines)
+          return { age, offset: from + i + 1, skipped: false };
+      const first = data.indexOf(LINE_FEED);
+      if (first >= 0) lineStart = { age, offset: from + first + 1, skipped: false };
+      seenBytes += end - from;
+      end = from;
     }
-    if (from > 0) return { age, offset: from, skipped: false };
   }
   return oldest(files);
 }

@@ -61,6 +61,10 @@ export function copyLogs(context: Context<LogsFlags>, files: TaskFiles): Promise
     stderr,
     follow,
     ...(tail === undefined ? {} : { tailLines: wholeNumber('--tail', tail, 0) }),
+    onTailCut: () =>
+      context.io.err(
+        'tepui: the last lines are too large for --tail, so fewer follow; omit --tail to get all output\n',
+      ),
     onSkipped: () => context.io.err('tepui: some output was deleted by rotation before it was read\n'),
   };
   return copy(context, files.logs(options), 'text');

@@ -120,6 +120,10 @@ export class LogPrinter {
 
   private trouble(event: Exclude<LogEvent, { kind: 'line' | 'sources' }>): void {
     const { taskId, name } = event.source;
+    if (event.kind === 'tail-cut')
+      return this.say(
+        `the last lines of ${taskId} are too large for --tail, so fewer follow; omit --tail to get all output`,
+      );
     if (!('error' in event))
       return this.say(
         event.kind === 'skipped'

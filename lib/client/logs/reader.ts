@@ -59,6 +59,7 @@ export async function* readStream(
     const marks = output.times?.marks ?? [];
     const isLast = !output.more && (output.ended || !follow);
     const notices: LogEvent[] = output.skipped ? [{ kind: 'skipped', source }] : [];
+    if (output.tail_cut === true) notices.push({ kind: 'tail-cut', source });
     const before = output.skipped ? splitter.flush() : [];
     const found = splitter.push(output.data, marks);
     // A prompt or a progress report is shown once nothing has followed it for a while.

@@ -40,8 +40,11 @@ export type LogEvent =
   | LogLine
   | { readonly kind: 'sources'; readonly sources: readonly LogSource[] }
   | {
-      /** `skipped`: rotation deleted output before it was read. `untimed`: output without times is not cut at `sinceMs`. */
-      readonly kind: 'skipped' | 'untimed';
+      /**
+       * `skipped`: rotation deleted output before it was read. `untimed`: output without times is not cut at `sinceMs`.
+       * `tail-cut`: the last `tailLines` lines are too large, so fewer follow.
+       */
+      readonly kind: 'skipped' | 'untimed' | 'tail-cut';
       readonly source: LogSource;
     }
   | {
