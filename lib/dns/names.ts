@@ -44,3 +44,9 @@ export function addressOfLabel(label: string): string | null {
   const [v4, v6] = [label.replaceAll('-', '.'), label.replaceAll('-', ':')];
   return isIPv4(v4) ? v4 : isIPv6(v6) ? v6 : null;
 }
+
+/** `7.0.0.10.in-addr.arpa` is the name of 10.0.0.7. Null for any other name. */
+export function addressOfReverseName(name: string): string | null {
+  const address = /^([\d.]+)\.in-addr\.arpa$/.exec(name)?.[1]!.split('.').reverse().join('.') ?? '';
+  return isIPv4(address) ? address : null;
+}

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { isIP } from 'node:net';
 import packets, { type Answer, type Packet, type Question } from 'dns-packet';
-import { addressLabel, addressOfLabel } from './names.js';
+import { addressLabel, addressOfLabel, addressOfReverseName } from './names.js';
 import type { Endpoint, Lookup } from './zone.js';
 
 export interface ResponderOptions {
@@ -10,6 +10,8 @@ export interface ResponderOptions {
   readonly lookup: Lookup;
   /** For a name outside the domains, in lower case, as this IP address means it. Null: it is forwarded. */
   readonly lookupShort?: (name: string, client: string) => readonly Endpoint[] | null;
+  /** Whether no other resolver can know this IPv4 address, as the client means it. Its reverse lookup gives its name under `addr`. */
+  readonly ownsAddress?: (address: string, client: string) => boolean;
   /** The IP addresses of a host name; none if it has none. */
   readonly resolve: (host: string) => Promise<readonly string[]>;
   /** The query for `name` is answered with SERVFAIL. */
@@ -96,6 +98,9 @@ export class Responder {
       const asked = question.name.toLowerCase();
       const domain = this.domains.find((one) => asked === one || asked.endsWith(`.${one}`));
       if (domain !== undefined) return reply(await this.find(question, domain));
+      const address = addressOfReverseName(asked);
+      if (address !== null && this.options.ownsAddress?.(address, client) === true)
+        return reply({ rcode: RCODE.ok, answers: this.pointers(question, address) });
       const own = this.options.lookupShort?.(asked, client) ?? null;
       // Other types get an empty answer at once. A resolver waits for AAAA even when it has an A record.
       if (own !== null)
@@ -135,6 +140,11 @@ export class Responder {
     return found.answers.length === 0
       ? { rcode: RCODE.ok, authorities: [soa] }
       : { rcode: RCODE.ok, ...found };
+  }
+
+  private pointers({ name, type }: Question, address: string): Answer[] {
+    const { domains, ttlSeconds: ttl } = this.options;
+    return type === 'PTR' ? [{ type, name, ttl, data: `${addressLabel(address)}.addr.${domains[0]}` }] : [];
   }
 
   private endpointsOf(name: string): ReturnType<Lookup> {

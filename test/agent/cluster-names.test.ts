@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import packets from 'dns-packet';
+import { ResolverNames } from '../../lib/agent/dns/resolver/names.js';
 import type { Container } from '../../lib/agent/isolation/types.js';
 import { localTask } from '../../lib/agent/network/names/local-task.js';
 import { ShortNames } from '../../lib/agent/network/names/short-names.js';
@@ -107,6 +108,38 @@ describe('names in the cluster network', () => {
     assert.deepEqual(await ask('A', 'DB'), [0, 1]);
     assert.deepEqual(await ask('AAAA', 'db'), [0, 0]);
     assert.deepEqual(await ask('A', 'other'), [2, 0]);
+  });
+});
+
+describe('a reverse lookup in the cluster network', () => {
+  const responder = new Responder({
+    ...new ResolverNames(() => null).optionsFor({
+      kind: 'cluster',
+      listen: '10.208.1.2:5055',
+      domains: ['tepui', 'cluster.example'],
+      ttlSeconds: 1,
+      forwarders: [],
+      ranges: { ...RANGES, range: '10.208.0.0/16' },
+    }),
+    resolve: async () => [],
+    onError: () => {},
+  });
+  const ask = async (type: 'A' | 'PTR', name: string) => {
+    const query = packets.encode({ type: 'query', id: 1, questions: [{ type, name }] });
+    const reply = (await responder.answer(query, 'udp', '10.208.1.3'))!;
+    return [reply[3]! & 15, ...packets.decode(reply).answers!.map((one) => 'data' in one && one.data)];
+  };
+
+  it('gives a name that leads back to the address, without asking upstream', async () => {
+    assert.deepEqual(await ask('PTR', '3.7.208.10.in-addr.arpa'), [0, '10-208-7-3.addr.tepui']);
+    assert.deepEqual(await ask('A', '10-208-7-3.addr.tepui'), [0, '10.208.7.3']);
+    assert.deepEqual(await ask('PTR', '1.0.209.10.IN-ADDR.ARPA'), [0, '10-209-0-1.addr.tepui']);
+    assert.deepEqual(await ask('A', '3.7.208.10.in-addr.arpa'), [0]);
+  });
+
+  it('leaves other addresses to other resolvers', async () => {
+    for (const name of ['1.2.0.192', '300.7.208.10'])
+      assert.deepEqual(await ask('PTR', `${name}.in-addr.arpa`), [5]);
   });
 });
 

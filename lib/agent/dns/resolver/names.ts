@@ -44,12 +44,15 @@ export class ResolverNames {
         ? undefined
         : new Forwarder(upstreamsOf(listen, forwarders), { skipsFailures: kind === 'cluster' });
     const common = { domains, ttlSeconds, forward: forwarder?.forward.bind(forwarder) };
-    if (kind === 'host')
+    if (kind === 'host') {
+      const isOnBridge = subnetMatcher([listener.bridgeSubnet]);
       return {
         ...common,
         admits: admitter(listener, listener.bridgeSubnet),
+        ownsAddress: (address, client) => isOnBridge(address) && isOnBridge(client),
         lookup: (name) => this.lookup(name),
       };
+    }
     const short = (): ShortNames =>
       (this.indexes.short ??= new ShortNames(
         clusterServices(this.services.values(), [...this.tasks.values()], listener.ranges),
@@ -57,6 +60,7 @@ export class ResolverNames {
     return {
       ...common,
       admits: subnetMatcher([listener.ranges.subnet]),
+      ownsAddress: subnetMatcher([listener.ranges.range, listener.ranges.virtualRange]),
       lookupShort: (name, client) => short().lookup(name, this.tasks.get(client)),
       lookup: (name) =>
         (name.endsWith(LONG_FORM) ? short().lookupInFull(name.slice(0, -LONG_FORM.length)) : null) ??

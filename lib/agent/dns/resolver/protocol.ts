@@ -12,7 +12,11 @@ import type { AgentDnsOptions, ResolverSettings } from '../settings.js';
 /** The listener of `listen.dns`, or that of the cluster network. Each has a process of its own. */
 export type Listener =
   | (AgentDnsOptions & { readonly kind: 'host'; readonly bridgeSubnet: string })
-  | (ResolverSettings & { readonly kind: 'cluster'; readonly listen: string; readonly ranges: Ranges });
+  | (ResolverSettings & {
+      readonly kind: 'cluster';
+      readonly listen: string;
+      readonly ranges: Ranges & { readonly range: string };
+    });
 
 /** Holds the `Listener` and the release, as JSON. A resolver is replaced when that text changes. */
 export const CONFIG_VARIABLE = 'TEPUI_RESOLVER';

@@ -202,7 +202,7 @@ export class ClusterNames implements NetworkUser {
 
   private serveNames({ resolver, settings, subnet }: Router): Promise<void> {
     const listen = `${resolver.host}:${resolver.port}`;
-    const ranges = { virtualRange: settings.virtual_range, subnet };
+    const ranges = { range: settings.range, virtualRange: settings.virtual_range, subnet };
     return this.resolver.serve({ ...this.settings, kind: 'cluster', listen, ranges }, () => [
       ...this.tasks.values(),
     ]);
