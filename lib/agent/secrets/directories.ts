@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 const SHARED_MEMORY = '/dev/shm';
+const RUN = '/run';
+const TMPFS_MAGIC = 0x0102_1994;
 
 /**
  * One directory in memory for each container that has secrets. Anyone may create names in /dev/shm, so each gets a random
@@ -12,7 +14,7 @@ export class SecretDirectories {
   private readonly links: string;
   private readonly parent: string;
 
-  constructor(links: string, parent: string = fs.existsSync(SHARED_MEMORY) ? SHARED_MEMORY : tmpdir()) {
+  constructor(links: string, parent: string = memoryDirectory()) {
     this.links = links;
     this.parent = parent;
   }
@@ -43,5 +45,20 @@ export class SecretDirectories {
     const directory = this.find(containerId);
     if (directory !== undefined) fs.rmSync(directory, { recursive: true, force: true });
     fs.rmSync(path.join(this.links, containerId), { force: true });
+  }
+}
+
+/** When a user logs out, systemd-logind deletes that user's files in /dev/shm (`RemoveIPC`), and a task's user owns its secrets. */
+function memoryDirectory(): string {
+  if (isWritableTmpfs(RUN)) return RUN;
+  return fs.existsSync(SHARED_MEMORY) ? SHARED_MEMORY : tmpdir();
+}
+
+function isWritableTmpfs(directory: string): boolean {
+  try {
+    fs.accessSync(directory, fs.constants.W_OK);
+    return fs.statfsSync(directory).type === TMPFS_MAGIC;
+  } catch {
+    return false;
   }
 }

@@ -1,5 +1,6 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { closeSync } from 'node:fs';
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
@@ -8,6 +9,7 @@ import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { TepuiError, index } from '../../base/index.js';
+import { lockAgainstAgeing } from './ageing.js';
 import {
   CERTIFICATE_LIST,
   HOSTS_PER_LINE,
@@ -41,6 +43,8 @@ export class Haproxy {
   private readonly options: HaproxyOptions;
   private readonly socket: string;
   private child: ChildProcess | null = null;
+  /** HAProxy inherits it, since it may outlive this process. */
+  private lockFd: number | undefined;
   private adopted: { readonly master: ProcessIdentity; readonly listeners: readonly Listener[] } | null =
     null;
 
@@ -120,6 +124,7 @@ export class Haproxy {
   async load(config: string): Promise<void> {
     const { program, includes } = this.options;
     const files = (first: string): string[] => [first, ...includes].flatMap((file) => ['-f', file]);
+    this.lockFd ??= lockAgainstAgeing(this.directory);
     await writeFile(`${this.file}.new`, config);
     await promisify(execFile)(program, ['-c', ...files(`${this.file}.new`)]).catch((error: unknown) => {
       throw refusalOf(program, error as NodeJS.ErrnoException & { stderr?: string });
@@ -173,6 +178,8 @@ export class Haproxy {
 
   /** Stops accepting, and gives open connections `graceMs` to end. */
   async stop(graceMs: number): Promise<void> {
+    if (this.lockFd !== undefined) closeSync(this.lockFd);
+    this.lockFd = undefined;
     if (!this.running) return;
     this.signal('SIGUSR1');
     const timer = setTimeout(() => this.signal('SIGTERM'), graceMs);
@@ -194,7 +201,7 @@ export class Haproxy {
     const isOrphan = identityOf(process.pid) !== null;
     const child = isOrphan
       ? spawn('/bin/sh', ['-c', START_ORPHAN, program, ...args], {
-          stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
+          stdio: ['ignore', 'pipe', 'pipe', 'pipe', this.lockFd],
           detached: true,
         })
       : spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });

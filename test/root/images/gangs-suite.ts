@@ -129,7 +129,7 @@ describe('gangs on two agents of one host', () => {
   it('keep the credential from a task of another user', async () => {
     const read = (user: string): string =>
       `setpriv --reuid=${user} cat "$file" > /dev/null 2>&1; echo ${user} $?`;
-    const command = `file=$(grep -o "/dev/shm/[^' ]*" $TEPUI_MPI_LAUNCHER); ${read('root')}; ${read('nobody')}`;
+    const command = `file=$(grep -o "/run/tepui-secrets-[^' ]*" $TEPUI_MPI_LAUNCHER); ${read('root')}; ${read('nobody')}`;
     assert.deepEqual(await output('users', { count: 1, gang: { mpi: true }, command }), [
       'nobody 1',
       'root 0',
