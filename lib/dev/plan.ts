@@ -220,6 +220,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       ...(security === undefined ? { http: { open: true } } : { tls: tls(folder) }),
       resources,
       ...limits,
+      ...(plan.network && { network: { openFirewall: true } }),
     });
   }
   return files;

@@ -5,7 +5,10 @@ import type { api } from '../wire/index.js';
 import { familiesOf, type Family, type MetricRow } from './family.js';
 import type { Histogram } from './histogram.js';
 
-export type HostFacts = Omit<api.HostReport, 'checked' | 'failing' | 'fault' | 'network' | 'images'>;
+export type HostFacts = Omit<
+  api.HostReport,
+  'checked' | 'failing' | 'fault' | 'network' | 'images' | 'firewall'
+>;
 
 export interface HostSource {
   readonly release: string;

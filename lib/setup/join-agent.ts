@@ -40,6 +40,7 @@ export async function joinAgent(flags: JoinAgentFlags, io: CliIo): Promise<void>
       attributes: flags.attributes === undefined ? undefined : attributesFlag(flags.attributes),
       systemReserved: reservationFor(measureHost(layout.dataDir)),
       eviction: { enabled: true },
+      network: { openFirewall: true },
     },
     flags.set,
   );

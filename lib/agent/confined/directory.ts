@@ -2,7 +2,7 @@ import fs from 'node:fs';
 
 const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
 /** Linux only. It names a file without opening it, so a device, a named pipe or a FUSE server notices nothing. */
-const O_PATH = 0o10000000;
+export const O_PATH = 0o10000000;
 const LINUX = process.platform === 'linux';
 const AS_DIRECTORY = (LINUX ? O_PATH : O_RDONLY) | O_DIRECTORY;
 

@@ -12,7 +12,7 @@ export {
   type Entry,
 } from './entries.js';
 export { measureTrees } from './measure.js';
-export { enterOwnMountNamespace, mountFrom, mountInto } from './mount.js';
+export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
 export { giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { libc } from '../platform/libc.js';
-import { pathOfDescriptor, pin } from './directory.js';
+import { O_PATH, pathOfDescriptor, pin } from './directory.js';
 
 // Linux only. Each path is absolute and had no link when the agent checked it; one that has a link now is refused.
 
@@ -16,14 +16,17 @@ export function enterOwnMountNamespace(): void {
 
 /** Mounts a `source` that no task can replace on a `target` that one can. A read-only mount is also nosuid and nodev. */
 export function mountInto(source: string, target: string, readOnly: boolean): void {
-  pinned(target, (onto) => {
-    if (!readOnly) return bind(source, onto);
-    // A mount is made read-only by its name, and a task could rename the target. A bind mount inherits its source's flags.
-    bind(source, source);
-    libc('mount', null, source, null, MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV, null);
-    bind(source, onto);
-    libc('umount2', source, MNT_DETACH);
-  });
+  pinned(target, (onto) => (readOnly ? bindReadOnly(source, onto) : bind(source, onto)));
+}
+
+/** Mounts a file read-only on a name that no task can replace. If that is a link, the mount covers the link itself. */
+export function mountOverName(source: string, target: string): void {
+  const fd = fs.openSync(target, O_PATH | fs.constants.O_NOFOLLOW);
+  try {
+    bindReadOnly(source, pathOfDescriptor(fd));
+  } finally {
+    fs.closeSync(fd);
+  }
 }
 
 /** Mounts a `source` that a task can replace on a new `mountPoint`, in a directory of the agent's own. */
@@ -37,6 +40,14 @@ export function mountFrom(source: string, mountPoint: string): void {
 
 function bind(source: string, target: string): void {
   libc('mount', source, target, null, MS.BIND | MS.REC, null);
+}
+
+/** A mount is made read-only by its name, and a task could rename the target. A bind mount inherits its source's flags. */
+function bindReadOnly(source: string, target: string): void {
+  bind(source, source);
+  libc('mount', null, source, null, MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV, null);
+  bind(source, target);
+  libc('umount2', source, MNT_DETACH);
 }
 
 function pinned(file: string, use: (path: string) => void): void {

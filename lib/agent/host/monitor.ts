@@ -37,6 +37,7 @@ export class HostMonitor {
   private fault: string | null = null;
   private images: Pick<api.HostReport, 'images'> = {};
   private network: Pick<api.HostReport, 'network'> = {};
+  private firewall: Pick<api.HostReport, 'firewall'> = {};
 
   constructor(options: HostMonitorOptions) {
     this.options = options;
@@ -58,6 +59,11 @@ export class HostMonitor {
 
   setNetwork(network: api.NetworkReport | undefined): void {
     this.network = network === undefined ? {} : { network };
+    this.encode();
+  }
+
+  setFirewall(firewall: api.FirewallReport | undefined): void {
+    this.firewall = firewall === undefined ? {} : { firewall };
     this.encode();
   }
 
@@ -83,6 +89,7 @@ export class HostMonitor {
       ...this.facts,
       ...this.checks.report(),
       ...this.network,
+      ...this.firewall,
       ...this.images,
       fault: this.fault,
     });

@@ -5,12 +5,14 @@ import { hasImage } from '../../wire/index.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
+import { HostFirewall } from '../network/firewall/host-firewall.js';
 import type { AgentOptions } from '../options.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
 import { serviceAccounts } from './accounts.js';
 import { Bundles } from './bundles.js';
 import { ImageIsolator, infoOf } from './image-isolator.js';
 import { NetworkIsolator } from './network-isolator.js';
+import { NameMountKeeper } from './network/name-mount-keeper.js';
 import { bridgeObstacle } from './network/networks.js';
 import { SANDBOX } from './process.js';
 import { RuntimeIsolator } from './runtime-isolator.js';
@@ -35,7 +37,7 @@ export interface ImageIsolators {
 }
 
 export function imageIsolators(
-  { containers, dns, logger }: Pick<AgentOptions, 'containers' | 'dns' | 'logger'>,
+  options: AgentOptions,
   folder: AgentFolder,
   devicesOf: (container: Container) => readonly string[],
   secrets: SecretIsolator,
@@ -43,6 +45,7 @@ export function imageIsolators(
   cluster: ClusterNetwork,
   store: ImageStore,
 ): ImageIsolators {
+  const { containers, dns, logger, timers } = options;
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
   // An operator who has configured nothing for containers may not want any.
@@ -50,7 +53,13 @@ export function imageIsolators(
     logger[isDeepStrictEqual(settings, CONTAINER_SETTINGS) ? 'info' : 'warn']({}, obstacle);
   const bundles = new Bundles(path.join(folder.meta, 'containers'), logger);
   const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container), secrets);
-  const network = new NetworkIsolator(settings, bundles, dns, podExecutorOf, cluster);
+  const firewall = new HostFirewall({
+    mayOpen: options.network?.openFirewall === true,
+    onReport: (report) => options.monitor?.setFirewall(report),
+    timers,
+    logger,
+  });
+  const network = new NetworkIsolator(settings, bundles, dns, podExecutorOf, cluster, firewall);
   const runtime = new RuntimeIsolator({
     bundles,
     settings,
@@ -62,7 +71,7 @@ export function imageIsolators(
   });
   return {
     image,
-    network: [bundles, network],
+    network: [bundles, network, new NameMountKeeper((container) => network.nameMountsOf(container), logger)],
     runtime,
     accountsOf: (container) => {
       const rootfs = store.filesOf(container.id);

@@ -4,9 +4,10 @@ import path from 'node:path';
 import { CLUSTER_NETWORK, hasImage, networkOf, type mesos } from '../../wire/index.js';
 import { nameserverFor } from '../dns/clients.js';
 import type { AgentDnsOptions } from '../dns/settings.js';
-import type { SpawnOrder } from '../holder/port.js';
+import type { Mount, SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
+import type { HostFirewall } from '../network/firewall/host-firewall.js';
 import type { Bundles } from './bundles.js';
 import { infoOf } from './image-isolator.js';
 import { addressesOf, attach, type Attachment } from './network/cni.js';
@@ -22,6 +23,7 @@ export class NetworkIsolator implements Isolator {
   private readonly bundles: Bundles;
   private readonly dns: AgentDnsOptions | undefined;
   private readonly cluster: ClusterNetwork;
+  private readonly firewall: HostFirewall;
   private readonly podExecutorOf: (container: Container) => Container | undefined;
 
   constructor(
@@ -30,7 +32,9 @@ export class NetworkIsolator implements Isolator {
     dns: AgentDnsOptions | undefined,
     podExecutorOf: NetworkIsolator['podExecutorOf'],
     cluster: ClusterNetwork,
+    firewall: HostFirewall,
   ) {
+    this.firewall = firewall;
     this.cluster = cluster;
     this.podExecutorOf = podExecutorOf;
     this.dns = dns;
@@ -41,8 +45,9 @@ export class NetworkIsolator implements Isolator {
   recover(containers: readonly Container[]): void {
     for (const container of containers) {
       const attachment = this.attachmentOf(container);
-      if (attachment?.router !== undefined && addressesOf(attachment).length > 0)
-        this.cluster.found(container, attachment);
+      if (attachment === undefined || addressesOf(attachment).length === 0) continue;
+      this.firewall.watch(attachment);
+      if (attachment.router !== undefined) this.cluster.found(container, attachment);
     }
   }
 
@@ -72,12 +77,13 @@ export class NetworkIsolator implements Isolator {
     };
     const order = await this.bundles.open(container, given);
     writeAttachment(bundle, planned);
-    const attached = await attach(planned);
+    const [attached] = await Promise.all([attach(planned), this.firewall.admit(planned)]);
     const nameserver = joined
       ? joined.nameserver
       : nameserverFor(this.dns, this.settings.bridgeSubnet, attached.result ?? {});
     const attachment = { ...attached, nameserver };
     writeAttachment(bundle, attachment);
+    this.firewall.watch(attachment);
     if (joined) await this.cluster.attached(container, attachment);
     if (!hasImage(info))
       writeNameFiles(bundle, joined ? ownHostname(container) : hostname(), false, attachment);
@@ -88,13 +94,30 @@ export class NetworkIsolator implements Isolator {
   enter(container: Container, order: SpawnOrder): SpawnOrder {
     const attachment = this.attachmentOf(container);
     if (attachment === undefined) return this.withPodResolver(container, order);
-    const names = hasImage(infoOf(container)) ? [] : nameMounts(this.bundles.pathOf(container));
+    const names = this.nameMountsOf(container);
     return {
       ...order,
       ...(names.length > 0 && attachment.router !== undefined && { hostname: ownHostname(container) }),
       namespaces: [...(order.namespaces ?? []), attachment.netns],
       mounts: [...(order.mounts ?? []), ...names.filter(({ target }) => fs.existsSync(target))],
     };
+  }
+
+  destroy({ id }: Container): Promise<void> {
+    return this.firewall.forget(id);
+  }
+
+  close(): void {
+    this.firewall.close();
+  }
+
+  /** What a command has over the host's /etc. A pod's task shares its executor's resolv.conf. An image gets its files from the runtime. */
+  nameMountsOf(container: Container): Mount[] {
+    if (hasImage(infoOf(container))) return [];
+    if (this.attachmentOf(container) !== undefined) return nameMounts(this.bundles.pathOf(container));
+    const pod = this.podAttachmentOf(container);
+    if (pod === undefined) return [];
+    return nameMounts(path.dirname(pod.netns)).filter(({ target }) => target === '/etc/resolv.conf');
   }
 
   networks(container: Container): mesos.NetworkInfo[] {
@@ -114,13 +137,9 @@ export class NetworkIsolator implements Isolator {
     return attachment?.nameserver === undefined ? undefined : attachment;
   }
 
-  /** A task without an image shares its executor's resolv.conf. One with an image gets its own from the runtime. */
   private withPodResolver(container: Container, order: SpawnOrder): SpawnOrder {
-    const attachment = hasImage(infoOf(container)) ? undefined : this.podAttachmentOf(container);
-    if (attachment === undefined) return order;
-    const resolver = nameMounts(path.dirname(attachment.netns)).filter(
-      ({ target }) => target === '/etc/resolv.conf' && fs.existsSync(target),
-    );
+    const resolver = this.nameMountsOf(container).filter(({ target }) => fs.existsSync(target));
+    if (resolver.length === 0) return order;
     return { ...order, mounts: [...(order.mounts ?? []), ...resolver] };
   }
 

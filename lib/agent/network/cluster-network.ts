@@ -6,11 +6,11 @@ import { addressesOf, type Attachment } from '../images/network/cni.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Questions } from '../questions.js';
 import { NetworkDriver } from './driver.js';
+import { droppingChains, trustInFirewalld } from './firewall/other-tables.js';
 import { RESOLVER_PORT, deviceName, layoutOf, type Layout } from './layout.js';
 import { addressObstacle, overlapObstacle, toolObstacle } from './obstacles.js';
 import { cniNetwork } from './plugins.js';
 import { probePeers, probeResolver } from './probe.js';
-import { PublishedPorts } from './published-ports.js';
 import { tasksTable } from './rules.js';
 import { NO_PLAN, readPlan, writePlan, type SavedPlan } from './saved-plan.js';
 import type { AgentNetworkSettings } from './settings.js';
@@ -38,7 +38,6 @@ const GATHER_MS = 100;
 export class ClusterNetwork implements Isolator {
   private readonly options: ClusterNetworkOptions;
   private readonly driver: NetworkDriver;
-  private readonly published: PublishedPorts;
   private readonly users: NetworkUser[] = [];
   /** The containers that are attached or about to be, by id. */
   private readonly containers: Map<
@@ -64,7 +63,6 @@ export class ClusterNetwork implements Isolator {
   constructor(options: ClusterNetworkOptions) {
     this.options = options;
     this.driver = new NetworkDriver(deviceName(options.dataDir));
-    this.published = new PublishedPorts(options.logger);
     this.offered = this.written = this.saved = readPlan(options.file) ?? NO_PLAN;
   }
 
@@ -91,7 +89,6 @@ export class ClusterNetwork implements Isolator {
       address: addressesOf(attachment)[0]!,
       netns: attachment.netns,
     });
-    this.published.add(attachment);
   }
 
   /** Once all such containers are found. Never rejects. */
@@ -154,7 +151,6 @@ export class ClusterNetwork implements Isolator {
     if (entry === undefined) return;
     const address = (entry.address = addressesOf(attachment)[0]!);
     entry.netns = attachment.netns;
-    this.published.add(attachment);
     for (const user of this.users) await user.attached?.(container, address);
   }
 
@@ -164,7 +160,6 @@ export class ClusterNetwork implements Isolator {
     this.containers.delete(id);
     if (this.containers.size === 0) void this.review();
     if (entry.address !== undefined) for (const user of this.users) await user.detached?.(entry.address);
-    await this.published.remove(entry.container);
   }
 
   /** Null unless it has joined. Callers share a probe that is under way. */
@@ -173,14 +168,14 @@ export class ClusterNetwork implements Isolator {
     if (layout === undefined) return Promise.resolve(null);
     return (this.probing ??= Promise.all([
       probePeers(layout),
-      this.driver.droppingChains(),
+      droppingChains(this.driver.name, ['outgoing', 'published']),
       probeResolver(layout, this.driver),
     ])
-      .then(([peers, droppingChains, isResolverBlocked]) => ({
+      .then(([peers, chains, isResolverBlocked]) => ({
         mtu: layout.mtu,
         linkMtu: layout.linkMtu,
         peers,
-        droppingChains,
+        droppingChains: chains,
         ...(isResolverBlocked && { blockedResolverPort: RESOLVER_PORT }),
         gaps: this.users.flatMap((user) => user.gaps?.() ?? []),
       }))
@@ -246,7 +241,10 @@ export class ClusterNetwork implements Isolator {
     if (changes > 0) logger.debug({ changes, peers: layout.peers.length }, 'changed the cluster network');
     this.layout = layout;
     await this.usersUp(layout);
-    await this.published.review();
+    if (this.options.openFirewall === true)
+      await trustInFirewalld(name).catch((error: Error) =>
+        logger.warn({ error: error.message }, 'cannot add the cluster network to a zone of firewalld'),
+      );
     return isCurrent
       ? (disabled ?? overlap)
       : `its instances still use ${own.subnet}, which the masters have changed; stop them`;

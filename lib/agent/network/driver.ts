@@ -4,6 +4,7 @@ import { removeTree } from '../confined/index.js';
 import { isNamespace, unmountNamespace } from '../images/network/cni.js';
 import { findTool, runTool } from '../images/tools.js';
 import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
+import { turnOnForwarding } from './firewall/tools.js';
 import type { Link, Namespace, Route, RouterNamespace } from './host.js';
 import { TUNNEL, deviceName, type Layout } from './layout.js';
 import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withoutTable } from './rules.js';
@@ -13,7 +14,6 @@ type Place = 'host' | 'router';
 /** A reboot empties it, as it removes all that it describes. */
 const RUN_DIR = '/run/tepui/network';
 const TOOL_LIMIT_MS = 20_000;
-const FORWARDING = '/proc/sys/net/ipv4/ip_forward';
 /** A new namespace inherits some of the host's values. `fib` rules do the work of rp_filter, and `tepui doctor` counts on every ICMP error. */
 const ROUTER_SYSCTLS = {
   'ipv4/ip_forward': 1,
@@ -68,7 +68,7 @@ export class NetworkDriver {
     let changes = await this.setTable('host', this.name, hostRules(layout));
     changes += await this.setTable('router', ROUTER_TABLE, routerRules(layout));
     changes += await this.setIptables(iptablesRules(this.name));
-    if (fs.readFileSync(FORWARDING, 'utf8').trim() !== '1') fs.writeFileSync(FORWARDING, '1');
+    turnOnForwarding();
     let [host, router] = [found, await this.read('router')];
     // A tunnel that has to be replaced takes two passes.
     for (let pass = 0; pass < 2; pass++) {
@@ -97,17 +97,6 @@ export class NetworkDriver {
     this.tables.clear();
     unmountNamespace(this.routerFile);
     await removeTree(this.directory);
-  }
-
-  /** The host's chains that drop forwarded packets by default, apart from iptables'. */
-  async droppingChains(): Promise<string[]> {
-    const { nftables } = JSON.parse(await this.run('host', 'nft', ['-j', 'list', 'chains'])) as {
-      nftables: { chain?: Record<'family' | 'table' | 'name' | 'hook' | 'policy', string> }[];
-    };
-    return nftables
-      .flatMap(({ chain }) => (chain?.hook === 'forward' && chain.policy === 'drop' ? chain : []))
-      .map(({ family, table, name }) => `${family} ${table} ${name}`)
-      .filter((chain) => /^(ip|inet) /.test(chain) && chain !== 'ip filter FORWARD');
   }
 
   private async makeRouter(): Promise<void> {

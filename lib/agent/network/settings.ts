@@ -4,6 +4,8 @@ export interface AgentNetworkSettings {
   readonly address?: string | undefined;
   /** Of instances. Absent: the most that the link with that address can carry. */
   readonly mtu?: number | undefined;
+  /** Whether the agent may overrule the defaults of the host's firewall, also for the bridge. */
+  readonly openFirewall?: boolean | undefined;
 }
 
 export const AGENT_NETWORK_SETTINGS: AgentNetworkSettings = { enabled: true };

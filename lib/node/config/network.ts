@@ -80,6 +80,12 @@ export const agentNetworkSchema: z.ZodType<AgentNetworkSettings, object> = z.str
     .boolean()
     .default(AGENT_NETWORK_SETTINGS.enabled)
     .describe('False keeps this agent out of it, and so its instances off this agent.'),
+  openFirewall: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Lets the agent open the host's firewall for containers, also for those on the bridge. `tepui join` and `tepui dev` turn it on. All agents of a host need the same.",
+    ),
   address: z
     .ipv4('must be an IPv4 address of this host')
     .optional()

@@ -5,6 +5,7 @@ import type { Machine } from '../../state/index.js';
 import { NETWORK_PROBE, agentReply, type NetworkProbe } from '../../wire/index.js';
 import { agentName } from '../names.js';
 import type { Finding } from './finding.js';
+import { droppingChainsAdvice } from './firewall.js';
 
 const MOST_PROBED = 100;
 const PROBE_MS = 2500;
@@ -108,10 +109,7 @@ function trafficFindings(machine: Machine, state: NetworkState, id: string, prob
       severity: 'warning',
       ...about(id),
       summary: `The firewall of agent ${name} may stop instances from reaching other networks`,
-      evidence: probe.droppingChains.map(
-        (chain) => `the nftables chain ${chain} drops what it does not accept`,
-      ),
-      remedy: 'Accept `iifname "tepui-*"` and `oifname "tepui-*"` in that chain.',
+      ...droppingChainsAdvice(probe.droppingChains, 'tepui-*'),
     },
     {
       code: 'network-open',

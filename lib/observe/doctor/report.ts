@@ -7,6 +7,7 @@ import { agentName, frameworkName } from '../names.js';
 import type { BackupFacts, ObservedMaster } from '../source.js';
 import { argument } from '../words.js';
 import { ranked, type Finding } from './finding.js';
+import { firewallFindings } from './firewall.js';
 import { certificateFindings, clockFindings, diskFindings, type Host } from './hosts.js';
 import { agentAheadFindings } from './restores.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
@@ -53,6 +54,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
     if (report !== null)
       findings.push(
         ...diskFindings(agent, report, null, false),
+        ...firewallFindings(agent, report.firewall),
         ...certificateFindings(agent, report, clock.wallMs()),
       );
   }

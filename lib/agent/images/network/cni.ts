@@ -70,10 +70,14 @@ export async function detach(attachment: Attachment): Promise<void> {
   if (failures.length > 0) throw failures[0]!;
 }
 
-/** Adds or deletes the host's rules for the container's published ports, and nothing else. May be repeated. */
-export async function mapPorts(command: 'ADD' | 'DEL', attachment: Attachment): Promise<void> {
+/** Calls one of the plug-ins that only add or delete the host's rules. May be repeated. */
+export async function callAgain(
+  command: 'ADD' | 'DEL',
+  type: 'firewall' | 'portmap',
+  attachment: Attachment,
+): Promise<void> {
   for (const plugin of attachment.network.plugins)
-    if (plugin.type === 'portmap') await call(command, plugin, attachment);
+    if (plugin.type === type) await call(command, plugin, attachment);
 }
 
 /** Without their prefix lengths. */

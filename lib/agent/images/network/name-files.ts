@@ -58,6 +58,15 @@ export function nameMounts(bundle: string): Mount[] {
   return NAMES.map((name) => ({ source: path.join(bundle, name), target: `/etc/${name}`, readOnly: true }));
 }
 
+/** Changes whenever the host replaces one of the files that `nameMounts` cover, or a link that leads to it. */
+export function hostFilesVersion(): string {
+  return NAMES.flatMap((name) =>
+    [fs.lstatSync, fs.statSync].map((stat) => stat(`/etc/${name}`, { throwIfNoEntry: false })),
+  )
+    .map((stats) => `${stats?.ino}:${stats?.ctimeMs}`)
+    .join();
+}
+
 function resolverOf(attachment: Attachment | undefined): string {
   const { nameservers = [], search = [] } = attachment?.result?.dns ?? {};
   const lines = [

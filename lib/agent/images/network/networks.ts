@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { BRIDGE_NETWORK, CLUSTER_NETWORK, type NetworkSpec } from '../../../wire/index.js';
 import type { ContainerSettings } from '../settings.js';
 import { findTool } from '../tools.js';
-import type { Network } from './cni.js';
+import type { Attachment, Network } from './cni.js';
 
 export const BRIDGE_DEVICE = 'tepui0';
 
@@ -36,6 +36,11 @@ export function networkFor(
   if (ports.length > 0 && !network.plugins.some(({ capabilities }) => capabilities?.['portMappings']))
     throw new Error(`the network ${name} cannot map ports; add the portmap plug-in to its configuration`);
   return network;
+}
+
+/** False in a network of the operator's, also if that is named `bridge`. */
+export function isOnBridge({ network }: Attachment): boolean {
+  return network.name === 'tepui' && network.plugins[0]?.['bridge'] === BRIDGE_DEVICE;
 }
 
 /** Why this agent cannot connect containers to its bridge, with the remedy. */

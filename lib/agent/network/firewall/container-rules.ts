@@ -1,0 +1,75 @@
+// The iptables rules that CNI plug-ins make for one container, and that a firewall's reload removes.
+import { createHash } from 'node:crypto';
+import { addressesOf, callAgain, type Attachment } from '../../images/network/cni.js';
+import { isOnBridge } from '../../images/network/networks.js';
+import { iptables, toolOutput } from './tools.js';
+
+export interface RuleGroup {
+  /** `listed`: the output of `iptables -S` for the tables `filter` and `nat`. */
+  isIn(listed: string): boolean;
+  restore(): Promise<void>;
+  /** May be repeated. */
+  remove(): Promise<void>;
+}
+
+/** None for a network of the operator's, whose plug-ins may work in any way. */
+export function ruleGroupsOf(attachment: Attachment): RuleGroup[] {
+  const ports = attachment.ports.length > 0 ? [publishedPorts(attachment)] : [];
+  if (isOnBridge(attachment)) return [forwarding(attachment), masquerading(attachment), ...ports];
+  return attachment.router === undefined ? [] : ports;
+}
+
+function byPlugin(type: 'firewall' | 'portmap', attachment: Attachment): Omit<RuleGroup, 'isIn'> {
+  return {
+    restore: () => callAgain('ADD', type, attachment),
+    remove: () => callAgain('DEL', type, attachment),
+  };
+}
+
+function publishedPorts(attachment: Attachment): RuleGroup {
+  const rules = [
+    /^-A PREROUTING .*-j CNI-HOSTPORT-DNAT$/m,
+    /^-A OUTPUT .*-j CNI-HOSTPORT-DNAT$/m,
+    /^-A POSTROUTING .*-j CNI-HOSTPORT-MASQ$/m,
+    // The plug-in's comment has the id.
+    new RegExp(`^-A CNI-HOSTPORT-DNAT .*${attachment.containerId}`, 'm'),
+  ];
+  return { ...byPlugin('portmap', attachment), isIn: (listed) => rules.every((rule) => rule.test(listed)) };
+}
+
+function forwarding(attachment: Attachment): RuleGroup {
+  const own = `-A CNI-FORWARD -s ${addressesOf(attachment)[0]}/32 `;
+  return {
+    ...byPlugin('firewall', attachment),
+    isIn: (listed) => /^-A FORWARD .*-j CNI-FORWARD$/m.test(listed) && listed.includes(own),
+  };
+}
+
+/** The plug-in `bridge` cannot be called twice. These rules equal its own, so it deletes them when the container exits. */
+function masquerading(attachment: Attachment): RuleGroup {
+  const { containerId, network, result } = attachment;
+  const chain = `CNI-${createHash('sha512')
+    .update(network.name + containerId)
+    .digest('hex')
+    .slice(0, 24)}`;
+  const comment = `-m comment --comment "name: \\"${network.name}\\" id: \\"${containerId}\\""`;
+  const jump = `POSTROUTING -s ${addressesOf(attachment)[0]}/32 ${comment} -j ${chain}`;
+  const isIn = (listed: string): boolean => listed.includes(`-j ${chain}\n`);
+  // Declaring the chain creates or empties it.
+  const commit = async (...lines: string[]): Promise<void> => {
+    const script = ['*nat', `:${chain} - [0:0]`, ...lines, 'COMMIT', ''].join('\n');
+    await toolOutput('iptables-restore', ['-w', '--noflush'], script);
+  };
+  return {
+    isIn,
+    restore: () =>
+      commit(
+        `-A ${chain} -d ${result!.ips![0]!.address} ${comment} -j ACCEPT`,
+        `-A ${chain} ! -d 224.0.0.0/4 ${comment} -j MASQUERADE`,
+        `-A ${jump}`,
+      ),
+    async remove(): Promise<void> {
+      if (isIn(await iptables('-t', 'nat', '-S'))) await commit(`-D ${jump}`, `-X ${chain}`);
+    },
+  };
+}

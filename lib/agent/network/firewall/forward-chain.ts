@@ -1,0 +1,28 @@
+// Docker and ufw make iptables' FORWARD chain drop by default, and the plug-in `firewall` admits no connection to a container.
+import { BRIDGE_DEVICE } from '../../images/network/networks.js';
+import { iptables } from './tools.js';
+
+/** As `iptables -S` prints it. The comment keeps it apart from an equal rule of the operator's. */
+const RULE = `-o ${BRIDGE_DEVICE} -m conntrack --ctstate DNAT -m comment --comment tepui -j ACCEPT`;
+const REFUSES_ALL = /^-A FORWARD -j (DROP|REJECT)\b/m;
+
+/** `listed` is the output of `iptables -S`. */
+function refusesByDefault(listed: string): boolean {
+  return listed.includes('-P FORWARD DROP\n') || REFUSES_ALL.test(listed);
+}
+
+/** False if any rule accepts traffic to the bridge, since the operator may want to admit only some. */
+export function closesBridgePorts(listed: string): boolean {
+  return refusesByDefault(listed) && !/ -o tepui[0+] .*-j ACCEPT$/m.test(listed);
+}
+
+/** The rule overrules only the chain's default, so the operator's rules go first. Like the bridge, it outlasts the containers. */
+export async function setBridgePortsOpen(isOpen: boolean): Promise<void> {
+  const listed = await iptables('-S', 'FORWARD');
+  if (listed.includes(RULE) === isOpen) return;
+  if (!isOpen) return void (await iptables('-D', 'FORWARD', ...RULE.split(' ')));
+  if (!refusesByDefault(listed)) return;
+  // The first line is the policy, and rules count from 1.
+  const number = listed.split('\n').findIndex((line) => REFUSES_ALL.test(line));
+  await iptables(...(number < 0 ? ['-A', 'FORWARD'] : ['-I', 'FORWARD', String(number)]), ...RULE.split(' '));
+}
