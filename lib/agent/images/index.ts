@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { hasImage } from '../../wire/index.js';
+import type { DevicesIsolator } from '../isolation/devices.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
@@ -10,6 +11,7 @@ import type { AgentOptions } from '../options.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
 import { serviceAccounts } from './accounts.js';
 import { Bundles } from './bundles.js';
+import { gpuEdits } from './cdi/gpus.js';
 import { ImageIsolator, infoOf } from './image-isolator.js';
 import { NetworkIsolator } from './network-isolator.js';
 import { NameMountKeeper } from './network/name-mount-keeper.js';
@@ -39,7 +41,7 @@ export interface ImageIsolators {
 export function imageIsolators(
   options: AgentOptions,
   folder: AgentFolder,
-  devicesOf: (container: Container) => readonly string[],
+  devices: DevicesIsolator,
   secrets: SecretIsolator,
   podExecutorOf: (container: Container) => Container | undefined,
   cluster: ClusterNetwork,
@@ -66,7 +68,8 @@ export function imageIsolators(
     provisionOf: image.provisionOf.bind(image),
     podAttachmentOf: (container) => network.podAttachmentOf(container),
     podExecutorOf,
-    devicesOf,
+    devicesOf: (container) => devices.of(container),
+    cdiEditsOf: (container) => gpuEdits(devices.gpusOf(container), settings.cdiSpecDirs),
     memoryOf: (container) => secrets.directoryOf(container),
   });
   return {

@@ -9,6 +9,7 @@ import { runtimeCgroup } from '../isolation/cgroups/inner.js';
 import { limitOf } from '../isolation/demand.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Bundles } from './bundles.js';
+import type { Edits } from './cdi/specs.js';
 import { infoOf, type Provision } from './image-isolator.js';
 import type { Attachment } from './network/cni.js';
 import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
@@ -49,6 +50,7 @@ export interface RuntimeOptions {
   readonly podAttachmentOf: (container: Container) => Attachment | undefined;
   readonly podExecutorOf: (container: Container) => Container | undefined;
   readonly devicesOf: (container: Container) => readonly string[];
+  readonly cdiEditsOf: (container: Container) => Edits;
   /** The directory in memory of a container with secrets. */
   readonly memoryOf: (container: Container) => string | undefined;
 }
@@ -67,10 +69,11 @@ export class RuntimeIsolator implements Isolator {
     if (provision === undefined) return given;
     const bundle = bundles.pathOf(container);
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
+    const cdi = this.options.cdiEditsOf(container);
     makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings);
     await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
-    const record = this.recordOf(container, given, provision, binds);
+    const record = this.recordOf(container, given, provision, binds, cdi);
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
     hooks.push(visibleLimitsHook(given, container.id), openStreamsHook());
     const memory = this.options.memoryOf(container);
@@ -78,7 +81,7 @@ export class RuntimeIsolator implements Isolator {
     makeLayers(bundle, provision.image.lower);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
-    this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks });
+    this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks, cdi });
     const stop = stopOf(
       container,
       provision.spec,
@@ -118,16 +121,17 @@ export class RuntimeIsolator implements Isolator {
     order: SpawnOrder,
     { spec, command, image: { config, digest, rootfs } }: Provision,
     binds: readonly Mount[],
+    cdi: Edits,
   ): BundleRecord {
     const ofHost = hostVariables(order.env, command);
-    const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env];
+    const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env, ...cdi.env];
     const program = {
       args: argsOf(spec.type, command, config),
       env: environmentOf(imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
     const mountPoints = [...binds.map(({ target }) => target), ...spec.tmpfs.map((one) => one.path)];
-    checkProgram(rootfs, program, mountPoints);
+    checkProgram(rootfs, program, [...mountPoints, ...cdi.mounts.map((one) => one.containerPath)]);
     const runtime = must(findRuntime(this.options.settings), 'the runtime was found before the pull');
     return {
       id: container.id,
@@ -140,7 +144,7 @@ export class RuntimeIsolator implements Isolator {
       replacedVariables: replacedVariables(config.env, program.env, container.launch.port_variables?.names),
       process: ociProcess(
         spec.init ? { ...program, args: [INIT_PATH, '--', ...program.args] } : program,
-        order,
+        { ...order, groups: [...(order.groups ?? []), ...cdi.additionalGids] },
         capabilitiesOf(spec, order, isOnHostNetwork(order, spec)),
         !gainsPrivileges(container, spec, order),
       ),
@@ -152,7 +156,7 @@ export class RuntimeIsolator implements Isolator {
   private writeConfig(
     container: Container,
     order: SpawnOrder,
-    { spec, process, binds, hooks }: Pick<OciInput, 'spec' | 'process' | 'binds' | 'hooks'>,
+    { spec, process, binds, hooks, cdi }: Pick<OciInput, 'spec' | 'process' | 'binds' | 'hooks' | 'cdi'>,
   ): void {
     const bundle = this.options.bundles.pathOf(container);
     // Each file has the name that its kind has in /proc/PID/ns.
@@ -182,6 +186,7 @@ export class RuntimeIsolator implements Isolator {
     const input = {
       spec: { ...spec, shmMb: shmMbOf(spec, limitOf(container, 'mem'), order) },
       hooks,
+      cdi,
       process,
       capabilities: capabilitiesOf(spec, order, onHost),
       refusesSetId: order.imageOnly === true,

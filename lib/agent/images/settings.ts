@@ -21,6 +21,7 @@ export interface ContainerSettings {
   readonly allowedCapabilities: readonly string[];
   readonly bridgeSubnet: string;
   readonly cniPluginDirs: readonly string[];
+  readonly cdiSpecDirs: readonly string[];
   readonly cniConfigDir?: string | undefined;
 }
 
@@ -35,4 +36,5 @@ export const CONTAINER_SETTINGS: ContainerSettings = {
   allowedCapabilities: [],
   bridgeSubnet: '172.27.64.0/20',
   cniPluginDirs: ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'],
+  cdiSpecDirs: ['/etc/cdi', '/var/run/cdi'],
 };

@@ -47,15 +47,7 @@ export function isolatorChain(
     quantityOf(options.resources, 'gpus') / 1000,
     path.join(folder.meta, 'devices.json'),
   );
-  const images = imageIsolators(
-    options,
-    folder,
-    (container) => devices.of(container),
-    secrets,
-    podExecutorOf,
-    network,
-    imageStore,
-  );
+  const images = imageIsolators(options, folder, devices, secrets, podExecutorOf, network, imageStore);
   return [
     images.image,
     ...volumes,

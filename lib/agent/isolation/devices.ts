@@ -10,6 +10,15 @@ const VISIBLE_GPUS = 'CUDA_VISIBLE_DEVICES';
 /** CUDA opens these beside the file of a GPU. All containers share them. */
 const CONTROL_FILES = ['nvidiactl', 'nvidia-uvm', 'nvidia-uvm-tools'];
 
+export interface GivenGpus {
+  /** Device files, or else numbers. */
+  readonly own: readonly string[];
+  /** The agent's other GPUs. */
+  readonly others: readonly string[];
+  /** Whether the container has its device files even without a CDI spec. */
+  readonly hasFiles: boolean;
+}
+
 /**
  * Gives each device file to one container at a time, from its start to its exit. With enforcement, a container cannot
  * open the declared devices that it was not given. GPUs that are offered without files are given out by number.
@@ -64,7 +73,9 @@ export class DevicesIsolator implements Isolator {
       const openable = this.opensAll(container) ? devices : devices.filter(isOwn);
       env[VISIBLE_GPUS] = openable.flatMap((one, i) => (isOwn(one) ? [i] : [])).join(',');
     }
-    if (this.gpuNumbers.some(isOwn)) env[VISIBLE_GPUS] = this.gpuNumbers.filter(isOwn).join(',');
+    const numbers = this.gpuNumbers.filter(isOwn);
+    if (numbers.length > 0)
+      env[VISIBLE_GPUS] = (hasOwnDev(container) ? [...numbers.keys()] : numbers).join(',');
     const hidden = this.hides ? Object.values(this.declared).flat() : [];
     const covers = hidden
       .filter((device) => !isOwn(device) && fs.existsSync(device))
@@ -84,14 +95,22 @@ export class DevicesIsolator implements Isolator {
     return [...new Set([...Object.values(this.declared).flat().filter(isOwn), ...controls])];
   }
 
+  gpusOf(container: Container): GivenGpus {
+    const all = this.declared['gpus'] ?? this.gpuNumbers;
+    const own = all.filter((gpu) => this.holders.get(gpu) === container.id);
+    return {
+      own,
+      others: all.filter((gpu) => !own.includes(gpu)),
+      hasFiles: 'gpus' in this.declared || !hasOwnDev(container),
+    };
+  }
+
   vacate({ id }: Container): void {
     for (const [device, holder] of this.holders) if (holder === id) this.holders.delete(device);
   }
 
-  /** A container with an image has only its own device files, unless it is privileged. */
-  private opensAll({ task, executor }: Container): boolean {
-    const info = (task ?? executor)?.container;
-    return hasImage(info) ? containerSpecOf(info!).privileged : !this.hides;
+  private opensAll(container: Container): boolean {
+    return hasImage((container.task ?? container.executor)?.container) ? !hasOwnDev(container) : !this.hides;
   }
 
   private choose(name: string, count: number): string[] {
@@ -104,13 +123,24 @@ export class DevicesIsolator implements Isolator {
     return free.slice(0, count);
   }
 
-  /** Not for a task that chooses its GPUs itself or shares one, nor for an executor, whose later tasks may bring more. */
+  /**
+   * Not for a task that chooses its GPUs itself or shares one, nor for an executor, whose later tasks may bring more.
+   * A container with its own /dev can do none of that.
+   */
   private chooseNumbers(container: Container, { env }: SpawnOrder): string[] {
-    if (this.gpuNumbers.length === 0 || container.task === undefined || VISIBLE_GPUS in env) return [];
+    if (this.gpuNumbers.length === 0) return [];
     const count = requestOf(container, 'gpus');
-    if (!Number.isInteger(count)) return [];
+    const choosesItself = container.task === undefined || VISIBLE_GPUS in env || !Number.isInteger(count);
+    if (choosesItself && !hasOwnDev(container)) return [];
+    if (!Number.isInteger(count)) throw new Error(`an image gets whole gpus, so ${count} cannot be given`);
     const free = this.gpuNumbers.filter((number) => !this.holders.has(number));
     if (free.length < count) throw new Error(`${count} gpus are needed, but ${free.length} are free`);
     return free.slice(0, count);
   }
+}
+
+/** A container with an image has only its own device files, unless it is privileged. */
+function hasOwnDev({ task, executor }: Container): boolean {
+  const info = (task ?? executor)?.container;
+  return hasImage(info) && !containerSpecOf(info!).privileged;
 }

@@ -83,4 +83,10 @@ export const containersSchema: z.ZodType<ContainerSettings, object> = z.strictOb
     .default([...DEFAULTS.cniPluginDirs])
     .describe('The directories with CNI plug-ins.'),
   cniConfigDir: localPath.optional().describe('A directory with the configurations of further CNI networks.'),
+  cdiSpecDirs: z
+    .array(absolutePath)
+    .default([...DEFAULTS.cdiSpecDirs])
+    .describe(
+      'The directories with CDI specs, which give images their GPUs. A later directory overrides an earlier one.',
+    ),
 });

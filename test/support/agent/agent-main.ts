@@ -52,7 +52,7 @@ const isolation = process.env['ISOLATION'];
 await runAgentProcess({
   folder: folder!,
   hostname: 'test',
-  resources: parseResources('cpus:4;mem:4096;disk:1024'),
+  resources: parseResources(process.env['RESOURCES'] ?? 'cpus:4;mem:4096;disk:1024'),
   attributes: [],
   masters: ['m1', 'm2', 'm3'],
   connector,

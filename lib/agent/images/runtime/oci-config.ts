@@ -1,9 +1,11 @@
 import fs from 'node:fs';
-import path from 'node:path';
 import type { ContainerSpec } from '../../../wire/index.js';
 import type { Mount, SpawnOrder } from '../../holder/port.js';
 import type { Rlimit } from '../../platform/rlimits.js';
+import { cdiMounts, withCdiDevices, withCdiHooks } from '../cdi/oci-edits.js';
+import type { Edits } from '../cdi/specs.js';
 import type { Capabilities } from './capabilities.js';
+import { deviceOf, hostDevices } from './devices.js';
 import type { OciHook } from './hooks.js';
 import { seccompProfile } from './seccomp.js';
 
@@ -32,6 +34,7 @@ export interface OciInput {
   /** Files of namespaces to join, by OCI type. */
   readonly joined: Readonly<Partial<Record<string, string>>>;
   readonly devices: readonly string[];
+  readonly cdi: Edits;
   readonly cgroupsPath: string;
 }
 
@@ -73,14 +76,17 @@ export function processJson(process: object, rlimits: readonly Rlimit[] = []): s
 
 export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefined): string {
   const { spec, hostname, joined, cgroupsPath, capabilities } = input;
-  const devices = (spec.privileged ? hostDevices() : input.devices).flatMap(deviceOf);
-  const rules = devices.map(({ type, major, minor }) => ({ allow: true, type, major, minor, access: 'rw' }));
+  const files = spec.privileged ? hostDevices() : input.devices;
+  const devices = withCdiDevices(files.flatMap(deviceOf), input.cdi, input.process.user);
+  const rules = devices.flatMap(({ type, major, minor, access = 'rw' }) =>
+    access === '' ? [] : { allow: true, type, major, minor, access },
+  );
   const rest = JSON.stringify({
     ociVersion: '1.0.2',
     root: { path: 'rootfs', readonly: spec.readOnlyRoot },
-    hooks: { createRuntime: input.hooks },
+    hooks: withCdiHooks({ createRuntime: input.hooks }, input.cdi),
     ...(joined['uts'] === undefined ? { hostname } : {}),
-    mounts: mountsOf(input),
+    mounts: [...mountsOf(input), ...cdiMounts(input.cdi, input.binds)],
     linux: {
       namespaces: namespacesOf(input),
       cgroupsPath,
@@ -88,7 +94,7 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
         ...(spec.network.kind === 'none' && openToUsers()),
         ...Object.fromEntries(spec.sysctls.map(({ name, value }) => [name, value])),
       },
-      devices,
+      devices: devices.map(({ access: _access, ...device }) => device),
       resources: { devices: [{ allow: spec.privileged, access: 'rwm' }, ...(spec.privileged ? [] : rules)] },
       ...(spec.privileged ? {} : { maskedPaths: MASKED, readonlyPaths: READ_ONLY }),
       ...(spec.privileged || spec.unconfined
@@ -151,33 +157,5 @@ function mountsOf({ spec, binds }: OciInput): object[] {
         source,
       ),
     ),
-  ];
-}
-
-function hostDevices(): string[] {
-  return fs
-    .readdirSync('/dev', { withFileTypes: true })
-    .filter(
-      (entry) =>
-        (entry.isCharacterDevice() || entry.isBlockDevice()) && !['ptmx', 'console'].includes(entry.name),
-    )
-    .map(({ name }) => path.join('/dev', name));
-}
-
-function deviceOf(
-  file: string,
-): { path: string; type: string; major: number; minor: number; fileMode: number }[] {
-  const stats = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
-  if (stats === undefined || !(stats.isCharacterDevice() || stats.isBlockDevice())) return [];
-  const major = Number((stats.rdev >> 8n) & 0xfffn);
-  const minor = Number((stats.rdev & 0xffn) | ((stats.rdev >> 12n) & 0xfff00n));
-  return [
-    {
-      path: file,
-      type: stats.isBlockDevice() ? 'b' : 'c',
-      major,
-      minor,
-      fileMode: Number(stats.mode & 0o777n),
-    },
   ];
 }

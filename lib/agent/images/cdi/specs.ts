@@ -1,0 +1,138 @@
+// The files of the Container Device Interface, in which a vendor says what a container needs to use a device.
+import fs from 'node:fs';
+import path from 'node:path';
+import { parse } from 'yaml';
+import { z } from 'zod';
+
+export interface DeviceNode {
+  readonly path: string;
+  readonly hostPath?: string | undefined;
+  readonly permissions?: string | undefined;
+  readonly fileMode?: number | undefined;
+  readonly uid?: number | undefined;
+  readonly gid?: number | undefined;
+}
+
+/** `containerEdits` */
+export interface Edits {
+  readonly env: readonly string[];
+  readonly deviceNodes: readonly DeviceNode[];
+  readonly mounts: readonly {
+    readonly hostPath: string;
+    readonly containerPath: string;
+    readonly type?: string | undefined;
+    readonly options: readonly string[];
+  }[];
+  readonly hooks: readonly {
+    readonly hookName: string;
+    readonly path: string;
+    readonly args: readonly string[];
+    readonly env: readonly string[];
+    readonly timeout?: number | undefined;
+  }[];
+  readonly additionalGids: readonly number[];
+}
+
+export interface CdiDevice {
+  readonly file: string;
+  /** Such as `nvidia.com/gpu`. */
+  readonly kind: string;
+  readonly name: string;
+  readonly own: Edits;
+  /** The same object for all devices of a file. */
+  readonly shared: Edits;
+}
+
+export interface CdiSpecs {
+  readonly devices: readonly CdiDevice[];
+  readonly invalid: readonly { readonly text: string; readonly fault: string }[];
+}
+
+const listOf = <T>(item: z.ZodType<T>): z.ZodType<T[]> =>
+  z
+    .array(item)
+    .nullish()
+    .transform((list) => list ?? []);
+const absolute = z.string().startsWith('/');
+const whole = z.int().min(0);
+const variables = listOf(z.string().regex(/^[^=]+=/, 'must be NAME=VALUE'));
+const edits = z
+  .object({
+    env: variables,
+    deviceNodes: listOf(
+      z.object({
+        path: absolute,
+        hostPath: absolute.optional(),
+        permissions: z
+          .string()
+          .regex(/^([rwm]*|none)$/)
+          .optional(),
+        fileMode: whole.optional(),
+        uid: whole.optional(),
+        gid: whole.optional(),
+      }),
+    ),
+    mounts: listOf(
+      z.object({
+        hostPath: z.string(),
+        containerPath: absolute,
+        type: z.string().optional(),
+        options: listOf(z.string()),
+      }),
+    ),
+    hooks: listOf(
+      z.object({
+        hookName: z.enum([
+          'prestart',
+          'createRuntime',
+          'createContainer',
+          'startContainer',
+          'poststart',
+          'poststop',
+        ]),
+        path: absolute,
+        args: listOf(z.string()),
+        env: variables,
+        timeout: whole.optional(),
+      }),
+    ),
+    additionalGids: listOf(whole),
+  })
+  .prefault({ env: [], deviceNodes: [], mounts: [], hooks: [], additionalGids: [] });
+const specSchema = z.object({
+  cdiVersion: z.string(),
+  kind: z.string(),
+  devices: z.array(z.object({ name: z.union([z.string(), whole.transform(String)]), containerEdits: edits })),
+  containerEdits: edits,
+});
+
+/** A device in a later directory replaces one of the same name in an earlier directory, and comes first. */
+export function readSpecs(directories: readonly string[]): CdiSpecs {
+  const devices = new Map<string, CdiDevice>();
+  const invalid: CdiSpecs['invalid'][number][] = [];
+  for (const file of directories.toReversed().flatMap(specFilesIn)) {
+    const text = fs.readFileSync(file, 'utf8');
+    try {
+      const { kind, devices: listed, containerEdits: shared } = specSchema.parse(parse(text));
+      for (const { name, containerEdits: own } of listed)
+        if (!devices.has(`${kind}=${name}`))
+          devices.set(`${kind}=${name}`, { file, kind, name, own, shared });
+    } catch (error) {
+      const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
+      const why = issue
+        ? `${issue.path.join('.')}: ${issue.message}`
+        : (error as Error).message.split('\n')[0];
+      invalid.push({ text, fault: `the CDI spec ${file} is invalid (${why})` });
+    }
+  }
+  return { devices: [...devices.values()], invalid };
+}
+
+function specFilesIn(directory: string): string[] {
+  return (fs.existsSync(directory) ? fs.readdirSync(directory).sort() : [])
+    .map((name) => path.join(directory, name))
+    .filter(
+      (file) =>
+        /\.(json|yaml)$/.test(file) && fs.statSync(file, { throwIfNoEntry: false })?.isFile() === true,
+    );
+}
