@@ -174,7 +174,7 @@ describe("an agent's configuration", () => {
   it('needs an id, a folder and a master; what it offers is the machine itself', () => {
     assert.deepEqual(agentSchema.parse(AGENT), {
       ...AGENT,
-      network: { enabled: true },
+      network: { enabled: true, openFirewall: false },
       resources: {},
       attributes: {},
       listen: {},
