@@ -144,9 +144,10 @@ describe("a container on the bridge, and the host's firewall", () => {
     assert.deepEqual(left(), []);
     await review(true, async (firewall) => {
       assert.notDeepEqual(left(), []);
-      await detach(attachment);
-      assert.deepEqual(left(), []);
-      await firewall.review();
+      const removal = { isOver: false };
+      const detached = detach(attachment).finally(() => (removal.isOver = true));
+      while (!removal.isOver) await firewall.review();
+      await detached;
       assert.deepEqual(left(), []);
       await firewall.forget(attachment.containerId);
     });

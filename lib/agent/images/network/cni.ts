@@ -61,6 +61,8 @@ export async function attach(attachment: Attachment): Promise<Attachment> {
 export async function detach(attachment: Attachment): Promise<void> {
   const { netns, network } = attachment;
   const mounted = isNamespace(netns);
+  // A full disk must not stop the removal.
+  await fs.promises.writeFile(detachMark(netns), '').catch(() => {});
   const failures: Error[] = [];
   for (const plugin of network.plugins.toReversed())
     await call('DEL', plugin, mounted ? attachment : { ...attachment, netns: '' }).catch((error: Error) =>
@@ -68,6 +70,15 @@ export async function detach(attachment: Attachment): Promise<void> {
     );
   unmountNamespace(netns);
   if (failures.length > 0) throw failures[0]!;
+}
+
+/** False from the moment at which any process begins to detach it. */
+export function isAttached({ netns }: Attachment): boolean {
+  return !fs.existsSync(detachMark(netns)) && isNamespace(netns);
+}
+
+function detachMark(netns: string): string {
+  return `${netns}.detached`;
 }
 
 /** Calls one of the plug-ins that only add or delete the host's rules. May be repeated. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger, TimerHandle, Timers } from '../../../base/index.js';
 import type { api } from '../../../wire/index.js';
-import { isNamespace, type Attachment } from '../../images/network/cni.js';
+import { isAttached, type Attachment } from '../../images/network/cni.js';
 import { BRIDGE_DEVICE, isOnBridge } from '../../images/network/networks.js';
 import { ruleGroupsOf, type RuleGroup } from './container-rules.js';
 import { closesBridgePorts, setBridgePortsOpen } from './forward-chain.js';
@@ -111,9 +111,9 @@ export class HostFirewall {
   }
 
   private async restore(one: Watched, listed: string): Promise<void> {
-    const { containerId, netns } = one.attachment;
+    const { containerId } = one.attachment;
     const lost = one.groups.filter((group) => !group.isIn(listed));
-    if (lost.length === 0 || this.watched.get(containerId) !== one || !isNamespace(netns)) return;
+    if (lost.length === 0 || this.watched.get(containerId) !== one || !isAttached(one.attachment)) return;
     one.isRestored = true;
     for (const group of lost) await group.restore();
     this.options.logger.info({ containerId }, "restored a container's firewall rules");
