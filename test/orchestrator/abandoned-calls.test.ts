@@ -31,6 +31,32 @@ describe('a call that its client has given up and repeated', () => {
     assert.ifError(time.violation);
   });
 
+  it('reports that at another master too', async () => {
+    const time = new Time(1, {});
+    await time.run(async () => {
+      const masters = new Masters(time, new Events((error) => time.fail(error)), 1);
+      const flags = { prune: false, dry_run: false, strict: false, abandon_volumes: false };
+      const sendToNewLeader = async (request_id: string, more: object) => {
+        masters.elect();
+        await time.sleep(1000);
+        const specs = [{ json: JSON.stringify({ name: 'db', command: 'db', ...more }), keep_manager: false }];
+        const request = { specs, remove: [], manager: '', ...flags, request_id };
+        return ((await masters.leader!.api.apply(request, WAITING)) as wire.ApplyReply).changes[0]!;
+      };
+      for (const [id, more] of Object.entries({
+        create: {},
+        scale: { instances: 2 },
+        update: { command: 'v2' },
+      })) {
+        const first = await sendToNewLeader(id, more);
+        assert.equal(first.action, id);
+        assert.deepEqual(await sendToNewLeader(id, more), first);
+        assert.equal((await sendToNewLeader('other', more)).action, 'none');
+      }
+    });
+    assert.ifError(time.violation);
+  });
+
   it('does not bring back a service that the client has removed since', async () => {
     const time = new Time(1, {});
     await time.run(async () => {

@@ -32,6 +32,7 @@ export interface ApiParts {
 interface CommitOptions {
   /** It makes every check, and commits nothing. */
   readonly dryRun?: boolean;
+  readonly requestId?: string | undefined;
   /** Gets the warnings about claims of each attempt, before its commit. */
   readonly review?: (warnings: readonly api.SpecWarning[]) => void;
 }
@@ -47,7 +48,7 @@ export async function commitWrites(
   parts: ApiParts,
   caller: Caller,
   writesOf: (situation: Situation) => readonly Write[],
-  { dryRun = false, review }: CommitOptions = {},
+  { dryRun = false, requestId, review }: CommitOptions = {},
 ): Promise<number> {
   const { replica, view } = parts;
   const line = lineOf(parts);
@@ -72,7 +73,7 @@ export async function commitWrites(
     const changeId = randomUUID();
     const stamped = (key: string, value: object): object =>
       !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
-        ? { ...value, changeId }
+        ? { ...value, changeId, requestId }
         : value;
     const own = writes.map(({ key, value }, i) => ({
       namespace: NAMESPACE,

@@ -25,7 +25,7 @@ import { commitWrites, type ApiParts } from './commit.js';
 import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
 import { keptFor, keptNotes } from './queue.js';
-import { RecentApplies } from './repeats.js';
+import { RecentApplies, asFirstMade, repeatableId } from './repeats.js';
 import { findService } from './rights.js';
 import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
@@ -170,6 +170,7 @@ async function apply(
   request: api.ApplyRequest,
 ): Promise<api.ApplyReply> {
   const application = await readApplication(parts.view, caller, request);
+  const requestId = repeatableId(request);
   let planned: Planned[] = [];
   let warnings: api.SpecWarning[] = [];
   const plan = (situation: Situation): Write[] => {
@@ -183,15 +184,18 @@ async function apply(
   };
   const index = await commitWrites(parts, caller, plan, {
     dryRun: request.dry_run,
+    requestId,
     review(ofClaims) {
       warnings = [...warnings, ...ofClaims];
       if (request.strict) refuseWarnings(warnings);
     },
   });
-  const changes = recent.report(
-    request.dry_run ? '' : (request.request_id ?? ''),
-    planned.map(({ change }) => change),
-  );
+  const changes = recent
+    .report(
+      requestId,
+      planned.map(({ change }) => change),
+    )
+    .map((change) => asFirstMade(parts.view.world(), requestId, change));
   return { changes, index, warnings, checked_warnings: true };
 }
 

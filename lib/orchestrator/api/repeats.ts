@@ -1,5 +1,10 @@
 // A client repeats an apply whose answer is late. The repetition finds nothing to do, but must still say what was done.
 import type { api } from '../../wire/index.js';
+import { ownerOf, type Kind } from '../engine/records.js';
+import type { World } from '../engine/world.js';
+import { ServiceRecords } from '../services/records.js';
+import { jsonOf } from './digest.js';
+import { standing } from './references.js';
 
 /** The changes of one apply have at most 2 MiB. */
 const KEPT = 16;
@@ -12,8 +17,8 @@ export class RecentApplies {
   private readonly done: Map<string, readonly api.SpecChange[]> = new Map();
 
   /** The changes to report for a committed request: its own, and those of its earlier attempts. */
-  report(id: string, changes: readonly api.SpecChange[]): readonly api.SpecChange[] {
-    if (id === '' || id.length > MOST_ID_CHARACTERS) return changes;
+  report(id: string | undefined, changes: readonly api.SpecChange[]): readonly api.SpecChange[] {
+    if (id === undefined) return changes;
     const earlier = new Map(this.done.get(id)?.map((one) => [keyOf(one), one]));
     const merged = changes.map((one) => {
       const first = earlier.get(keyOf(one));
@@ -26,4 +31,25 @@ export class RecentApplies {
     if (this.done.size > KEPT) this.done.delete(this.done.keys().next().value!);
     return all;
   }
+}
+
+export function repeatableId({ dry_run: isDry, request_id: id = '' }: api.ApplyRequest): string | undefined {
+  return isDry || id === '' || id.length > MOST_ID_CHARACTERS ? undefined : id;
+}
+
+/** The change that another master made for this request, as far as the records show it. A job's earlier spec is not kept. */
+export function asFirstMade(world: World, id: string | undefined, change: api.SpecChange): api.SpecChange {
+  if (id === undefined || change.action !== 'none') return change;
+  const stored = standing(world, ownerOf(change.kind as Kind, change.name));
+  if (stored?.requestId !== id) return change;
+  if (stored.createdMs === stored.updatedMs) return { ...change, action: 'create', before_json: '' };
+  if (change.kind === 'job') return { ...change, action: 'update' };
+  const records = new ServiceRecords(world, change.name);
+  const { spec, version, hash, instancesBefore, stopped } = records.desired()!;
+  if (instancesBefore !== undefined)
+    return { ...change, action: 'scale', before_json: jsonOf({ ...spec, instances: instancesBefore }) };
+  const before = records.version(version - 1);
+  if (before === null) return change;
+  const restarts = before.hash !== hash && stopped === undefined;
+  return { ...change, action: 'update', before_json: jsonOf(before.spec), restarts };
 }

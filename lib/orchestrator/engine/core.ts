@@ -158,6 +158,8 @@ export interface Desired<Spec> {
   readonly updatedMs: number;
   /** The request that set `updatedMs`. Absent if the orchestrator did. */
   readonly changeId?: string;
+  /** The client's id of that request, if it was an apply. */
+  readonly requestId?: string | undefined;
   /** The core stops the tasks, and then deletes the owner's records. */
   readonly deleted?: true;
 }
