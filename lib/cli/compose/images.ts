@@ -46,12 +46,12 @@ async function pushedImages(
   return Object.fromEntries(images);
 }
 
-/** As in Compose, a service that also has `image` can do without a build, but only if that names its registry. */
+/** As in Compose, a service that also has `image` can do without a build. */
 async function lastImages({ project }: StepRun, destination: Destination | null): Promise<Findings> {
   const { builds } = project.needs;
   const pushed = destination === null ? {} : await pushedImages(builds, destination);
   const unbuilt = builds.filter(({ key }) => !Object.hasOwn(pushed, key));
-  const lacking = unbuilt.filter(({ image = '' }) => !/^(?:localhost|[^/]*[.:][^/]*)\//.test(image));
+  const lacking = unbuilt.filter(({ image }) => image === undefined);
   if (lacking.length > 0) {
     const which = lacking.map(({ key }) => key).join(', ');
     const text =
