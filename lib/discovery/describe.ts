@@ -81,6 +81,7 @@ function networkOf(
     only_clients: (services ?? networks) !== undefined,
     clients: services ?? [],
     networks: networks ?? [],
+    ...(last.earlyTraffic === true && { early_traffic: true }),
   };
 }
 

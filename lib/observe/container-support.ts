@@ -31,6 +31,7 @@ export async function containerSupport(
   };
   return {
     cluster_network: networkSettings(machine) !== null,
+    knows_level_14: replica.allKnow(14),
     image_fault: await faultOfAll(IMAGE_PROBE),
     ...(init === true && { init_fault: await faultOfAll(INIT_PROBE) }),
   };

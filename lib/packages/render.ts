@@ -124,6 +124,9 @@ function completed(installation: Installation, { software, ...own }: Section): S
     ...common,
     ...own,
     name: named(own['name']),
+    ...(own['dependsOnStart'] !== undefined && {
+      dependsOnStart: listOf(own['dependsOnStart']).map(dependency),
+    }),
     ...(own['dependsOn'] !== undefined && { dependsOn: listOf(own['dependsOn']).map(dependency) }),
     ...(own['parents'] !== undefined && { parents: listOf(own['parents']).map(named) }),
     constraints: [...listOf(own['constraints']), ...common.constraints],

@@ -4,6 +4,7 @@ import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
 import { checkWorkload, defaultRole, refuseRepeats, refusing, workloadFields } from './workload.js';
 import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
+import { checkDependsOnStart, dependsOnStart } from './depends-on-start.js';
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),
@@ -37,6 +38,7 @@ const fields = z.strictObject({
     .describe(
       'Services that must be deployed before a run starts, and jobs, written as `job:NAME`, whose last run must have succeeded.',
     ),
+  dependsOnStart,
   oncePerApply: z
     .boolean()
     .default(false)
@@ -108,6 +110,7 @@ export const jobSchema = fields.transform((spec, context) => {
   if (spec.manual && (spec.schedule !== undefined || spec.parents.length > 0))
     refuse(['manual'], 'does not go with a schedule or parents: use paused');
   if (spec.parents.includes(spec.name)) refuse(['parents'], 'name the job itself');
+  checkDependsOnStart(spec, refuse);
   if (spec.dependsOn?.includes(JOB_PREFIX + spec.name)) refuse(['dependsOn'], 'names the job itself');
   refuseRepeats(spec.parents, (i) => ['parents', i], refuse);
   const hasShared = spec.sharedVolumes.length > 0;

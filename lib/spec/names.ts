@@ -27,6 +27,12 @@ export const nameFields = {
     .max(32)
     .optional()
     .describe('More names for the service within its group. Needs `network: cluster`.'),
+  earlyTraffic: z
+    .boolean()
+    .optional()
+    .describe(
+      "While no instance is ready, the virtual address leads to those that have started. For an instance, the service's names mean that instance. Needs `network: cluster`.",
+    ),
   allowFrom: z
     .strictObject({
       roles: z
@@ -61,7 +67,7 @@ export function checkNameFields(
   network: string,
   refuse: Refuse,
 ): void {
-  for (const key of ['aliases', 'allowFrom'] as const)
+  for (const key of ['aliases', 'earlyTraffic', 'allowFrom'] as const)
     if (spec[key] !== undefined && network !== CLUSTER_NETWORK) refuse([key], 'needs `network: cluster`');
   refuseRepeats(spec.aliases ?? [], (i) => ['aliases', i], refuse);
   if (spec.allowFrom?.anyRole === true && spec.allowFrom.roles !== undefined)

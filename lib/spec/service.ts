@@ -9,6 +9,7 @@ import {
 } from './checks.js';
 import { checkFields, container, type ContainerSpec } from './container.js';
 import { dependency, label, listOf, megabytes, sandboxPath, seconds, serviceName, share } from './fields.js';
+import { checkDependsOnStart, dependsOnStart } from './depends-on-start.js';
 import { onChange } from './lookups.js';
 import { CLUSTER_NETWORK, checkNameFields, nameFields } from './names.js';
 import type { PortSpec } from './ports.js';
@@ -69,6 +70,10 @@ const update = z.strictObject({
     .boolean()
     .default(true)
     .describe('Returns to the last good version if the deployment fails.'),
+  autoResume: z
+    .boolean()
+    .default(false)
+    .describe('A deployment that failed with a service of `dependsOn` goes on when that service recovers.'),
   stableFor: seconds
     .default(0)
     .describe(
@@ -93,6 +98,12 @@ const restart = z.strictObject({
     .describe('The wait before a start after the second failure in a row. The first is made up for at once.'),
   factor: z.number().min(1).max(100).default(2).describe('Each further failure multiplies the wait by this.'),
   maxDelay: seconds.default(300).describe('The longest wait.'),
+  afterSuccess: z
+    .boolean()
+    .default(true)
+    .describe(
+      'With `false`, an instance that exits with 0 has finished. It runs again after a restart or an update.',
+    ),
 });
 
 const unreachableFields = z.strictObject({
@@ -169,6 +180,11 @@ const fields = z.strictObject({
     .describe(
       'Services that must be deployed before a version of this one starts, and jobs that then run once for that version, written as `job:NAME`.',
     ),
+  dependsOnStart,
+  keepHostname: z
+    .boolean()
+    .default(false)
+    .describe('Whether a container without `hostname` gets the host name of the one that it replaces.'),
   onChange: onChange
     .optional()
     .describe('What happens to running instances when a lookup or a secret changes.'),
@@ -277,6 +293,8 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
     if (update[`${key}Count`] !== 'auto' && update[key] !== SHARES[key])
       refuse(['update', `${key}Count`], `does not go with ${key}: remove one`);
   }
+  if (!spec.restart.afterSuccess && (stateful || perAgent || autoscale !== undefined))
+    refuse(['restart', 'afterSuccess'], 'must be true with stateful, volumes, per-agent or autoscale');
   if (autoscale === undefined) return;
   if (perAgent) refuse(['autoscale'], 'does not go with instances: per-agent');
   if (autoscale.max < autoscale.min) refuse(['autoscale', 'max'], `must be at least min, ${autoscale.min}`);
@@ -328,6 +346,7 @@ export const serviceSchema = fields.transform((spec, context) => {
   if (spec.extraHealth.length > 0 && spec.health === undefined)
     refuse(['extraHealth'], 'needs health: move the first check there');
   if (spec.dependsOn.includes(spec.name)) refuse(['dependsOn'], 'names the service itself');
+  checkDependsOnStart(spec, refuse);
   const sidecars = spec.sidecars.map((one, i) => {
     checkProcess(one, ['sidecars', i], refuse);
     return withCheckPorts(one, spec.ports, (path, message) => refuse(['sidecars', i, ...path], message));

@@ -35,6 +35,19 @@ describe('names in the cluster network', () => {
     assert.equal(resolve('example.shop'), 'upstream');
   });
 
+  it('with earlyTraffic, mean the instance itself, and lead others to unready instances while none is ready', () => {
+    const [starting, ready] = [member('a', '10.208.2.5', { ready: false }), member('b', '10.208.2.6')];
+    const client = { ...WEB, address: starting.address };
+    const seen = (instances: api.DiscoveredServiceInstance[], early: boolean) => {
+      const catalogue = [inNetwork('shop/web', 1, instances, { early_traffic: early })];
+      const backends = clusterServices(catalogue, [], RANGES)[0]!.instances.filter((one) => one.ready);
+      return [resolver(catalogue)('web', client), ...backends.map(({ id }) => id)];
+    };
+    assert.deepEqual(seen([starting], false), ['10.209.0.1']);
+    assert.deepEqual(seen([starting], true), [starting.address, 'a']);
+    assert.deepEqual(seen([starting, ready], true), [starting.address, 'b']);
+  });
+
   it("include the names of other groups that share one of the client's networks, after its own group's", () => {
     const joined = (network: string) => ({ only_clients: true, networks: [network] });
     const catalogue = [

@@ -9,6 +9,7 @@ import { emptyLaunch, withTaskLaunch } from '../../lib/wire/index.js';
 import { AgentHarness } from '../support/agent/agent-harness.js';
 import { launch } from '../support/agent/launches.js';
 import { eventually } from '../support/eventually.js';
+import { thisPlatform } from '../../lib/agent/platform/index.js';
 
 const LIMIT_MS = 10_000;
 const POLICY = { delayMs: 1000, factor: 2, maxDelayMs: 5000, mayFinish: false, stateful: false };
@@ -96,6 +97,20 @@ describe('an agent with a task of a service', () => {
       await eventually(() => rig.master.hasEnded(launched.task), LIMIT_MS);
       assert.deepEqual([rig.master.lastOf(launched.task)!.state, startsOf(launched)], ['FAILED', 1]);
     }
+  });
+
+  it("does not take the exit of a server at its host's shutdown for finished work", async () => {
+    const success: Outcome = { kind: 'exited', exit: { exitCode: 0, atMs: Date.now() }, killed: false };
+    const states = [];
+    for (const bootId of [thisPlatform().bootId, 'next boot']) {
+      const { task } = await running(`t${states.length}`, { mayFinish: true });
+      await rig.agent.stop('leave-tasks');
+      rig.holder.end(taskProcess(task), success);
+      await rig.restart({ platform: { ...thisPlatform(), bootId } });
+      await eventually(() => rig.master.hasEnded(task), LIMIT_MS);
+      states.push(rig.master.lastOf(task)!.state);
+    }
+    assert.deepEqual(states, ['FINISHED', 'FAILED']);
   });
 
   it('asks the masters first about a stateful instance that was down for long without an agent', async () => {

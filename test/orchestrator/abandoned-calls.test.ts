@@ -36,8 +36,9 @@ describe('a call that its client has given up and repeated', () => {
     await time.run(async () => {
       const masters = new Masters(time, new Events((error) => time.fail(error)), 1);
       const flags = { prune: false, dry_run: false, strict: false, abandon_volumes: false };
+      masters.elect();
       const sendToNewLeader = async (request_id: string, more: object) => {
-        masters.elect();
+        masters.failOver('crash', 100);
         await time.sleep(1000);
         const specs = [{ json: JSON.stringify({ name: 'db', command: 'db', ...more }), keep_manager: false }];
         const request = { specs, remove: [], manager: '', ...flags, request_id };

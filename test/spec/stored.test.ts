@@ -118,7 +118,13 @@ describe('later keys', () => {
 
   it('are filled into a spec that would be refused today, which keeps the keys of a newer release', () => {
     const odd = { kind: 'service', name: 'NO NAME', update: { maxSurge: 7 }, future: true };
-    const update = { maxSurge: 7, minHealthyCount: 'auto', maxSurgeCount: 'auto', watchFor: 60 };
+    const update = {
+      maxSurge: 7,
+      minHealthyCount: 'auto',
+      maxSurgeCount: 'auto',
+      watchFor: 60,
+      autoResume: false,
+    };
     const decoded = decodeSpec(JSON.stringify(odd));
     assert.deepEqual(decoded, { ...decoded, ...odd, update });
     assert.deepEqual(withoutLaterDefaults(decoded), odd);

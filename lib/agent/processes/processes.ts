@@ -15,6 +15,8 @@ export type Ending =
 
 /** A command task or an executor. */
 export interface ProcessOwner {
+  /** A server exits with 0 when its host shuts down, so an exit before a reboot must not count as finished work. */
+  readonly mayFinish?: boolean | undefined;
   /** See `names.ts`. */
   readonly processName: TaskRef;
   /** Whether the agent's own records show that the process was started. */
@@ -204,7 +206,8 @@ export class Processes {
 
   private align(process: Process, held: HeldTask | undefined): void {
     if (process.phase === 'ended') return;
-    if (held === undefined) return this.alignUnheld(process);
+    if (held === undefined || (this.rebooted && process.owner.mayFinish === true))
+      return this.alignUnheld(process);
     const name = process.owner.processName;
     if (held.state.kind === 'ended') return this.end(process, held.state.outcome);
     if (held.state.kind === 'running') this.started(name, held.state.pid);

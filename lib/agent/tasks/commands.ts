@@ -105,6 +105,7 @@ export class CommandTasks implements TaskRunner {
   private ownerOf(task: AgentTask): ProcessOwner {
     return {
       processName: taskProcess(task.record.task),
+      mayFinish: task.record.task.restartPolicy?.mayFinish,
       hasRun: () => hasRun(task),
       order: (agentId) => this.order(task, agentId),
       onStarted: () => {

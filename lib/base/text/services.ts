@@ -3,10 +3,12 @@ interface ServiceCounts {
   readonly desired: number;
   readonly ready: number;
   readonly unknown: number;
+  readonly finished?: number | undefined;
 }
 
 /** The state of a service for people. The API and the metrics say `degraded` even if no instance is ready. */
-export function shownServiceState({ state, desired, ready, unknown }: ServiceCounts): string {
+export function shownServiceState({ state, desired, ready, unknown, finished }: ServiceCounts): string {
+  if (state === 'stopped' && finished !== undefined) return 'finished';
   if (state !== 'degraded' || desired === 0 || ready > 0) return state;
   return unknown > 0 ? 'unknown' : 'down';
 }

@@ -3,7 +3,7 @@ import { isOneOff } from '../../spec/index.js';
 import type { ComposeSpecs } from '../../spec/read/index.js';
 import { earlyExitStatus } from '../../wire/index.js';
 
-/** After a deployment that failed: nothing in a Compose file has to say that a service runs only once. */
+/** After a deployment that failed: `restart: always` restarts what has succeeded. */
 export async function runOnceHints(operator: Operator, { group, loaded }: ComposeSpecs): Promise<string[]> {
   const { items } = await operator.services.list({ prefix: `${group}/` });
   return loaded.flatMap(({ spec, locate }) => {
@@ -35,4 +35,16 @@ export function newJobHints(changes: readonly SpecChange[]): string[] {
       ({ name }) =>
         `${name} runs once, as a job. If it is a server, add \`x-tepui: {kind: service}\` to it, and apply with --prune`,
     );
+}
+
+/** Why the first apply of this release changes services that release 0.2.0 deployed. */
+export function upgradeHints(changes: readonly SpecChange[]): string[] {
+  const isFirst = changes.some(
+    ({ before, after }) =>
+      before?.kind === 'service' && after?.kind === 'service' && !before.keepHostname && after.keepHostname,
+  );
+  if (!isFirst) return [];
+  return [
+    'these keys are new, and restart nothing. As under Docker, exit status 0 is final (afterSuccess), depends_on waits for the start and outlasts a failure (dependsOnStart, autoResume), names work before a health check passes (earlyTraffic), host names stay (keepHostname), and a writer of data is not rolled back (autoRollback)',
+  ];
 }

@@ -25,5 +25,11 @@ export const supportStep: Step = async ({ operator, project }) => {
       `no agent can run Compose's services. One says: ${support.image_fault}. See docs/guides/containers.md`,
     );
   if (faults.length > 0) throw new TepuiError('USAGE', faults.join('\n       '));
-  return {};
+  if (support?.knows_level_14 !== false) return {};
+  return {
+    answers: { hasOldMasters: true },
+    warnings: [
+      'until all masters are upgraded, a service is restarted after a success too, and depends_on waits for health',
+    ],
+  };
 };

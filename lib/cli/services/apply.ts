@@ -10,7 +10,7 @@ import {
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
-import { newJobHints, pullHints, runOnceHints } from '../compose/hints.js';
+import { newJobHints, pullHints, runOnceHints, upgradeHints } from '../compose/hints.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare } from '../compose/prepare.js';
 import type { Context } from '../context.js';
@@ -63,6 +63,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
         (describeChanges(changes, schedules) || 'There is nothing to apply or prune.\n') +
         (dryRun ? 'Dry run: nothing was changed.\n' : ''),
     );
+    if (files.compose !== undefined) sayHints(context, upgradeHints(changes));
     if (dryRun) return EXIT.done;
     // It loads the packages, which other files have no use for.
     const ports = files.compose && (await import('../compose/balancer.js'));
@@ -71,8 +72,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
       .filter(({ kind }) => kind === 'service')
       .map(({ name, action, version }) => ({ name, version: action === 'delete' ? null : version }));
     const jobs = changes.filter(({ after }) => after?.kind === 'job' && isOneOff(after));
-    const say = (hint: string): void => context.io.err(`tepui: ${printable(hint)}\n`);
-    if (files.compose !== undefined && !context.json) newJobHints(changes).forEach(say);
+    if (files.compose !== undefined) sayHints(context, newJobHints(changes));
     const code = detach === true ? EXIT.done : await follow(context, operator, awaited, jobs);
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
     const { compose } = files;
@@ -80,7 +80,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     const hints = pullHints(changes);
     if (code === EXIT.endedBadly)
       hints.push(...(await runOnceHints(operator, compose)), ...hintsAfterFailure);
-    hints.forEach(say);
+    sayHints(context, hints);
     return code;
   });
 }
@@ -98,8 +98,13 @@ export function diff(context: Context<ApplyFlags>): Promise<number> {
       warnings.all,
       () => describeSteps(steps) + describeChanges(changes),
     );
+    if (files.compose !== undefined) sayHints(context, upgradeHints(changes));
     return differs ? EXIT.endedBadly : EXIT.done;
   });
+}
+
+function sayHints(context: Context, hints: readonly string[]): void {
+  if (!context.json) for (const hint of hints) context.io.err(`tepui: ${printable(hint)}\n`);
 }
 
 function load(context: Context<ApplyFlags>): { files: SpecFiles; warnings: Warnings } {

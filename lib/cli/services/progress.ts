@@ -222,6 +222,11 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
   }
   // Only a volume is healthy without instances.
   if (desired === 0 && service.state === 'healthy') return is('complete', 'the volume is ready');
+  if (state === 'complete' && desired === 0 && service.finished !== undefined)
+    return is(
+      'complete',
+      `version ${version} has finished with status 0; \`tepui services restart ${name}\` runs it again`,
+    );
   const notes = service.problems
     .filter(({ kind }) => kind === 'unkept-data' || kind === 'architecture' || kind === 'replaced-variables')
     .map(({ message }) => `; ${message}`);

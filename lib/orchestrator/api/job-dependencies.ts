@@ -6,7 +6,7 @@ import { ownerOf, splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { runKey, type Run } from '../jobs/records.js';
 import { codeHash, jobsDone } from '../services/prerequisites.js';
-import { ServiceRecords, isHeld, type DesiredService, type Status } from '../services/records.js';
+import { retried, ServiceRecords, isHeld, type DesiredService, type Status } from '../services/records.js';
 import { hashOf } from './digest.js';
 import { standing, type Proposal } from './references.js';
 import { mayWrite } from './rights.js';
@@ -76,14 +76,7 @@ export function retryWrites(records: ServiceRecords, nowMs: number): Write[] {
   const { deployment, prerequisites } = status;
   const value: Status = {
     ...status,
-    deployment: {
-      ...deployment,
-      state: 'blocked',
-      unmet: undefined,
-      message: '',
-      startedMs: nowMs,
-      finishedMs: 0,
-    },
+    deployment: retried(deployment, nowMs),
     ...(prerequisites && { prerequisites: { ...prerequisites, version: 0 } }),
   };
   return [{ key: records.statusKey, value }];

@@ -5,6 +5,8 @@ import type { Obstacle } from '../services/prerequisites.js';
 import { ServiceRecords, isOf } from '../services/records.js';
 import { desiredOf, runsOf, stateOf, type Records } from './records.js';
 import { workHash } from './triggers.js';
+import type { World } from '../engine/world.js';
+import { hasStartedFor } from '../services/started.js';
 
 export function dependenciesOf({ dependsOn = [] }: JobSpec): Owner[] {
   return dependsOn.map((entry) =>
@@ -13,9 +15,10 @@ export function dependenciesOf({ dependsOn = [] }: JobSpec): Owner[] {
 }
 
 /** Null if a run may start. It gives no reason for a failure, since the dependency may be another team's. */
-export function obstacleOf(world: Records, { dependsOn = [] }: JobSpec): Obstacle | null {
+export function obstacleOf(world: Records & Pick<World, 'task'>, spec: JobSpec): Obstacle | null {
   const pending: string[] = [];
-  for (const entry of dependsOn) {
+  for (const entry of spec.dependsOn ?? []) {
+    if (hasStartedFor(world, spec, entry)) continue;
     const state = entry.startsWith(JOB_PREFIX)
       ? jobState(world, entry.slice(JOB_PREFIX.length))
       : serviceState(world, entry);

@@ -141,7 +141,7 @@ function restartPolicy(spec: ServiceSpec, isMain: boolean): api.TaskLaunchRestar
     delay_ms: delay * 1000,
     factor,
     max_delay_ms: maxDelay * 1000,
-    may_finish: !isMain,
+    may_finish: !isMain || !spec.restart.afterSuccess,
     stateful: spec.stateful || writesSharedVolume(spec),
   };
 }

@@ -10,6 +10,7 @@ import { autoscale } from './autoscale.js';
 import { withFailures } from './blame.js';
 import { concernsDependants } from './dependencies.js';
 import { advance, begin, unlessCancelled } from './deployment.js';
+import { withFinished } from './finished.js';
 import { Inputs } from './inputs.js';
 import { stepMoves } from '../volumes/core/moves.js';
 import { observe } from './observe.js';
@@ -72,7 +73,8 @@ function runPass(pass: Pass): Step {
     before,
     unlessCancelled(pass, desired, begin(pass, desired, before)),
   );
-  const begun = counted(pass, desired, withFailures(pass, desired, pinned, failed));
+  const blamed = withFailures(pass, desired, pinned, failed);
+  const begun = withFinished(pass, desired, counted(pass, desired, blamed));
   markSteady(pass, spec, begun, inputs);
   const rollout = new Rollout(pass, desired, begun, retries, inputs);
   for (const member of pass.members) {

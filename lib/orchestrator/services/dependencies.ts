@@ -7,11 +7,13 @@ import {
   ServiceRecords,
   isHeld,
   isOf,
+  retried,
   type DesiredService,
   type Prerequisites,
   type Status,
 } from './records.js';
 import { runJobs } from './required-jobs.js';
+import { hasStartedFor } from './started.js';
 
 /** More than the versions that a service keeps. */
 const PREPARED_KEPT = 30;
@@ -19,7 +21,8 @@ const PREPARED_KEPT = 30;
 const MOST_FOLLOWED = 8;
 
 /** Starts a blocked deployment once its dependencies are met, and fails it if one cannot be. */
-export function unblocked(pass: Pass, desired: DesiredService, status: Status): Status {
+export function unblocked(pass: Pass, desired: DesiredService, before: Status): Status {
+  const status = resumed(pass, desired, before);
   const { deployment } = status;
   if (!isHeld(deployment)) return cleared(desired, status);
   // The jobs of a version that is applied to a stopped service run when it is started.
@@ -28,6 +31,7 @@ export function unblocked(pass: Pass, desired: DesiredService, status: Status): 
   const goesBack = desired.cause === 'rollback' || desired.hash === status.stable?.hash;
   let prerequisites = prerequisitesFor(pass, desired, status.prerequisites);
   let obstacle = goesBack ? null : awaitServices(pass, desired, prerequisites);
+  const resumes = obstacle !== null && desired.spec.update.autoResume ? true : undefined;
   if (!goesBack && obstacle === null && !jobsDone(desired, status))
     [obstacle, prerequisites] = runJobs(pass, desired, prerequisites);
   if (obstacle === null)
@@ -43,12 +47,20 @@ export function unblocked(pass: Pass, desired: DesiredService, status: Status): 
     });
   const { message, fails, promotionOf } = obstacle;
   if (!fails) pass.notes.push(message);
-  const failure = fails && ({ state: 'failed', unmet: true, finishedMs: pass.nowMs } as const);
+  const failure = fails && ({ state: 'failed', unmet: true, resumes, finishedMs: pass.nowMs } as const);
   return {
     ...status,
     deployment: { ...deployment, message, ...failure },
     prerequisites: { ...prerequisites, promotionOf },
   };
+}
+
+/** Gives a deployment another try once none of its dependencies is at fault. */
+function resumed(pass: Pass, desired: DesiredService, status: Status): Status {
+  const { deployment, prerequisites } = status;
+  if (deployment.resumes !== true || prerequisites === undefined) return status;
+  if (awaitServices(pass, desired, prerequisites)?.fails === true) return status;
+  return { ...status, deployment: retried(deployment, pass.nowMs) };
 }
 
 function cleared({ spec, hash }: DesiredService, status: Status): Status {
@@ -76,17 +88,26 @@ function prerequisitesFor(
   };
 }
 
-function awaitServices(pass: Pass, { cause }: DesiredService, { services }: Prerequisites): Obstacle | null {
+function awaitServices(
+  pass: Pass,
+  { cause, spec }: DesiredService,
+  { services }: Prerequisites,
+): Obstacle | null {
   const pending: string[] = [];
   let promotionOf: string | undefined;
   const follow = (name: string): void => void pass.watches.push(ownerOf('service', name));
   for (const [name, sinceVersion] of services) {
+    if (hasStartedFor(pass.world, spec, name)) continue;
     const other = new ServiceRecords(pass.world, name);
     const [desired, status] = [other.desired(), other.status()];
     const current = desired !== null && isOf(status?.deployment, desired) ? status : null;
     const fault = dependencyFault(name, desired, current, sinceVersion);
     // An undo is how people get out of trouble, so a dependency in trouble does not stop it.
     if (fault !== null && cause === 'undo') continue;
+    if (fault !== null && spec.update.autoResume) {
+      follow(name);
+      return { message: `${fault}. It also starts by itself when ${name} recovers`, fails: true };
+    }
     if (fault !== null) return { message: fault, fails: true };
     if (current?.deployment.state === 'complete') continue;
     pending.push(name);

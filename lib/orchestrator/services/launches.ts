@@ -9,6 +9,7 @@ import {
   type Identity,
 } from '../launch/index.js';
 import { marathonVariables, containersOf } from '../../spec/index.js';
+import { takeHostName } from './host-names.js';
 import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
 import { locateFor } from './shared-volumes.js';
@@ -58,7 +59,7 @@ function imagePreference(
 }
 
 export function launchInstance(
-  { pass: { records }, inputs }: Rollout,
+  rollout: Rollout,
   launched: Version,
   grant: Grant,
   identity: Identity,
@@ -66,6 +67,9 @@ export function launchInstance(
 ): ReturnType<Want['grant']> {
   const { spec, grant: allowed, mayGainPrivileges, version, hash, versionMs } = launched;
   const { id } = identity;
+  const { inputs } = rollout;
+  const { records } = rollout.pass;
+  const kept = takeHostName(rollout, launched, more);
   const ports = reachablePorts(spec, grant.agent, identity.self?.ports ?? hostPortsOf(spec, grant.ports));
   const digests = inputs.digests(launched);
   const instance: Instance = {
@@ -82,6 +86,7 @@ export function launchInstance(
     version,
     hash,
     launchedMs: grant.nowMs,
+    ...(kept && { nameIndex: kept.nameIndex }),
     ...(digests && { inputs: digests }),
     ...more,
   };
@@ -96,7 +101,7 @@ export function launchInstance(
   return {
     writes: [{ key: records.keyOf('instance', id), value: instance }],
     operations: [
-      launchOperation(spec, grant, {
+      launchOperation(kept ? { ...spec, hostname: kept.hostname } : spec, grant, {
         ...identity,
         env,
         allowed,

@@ -2,6 +2,7 @@
 import { isGone, type TaskFacts } from '../engine/world.js';
 import type { Member, Pass } from './pass.js';
 import type { Failure, Instance } from './records.js';
+import { hasFinished } from './finished.js';
 
 /** An instance that was ready for this long had started well, so its next failure is not part of a crash loop. */
 export const SETTLED_MS = 60_000;
@@ -66,6 +67,7 @@ export function upSince({ readyMs, recoveredMs }: Instance): number | null {
 function ended(pass: Pass, member: Member): Failed | null {
   const { instance, culprit } = member;
   pass.forget(member);
+  if (hasFinished(pass, member)) return null;
   if (culprit === null || instance.killAtMs !== undefined || BLAMELESS.has(culprit.state)) return null;
   // Killed by an operator, a drain or a preemption. A failed health check makes no such request.
   if (culprit.killRequested && culprit.state === 'TASK_KILLED' && culprit.healthy !== false) return null;

@@ -64,6 +64,8 @@ export interface Instance {
   /** Absent for a stateful instance, which is never preempted. */
   readonly priority?: number;
   readonly ordinal?: number;
+  /** See `host-names.ts`. */
+  readonly nameIndex?: number;
   /** The label of a stateful instance's reservation. */
   readonly reservation?: string;
   readonly shares?: readonly Share[];
@@ -187,6 +189,8 @@ export interface Deployment {
   readonly failures: number;
   /** It failed because a dependency did. It starts no instance, and its version is not to blame. */
   readonly unmet?: true | undefined;
+  /** That dependency is a service, and `update.autoResume` applies. */
+  readonly resumes?: true | undefined;
   /** The most instances that the service has had a place for, and how many of those places it has lacked since the start. */
   readonly placed?: number;
   readonly vacant?: number;
@@ -214,6 +218,12 @@ export function awaitsInstances(deployment: Deployment): boolean {
 /** No instance of its version may start. */
 export function isHeld({ state, unmet }: Deployment): boolean {
   return state === 'blocked' || (state === 'failed' && unmet === true);
+}
+
+/** A deployment that a dependency has failed, waiting again. */
+export function retried(deployment: Deployment, nowMs: number): Deployment {
+  const cleared = { unmet: undefined, resumes: undefined, message: '', finishedMs: 0 };
+  return { ...deployment, ...cleared, state: 'blocked', startedMs: nowMs };
 }
 
 /** `deployed`: its deployment completed, and it has not failed since. `proven`: it also passed its watch. */
@@ -257,6 +267,8 @@ export interface Status {
   readonly prepared?: readonly string[];
   /** Hashes whose instances get no traffic: the idle side of a blue/green deployment. */
   readonly idle: readonly string[];
+  /** How many instances of this hash have finished. See `finished.ts`. */
+  readonly finished?: { readonly hash: string; readonly count: number } | undefined;
   /** How many instances it should have. */
   readonly count: number;
   /** Sums up the retries: the longest streak, and the one that is due next. */

@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../spec/index.js';
+import { writesSharedVolume, type ServiceSpec } from '../../spec/index.js';
 import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
 import type { Inputs } from './inputs.js';
@@ -53,7 +53,7 @@ export class Rollout {
     const frozen = isHeld(deployment) || this.obstacle !== null || (deployment.state === 'failed' && hasOld);
     this.gated = previous !== null && holds && count > 0;
     this.replacesStale = !frozen && !this.gated && deployment.finishedMs !== 0;
-    this.fallback = frozen || this.gated ? previous : null;
+    this.fallback = (frozen || this.gated) && !this.mayFindNewerData(previous) ? previous : null;
     if (frozen)
       this.quota = Math.min(count, pass.members.filter((one) => isActive(one) && this.isCurrent(one)).length);
     else this.quota = this.gated && strategy === 'canary' ? Math.min(canaries, count) : count;
@@ -76,6 +76,15 @@ export class Rollout {
   get maxSurge(): number {
     const { maxSurge, maxSurgeCount } = this.spec.update;
     return maxSurgeCount === 'auto' ? shareOf(maxSurge, this.count) : maxSurgeCount;
+  }
+
+  /** A version that failed may have migrated the volume, and the spec does not allow going back. */
+  private mayFindNewerData(previous: Version | null): boolean {
+    if (previous === null || this.spec.update.autoRollback || !writesSharedVolume(previous.spec))
+      return false;
+    return this.pass.records
+      .versions()
+      .some(({ version, hash }) => version > previous.version && this.status.verdicts?.[hash] === 'failed');
   }
 
   obstacleTo(version: Version): string | null {

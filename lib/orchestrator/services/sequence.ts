@@ -5,6 +5,7 @@ import { desiredOf } from '../jobs/records.js';
 import { conditionOf } from './condition.js';
 import type { Pass } from './pass.js';
 import { ServiceRecords, isOf, type DesiredService } from './records.js';
+import { hasStartedFor } from './started.js';
 
 const NAMES_SHOWN = 3;
 
@@ -13,7 +14,11 @@ export function awaitedTurn(pass: Pass, desired: DesiredService): string | null 
   const { after = [], deleted, stopped } = desired;
   if (deleted !== true && isOf(pass.records.status()?.deployment, desired)) return null;
   const goesDown = deleted === true || stopped !== undefined;
-  const pending = after.filter((owner) => (goesDown ? isStopping : isStarting)(pass.world, owner));
+  const pending = after.filter((owner) =>
+    goesDown
+      ? isStopping(pass.world, owner)
+      : isStarting(pass.world, owner) && !hasStartedFor(pass.world, desired.spec, splitOwner(owner).name),
+  );
   if (pending.length === 0) return null;
   pass.watches.push(...pending);
   const names = pending.slice(0, NAMES_SHOWN).map((owner) => splitOwner(owner).name);

@@ -76,6 +76,7 @@ export function serviceView(
     ...(desired.grant && { restricted_author: desired.grant.principal }),
     role: spec.role,
     desired: count,
+    ...(counted && status?.finished && { finished: status.finished.count }),
     running: known.filter(({ state }) => state === 'running' || state === 'draining').length,
     ready: ready.length,
     updated: ready.filter(({ current }) => current).length,

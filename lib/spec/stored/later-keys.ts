@@ -112,5 +112,11 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'job', path: ['upload'], level: 13 },
   { kind: 'service', path: ['unreachable', 'replaceWhenGone'], level: 14 },
   { kind: 'service', path: ['rebalance'], level: 14 },
+  { kind: 'service', path: ['restart', 'afterSuccess'], default: true, level: 14 },
+  { kind: 'service', path: ['update', 'autoResume'], default: false, level: 14 },
+  { kind: 'service', path: ['dependsOnStart'], level: 14 },
+  { kind: 'job', path: ['dependsOnStart'], level: 14 },
+  { kind: 'service', path: ['keepHostname'], default: false, level: 14 },
+  { kind: 'service', path: ['earlyTraffic'], level: 14 },
   ...ofContainers(['noNewPrivileges'], { default: false, level: 14 }),
 ];

@@ -213,8 +213,8 @@ describe('a Compose project under tepui dev', () => {
     assert.equal((await successes())[0], 'once/call 1 1');
   });
 
-  it('says how to make a job of a service that ends without an error', async () => {
-    write('ends/compose.yaml', 'services: {a: {image: "${IMAGE}", command: "true"}}');
+  it('says how to make a job of a service that is restarted after its success', async () => {
+    write('ends/compose.yaml', 'services: {a: {image: "${IMAGE}", command: "true", restart: always}}');
     const { code, stderr } = await tepui('apply', '-f', at('ends'));
     assert.equal(code, 1);
     assert.match(stderr, /line 1: ends\/a ends without an error.*x-tepui: \{kind: job\}/);

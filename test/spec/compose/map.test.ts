@@ -234,9 +234,8 @@ describe('a Compose project as specs', () => {
     it(`refuses ${services.replaceAll(/\s+/g, ' ')}`, () => assert.throws(() => map(services), { message }));
 
   for (const [keys, message] of [
-    ['restart: "no", ports: [80]', /restart: this looks like a server/],
+    ['restart: "no", ports: [80]', /restart: this is restarted after a failure/],
     ['restart: "on-failure:3"', /restart: a service is restarted without end/],
-    ['restart: on-failure', /restart: this is restarted after a success too/],
     ['command: []', /command: is empty, so the image's own command runs/],
     ['mem_limit: 64m, shm_size: 1g', /shm_size: is reduced to the memory limit of 64 MB/],
     ['networks: {default: {ipv4_address: 10.0.0.2}}, command: ping 10.0.0.20', /ipv4_address: is ignored/],

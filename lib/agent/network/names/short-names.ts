@@ -42,7 +42,10 @@ export class ShortNames {
    * Null: the name is for the resolvers outside. No spelling of another role's name goes before one of the client's own role,
    * and another role's service never takes a name that looks public.
    */
-  lookup(host: string, client: Identity | undefined): readonly Endpoint[] | null {
+  lookup(
+    host: string,
+    client: (Identity & { readonly address?: string }) | undefined,
+  ): readonly Endpoint[] | null {
     // RFC 6761.
     if (/(^|\.)localhost$/.test(host)) return [{ host: '127.0.0.1' }];
     const group = groupOf(client?.name.replace(/^job:/, '').toLowerCase() ?? '');
@@ -50,6 +53,9 @@ export class ShortNames {
     const isOwn = ({ service }: Entry): boolean => roles.includes(service.role);
     const [near = [], far = []] = [inGroup(host, group), host].map((name) => this.entries.get(name));
     const own = near.find(isOwn) ?? far.find(isOwn) ?? this.neighbour(host, client, isOwn);
+    const isItself = own?.service.earlyTraffic === true && own.service.name === client?.name;
+    if (isItself && client.address !== undefined && own.endpoints[0]?.host === own.service.virtualAddress)
+      return [{ host: client.address }];
     return (own ?? (looksPublic(host) ? undefined : foreign(near[0], far[0], client)))?.endpoints ?? null;
   }
 

@@ -45,6 +45,7 @@ export interface Service extends Identity, Group {
   readonly claimOrder: ClaimOrder;
   readonly virtualAddress: string;
   readonly aliases: readonly string[];
+  readonly earlyTraffic: boolean;
   readonly instances: readonly Instance[];
   /** Ordinals without an instance. */
   readonly vacancies: readonly number[];
@@ -67,22 +68,26 @@ export function clusterServices(
   const local = new Map(tasks.flatMap((one) => (isOfService(one) ? [[one.id, one.address] as const] : [])));
   return [...catalogue].flatMap(({ name, role, created_ms, network, instances, vacancies, ...declared }) => {
     if (network === undefined || network.virtual_number >= virtual.size) return [];
+    const earlyTraffic = network.early_traffic === true;
+    const takesUnready = earlyTraffic && !instances.some(({ ready }) => ready);
     const members = instances
       .filter((one) => one.cluster_network)
-      .map(({ id, ordinal, address: listed, ready, role: earlierRole, ports, earlier }): Instance => {
-        const address = local.get(id) ?? (listed === '' || subnetHas(subnet, listed) ? '' : listed);
-        const version = (earlier === undefined ? undefined : declared.earlier[earlier]) ?? declared;
-        const balanced = version.ports.flatMap((port) => (port.lb && ports[port.name]) || []);
-        return {
-          id,
-          name,
-          role: earlierRole ?? role,
-          ordinal,
-          address,
-          ready: ready && address !== '',
-          balanced,
-        };
-      });
+      .map(
+        ({ id, ordinal, address: listed, ready, role: earlierRole, ports, earlier, host_gone }): Instance => {
+          const address = local.get(id) ?? (listed === '' || subnetHas(subnet, listed) ? '' : listed);
+          const version = (earlier === undefined ? undefined : declared.earlier[earlier]) ?? declared;
+          const balanced = version.ports.flatMap((port) => (port.lb && ports[port.name]) || []);
+          return {
+            id,
+            name,
+            role: earlierRole ?? role,
+            ordinal,
+            address,
+            ready: (ready || (takesUnready && host_gone !== true)) && address !== '',
+            balanced,
+          };
+        },
+      );
     return {
       name,
       role,
@@ -90,6 +95,7 @@ export function clusterServices(
       claimOrder: declared.claims?.order ?? {},
       virtualAddress: numberToIpv4(virtual.first + network.virtual_number),
       aliases: network.aliases,
+      earlyTraffic,
       roles: network.any_role
         ? null
         : withDefaultRoles([role, ...network.roles, ...members.map((one) => one.role)]),

@@ -1,4 +1,4 @@
-/** `depends_on`. A service is waited for until it is deployed, and a job until it has succeeded. */
+/** `depends_on`. A service is waited for until it has started or is deployed, and a job until it has succeeded. */
 import { remembered } from '../../../base/index.js';
 import { MOST_DEPENDENCIES } from '../../service.js';
 import type { Frame, Workload } from './frame.js';
@@ -16,6 +16,10 @@ function mapWorkload(frame: Frame, workload: Workload, direct: Dependencies): vo
   // A deployment runs only the jobs that it names, in that order.
   const awaited = kind === 'service' ? throughJobs(direct, workload) : direct(workload);
   if (awaited.length > 0) draft.set('dependsOn', awaited.map(referenceTo), [...at, 'depends_on']);
+  const waiters = [workload, ...awaited.filter((one) => one.kind === 'job')];
+  const started = awaited.filter((one) => needsOnlyStart(waiters, one)).map(referenceTo);
+  if (started.length > 0 && frame.answers.hasOldMasters !== true && !('dependsOn' in workload.overrides))
+    draft.set('dependsOnStart', started, [...at, 'depends_on']);
   const implied = new Set(
     [...(service.links ?? []), ...(service.volumes_from ?? [])].map((one) => one.split(':')[0]),
   );
@@ -44,6 +48,13 @@ function mapWorkload(frame: Frame, workload: Workload, direct: Dependencies): vo
         `is ignored: ${key} keeps its address through an update, so ${workload.key} only has to connect again. Remove it, or run \`tepui services restart\``,
       );
   }
+}
+
+function needsOnlyStart(waiters: readonly Workload[], { kind, key }: Workload): boolean {
+  return (
+    kind === 'service' &&
+    !waiters.some(({ service }) => service.depends_on?.[key]?.condition === 'service_healthy')
+  );
 }
 
 function isCheckedOtherwise({ overrides }: Workload): boolean {

@@ -5,6 +5,8 @@ import type { Draft } from './draft.js';
 
 /** What `apply` has learnt from the cluster and from its steps. It maps the project again with each. `--validate` has none. */
 export interface Answers {
+  /** Some master would refuse the keys of command level 14. */
+  readonly hasOldMasters?: boolean;
   /** The image of each service with `build`, by its name in the file. */
   readonly images?: Readonly<Record<string, string>>;
   /** For services without `x-tepui.role`. */

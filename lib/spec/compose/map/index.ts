@@ -7,6 +7,7 @@ import { checkKeys } from './check-keys.js';
 import { mapContainer } from './container.js';
 import { mapDependencies } from './dependencies.js';
 import { mapDeploy } from './deploy.js';
+import { mapDockerWays } from './docker-ways.js';
 import { noNeeds, type Answers, type Frame, type Needs, type Workload } from './frame.js';
 import { mapLifecycle } from './lifecycle.js';
 import { asLabel } from './names.js';
@@ -62,6 +63,7 @@ const PASSES: readonly ((frame: Frame) => void)[] = [
   mapPorts,
   mapVolumes,
   each(fitToMemory),
+  each(mapDockerWays),
 ];
 
 function mapIdentities(frame: Frame): void {

@@ -72,9 +72,9 @@ const SERVICE: readonly Row[] = [
     'honoured',
     'The option `no-new-privileges` becomes `noNewPrivileges`, and `label:disable` and `apparmor:unconfined` are always in effect. Other options are ignored, with a warning',
   ],
-  ['restart', 'honoured', "Decides between a service and a job, and sets a job's `retries`"],
+  ['restart', 'honoured', "Decides whether exit status 0 is final, and sets a job's `retries`"],
   ['scale', 'honoured', "Becomes `instances`, or a job's `count`"],
-  ['depends_on.*.condition', 'honoured', 'Becomes `dependsOn`'],
+  ['depends_on.*.condition', 'honoured', 'Becomes `dependsOn` and `dependsOnStart`'],
   [
     'depends_on.*.required',
     'warning',

@@ -37,29 +37,18 @@ function restartOf({ service: { restart = '', deploy }, at }: Workload) {
 
 function mapService(frame: Frame, workload: Workload): void {
   const { service, instances, overrides, draft } = workload;
-  const { condition, attempts, delay, at } = restartOf(workload);
-  const serves = (service.ports ?? service.expose ?? service.healthcheck) !== undefined;
+  const { attempts, delay, at } = restartOf(workload);
   draft.set('instances', instances, workload.at);
   draft.put('restart', 'delay', delay, [...at, 'delay']);
   if (isNeverRestarted(service) && overrides['kind'] === undefined)
     frame.warn(
       at,
-      'this looks like a server, and is restarted whenever it exits. If it runs once, write x-tepui: {kind: job}; otherwise remove this line',
+      'this is restarted after a failure. If it must not be, write x-tepui: {kind: job}; otherwise remove this line',
     );
   else if (attempts > 0)
     frame.warn(
       at,
       `a service is restarted without end, with a back-off, and not only ${attempts} times. Remove the number`,
-    );
-  else if (
-    condition === 'on-failure' &&
-    service.restart !== undefined &&
-    !serves &&
-    overrides['kind'] === undefined
-  )
-    frame.warn(
-      at,
-      'this is restarted after a success too. If it runs once, write x-tepui: {kind: job}; otherwise write always',
     );
   mapHealthcheck(workload);
 }

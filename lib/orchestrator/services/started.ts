@@ -1,0 +1,26 @@
+import type { World } from '../engine/world.js';
+import { ServiceRecords, isOf } from './records.js';
+
+interface Dependent {
+  readonly dependsOnStart?: readonly string[] | undefined;
+}
+
+/** Whether `dependent` needs only the start of the service `name`, and a process of its current version has run. */
+export function hasStartedFor(
+  world: Pick<World, 'record' | 'parts' | 'task'>,
+  { dependsOnStart }: Dependent,
+  name: string,
+): boolean {
+  if (dependsOnStart?.includes(name) !== true) return false;
+  const records = new ServiceRecords(world, name);
+  const [desired, status] = [records.desired(), records.status()];
+  if (desired === null || desired.deleted === true || desired.stopped !== undefined) return false;
+  // A promotion is still waited for, and a rollback is not the version that was meant.
+  if (desired.spec.update.strategy !== 'rolling' || desired.cause === 'rollback') return false;
+  if (!isOf(status?.deployment, desired)) return false;
+  const failure = status?.lastFailure;
+  if (failure?.version === desired.version && typeof failure.exitStatus === 'number') return true;
+  return records
+    .instances()
+    .some((one) => one.hash === desired.hash && world.task(one.taskIds[0]!)?.state === 'TASK_RUNNING');
+}

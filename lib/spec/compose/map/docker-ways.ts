@@ -1,0 +1,41 @@
+/** Makes a service end, wait, roll back and name itself as a container of Compose does. It reads what the other passes have drafted. */
+import type { Frame, Workload } from './frame.js';
+
+const USUAL_DEADLINE_SECONDS = 600;
+
+export function mapDockerWays(frame: Frame, workload: Workload): void {
+  const { service, at, kind, draft } = workload;
+  if (kind === 'job') return;
+  const startPeriod = service.healthcheck?.start_period ?? 0;
+  if (startPeriod > USUAL_DEADLINE_SECONDS / 2)
+    draft.put('update', 'deadline', startPeriod + USUAL_DEADLINE_SECONDS, [
+      ...at,
+      'healthcheck',
+      'start_period',
+    ]);
+  // The failed version may have migrated the data.
+  if (writesData(workload) && draft.get('update')?.autoRollback === undefined)
+    draft.put('update', 'autoRollback', false, [...at, 'volumes']);
+  if (frame.answers.hasOldMasters === true) return;
+  if (mayFinish(workload)) draft.put('restart', 'afterSuccess', false, [...at, 'restart']);
+  if (draft.get('dependsOn') !== undefined) draft.put('update', 'autoResume', true, [...at, 'depends_on']);
+  const hasOwnChecks = 'health' in workload.overrides || 'ready' in workload.overrides;
+  if (draft.get('network') === 'cluster' && !hasOwnChecks) draft.set('earlyTraffic', true, at);
+  draft.set('keepHostname', true, at);
+}
+
+function writesData({ draft }: Workload): boolean {
+  const writesVolume = (draft.get('sharedVolumes') ?? []).some(({ readOnly }) => readOnly !== true);
+  return (
+    writesVolume ||
+    (draft.get('mounts') ?? []).some(
+      (one) => typeof one !== 'string' && one.source.startsWith('/') && one.readOnly !== true,
+    )
+  );
+}
+
+function mayFinish({ service: { restart = '', deploy }, instances, overrides }: Workload): boolean {
+  const condition = deploy?.restart_policy?.condition ?? restart;
+  const isKeptUp = ['kind', 'stateful', 'volumes', 'autoscale'].some((key) => key in overrides);
+  return !['always', 'unless-stopped', 'any'].includes(condition) && instances !== 'per-agent' && !isKeptUp;
+}
