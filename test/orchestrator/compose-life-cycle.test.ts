@@ -5,7 +5,6 @@ import { planStart, planStop } from '../../lib/orchestrator/api/stop-start.js';
 import { loadProjectText } from '../../lib/spec/compose/load/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { composeSpecs } from '../../lib/spec/read/index.js';
-import { readTaskLaunch } from '../../lib/wire/index.js';
 import { ModelCluster, type ModelTask } from './support/model-cluster.js';
 
 const SICK = 'environment: {FAULT: sick}, healthcheck: {test: check}';
@@ -51,7 +50,7 @@ describe('the services of a Compose project', () => {
   ] as const)
     it(`${isFinal ? 'stay ended' : 'start again'} after exit status 0 with ${policy || 'no policy'}`, async () => {
       await up({ work: policy });
-      assert.equal(readTaskLaunch(live('work')[0]!.info).restart?.may_finish, isFinal);
+      assert.equal(live('work')[0]!.info.launch?.restart?.may_finish, isFinal);
       await finish('work');
       cluster.failOver();
       await up({ work: policy });
