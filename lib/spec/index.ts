@@ -53,3 +53,4 @@ export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';
 export type { VolumeInput, VolumeSpec } from './volume.js';
 export { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 export { rebalanceObstacle, wantsRebalancing } from './rebalance.js';
+export { oneOffCopy, writtenEntrypoint } from './one-off-copy.js';

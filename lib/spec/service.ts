@@ -181,6 +181,12 @@ const fields = z.strictObject({
       'Services that must be deployed before a version of this one starts, and jobs that then run once for that version, written as `job:NAME`.',
     ),
   dependsOnStart,
+  idle: z
+    .boolean()
+    .optional()
+    .describe(
+      "The container runs no program, and waits for `tepui exec`. Without `command`, those commands go through the image's entrypoint.",
+    ),
   keepHostname: z
     .boolean()
     .default(false)
@@ -340,6 +346,7 @@ export const serviceSchema = fields.transform((spec, context) => {
     (i) => ['sidecars', i - 1, 'name'],
     refuse,
   );
+  if (spec.idle === true && spec.image === undefined) refuse(['idle'], 'needs an image');
   if (spec.imageCheck !== undefined && spec.image === undefined) refuse(['imageCheck'], 'needs an image');
   if (spec.imageCheck !== undefined && spec.health !== undefined)
     refuse(['imageCheck'], 'does not go with health: remove one');

@@ -33,6 +33,7 @@ import {
   checkSysctls,
   findInit,
   gainsPrivileges,
+  idleArgs,
   isRestricted,
   shmMbOf,
   stopOf,
@@ -106,7 +107,11 @@ export class RuntimeIsolator implements Isolator {
     if (record === undefined)
       throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
     const env = environmentOf(record.imageEnv, order.env, record.hostVariables);
-    const process = { ...record.process, args: [order.file, ...order.argv.slice(1)], env };
+    const process = {
+      ...record.process,
+      args: [...(record.entrypoint ?? []), order.file, ...order.argv.slice(1)],
+      env,
+    };
     // With runc 1.1.5, this process may start with the hard `nofile` limit as its soft limit.
     return asRoot(order, execCommand(bundle, record, processJson(process, order.rlimits)));
   }
@@ -125,8 +130,9 @@ export class RuntimeIsolator implements Isolator {
   ): BundleRecord {
     const ofHost = hostVariables(order.env, command);
     const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env, ...cdi.env];
+    const isIdle = container.launch.idle === true;
     const program = {
-      args: argsOf(spec.type, command, config),
+      args: isIdle ? idleArgs() : argsOf(spec.type, command, config),
       env: environmentOf(imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
@@ -148,6 +154,7 @@ export class RuntimeIsolator implements Isolator {
         capabilitiesOf(spec, order, isOnHostNetwork(order, spec)),
         !gainsPrivileges(container, spec, order),
       ),
+      ...(isIdle && !command.value && { entrypoint: config.entrypoint }),
       imageEnv,
       hostVariables: ofHost,
     };
@@ -198,7 +205,7 @@ export class RuntimeIsolator implements Isolator {
           ...bind,
           source: path.join(bundle, 'binds', String(i)),
         })),
-        ...(spec.init ? [{ source: findInit(), target: INIT_PATH, readOnly: true }] : []),
+        ...(process.args[0] === INIT_PATH ? [{ source: findInit(), target: INIT_PATH, readOnly: true }] : []),
       ].sort(parentsFirst),
       joined,
       devices: this.options.devicesOf(container),

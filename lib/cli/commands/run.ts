@@ -32,6 +32,8 @@ interface RunFlags extends ClientFlags, GangFlags {
   readonly user?: string;
   readonly image?: string;
   readonly upload?: string;
+  readonly like?: string;
+  readonly tty?: boolean;
 }
 
 export function addRun(program: Command, run: Run): void {
@@ -102,8 +104,21 @@ export function addRun(program: Command, run: Run): void {
       '--user <name>',
       "the user to run as on agents that run as root (default: your user, or the image's)",
     );
+  const others = command.options
+    .map((one) => one.attributeName())
+    .filter((name) => name !== 'env' && name !== 'user');
+  command
+    .addOption(
+      new Option(
+        '--like <service>',
+        "run once in a new container with this service's image, entrypoint, variables, volumes and networks, and exit with the command's status; goes with --env, --user and --tty",
+      ).conflicts(others),
+    )
+    .option('-t, --tty', 'with --like: give the command a terminal');
   addClientFlags(command).action((argv: string[], flags: RunFlags) =>
     run(flags, async (context) => {
+      if (flags.like !== undefined) return runLikeService(context, flags.like, argv);
+      if (flags.tty === true) throw new TepuiError('USAGE', '--tty needs --like');
       const spec = specOf(context, argv);
       if (flags.gang === true) return runGang(context, spec);
       refuseGangFlags(flags);
@@ -115,6 +130,20 @@ export function addRun(program: Command, run: Run): void {
       );
     }),
   );
+}
+
+async function runLikeService(
+  context: Context<RunFlags>,
+  service: string,
+  command: readonly string[],
+): Promise<number> {
+  const { env, user, tty = false } = context.flags;
+  if (command.length === 0) throw new TepuiError('USAGE', '--like needs a command, as in `-- sh`');
+  if (context.json) throw new TepuiError('USAGE', "--like has no --json: it prints the command's own output");
+  const run = { service, command, env: Object.fromEntries(pairsOf('--env', env)), user, tty };
+  const { runLike } = await import('../run/like.js');
+  await context.findCluster('masters');
+  return runLike(context, run);
 }
 
 async function runGang(context: Context<RunFlags>, spec: RunSpec): Promise<number> {

@@ -17,6 +17,7 @@ import {
   PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_SHARING_PODS,
+  PROTOCOL_OF_IDLE_CONTAINERS,
   PROTOCOL_OF_WORKING_DIRS,
   emptyLaunch,
   type api,
@@ -63,6 +64,7 @@ export function taskLaunch(
     ...launchOwner(spec),
     ...(restarts && { restart: restartPolicy(spec, isMain) }),
     ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
+    ...(isService && isMain && spec.idle === true && { idle: true }),
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
     https_check: container.ready?.type === 'https',
@@ -109,6 +111,8 @@ export function podLaunch(
 
 /** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
 export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['request'], 'needs'> {
+  if (spec.kind === 'service' && spec.idle === true)
+    return { needs: { protocol: PROTOCOL_OF_IDLE_CONTAINERS, key: 'idle' } };
   if (allowed?.imageUsers !== undefined)
     return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
   if (containersOf(spec).some(({ privileged, noNewPrivileges }) => privileged && noNewPrivileges))

@@ -118,5 +118,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'job', path: ['dependsOnStart'], level: 14 },
   { kind: 'service', path: ['keepHostname'], default: false, level: 14 },
   { kind: 'service', path: ['earlyTraffic'], level: 14 },
+  { kind: 'service', path: ['idle'], level: 14 },
   ...ofContainers(['noNewPrivileges'], { default: false, level: 14 }),
 ];

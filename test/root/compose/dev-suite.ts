@@ -8,6 +8,7 @@ import { TepuiProcess } from '../../support/tepui-process.js';
 import { ACCOUNT, REGISTRY, Registry } from '../images/registry.js';
 import { until } from '../network/site.js';
 import { pushWithHealthcheck } from './checked-image.js';
+import { describeLifeCycle } from './life-cycle.js';
 
 const MASTER = '127.0.0.1:5060';
 
@@ -107,6 +108,7 @@ describe('a Compose project under tepui dev', () => {
   before(async () => {
     await registry.start();
     env['IMAGE'] = registry.push('base', '--config.env=PORT=3000');
+    env['WRAPPED'] = registry.push('wrapped', '--config.entrypoint=env', '--config.entrypoint=WRAPPED=yes');
     const check = { Test: ['CMD-SHELL', 'test -e /ok'], Interval: 1e9, Retries: 100 };
     env['CHECKED'] = pushWithHealthcheck(at('checked'), env['IMAGE'], check);
     const flags = ['--dir', at('dev'), '--masters', '1', '--agents', '1', '--no-sample', '--respawn'];
@@ -220,6 +222,8 @@ describe('a Compose project under tepui dev', () => {
     assert.match(stderr, /line 1: ends\/a ends without an error.*x-tepui: \{kind: job\}/);
     await succeed('delete', '-f', at('ends'));
   });
+
+  describeLifeCycle({ operator, at, write, tepui, succeed, inside });
 
   it("deletes a project whose secret's file is gone", async () => {
     fs.rmSync(at('shop/token.txt'));

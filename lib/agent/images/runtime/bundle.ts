@@ -33,6 +33,8 @@ export interface BundleRecord {
   readonly replacedVariables?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
   readonly process: OciProcess;
+  /** What goes before each further command. */
+  readonly entrypoint?: readonly string[];
   readonly imageEnv: readonly string[];
   readonly hostVariables: Readonly<Record<string, string>>;
 }

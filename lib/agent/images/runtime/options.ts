@@ -34,6 +34,11 @@ export function findInit(): string {
   return file;
 }
 
+/** The process of an idle container. Only catatonit can wait without a program of the image. */
+export function idleArgs(): string[] {
+  return installedInit()?.endsWith('catatonit') === true ? [INIT_PATH, '-P'] : ['sleep', '2147483647'];
+}
+
 export function initObstacle(): string | undefined {
   return installedInit() === undefined ? NO_INIT : undefined;
 }

@@ -1,4 +1,5 @@
 /** The image, and the process in it. */
+import { ENTRYPOINT_WORDS } from '../../one-off-copy.js';
 import type { Frame, Workload } from './frame.js';
 
 export function mapProcess(frame: Frame, workload: Workload): void {
@@ -35,7 +36,7 @@ function mapPull(frame: Frame, { service, at, draft }: Workload): void {
 }
 
 /** As with Docker, an entrypoint also puts the image's command aside. */
-function mapCommand(frame: Frame, { service, at, draft }: Workload): void {
+function mapCommand(frame: Frame, { service, at, kind, draft }: Workload): void {
   const { entrypoint, command } = service;
   if (entrypoint === undefined) {
     if (command?.length === 0)
@@ -46,7 +47,10 @@ function mapCommand(frame: Frame, { service, at, draft }: Workload): void {
     else draft.set('args', command?.slice(), [...at, 'command']);
     return;
   }
-  const words = [...(entrypoint.join('') === '' ? [] : entrypoint), ...(command ?? [])];
+  const own = entrypoint.join('') === '' ? [] : entrypoint;
+  const words = [...own, ...(command ?? [])];
+  if (kind === 'service' && own.length > 0)
+    draft.put('annotations', ENTRYPOINT_WORDS, String(own.length), [...at, 'entrypoint']);
   if (words.length > 0) draft.set('command', words, [...at, 'entrypoint']);
   else frame.error([...at, 'entrypoint'], 'is empty, and there is no `command`: write what to run');
 }

@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import type { Operator } from '../../../lib/client/index.js';
+import { until } from '../network/site.js';
+
+const PROJECT = `
+x-tepui: { drainDelay: 0, restart: { maxDelay: 2 } }
+x-all: &all
+  image: \${IMAGE}
+  stop_grace_period: 0s
+  volumes: [state:/state]
+services:
+  store:
+    <<: *all
+    command: httpd -f -p 80 -h /www
+    healthcheck: { test: "wget -qO- http://store/ && test -e /state/seeds", interval: 1s }
+  seed:
+    <<: *all
+    command: sh -c 'until wget -qO- http://store/; do sleep 1; done; hostname >> /state/seeds'
+    depends_on: [store]
+  app:
+    <<: *all
+    image: \${WRAPPED}
+    command: sh -c 'test -e /state/schema && exec sleep 1000'
+    environment: { WORD: hello }
+    restart: always
+    profiles: [app]
+volumes: { state: {} }
+`;
+
+interface Dev {
+  readonly operator: Operator;
+  readonly at: (name: string) => string;
+  readonly write: (name: string, text: string) => void;
+  readonly tepui: (
+    verb: string,
+    ...args: string[]
+  ) => Promise<{ code: number | null; stdout: string; stderr: string }>;
+  readonly succeed: (verb: string, ...args: string[]) => Promise<string>;
+  readonly inside: (name: string, script: string) => Promise<string>;
+}
+
+/** The entrypoint of the image $WRAPPED sets WRAPPED=yes. */
+export function describeLifeCycle({ operator, at, write, tepui, succeed, inside }: Dev): void {
+  describe('its life cycle', () => {
+    const seedFinishes = (): Promise<unknown> =>
+      until('seed has finished', async () => (await operator.services.get('life/seed')).finished === 1);
+
+    before(() => write('life/compose.yaml', PROJECT));
+    after(() => succeed('delete', '-f', at('life'), '--profile', 'app'));
+
+    it('runs a seed once against an unhealthy service, and under the same host name after a restart', async () => {
+      await succeed('apply', '-f', at('life'));
+      await seedFinishes();
+      assert.match(await succeed('apply', '-f', at('life')), /life\/seed: version 1 has finished/);
+      await operator.services.restart('life/seed');
+      await seedFinishes();
+      assert.match(await inside('life/store', 'cat /state/seeds'), /^([\da-f]{12})\n\1$/);
+    });
+
+    it('runs a command like a service that crashes, and leaves nothing behind', async () => {
+      assert.equal((await tepui('apply', '-f', at('life'), '--profile', 'app')).code, 1);
+      const script =
+        'until wget -qO/dev/null http://store/; do sleep 1; done; touch /state/schema; test -t 0 && echo $WORD $WRAPPED $MORE; exit 7';
+      const { code, stdout, stderr } = await tepui(
+        'run',
+        '--like',
+        'life/app',
+        '-t',
+        '--env',
+        'MORE=1',
+        '--',
+        'sh',
+        '-c',
+        script,
+      );
+      assert.equal(code, 7, stdout + stderr);
+      assert.match(stdout, /hello yes 1\r/);
+      await until(
+        'app runs',
+        async () => (await operator.services.get('life/app')).deployment?.state === 'complete',
+      );
+      await until('the copy is gone', async () => !(await succeed('services')).includes('-run-'));
+    });
+  });
+}
