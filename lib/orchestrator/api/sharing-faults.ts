@@ -110,9 +110,9 @@ function volumesByTarget(spec: Spec): Map<string, string> {
   );
 }
 
-/** Each volume that a service writes to, with its path and the role. */
+/** Each volume that a service writes to, with its path and the role. An idle one is meant to run beside its original. */
 const writtenPlaces = remembered((spec: Spec): string[] =>
-  (spec.kind === 'service' ? [...volumesByTarget(spec)] : [])
+  (spec.kind === 'service' && spec.idle !== true ? [...volumesByTarget(spec)] : [])
     .filter(([, name]) => spec.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly))
     .map((entry) => JSON.stringify([spec.role, ...entry])),
 );
