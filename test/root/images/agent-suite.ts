@@ -251,7 +251,7 @@ describe('an agent with images', () => {
       const script = 'echo $MESOS_TASK_ID >> /www/index.html; wc -l < /www/index.html';
       const together = await Promise.all([1, 2, 3].map(() => output(docker(image), script)));
       assert.deepEqual([...together.flat(), ...(await output(docker(image), script))], ['2', '2', '2', '2']);
-      assert.deepEqual([registry.requests('shared', '1'), registry.requests('shared', 'sha256')], [0, 1]);
+      assert.deepEqual([registry.requests('shared', '1'), registry.requests('shared', 'sha256')], [1, 1]);
     });
 
     it('follows a moved tag only if the pull is forced, and downloads nothing that it has', async () => {

@@ -59,9 +59,11 @@ export class Registry {
     runTool('umoci', ['raw', 'add-layer', '--image', `${this.path('layout')}:base`, tar]);
   }
 
-  /** How often a manifest of the repository was fetched by tag, or by digest, as each download does once. */
+  /** How often the repository's tag was resolved, or a manifest was fetched by digest, as each download does once. */
   requests(name: string, by: '1' | 'sha256'): number {
-    return fs.readFileSync(this.path('log'), 'utf8').split(`"GET /v2/${name}/manifests/${by}`).length - 1;
+    const methods = by === '1' ? 'GET|HEAD' : 'GET';
+    const answered = new RegExp(`"(${methods}) /v2/${name}/manifests/${by}[^"]*" 200`, 'g');
+    return fs.readFileSync(this.path('log'), 'utf8').match(answered)?.length ?? 0;
   }
 
   stop(): void {
