@@ -35,7 +35,7 @@ export interface DevSpecs {
     readonly manager: string;
     readonly warnings: string;
     /** Once the specs are applied. Resolves with lines about their published ports. */
-    readonly servePorts?: (changes: readonly SpecChange[]) => Promise<string>;
+    readonly afterApply?: (changes: readonly SpecChange[]) => Promise<string>;
   }>;
 }
 

@@ -40,7 +40,7 @@ export class Workloads {
     this.submit = async () => {
       const ready = (await takeSteps?.(operator, masters)) ?? { specs, manager: 'dev', warnings: '' };
       const { warnings, changes } = await operator.services.apply(ready.specs, { manager: ready.manager });
-      warn(ready.warnings + describe(warnings) + ((await ready.servePorts?.(changes)) ?? ''));
+      warn(ready.warnings + describe(warnings) + ((await ready.afterApply?.(changes)) ?? ''));
     };
     this.pending = specs;
     this.operator = operator;

@@ -24,6 +24,7 @@ import {
   workloadFields,
   type Refuse,
 } from './workload.js';
+import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
 
 const MOST_INSTANCES = 100_000;
@@ -147,6 +148,7 @@ const volume = z.strictObject({
   path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
   size: megabytes.min(1).describe('The disk space that is reserved.'),
   unlimited: z.boolean().default(false).describe('With `shared`: the volume may hold more than its size.'),
+  ...importFields,
 });
 
 const fields = z.strictObject({
@@ -309,8 +311,9 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
 }
 
 function checkSharing(spec: Fields, refuse: Refuse): void {
-  for (const [i, { unlimited }] of spec.volumes.entries())
-    if (unlimited) refuse(['volumes', i, 'unlimited'], 'is only for a document with `kind: volume`');
+  for (const [i, one] of spec.volumes.entries())
+    for (const key of ['unlimited', 'awaitImport', 'importDigest'] as const)
+      if (one[key]) refuse(['volumes', i, key], 'is only for a document with `kind: volume`');
   if (spec.sharedVolumes.length === 0) return;
   for (const [i, { path }] of spec.sharedVolumes.entries()) {
     const own = spec.volumes.find(

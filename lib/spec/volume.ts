@@ -6,6 +6,21 @@ import { defaultRole, refusing, workloadFields } from './workload.js';
 /** Only this much is reserved for a volume without a size, which may then hold any amount. */
 const RESERVED_MB = 100;
 
+/** The stored form of a volume has these keys too. */
+export const importFields = {
+  awaitImport: z
+    .boolean()
+    .optional()
+    .describe(
+      'For a shared volume that was never used: its services and jobs do not start. `tepui volumes import` removes the key.',
+    ),
+  importDigest: z
+    .string()
+    .max(64)
+    .optional()
+    .describe('Set by the CLI, to notice when the local files that filled a shared volume have changed.'),
+};
+
 export const volumeSchema = z
   .strictObject({
     kind: z.literal('volume').describe('What the document describes.'),
@@ -17,6 +32,7 @@ export const volumeSchema = z
       .optional()
       .describe('The volume may hold more than its size. Default: true without `size`.'),
     constraints: workloadFields.constraints,
+    ...importFields,
   })
   .transform(({ role = defaultRole(true), size, unlimited = size === undefined, ...rest }, context) => {
     if (role === '*')

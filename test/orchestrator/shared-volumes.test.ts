@@ -92,6 +92,29 @@ describe('shared volumes', () => {
     assert.deepEqual([cluster.live().length, agentsOfTasks(), volumeIds('a2').length], [4, ['a2'], 2]);
   });
 
+  describe('with awaitImport', () => {
+    const unfilled: ServiceInput = {
+      ...volume('v'),
+      volumes: [{ path: 'data', size: 10, awaitImport: true }],
+    };
+
+    it('are placed for their users, which wait for longer than their deadline', async () => {
+      cluster.apply(unfilled, user('db', ['v'], { constraints: ['id IS a2'] }));
+      await cluster.run(60_000);
+      const { state, message } = cluster.service('db').deployment!;
+      assert.deepEqual([agentOf('v'), cluster.live().length, state], ['a2', 0, 'running']);
+      assert.match(message, /waiting for the volume v to be filled/);
+      cluster.apply(volume('v'));
+      await cluster.healthy('db');
+    });
+
+    it('hold nothing back once they were used', async () => {
+      await deploy(volume('v'), user('db', ['v']));
+      await deploy(unfilled, user('web', ['v']));
+      assert.equal(cluster.live().length, 2);
+    });
+  });
+
   it('are not placed on an agent of an earlier release', async () => {
     for (const id of ['a0', 'a1']) cluster.changeAgent(id, { protocol: 1 });
     await deploy(volume('v'), user('db', ['v']));

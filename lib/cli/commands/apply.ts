@@ -22,6 +22,7 @@ export function addApply(program: Command, run: Run): void {
       ]),
     )
     .option('--registry <name>', REGISTRY_HELP)
+    .option('--from-docker', "Compose: copy the project's volumes from the Docker engine on this host")
     .option('--no-lb', 'Compose: do not install the package lb for published ports')
     .option('--dry-run', 'show the changes, and make none')
     .option('--strict', 'make warnings errors, which change nothing')

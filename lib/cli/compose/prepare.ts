@@ -1,5 +1,6 @@
 /** Takes a Compose project through its steps. */
 import { composeSpecs, type Answers, type ComposeSpecs } from '../../spec/read/index.js';
+import type { FirstImport } from '../volumes/first-import.js';
 import { hostPortStep } from './host-ports.js';
 import { imageStep } from './images.js';
 import { roleStep } from './role.js';
@@ -7,14 +8,26 @@ import { secretStep } from './secrets.js';
 import type { Action, Step, StepRun } from './steps.js';
 import { supportStep } from './support.js';
 import { takenPortStep } from './taken-ports.js';
+import { existingVolumeStep, importStep } from './volumes.js';
 
 /** Actions are performed in this order too, so what is most likely to fail comes first. */
-const STEPS: readonly Step[] = [supportStep, roleStep, hostPortStep, takenPortStep, imageStep, secretStep];
+const STEPS: readonly Step[] = [
+  supportStep,
+  roleStep,
+  hostPortStep,
+  takenPortStep,
+  imageStep,
+  secretStep,
+  existingVolumeStep,
+  importStep,
+];
 
 export interface Prepared {
   readonly project: ComposeSpecs;
   readonly actions: readonly Action[];
   readonly warnings: readonly string[];
+  readonly notes: readonly string[];
+  readonly imports: readonly FirstImport[];
 }
 
 function answered(project: ComposeSpecs, answers: Answers | undefined): ComposeSpecs {
@@ -26,13 +39,23 @@ export async function prepare(run: StepRun): Promise<Prepared> {
   let { project } = run;
   const actions: Action[] = [];
   const warnings: string[] = [];
+  const notes: string[] = [];
+  const imports: FirstImport[] = [];
   for (const step of STEPS) {
     const found = await step({ ...run, project });
     project = answered(project, found.answers);
     actions.push(...(found.actions ?? []));
     warnings.push(...(found.warnings ?? []));
+    notes.push(...(found.notes ?? []));
+    imports.push(...(found.imports ?? []));
   }
-  return { project, actions, warnings: [...project.warnings, ...warnings] };
+  return {
+    project,
+    actions,
+    warnings: [...project.warnings, ...warnings],
+    notes: [...project.notes, ...notes],
+    imports,
+  };
 }
 
 /** Resolves with the project as it is to be sent. */

@@ -3,6 +3,7 @@ import type { Operator } from '../../client/index.js';
 import type { Answers, ComposeSpecs } from '../../spec/read/index.js';
 import type { Context } from '../context.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
+import type { FirstImport } from '../volumes/first-import.js';
 
 export interface StepRun {
   readonly context: Context<ApplyFlags>;
@@ -27,6 +28,10 @@ export interface Findings {
   readonly actions?: readonly Action[];
   /** Each a whole line. `composeLines` adds file and line. */
   readonly warnings?: readonly string[];
+  /** Lines that `--strict` does not count. */
+  readonly notes?: readonly string[];
+  /** They run once the specs are stored. */
+  readonly imports?: readonly FirstImport[];
 }
 
 /** Asks the cluster or this host, and changes nothing. It throws if the apply cannot work. */

@@ -11,6 +11,7 @@ export interface ApplyFlags extends ClientFlags, VariableSources, ComposeOptions
   readonly manager?: string;
   readonly abandonVolumes?: boolean;
   readonly detach?: boolean;
+  readonly fromDocker?: boolean;
   readonly build?: boolean;
   readonly builder?: 'docker' | 'podman' | 'buildah';
   readonly registry?: string;

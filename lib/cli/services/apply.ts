@@ -11,8 +11,10 @@ import {
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
 import { newJobHints, pullHints, runOnceHints, upgradeHints } from '../compose/hints.js';
+import { mountChangeWarnings } from '../compose/mount-changes.js';
 import { findOrphans } from '../compose/orphans.js';
-import { perform, prepare } from '../compose/prepare.js';
+import { perform, prepare, type Prepared } from '../compose/prepare.js';
+import { describeImport, fillVolumes } from '../compose/volumes.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
@@ -31,6 +33,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
   if (validate === true) {
     checkStrict(context, warnings.all);
     const schedules = describeSchedules(specs, Date.now());
+    sayHints(context, files.compose?.notes ?? []);
     const below = scheduleLines(schedules);
     print(
       context,
@@ -46,6 +49,8 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
       index,
       changes,
       steps,
+      notes,
+      imports = [],
       hintsAfterFailure = [],
     } = await submitFiles(context, operator, files, warnings, dryRun);
     const schedules = describeSchedules(
@@ -56,7 +61,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     );
     print(
       context,
-      { index, dryRun, changes, schedules, ...(steps && { steps }) },
+      { index, dryRun, changes, schedules, ...(steps && { steps, notes }) },
       warnings.all,
       () =>
         describeSteps(dryRun ? steps : []) +
@@ -68,8 +73,9 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     // It loads the packages, which other files have no use for.
     const ports = files.compose && (await import('../compose/balancer.js'));
     const absence = (await ports?.provideBalancer(context, operator, specs, changes)) ?? null;
+    await fillVolumes(context, operator, imports, (description) => showStep(context, description));
     const awaited = changes
-      .filter(({ kind }) => kind === 'service')
+      .filter(({ kind, name }) => kind === 'service' && !imports.some((one) => one.name === name))
       .map(({ name, action, version }) => ({ name, version: action === 'delete' ? null : version }));
     const jobs = changes.filter(({ after }) => after?.kind === 'job' && isOneOff(after));
     if (files.compose !== undefined) sayHints(context, newJobHints(changes));
@@ -114,6 +120,11 @@ function load(context: Context<ApplyFlags>): { files: SpecFiles; warnings: Warni
     environment: context.io.env,
     allowEmpty: flags.prune === true,
   });
+  if (flags.fromDocker === true && files.compose === undefined)
+    throw new TepuiError(
+      'USAGE',
+      '--from-docker is for Compose files; fill other volumes with `tepui volumes import`',
+    );
   const warnings = new Warnings(files.loaded, files.warnings);
   warn(context, warnings.all);
   return { files, warnings };
@@ -127,12 +138,18 @@ async function submitFiles(
   warnings: Warnings,
   dryRun: boolean,
 ): Promise<
-  ApplyResult & { readonly steps?: readonly string[]; readonly hintsAfterFailure?: readonly string[] }
+  ApplyResult &
+    Partial<Pick<Prepared, 'notes' | 'imports'>> & {
+      readonly steps?: readonly string[];
+      readonly hintsAfterFailure?: readonly string[];
+    }
 > {
   if (compose === undefined) return submit(context, operator, loaded, warnings, dryRun);
   const prepared = await prepare({ context, operator, project: compose, performs: !dryRun });
   warn(context, warnings.addGeneral(prepared.warnings));
-  const steps = prepared.actions.map(({ description }) => description);
+  const { notes, imports } = prepared;
+  sayHints(context, notes);
+  const steps = [...prepared.actions.map(({ description }) => description), ...imports.map(describeImport)];
   const { manager = compose.manager, prune = false, strict = false, abandonVolumes } = context.flags;
   const isOwn = manager === compose.manager;
   const { orphans, volumes } = isOwn
@@ -159,16 +176,16 @@ async function submitFiles(
         });
   if (dryRun || strict || steps.length > 0) {
     const preview = await send(prepared.project, true);
+    warn(context, warnings.addGeneral(mountChangeWarnings(preview.changes)));
     checkStrict(context, warnings.all);
-    if (dryRun) return { ...preview, steps };
+    if (dryRun) return { ...preview, steps, notes };
   }
-  const project = await perform(prepared, ({ description }) => {
-    if (!context.json) context.print(null, () => describeSteps([description]));
-  });
+  const project = await perform(prepared, ({ description }) => showStep(context, description));
   const result = await send(project, false);
+  warn(context, warnings.addGeneral(mountChangeWarnings(result.changes)));
   await retryFailedJobs(operator, project.group, result.changes);
   const hintsAfterFailure = prepared.actions.flatMap(({ hintAfterFailure }) => hintAfterFailure ?? []);
-  return { ...result, steps, hintsAfterFailure };
+  return { ...result, steps, notes, imports, hintsAfterFailure };
 }
 
 async function sendSpecs(
@@ -212,6 +229,10 @@ async function submit(
 /** With --json they wait for the result, so that standard error has nothing but the error if there is one. */
 function warn({ io, json }: Context, warnings: readonly Warning[]): void {
   if (!json) io.err(warningLines(warnings));
+}
+
+function showStep(context: Context, description: string): void {
+  if (!context.json) context.print(null, () => describeSteps([description]));
 }
 
 function print(context: Context, json: object, warnings: readonly Warning[], text: () => string): void {

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { namesRegistry, shellLine } from '../../base/index.js';
 import { MAX_FILE_BYTES } from '../../documents/index.js';
 import type { Spec } from '../../spec/index.js';
-import { composeSpecs, loadSpecFiles, type ComposeSpecs } from '../../spec/read/index.js';
+import { composeSpecs, loadSpecFiles, type ComposeSpecs, type VolumeNeed } from '../../spec/read/index.js';
 import { formatSpec } from '../../spec/text/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -47,11 +47,13 @@ function formatProject(project: ComposeSpecs): string {
       return `image: $(var.${variable}${fallback})`;
     });
   const variables = builds.flatMap(({ variable }) => ['--var', `${variable}=IMAGE`]);
+  const imports = needs.volumes.flatMap(importCommands);
   const comments = [
     `The Compose project ${source.project.name}. To run it:`,
     ...builds.map(({ variable, context }) => `  build ${context} and push the image, for ${variable}`),
     ...needs.secrets.flatMap((need) => (need.value === null ? [] : `  ${secretCommand(project, need)}`)),
-    `  ${shellLine(['tepui', 'apply', '-f', 'FILE', '--manager', manager, ...variables])}`,
+    `  ${shellLine(['tepui', 'apply', '-f', 'FILE', '--manager', manager, ...variables, ...(imports.length > 0 ? ['--detach'] : [])])}`,
+    ...imports.map((line) => `  ${line}`),
   ];
   return (
     comments.map((line) => `# ${printable(line)}\n`).join('') +
@@ -68,4 +70,13 @@ function secretCommand(
   return file === undefined
     ? `printf %s "$${environment}" | ${shellLine([...set, '-'])}`
     : shellLine([...set, path.relative('.', file)]);
+}
+
+function importCommands({ name, origin }: VolumeNeed): string[] {
+  if (origin.kind !== 'bind' || !origin.hasFiles) return [];
+  const source = path.relative('.', origin.source) || '.';
+  const command = ['tepui', 'volumes', 'import', name];
+  if (!origin.isFile) return [shellLine([...command, '-f', source])];
+  const pack = ['tar', '-chf', '-', '-C', path.dirname(source), path.basename(source)];
+  return [`${shellLine(pack)} | ${shellLine(command)}`];
 }

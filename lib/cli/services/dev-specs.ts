@@ -3,6 +3,7 @@ import type { Operator, SpecChange, SpecWarning } from '../../client/index.js';
 import { loadSpecFiles, type ComposeOptions, type VariableSources } from '../../spec/read/index.js';
 import { provideBalancer, showPorts } from '../compose/balancer.js';
 import { perform, prepare } from '../compose/prepare.js';
+import { fillVolumes } from '../compose/volumes.js';
 import { Context } from '../context.js';
 import type { CliIo } from '../io.js';
 import { Warnings, warningLines } from './warnings.js';
@@ -23,12 +24,13 @@ export function devSpecs(name: string, flags: VariableSources & ComposeOptions, 
       specs: project.loaded.map(({ spec }) => spec),
       manager: project.manager,
       warnings: warningLines(warnings.addGeneral(prepared.warnings)),
-      servePorts: async (changes: readonly SpecChange[]) => {
+      afterApply: async (changes: readonly SpecChange[]) => {
         // The view of `dev` has the terminal, so the progress of an installation is left out.
         let text = '';
         const keep = (lines: string): void => void (text += lines);
         const writing = (out: CliIo['out']) =>
           new Context({ ...io, out, err: keep, terminals: { out: false, err: false } }, { masters });
+        await fillVolumes(writing(keep), operator, prepared.imports, () => undefined);
         const absence = await provideBalancer(
           writing(() => undefined),
           operator,

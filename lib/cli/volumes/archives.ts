@@ -1,5 +1,6 @@
 // Turns what `tepui volumes import` is given into a plain tar stream. Each stream fails if its source was not read whole.
 import { spawn, spawnSync } from 'node:child_process';
+import path from 'node:path';
 import { Readable, pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { TepuiError } from '../../base/index.js';
@@ -19,13 +20,18 @@ const PROGRAMS: readonly (readonly [magic: RegExp, program: string])[] = [
 
 /** The directory's content. GNU tar adds extended attributes and ACLs. */
 export function packDirectory(directory: string): Chunks {
+  return pack(directory, ['-C', directory, '.']);
+}
+
+/** An archive with only this file, or the target of this link. */
+export function packFile(file: string): Chunks {
+  return pack(file, ['-h', '-C', path.dirname(file), `./${path.basename(file)}`]);
+}
+
+function pack(source: string, operands: readonly string[]): Chunks {
   const isGnu = spawnSync('tar', ['--version'], { encoding: 'utf8' }).stdout?.includes('GNU tar');
   const flags = isGnu ? ['--xattrs', '--acls', '--no-unquote'] : [];
-  return outputOf(
-    'tar',
-    [...flags, '--numeric-owner', '-cf', '-', '-C', directory, '.'],
-    `cannot pack ${directory}`,
-  );
+  return outputOf('tar', [...flags, '--numeric-owner', '-cf', '-', ...operands], `cannot pack ${source}`);
 }
 
 export async function* decompressed(input: Chunks): AsyncGenerator<Uint8Array> {

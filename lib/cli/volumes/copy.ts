@@ -11,6 +11,8 @@ import { ProgressBar } from '../progress.js';
 import { count, printable } from '../table.js';
 import { decompressed, packDirectory } from './archives.js';
 import { confirmLoss, describeVolume, type ConfirmFlags } from './confirm.js';
+import { recordImport } from './first-import.js';
+import { summarizeTree } from './local-tree.js';
 import { awaitPlace, checkReachable, findOne } from './named.js';
 
 export interface CopyFlags extends ConfirmFlags {
@@ -108,11 +110,27 @@ export function importVolume(context: Context<CopyFlags>, owner: string, which?:
         }
       };
       const replace = !volume.empty || context.flags.yes === true;
-      return await operator.volumeData.import(volume, chunks(), { signal, replace });
+      const result = await operator.volumeData.import(volume, chunks(), { signal, replace });
+      if (volume.name !== undefined) await updateImportKeys(operator, volume.name, file);
+      return result;
     } finally {
       input.close();
     }
   });
+}
+
+/** Lets the volume's users start if they wait, and remembers what a Compose project's volume was filled from. */
+async function updateImportKeys(operator: Operator, name: string, file: string): Promise<void> {
+  const [{ shared, declared, awaitsImport }] = await operator.namedVolumes.find(name);
+  if (!shared || !declared) return;
+  try {
+    if (!awaitsImport && !(await operator.services.get(name)).manager.startsWith('compose:')) return;
+    const isDirectory = file !== '-' && fs.statSync(file).isDirectory();
+    await recordImport(operator, name, isDirectory ? (await summarizeTree(file)).digest : undefined);
+  } catch (error) {
+    // The digest only spares a note at the next apply, and an import needs no right to change specs.
+    if (awaitsImport) throw error;
+  }
 }
 
 function openFile(file: string): { readonly data: Readable; close(): void } {

@@ -107,6 +107,7 @@ function details({
   id,
   users,
   waiting,
+  awaitsImport,
 }: NamedVolume): string {
   const described = users.map(
     (one) => `${one.kind} ${one.name} (${one.running} running${one.readOnly ? ', read-only' : ''})`,
@@ -120,7 +121,7 @@ function details({
     used: usedText(usedMb),
     users: described.length === 0 ? 'none' : described,
     id,
-    note: waiting.join('; '),
+    note: [...waiting, ...(awaitsImport ? ['its users wait for an import'] : [])].join('; '),
   });
 }
 

@@ -14,6 +14,7 @@ import {
 } from './records.js';
 import { runJobs } from './required-jobs.js';
 import { hasStartedFor } from './started.js';
+import { awaitImports } from './shared-volumes.js';
 
 /** More than the versions that a service keeps. */
 const PREPARED_KEPT = 30;
@@ -32,6 +33,7 @@ export function unblocked(pass: Pass, desired: DesiredService, before: Status): 
   let prerequisites = prerequisitesFor(pass, desired, status.prerequisites);
   let obstacle = goesBack ? null : awaitServices(pass, desired, prerequisites);
   const resumes = obstacle !== null && desired.spec.update.autoResume ? true : undefined;
+  if (!goesBack) obstacle ??= awaitImports(pass, desired.spec);
   if (!goesBack && obstacle === null && !jobsDone(desired, status))
     [obstacle, prerequisites] = runJobs(pass, desired, prerequisites);
   if (obstacle === null)

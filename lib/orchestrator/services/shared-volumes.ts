@@ -4,10 +4,11 @@ import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { Instance } from './records.js';
 import type { Rollout } from './rollout.js';
-import { locateShared, type Located } from '../volumes/core/lookup.js';
-import { sharedVolume, slotOf } from '../volumes/stored.js';
+import { describeAwaitedImport, locateShared, type Located } from '../volumes/core/lookup.js';
+import { awaitsImport, sharedVolume, slotOf, volumeOwner } from '../volumes/stored.js';
 import { isClosed } from '../volumes/volume.js';
 import type { Pass } from './pass.js';
+import type { Obstacle } from './prerequisites.js';
 import { borrowersIn, mounts, nameSome, standingSpec } from '../volumes/core/users.js';
 
 /** Stops the instances whose volume is about to be copied, was replaced, or has another limit. */
@@ -68,4 +69,12 @@ export function awaitsLeavers(pass: Pass, spec: ServiceSpec): boolean {
     `waiting for ${nameSome(leavers.map((one) => splitOwner(one).name))} to leave a shared volume`,
   );
   return true;
+}
+
+/** Holds a deployment back, so that a long import does not use up its deadline. */
+export function awaitImports(pass: Pass, spec: ServiceSpec): Obstacle | null {
+  const unfilled = spec.sharedVolumes.find(({ from }) => awaitsImport(pass.world, from));
+  if (unfilled === undefined) return null;
+  pass.watches.push(volumeOwner(unfilled.from));
+  return { message: describeAwaitedImport(unfilled.from), fails: false };
 }

@@ -59,6 +59,11 @@ export function sharedVolume(world: World, name: string): Volume | null {
   return { ...unplacedVolume(holder, role, path, size), ...common, limitMb: unlimited ? undefined : size };
 }
 
+/** The key has no effect on a volume that was used, so applying it again stops nothing. */
+export function awaitsImport(world: World, name: string): boolean {
+  return declarationOf(world, name)?.awaitImport === true && !sharedVolume(world, name)!.wasUsed;
+}
+
 /** For an ordinal that has no place yet, they are those that its spec would give it. */
 export function volumesOf(world: World, holder: Holder): Volume[] {
   const shared = holder.ordinal === 0 ? sharedVolume(world, holder.name) : null;

@@ -9,7 +9,7 @@ import type { Instance } from '../services/records.js';
 import { waitingOf } from '../services/view.js';
 import { isUnderWay } from './core/move-records.js';
 import { standingSpec } from './core/users.js';
-import { volumeOwner } from './stored.js';
+import { awaitsImport, declarationOf, volumeOwner } from './stored.js';
 import { instanceVolumeName, type Holder, type Volume } from './volume.js';
 
 interface User extends api.VolumeUser {
@@ -87,6 +87,9 @@ export function volumeView(
     id: place?.id ?? '',
     holder: holder.name,
     ordinal: holder.ordinal,
+    was_used: volume.wasUsed,
+    awaits_import: awaitsImport(world, holder.name),
+    import_digest: declarationOf(world, holder.name)?.importDigest ?? '',
     users: users
       .filter((one) =>
         access.allows(one.kind === 'job' ? 'job.read' : 'service.read', { role, name: one.name }),

@@ -18,7 +18,7 @@ import { readNative } from './native.js';
 import { refusal } from './refusal.js';
 import { storedKind } from '../stored/volumes.js';
 
-export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive'> {
+export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive' | 'notes'> {
   readonly source: LoadedProject;
   /** The project's name in the cluster. */
   readonly group: string;
@@ -105,6 +105,7 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
     needs,
     roleless,
     inactive,
+    notes: mapped.notes,
     loaded,
     warnings: [...source.warnings, ...composeLines(source, warnings)],
   };

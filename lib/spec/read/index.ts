@@ -302,7 +302,7 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
   });
   return placed.some((line, i) => line !== lines[i]) ? refusal(placed) : error;
 }
-export type { BuildNeed } from '../compose/map/index.js';
+export type { BuildNeed, VolumeNeed } from '../compose/map/index.js';
 export { DEFAULT_ROLE, type Answers } from '../compose/map/index.js';
 export { refusal } from './refusal.js';
 export { composeLines, composeSpecs, type ComposeSpecs } from './compose.js';

@@ -120,4 +120,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['earlyTraffic'], level: 14 },
   { kind: 'service', path: ['idle'], level: 14 },
   ...ofContainers(['noNewPrivileges'], { default: false, level: 14 }),
+  { kind: 'service', path: ['volumes', '*', 'awaitImport'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'importDigest'], level: 14 },
 ];

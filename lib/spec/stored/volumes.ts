@@ -8,16 +8,17 @@ import type { VolumeSpec } from '../volume.js';
 
 type Spec = ServiceSpec | JobSpec;
 
-export function toStoredForm({ name, role, size, unlimited, constraints }: VolumeSpec): ServiceInput {
-  return { name, role, constraints, shared: true, volumes: [{ path: 'data', size, unlimited }] };
+export function toStoredForm(spec: VolumeSpec): ServiceInput {
+  const { kind: _, name, role, constraints, ...volume } = spec;
+  return { name, role, constraints, shared: true, volumes: [{ path: 'data', ...volume }] };
 }
 
 /** Null for the spec of a service or job. */
 export function volumeSpecOf(spec: Spec): VolumeSpec | null {
   if (spec.kind !== 'service' || !spec.shared) return null;
   const { name, role, constraints } = spec;
-  const { size, unlimited } = spec.volumes[0]!;
-  return { kind: 'volume', name, role, size, unlimited, constraints };
+  const { path: _, ...volume } = spec.volumes[0]!;
+  return { kind: 'volume', name, role, ...volume, constraints };
 }
 
 /** The kind under which the API knows a document. */
@@ -38,5 +39,10 @@ export function faultLine(spec: Spec, fault: string): string {
 
 /** The stored spec of a volume, with a limit of `size` megabytes. */
 export function withVolumeSize(spec: ServiceSpec, size: number): ServiceSpec {
-  return { ...spec, volumes: spec.volumes.map(({ path }) => ({ path, size, unlimited: false })) };
+  return { ...spec, volumes: spec.volumes.map((one) => ({ ...one, size, unlimited: false })) };
+}
+
+/** The stored spec of a volume after an import. */
+export function withImportDone(spec: ServiceSpec, importDigest: string | undefined): ServiceSpec {
+  return { ...spec, volumes: spec.volumes.map((one) => ({ ...one, awaitImport: undefined, importDigest })) };
 }

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { stringify } from 'yaml';
 import { LOCAL_FILES, loadProject } from '../../../lib/spec/compose/load/index.js';
 import { instanceHash, type ServiceSpec } from '../../../lib/spec/index.js';
-import { composeSpecs } from '../../../lib/spec/read/index.js';
+import { composeSpecs, type Answers } from '../../../lib/spec/read/index.js';
 import { tempFolder } from '../../support/temp-folder.js';
 
 const image = 'app:1';
@@ -26,18 +26,21 @@ describe("a Compose file's volumes and local files", () => {
     return file;
   }
 
-  function read(project: object): { specs: Record<string, ServiceSpec>; warnings: string } {
+  function read(
+    project: object,
+    answers: Answers = {},
+  ): { specs: Record<string, ServiceSpec>; warnings: string; notes: string } {
     put('compose.yaml', stringify(project));
     const options = {
       paths: ['compose.yaml'],
       workingDirectory: directory,
       environment: { MOTD: 'hello', HOME: directory },
     };
-    const { loaded, warnings } = composeSpecs(loadProject(options, LOCAL_FILES));
+    const { loaded, warnings, notes } = composeSpecs(loadProject(options, LOCAL_FILES), answers);
     const specs = Object.fromEntries(
       loaded.map(({ spec }) => [spec.name.replace('shop/', ''), spec as ServiceSpec]),
     );
-    return { specs, warnings: warnings.join('\n') };
+    return { specs, warnings: warnings.join('\n'), notes: notes.join('\n') };
   }
 
   const mounting = (...volumes: unknown[]) => read({ services: { web: { image, volumes } } });
@@ -201,7 +204,7 @@ describe("a Compose file's volumes and local files", () => {
     assert.throws(() => mounting('./src:/src:ro'), /may lead out of the directory/);
   });
 
-  it('put a volume in the place of an empty data directory, and refuse one with files', () => {
+  it('put a volume in the place of a data directory, which waits for an import if there are files', () => {
     const { specs, warnings } = mounting('./data/pg:/var/lib/postgresql/data');
     assert.match(warnings, /does not exist.*write `data-pg:\/var\/lib\/postgresql\/data`/);
     const offered = read({
@@ -210,20 +213,85 @@ describe("a Compose file's volumes and local files", () => {
     });
     assert.deepEqual(offered.specs['web']!.sharedVolumes, specs['web']!.sharedVolumes);
     put('data/pg/PG_VERSION', '17');
-    assert.throws(
-      () => mounting('./data/pg:/var/lib/postgresql/data'),
-      /looks like data.*volumes import shop\/volumes\/data-pg`/,
+    const filled = mounting('./data/pg:/var/lib/postgresql/data').specs;
+    assert.deepEqual(filled['web'], specs['web']);
+    assert.deepEqual(
+      [specs, filled].map((one) => one['volumes/data-pg']!.volumes[0]!.awaitImport),
+      [undefined, true],
     );
+  });
+
+  const chosen = (source: string, target: string, kind: string) => ({
+    type: 'bind',
+    source,
+    target,
+    'x-tepui': { kind },
+  });
+  const sourcesOf = ({ mounts }: ServiceSpec): string[] =>
+    mounts.map(({ source }) => source.replace('volumes/shop_volumes_', ''));
+
+  it('separate data from configuration, show the choice, and obey x-tepui', () => {
+    for (const name of ['plain/a.conf', 'hole/lists/gravity.db', 'acme.json']) put(name);
+    put('certs/keys/key.pem', '', 0o600);
+    const cases: [unknown, string][] = [
+      ['./plain:/media', 'plain'],
+      ['./plain:/media:ro', 'bundle/0'],
+      ['./plain:/etc/nginx/conf.d', 'bundle/0'],
+      ['./plain:/docker-entrypoint-initdb.d', 'bundle/0'],
+      ['./plain/a.conf:/app/a.conf', 'bundle/0'],
+      ['./hole:/etc/pihole', 'hole'],
+      ['./certs:/etc/letsencrypt', 'certs'],
+      ['./acme.json:/acme.json', 'acme-json/acme.json'],
+      [chosen('./plain', '/media', 'config'), 'bundle/0'],
+      [chosen('./plain', '/etc/app', 'data'), 'plain'],
+      [chosen('~/plain', '/media', 'data'), 'plain'],
+    ];
+    for (const [bind, source] of cases) {
+      const { specs, notes } = mounting(bind);
+      assert.deepEqual(sourcesOf(specs['web']!), [source], JSON.stringify(bind));
+      assert.match(notes, source === 'bundle/0' ? /is configuration/ : /is data/);
+    }
+    assert.throws(() => mounting('~/plain:/media'), /is in your home directory/);
+    assert.throws(() => mounting(chosen('./plain', '/a', 'date')), /must be {kind: data} or/);
+    assert.throws(() => mounting(chosen('/srv', '/a', 'data')), /only for a bind with a relative path/);
+  });
+
+  it('share one volume among the binds of a directory and of its parts, unless a part has a volume already', () => {
+    put('all/db/rows');
+    const services = {
+      db: { image, volumes: ['./all/db:/db'] },
+      backup: { image, volumes: ['./all:/all:ro'] },
+    };
+    const { specs } = read({ services });
+    assert.deepEqual([specs['db']!, specs['backup']!].map(sourcesOf), [['all/db'], ['all']]);
+    const later = read({ services }, { existingVolumes: new Set(['shop/volumes/all-db']) });
+    assert.deepEqual(sourcesOf(later.specs['db']!), ['all-db']);
+    assert.match(later.warnings, /backup does not see/);
+  });
+
+  it('keep the volume of a directory that was empty and now looks like configuration', () => {
+    put('conf/a.conf');
+    const services = { web: { image, volumes: ['./conf:/etc/app'] } };
+    const { specs } = read({ services }, { existingVolumes: new Set(['shop/volumes/conf']) });
+    assert.deepEqual(sourcesOf(specs['web']!), ['conf']);
+  });
+
+  it('keep a directory apart from a named volume of the same name, and copy one for a global service', () => {
+    put('site/index.html');
+    const web = { image, volumes: ['./site:/a', 'site:/b'] };
+    assert.deepEqual(sourcesOf(read({ services: { web }, volumes: { site: {} } }).specs['web']!), [
+      'site',
+      'site-bind',
+    ]);
+    const global = { image, volumes: ['./site:/a'], deploy: { mode: 'global' } };
+    assert.deepEqual(sourcesOf(read({ services: { global } }).specs['global']!), ['bundle/0']);
   });
 
   it('say that writes stay with an instance, that a private file is in the spec, and whose an absolute path is', () => {
     put('src/key.pem', 'key', 0o600);
-    const { warnings } = mounting('./src:/src', '/srv/media:/media:ro');
-    for (const text of [
-      /its own copy of .\/src/,
-      /src\/key.pem looks private/,
-      /\/srv\/media is a path on whichever agent/,
-    ])
+    const { warnings, notes } = mounting('./src/key.pem:/key.pem', '/srv/media:/media:ro');
+    assert.match(notes, /What a container writes there is lost/);
+    for (const text of [/src\/key.pem looks private/, /\/srv\/media is a path on whichever agent/])
       assert.match(warnings, text);
   });
 

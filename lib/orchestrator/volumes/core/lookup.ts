@@ -4,7 +4,7 @@ import type { api } from '../../../wire/index.js';
 import type { Owner } from '../../engine/records.js';
 import { takesTasks, type World } from '../../engine/world.js';
 import { whyUnusable } from '../../services/absent.js';
-import { sharedVolume, volumeOwner } from '../stored.js';
+import { awaitsImport, sharedVolume, volumeOwner } from '../stored.js';
 import { isClosed, type Place, type Volume } from '../volume.js';
 import type { Share } from './share.js';
 
@@ -19,7 +19,7 @@ export interface Located {
 
 export interface Unavailable {
   readonly obstacle: string;
-  /** It ends without anybody's help. */
+  /** It is expected to end, so a job waits for that. */
   readonly isBrief?: true;
 }
 
@@ -71,6 +71,10 @@ export function describeSplit(first: string, other: string, agentId: string): st
   return `the volumes ${first} and ${other} are on different agents; run \`tepui volumes move ${other} --to ${agentId}\``;
 }
 
+export function describeAwaitedImport(name: string): string {
+  return `waiting for the volume ${name} to be filled by \`tepui apply\` or \`tepui volumes import\``;
+}
+
 function locateOne(world: World, name: string, role: string): Ready | Unavailable {
   const volume = sharedVolume(world, name);
   // The role is checked at each launch, since another team may have taken the name.
@@ -80,6 +84,7 @@ function locateOne(world: World, name: string, role: string): Ready | Unavailabl
   const see = `see \`tepui volumes show ${name}\``;
   if (place === null)
     return { obstacle: `waiting for the volume ${name} to be placed; ${see}`, isBrief: true };
+  if (awaitsImport(world, name)) return { obstacle: describeAwaitedImport(name), isBrief: true };
   if (isClosed(volume)) return { obstacle: `waiting for the volume ${name} to be moved`, isBrief: true };
   if (place.id === null) return { obstacle: `the volume ${name} is no longer on ${place.host}; ${see}` };
   return { volume, place, id: place.id };

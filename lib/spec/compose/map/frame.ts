@@ -13,16 +13,23 @@ export interface Answers {
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */
   readonly secretVersions?: Readonly<Record<string, number>>;
+  /** The names of the volumes in the cluster. */
+  readonly existingVolumes?: ReadonlySet<string>;
+  /** Keys of each volume's spec, by its name in the cluster. */
+  readonly importKeys?: Readonly<
+    Record<string, { readonly awaitImport?: true; readonly importDigest?: string }>
+  >;
 }
 
 /** What the steps of `apply` must find out or do before it sends the specs. See `lib/cli/compose/steps.ts`. */
 export interface Needs {
   readonly builds: BuildNeed[];
   readonly secrets: SecretNeed[];
+  readonly volumes: VolumeNeed[];
 }
 
 export function noNeeds(): Needs {
-  return { builds: [], secrets: [] };
+  return { builds: [], secrets: [], volumes: [] };
 }
 
 export interface BuildNeed {
@@ -43,6 +50,23 @@ export interface SecretNeed {
   readonly at: KeyPath;
   /** Null for an external secret. */
   readonly value: Buffer | null;
+}
+
+export interface VolumeNeed {
+  /** In the cluster. */
+  readonly name: string;
+  readonly at: KeyPath;
+  /** Where Docker keeps the same data. */
+  readonly origin:
+    | { readonly kind: 'named'; readonly dockerName: string; readonly isExternal: boolean }
+    | { readonly kind: 'anonymous'; readonly service: string; readonly target: string }
+    | {
+        readonly kind: 'bind';
+        readonly source: string;
+        readonly written: string;
+        readonly hasFiles: boolean;
+        readonly isFile: boolean;
+      };
 }
 
 /** One service of the project, which becomes a service or a job. */
@@ -73,6 +97,8 @@ export interface Frame {
   readonly extras: { readonly at: KeyPath; readonly content: Record<string, unknown> }[];
   readonly answers: Answers;
   readonly needs: Needs;
+  /** The choices that `apply` shows, a line each. Unlike warnings, they pass `--strict`. */
+  readonly notes: string[];
   /** The file is refused. `at` is a key of the project; `text` is one line, and says what to do. */
   error(at: KeyPath, text: string): void;
   warn(at: KeyPath, text: string): void;

@@ -41,6 +41,7 @@ export interface Mapped {
   /** The names that the services of inactive profiles would have. */
   readonly inactive: readonly string[];
   readonly needs: Needs;
+  readonly notes: readonly string[];
   /** By keys of the project. */
   readonly errors: readonly Problem[];
   readonly warnings: readonly Problem[];
@@ -90,6 +91,7 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
     extras: [],
     answers,
     needs: noNeeds(),
+    notes: [],
     error: (path, text) => void errors.push({ path, text }),
     warn: (path, text) => void warnings.push({ path, text }),
     attempt(path, action) {
@@ -115,5 +117,5 @@ export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped
     one.overrides['role'] === undefined ? one.name : [],
   );
   const inactive = loaded.inactiveServices.map((key) => `${group}/${asLabel(key)}`);
-  return { group, workloads, roleless, inactive, needs: frame.needs, errors, warnings };
+  return { group, workloads, roleless, inactive, needs: frame.needs, notes: frame.notes, errors, warnings };
 }

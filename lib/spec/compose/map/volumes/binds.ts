@@ -1,46 +1,31 @@
 /** Decides what a bind is: a path of the agent, files that travel, or a directory for data. */
 import { posix } from 'node:path';
-import { index } from '../../../../base/index.js';
 import type { Frame } from '../frame.js';
-import { asLabel } from '../names.js';
+import { OVERRIDES, overridesIn } from '../overrides.js';
 import { describeAgentPath, refuseEngineBind } from './agent-paths.js';
-import { looksLikeData } from './data-paths.js';
+import { chosenKind, contentOf, writtenSource, type DataBinds, type DataRoot } from './data-binds.js';
 import type { Keepers } from './keepers.js';
 import type { Use } from './mounts.js';
 
-export type Bind = { readonly kind: 'agent' | 'local' } | { readonly kind: 'volume'; readonly key: string };
+export type Bind =
+  | { readonly kind: 'agent' | 'local' }
+  | { readonly kind: 'volume'; readonly root: DataRoot; readonly subpath: string };
 
-/** What keeps an empty directory in Git. */
-const PLACEHOLDERS: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore']);
+const CHOOSE_DATA = 'give the bind `x-tepui: {kind: data}` in the long syntax';
 
-function writtenSource({ loaded }: Frame, { at, mount }: Use): string {
-  return loaded.writtenPath([...at, 'source']) ?? mount.source!;
-}
-
-/** What the binds of the whole project do with each source. */
-interface BindSources {
-  readonly writable: ReadonlySet<string>;
-  /** The binds that do not name a path of the agent. */
-  readonly local: ReadonlyMap<string, ReadonlySet<Use>>;
-}
-
-export function bindSources(frame: Frame, binds: readonly Use[]): BindSources {
-  const local = new Map<string, Set<Use>>();
-  for (const use of binds)
-    if (!writtenSource(frame, use).startsWith('/')) index(local, use.mount.source!, use);
-  return { local, writable: new Set(binds.flatMap((use) => (use.readOnly ? [] : use.mount.source!))) };
-}
-
-/** Another service's bind of a directory above this one. */
-function outerBind({ local }: BindSources, { mount, owner }: Use): Use | undefined {
-  for (const slash of mount.source!.matchAll(/\//g))
-    for (const other of local.get(mount.source!.slice(0, slash.index)) ?? [])
-      if (other.owner !== owner) return other;
-  return undefined;
+/** Reports an `x-tepui` of a mount that would have no effect. */
+export function checkChoice(frame: Frame, use: Use): void {
+  const { mount, at } = use;
+  if (mount[OVERRIDES] === undefined) return;
+  const kind = chosenKind(use);
+  if (mount.type !== 'bind' || writtenSource(frame, use).startsWith('/'))
+    frame.error([...at, OVERRIDES], 'is only for a bind with a relative path. Remove it');
+  else if (Object.keys(overridesIn(mount)).length > 1 || (kind !== 'data' && kind !== 'config'))
+    frame.error([...at, OVERRIDES], 'must be {kind: data} or {kind: config}');
 }
 
 /** Undefined after an error. Throws if the local path cannot be read. */
-export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: BindSources): Bind | undefined {
+export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBinds): Bind | undefined {
   const { at, mount, target, readOnly } = use;
   const [source, written] = [mount.source!, writtenSource(frame, use)];
   const refuse = (text: string): undefined => {
@@ -53,52 +38,49 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, all: BindSou
     describeAgentPath(frame, use, written);
     return { kind: 'agent' };
   }
-  const { files } = frame.loaded;
-  const kind = files.stat(source)?.kind;
-  const key = asLabel(written.replaceAll(/^(?:~|\.\.?)(?:\/\.\.)*\/?/g, '') || posix.basename(source));
-  const line = `write \`${key}:${target}\` here, and \`${key}: {}\` under the file's \`volumes\``;
-  const isWritten = all.writable.has(source);
-  const isEmpty = kind === 'directory' && files.list(source).every((name) => PLACEHOLDERS.has(name));
+  const content = contentOf(frame.loaded.files, source);
+  const root = data.rootOf(use);
   if (
-    kind === undefined &&
-    (!isWritten || posix.extname(source) !== '' || mount.bind?.create_host_path !== true)
+    content === 'missing' &&
+    (root === undefined || posix.extname(source) !== '' || mount.bind?.create_host_path !== true)
   )
-    return refuse(`${written} does not exist. Create it, or correct the path. If it is for data, ${line}`);
-  if ((kind === undefined || isEmpty) && isWritten) {
-    const outer = outerBind(all, use);
-    if (outer !== undefined)
-      return refuse(
-        `${written} is for data, but ${outer.owner.key} would not see it through its bind of ${writtenSource(frame, outer)}. To share it, ${line}, and mount that in both`,
-      );
-    frame.warn(
-      at,
-      `${written} ${isEmpty ? 'is empty' : 'does not exist'}, so the volume ${keepers.nameOf(key)} takes its place, which is empty at first. To say so, ${line}`,
+    return refuse(
+      `${written} does not exist. Create it, or correct the path. If it is for data, use a named volume`,
     );
-    return { kind: 'volume', key };
+  const subject = `${use.owner.name}: ${written} at ${target}`;
+  if (root !== undefined) {
+    const name = keepers.nameOf(root.key);
+    const outer = data.outerBinds(use).find((other) => data.rootOf(other) !== root);
+    if (outer !== undefined)
+      frame.warn(
+        at,
+        `${written} has the volume ${name}, which ${outer.owner.key} does not see through its bind of ${writtenSource(frame, outer)}. To share it, bind ${written} in both`,
+      );
+    if (root.content === 'missing')
+      frame.warn(
+        at,
+        `${written} does not exist, so the volume ${name} takes its place, which is empty at first. To say so, write \`${root.key}:${target}\` here, and \`${root.key}: {}\` under the file's \`volumes\``,
+      );
+    const { instances } = use.owner;
+    const replicas = typeof instances === 'number' && instances > 1 ? ', whose agent runs all replicas' : '';
+    frame.notes.push(`${subject} is data, and is kept in the volume ${name}${replicas}`);
+    const top = root.content === 'file' ? posix.dirname(source) : root.source;
+    return { kind: 'volume', root, subpath: posix.relative(top, source) };
   }
-  if (isEmpty)
+  if (content === 'empty')
     frame.warn(
       at,
       `${written} is empty, and so is ${target} in the container. Add its files, or remove the bind`,
     );
-  if (!readOnly && (kind === 'file' || kind === 'directory') && looksLikeData(source, target, kind)) {
-    const keep =
-      kind === 'file'
-        ? 'Keep it in a directory that is a named volume'
-        : `To keep it, ${line}; \`tepui volumes import ${keepers.nameOf(key)}\` brings the present files`;
-    return refuse(
-      `${written} looks like data, which each new instance would lose. ${keep}. If it is only read, add :ro`,
-    );
-  }
   // Such as ~/.ssh or ~/.aws.
   if (written.startsWith('~'))
     return refuse(
-      `${written} is in your home directory, whose files are not copied into a spec. Pass credentials under \`secrets\`, copy other files beside the Compose file, or write an agent's absolute path`,
+      `${written} is in your home directory, whose files are not copied into a spec. Pass credentials under \`secrets\`, copy other files beside the Compose file, or write an agent's absolute path. If it is data, ${CHOOSE_DATA}`,
     );
-  if (!readOnly)
-    frame.warn(
-      at,
-      `each instance gets its own copy of ${written}, and what it writes there is lost when it is replaced. Add :ro, or use a named volume for data`,
-    );
+  const loss =
+    readOnly || chosenKind(use) === 'config'
+      ? ''
+      : `. What a container writes there is lost; to keep it, ${CHOOSE_DATA}`;
+  frame.notes.push(`${subject} is configuration, and follows your edits${loss}`);
   return { kind: 'local' };
 }

@@ -3,7 +3,8 @@ import { posix } from 'node:path';
 import { configsOf, mapLocalFiles, type LocalFile } from '../files/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
-import { bindSources, judgeBind, type Bind } from './binds.js';
+import { checkChoice, judgeBind, type Bind } from './binds.js';
+import { DataBinds, type DataRoot } from './data-binds.js';
 import { dataPathOf } from './data-paths.js';
 import { Keepers } from './keepers.js';
 import { usesByWorkload, type Use } from './mounts.js';
@@ -11,12 +12,12 @@ import { usesByWorkload, type Use } from './mounts.js';
 export function mapVolumes(frame: Frame): void {
   const keepers = new Keepers(frame);
   const uses = usesByWorkload(frame);
-  const binds = [...uses].flatMap(([workload, all]) =>
-    all.filter((use) => use.mount.type === 'bind' && use.owner === workload),
-  );
-  const sources = bindSources(frame, binds);
+  const listed = [...uses].flatMap(([workload, all]) => all.filter((use) => use.owner === workload));
+  for (const use of listed) checkChoice(frame, use);
+  const binds = listed.filter((use) => use.mount.type === 'bind');
+  const data = new DataBinds(frame, keepers, listed);
   const judged = new Map(
-    binds.map((use) => [use.mount, frame.attempt(use.at, () => judgeBind(frame, keepers, use, sources))]),
+    binds.map((use) => [use.mount, frame.attempt(use.at, () => judgeBind(frame, keepers, use, data))]),
   );
   for (const [workload, all] of uses) {
     mapMounts(frame, keepers, workload, all, (use) => judged.get(use.mount));
@@ -50,7 +51,10 @@ function mapMounts(
         `${type} is not supported. Use a named volume, or put the files into the service's image`,
       );
     else if (bind?.kind === 'volume')
-      volumes.push([keepers.implied(bind.key, `the directory ${source}`, workload, at), use]);
+      volumes.push([
+        bindVolume(keepers, bind.root, workload, use),
+        { ...use, mount: { ...mount, volume: { subpath: bind.subpath } } },
+      ]);
     else if (bind?.kind === 'agent') draft.add('mounts', { source, path: target, readOnly }, at);
     else if (bind?.kind === 'local') local.push({ at, source, target, readOnly });
   }
@@ -60,6 +64,17 @@ function mapMounts(
     ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' ? target : [])),
   ];
   mapLocalFiles(frame, workload, local, [...volumes.map(([, { target }]) => target), ...inMemory]);
+}
+
+function bindVolume(
+  keepers: Keepers,
+  { key, source, written, content }: DataRoot,
+  user: Workload,
+  { at }: Use,
+): string {
+  const isFile = content === 'file';
+  const hasFiles = isFile || content === 'directory';
+  return keepers.implied(key, { kind: 'bind', source, written, hasFiles, isFile }, user, at);
 }
 
 function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: Use): string {
@@ -85,7 +100,12 @@ function anonymous(
       at,
       `replicas cannot each have a volume of their own. Give it a name for all to share it, or write \`tmpfs: ${target}\``,
     );
-  return keepers.implied(`${owner.key}${target}`, `${target} of ${owner.key}`, user, at);
+  return keepers.implied(
+    `${owner.key}${target}`,
+    { kind: 'anonymous', service: owner.key, target },
+    user,
+    at,
+  );
 }
 
 function mountVolumes(

@@ -1,6 +1,6 @@
 /** Each volume becomes a shared volume with a name of its own, so no edit of a service decides where the data is. */
 import { isRecord, type KeyPath } from '../../../../documents/index.js';
-import type { Frame, Workload } from '../frame.js';
+import type { Frame, VolumeNeed, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
 import { OVERRIDES, overrideValue, overridesIn } from '../overrides.js';
 
@@ -26,10 +26,7 @@ export class Keepers {
     const at = ['volumes', key];
     const volume = frame.project.volumes[key]!;
     const overrides = overridesIn(volume);
-    const isOwn = volume.name === `${frame.project.name}_${key}`;
-    const given = overrideValue(overrides, 'service', 'name');
-    const name =
-      typeof given === 'string' ? given : isOwn ? this.nameOf(key) : `volumes/${asLabel(volume.name)}`;
+    const name = this.nameOfNamed(key);
     if (!this.claim(name, `the volume ${volume.name}`, user, at)) return name;
     if (volume[OVERRIDES] !== undefined && !isRecord(volume[OVERRIDES]))
       frame.error([...at, OVERRIDES], 'must be a section, such as `size: 10G`');
@@ -39,7 +36,10 @@ export class Keepers {
         [...at, OVERRIDES, other],
         `is not a key of this volume, which takes ${allowed.join(', ')}`,
       );
-    if (volume.external === true) return name;
+    const isExternal = volume.external === true;
+    frame.needs.volumes.push({ name, at, origin: { kind: 'named', dockerName: volume.name, isExternal } });
+    // An external volume has a spec only in the apply that copies it from Docker.
+    if (isExternal && frame.answers.importKeys?.[name]?.awaitImport !== true) return name;
     if ((volume.driver ?? 'local') !== 'local')
       frame.error(
         [...at, 'driver'],
@@ -55,10 +55,27 @@ export class Keepers {
   }
 
   /** For an anonymous volume, or a bind. It gets the name that a volume with this key would have. */
-  implied(key: string, identity: string, user: Workload, at: KeyPath): string {
+  implied(
+    key: string,
+    origin: Exclude<VolumeNeed['origin'], { kind: 'named' }>,
+    user: Workload,
+    at: KeyPath,
+  ): string {
     const name = this.nameOf(key);
-    if (this.claim(name, identity, user, at)) this.emit(name, at, {});
+    const isBind = origin.kind === 'bind';
+    const identity = isBind ? `the directory ${origin.source}` : `${origin.target} of ${origin.service}`;
+    if (!this.claim(name, identity, user, at)) return name;
+    this.frame.needs.volumes.push({ name, at, origin });
+    this.emit(name, at, {}, isBind && origin.hasFiles);
     return name;
+  }
+
+  nameOfNamed(key: string): string {
+    const { project } = this.frame;
+    const volume = project.volumes[key]!;
+    const given = overrideValue(overridesIn(volume), 'service', 'name');
+    if (typeof given === 'string') return given;
+    return volume.name === `${project.name}_${key}` ? this.nameOf(key) : `volumes/${asLabel(volume.name)}`;
   }
 
   nameOf(key: string): string {
@@ -83,13 +100,19 @@ export class Keepers {
     return first === undefined;
   }
 
-  private emit(name: string, at: KeyPath, { size, constraints }: Readonly<Record<string, unknown>>): void {
+  private emit(
+    name: string,
+    at: KeyPath,
+    { size, constraints }: Readonly<Record<string, unknown>>,
+    awaitImport = false,
+  ): void {
     const content = {
       kind: 'volume',
       name,
       role: this.known.get(name)!.role,
       ...(size !== undefined && { size }),
       ...(constraints !== undefined && { constraints }),
+      ...(this.frame.answers.importKeys?.[name] ?? (awaitImport && { awaitImport })),
     };
     this.frame.extras.push({ at, content });
   }

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { DataSite } from './data-site.js';
+
+const idle = { image: '${REGISTRY}/base:1', command: 'sleep 1000', stop_grace_period: '0s' };
+
+describe("a Compose project's data", () => {
+  const site = new DataSite();
+  const album = site.at('album');
+
+  /** A PATH whose `tar` is this script. It can call the real one. */
+  function withTar(script: string): Record<string, string> {
+    site.write('bin/tar', `#!/bin/sh\nPATH=\${PATH#*:}\n[ "$1" = --version ] && exec tar "$@"\n${script}\n`);
+    fs.chmodSync(site.at('bin/tar'), 0o755);
+    return { PATH: `${site.at('bin')}:${process.env['PATH']}` };
+  }
+
+  before(async () => {
+    await site.start();
+    site.registry.push('base');
+    site.write('album/photos/2020/cat', 'cat');
+    fs.chownSync(site.at('album/photos/2020/cat'), 1234, 2345);
+    site.write('album/index.db', 'index');
+    site.write('album/conf/theme', 'light');
+    site.writeProject('album', {
+      services: {
+        web: {
+          ...idle,
+          volumes: ['./photos:/photos', './index.db:/index.db', './conf:/etc/album', './queue:/queue'],
+        },
+        thumbs: { ...idle, volumes: ['./photos/2020:/in:ro'] },
+        scan: {
+          ...idle,
+          command: 'test -e /in/2020/cat',
+          volumes: ['./photos:/in:ro'],
+          'x-tepui': { kind: 'job' },
+        },
+      },
+    });
+  });
+
+  after(() => site.close());
+
+  it('is described by a dry run, which stores nothing', async () => {
+    const output = await site.succeed('apply', '--dry-run', '-f', album);
+    assert.match(output, /album\/web: .\/conf at \/etc\/album is configuration/);
+    assert.match(output, /volume album\/volumes\/photos: fill from .\/photos/);
+    assert.deepEqual(await site.operator.namedVolumes.list(), []);
+  });
+
+  it('keeps its users waiting after a copy that was interrupted, or whose source changed', async () => {
+    const apply = ['apply', '-f', album];
+    assert.match(
+      await site.fail(apply, withTar('tar "$@" | head -c 1024; kill -INT $PPID; exit 1')),
+      /Services wait until/,
+    );
+    assert.match(
+      await site.fail(apply, withTar(`tar "$@"; touch ${album}/photos/late`)),
+      /photos changed during the copy/,
+    );
+    fs.renameSync(`${album}/photos/2020`, site.at('away'));
+    fs.rmSync(`${album}/photos/late`);
+    assert.match(await site.fail(apply), /album\/volumes\/photos still waits for its files/);
+    fs.renameSync(site.at('away'), `${album}/photos/2020`);
+    for (const name of ['album/web', 'album/thumbs'])
+      assert.deepEqual((await site.operator.services.get(name)).instances, []);
+  });
+
+  it('is there at the first start, with its owners, and is shared', async () => {
+    await site.succeed('apply', '-f', album);
+    const { successes, failures } = (await site.operator.jobs.list('album/')).items[0]!;
+    assert.deepEqual([successes, failures], [1, 0]);
+    await site.inside('album/web', 'printf dog > /photos/2020/dog; printf 2 >> /index.db; sync');
+    assert.equal(await site.inside('album/thumbs', 'stat -c %u:%g /in/cat; cat /in/*'), '1234:2345\ncatdog');
+    assert.doesNotMatch(await site.succeed('diff', '-f', album), /has changed|not copied/);
+  });
+
+  const everything = (): Promise<string> =>
+    site.inside('album/web', 'ls /queue; cat /photos/2020/* /index.db /etc/album/theme');
+
+  it('is kept when local files change, while configuration follows them', async () => {
+    site.write('album/photos/2020/cat', 'cow');
+    site.write('album/queue/new', '');
+    site.write('album/conf/theme', 'dark');
+    const output = await site.succeed('apply', '-f', album);
+    assert.match(output, /.\/photos has changed since it was copied/);
+    assert.match(output, /.\/queue is not copied/);
+    assert.equal(await everything(), 'catdogindex2dark');
+  });
+
+  it('survives a reboot, and a deletion of the project', async () => {
+    await site.reboot('album/web', 'album/thumbs');
+    await site.succeed('delete', '-f', album);
+    await site.succeed('apply', '-f', album);
+    assert.equal(await everything(), 'catdogindex2dark');
+  });
+
+  it('replaces a copy with an explanation, and can be imported by hand', async () => {
+    site.write('wiki/pages/home', 'home');
+    const bind = { type: 'bind', source: './pages', target: '/pages' };
+    const write = (volume: object): string =>
+      site.writeProject('wiki', { services: { web: { ...idle, volumes: [volume] } } });
+    await site.succeed('apply', '-f', write({ ...bind, 'x-tepui': { kind: 'config' } }));
+    assert.match(
+      await site.fail(['apply', '-f', write(bind)], withTar('exit 1')),
+      /has had a temporary copy of local files at \/pages/,
+    );
+    assert.equal(await site.inside('wiki/web', 'cat /pages/home'), 'home');
+    await site.succeed('volumes', 'import', 'wiki/volumes/pages', '-f', site.at('wiki/pages'));
+    assert.doesNotMatch(
+      await site.succeed('apply', '-f', site.at('wiki')),
+      /fill from|not copied|has changed/,
+    );
+    assert.equal(await site.inside('wiki/web', 'cat /pages/home'), 'home');
+  });
+});
