@@ -1,0 +1,67 @@
+// One project under Docker Compose or under Tepui, behind the same verbs.
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { ORCHESTRATOR_ID } from '../../lib/base/index.js';
+import { succeed, type Site } from './site.js';
+
+export const PROJECTS = new URL('../../../test/docker/projects/', import.meta.url);
+
+export interface Side {
+  readonly name: string;
+  /** This side's own copy of the project. */
+  readonly directory: string;
+  up(): Promise<unknown>;
+  down(): Promise<unknown>;
+  restart(service: string): Promise<unknown>;
+  hasFinished(service: string): Promise<boolean>;
+  logs(service: string): Promise<string>;
+  exec(service: string, ...command: [string, ...string[]]): Promise<string>;
+}
+
+function copyProject({ cluster }: Site, side: string, project: string): string {
+  const directory = path.join(cluster.dir, 'projects', side, project);
+  fs.cpSync(new URL(project, PROJECTS), directory, { recursive: true });
+  return directory;
+}
+
+export function underCompose(site: Site, project: string): Side {
+  const directory = copyProject(site, 'docker', project);
+  const compose = async (...args: string[]): Promise<string> =>
+    (await promisify(execFile)(process.env['COMPOSE_PROGRAM']!, args, { cwd: directory, env: site.engine.env })).stdout;
+  return {
+    name: 'docker',
+    directory,
+    up: () => compose('up', '--detach'),
+    down: () => compose('down'),
+    restart: (service) => compose('restart', service),
+    hasFinished: async (service) => (await compose('ps', '--status=exited', '--quiet', service)).trim() !== '',
+    logs: (service) => compose('logs', '--no-log-prefix', service),
+    exec: (service, ...command) => compose('exec', '--no-tty', '--interactive=false', service, ...command),
+  };
+}
+
+export function underTepui(site: Site, project: string): Side {
+  const directory = copyProject(site, 'tepui', project);
+  const { cluster } = site;
+  const { services } = cluster.admin;
+  return {
+    name: 'tepui',
+    directory,
+    up: () => succeed(cluster, 'apply', '-f', directory),
+    down: () => succeed(cluster, 'delete', '-f', directory),
+    restart: (service) => services.restart(`${project}/${service}`),
+    hasFinished: async (service) => (await services.get(`${project}/${service}`)).finished === 1,
+    logs: (service) => succeed(cluster, 'logs', `${project}/${service}`, '--tail', '5000'),
+    async exec(service, ...command) {
+      const { instances } = await services.get(`${project}/${service}`);
+      const session = await cluster.admin.exec(ORCHESTRATOR_ID, instances[0]!.taskIds[0]!, { command });
+      const chunks = [];
+      for await (const { data } of session.output()) chunks.push(data);
+      const output = Buffer.concat(chunks).toString();
+      if (session.exitCode !== 0) throw new Error(`status ${session.exitCode}: ${output}`);
+      return output;
+    },
+  };
+}

@@ -1,0 +1,7 @@
+#!/bin/sh
+for file in /run/secrets/* /written /given; do echo "content.$file $(cat "$file")"; done
+for name in peer linked honoured named aliased; do
+  until nslookup -type=a "$name." >/dev/null; do sleep 1; done
+  echo "resolves.$name yes"
+done
+exec /probe/run "$@"
