@@ -25,6 +25,20 @@ describe('the program of a container', () => {
     assert.throws(() => check('/bin/sh'), /write the command as a list/);
   });
 
+  it("needs its script's interpreter, unless a mount hides the script", () => {
+    const script = (text: string): string => {
+      fs.writeFileSync(path.join(image.path, 'start'), text, { mode: 0o755 });
+      return '/start';
+    };
+    check(script('#! /bin/httpd -e\r\n'));
+    assert.throws(() => check(script('#!/bin/httpd\r\n')), /"\/start" has Windows line endings/);
+    assert.throws(
+      () => check(script('#!/bin/bash\n')),
+      /"\/start" needs "\/bin\/bash", which the image lacks/,
+    );
+    check('/start', '/start');
+  });
+
   it('may come from a mount', () => {
     for (const [program, mountPoint] of [
       ['new', '/opt'],

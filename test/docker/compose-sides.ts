@@ -29,14 +29,20 @@ function copyProject({ cluster }: Site, side: string, project: string): string {
 export function underCompose(site: Site, project: string): Side {
   const directory = copyProject(site, 'docker', project);
   const compose = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)(process.env['COMPOSE_PROGRAM']!, args, { cwd: directory, env: site.engine.env })).stdout;
+    (
+      await promisify(execFile)(process.env['COMPOSE_PROGRAM']!, args, {
+        cwd: directory,
+        env: site.engine.env,
+      })
+    ).stdout;
   return {
     name: 'docker',
     directory,
     up: () => compose('up', '--detach'),
     down: () => compose('down'),
     restart: (service) => compose('restart', service),
-    hasFinished: async (service) => (await compose('ps', '--status=exited', '--quiet', service)).trim() !== '',
+    hasFinished: async (service) =>
+      (await compose('ps', '--status=exited', '--quiet', service)).trim() !== '',
     logs: (service) => compose('logs', '--no-log-prefix', service),
     exec: (service, ...command) => compose('exec', '--no-tty', '--interactive=false', service, ...command),
   };

@@ -30,7 +30,9 @@ describe('a project under Docker Compose and under Tepui', () => {
 
   /** Returns Tepui's facts. */
   async function compare(name: string, read: (side: Side) => Promise<Facts | false>): Promise<Facts> {
-    const [docker, tepui] = await onBoth((side) => eventually(() => read(side), WAIT_MS, `the facts of ${side.name}`, POLL_MS));
+    const [docker, tepui] = await onBoth((side) =>
+      eventually(() => read(side), WAIT_MS, `the facts of ${side.name}`, POLL_MS),
+    );
     const differences = compareFacts(name, docker!, tepui!);
     found.push(...differences);
     const unlisted = differences
@@ -106,7 +108,10 @@ describe('a project under Docker Compose and under Tepui', () => {
       });
 
     it('has shown every difference that the manual lists', () => {
-      assert.deepEqual(listed.filter((entry) => !found.some((one) => covers(entry, one))), []);
+      assert.deepEqual(
+        listed.filter((entry) => !found.some((one) => covers(entry, one))),
+        [],
+      );
     });
   });
 });

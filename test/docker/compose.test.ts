@@ -24,7 +24,9 @@ describe('Compose projects beside those of a Docker engine', function () {
   this.timeout(1_200_000);
 
   it('have every key that is honoured or warned of, unless the manual leaves it out', () => {
-    const files = ['keys/compose.yaml', 'keys/peer.yaml'].map((name): unknown => parse(fs.readFileSync(new URL(name, PROJECTS), 'utf8')));
+    const files = ['keys/compose.yaml', 'keys/peer.yaml'].map((name): unknown =>
+      parse(fs.readFileSync(new URL(name, PROJECTS), 'utf8')),
+    );
     const leftOut = fs.readFileSync(PAGE, 'utf8').split('## Not compared')[1]!;
     const missing = Object.values(KEY_RULES)
       .flat()

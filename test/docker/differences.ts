@@ -20,7 +20,10 @@ export interface Listed {
 /** `page` is a file in docs/reference. */
 export function readListed(page = 'docker.md'): Listed[] {
   const quoted = (cell = ''): string[] => [...cell.matchAll(/`(.+?)`/g)].map(([, text]) => text!);
-  const rows = fs.readFileSync(new URL(`../../../docs/reference/${page}`, import.meta.url), 'utf8').match(/^\|.*/gm)!.slice(2);
+  const rows = fs
+    .readFileSync(new URL(`../../../docs/reference/${page}`, import.meta.url), 'utf8')
+    .match(/^\|.*/gm)!
+    .slice(2);
   return rows.flatMap((row) => {
     const [facts, cases] = row.split('|').at(-2)!.split(' in ');
     if (quoted(facts).length === 0) throw new Error(`this row names no fact: ${row}`);

@@ -23,7 +23,7 @@ export function argsOf(
   if (value !== '') return [value, ...(type === 'MESOS' ? given.slice(1) : given)];
   const keepsProgram = type === 'MESOS' && image.entrypoint.length === 0;
   if (image.entrypoint.length + image.cmd.length === 0 && (keepsProgram || given.length === 0))
-    throw new Error('the image has no entrypoint and no command; set command.value');
+    throw new Error('the image has no entrypoint and no command; name the program to run');
   if (given.length === 0) return [...image.entrypoint, ...image.cmd];
   return [...(keepsProgram ? image.cmd.slice(0, 1) : image.entrypoint), ...given];
 }

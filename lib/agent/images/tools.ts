@@ -88,5 +88,6 @@ function complaintIn(stdout: string, stderr: string): string {
   const lines = stderr.trim().split('\n');
   const last = /^[ ^~]+$/.test(lines.at(-1)!) ? lines[0]! : lines.at(-1)!;
   const message = /"msg": *"(.*?)(?<!\\)"/.exec(stdout)?.[1] ?? /msg="(.*)"/.exec(last)?.[1];
-  return message?.replaceAll('\\"', '"') ?? last;
+  // skopeo blames the name for whatever its registry answers.
+  return message?.replaceAll('\\"', '"').replace(/^Error parsing image name "[^"]*": /, '') ?? last;
 }

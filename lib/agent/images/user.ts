@@ -43,7 +43,7 @@ function ownIds(rootfs: string, written: string): ImageUser {
 
 function idOf(text: string, what: string): number {
   if (!/^\d+$/.test(text) || Number(text) >= 2 ** 31)
-    throw new Error(`the image has no ${what}; give its number, or set command.user`);
+    throw new Error(`the image has no ${what}; give a number, or a name that the image has`);
   return Number(text);
 }
 

@@ -4,6 +4,8 @@ import { resolveIn } from '../user.js';
 import type { OciProcess } from './oci-config.js';
 
 const RUNTIME_MOUNTS = ['/dev', '/proc'];
+/** The kernel reads so much of a script's first line. */
+const SHEBANG_BYTES = 256;
 
 /**
  * Throws if the container certainly lacks its program. The runtime would find that out only after the task has been
@@ -20,8 +22,10 @@ export function checkProgram(
     ? [program]
     : searched.split(':').map((directory) => `${directory || '.'}/${program}`);
   const mounted = [...RUNTIME_MOUNTS, ...mountPoints];
-  if (candidates.some((file) => mayExist(rootfs, path.isAbsolute(file) ? file : `${cwd}/${file}`, mounted)))
-    return;
+  const found = candidates
+    .map((file) => (path.isAbsolute(file) ? file : `${cwd}/${file}`))
+    .find((file) => mayExist(rootfs, file, mounted));
+  if (found !== undefined) return checkInterpreter(rootfs, found, mounted);
   const remedy =
     program === '/bin/sh' ? 'write the command as a list, which needs no shell' : 'correct the command';
   throw new Error(
@@ -29,9 +33,36 @@ export function checkProgram(
   );
 }
 
-function mayExist(rootfs: string, file: string, mountPoints: readonly string[]): boolean {
+function checkInterpreter(rootfs: string, file: string, mountPoints: readonly string[]): void {
+  if (mayBeMounted(rootfs, file, mountPoints)) return;
+  const interpreter = /^#![ \t]*(\/[!-~\r]+)[ \t\n]/.exec(headOfExecutable(resolveIn(rootfs, file)))?.[1];
+  if (interpreter === undefined || mayExist(rootfs, interpreter, mountPoints)) return;
+  throw new Error(
+    interpreter.endsWith('\r')
+      ? `the script ${JSON.stringify(file)} has Windows line endings; save it with LF, and build the image again`
+      : `the script ${JSON.stringify(file)} needs ${JSON.stringify(interpreter)}, which the image lacks; install it, or correct the first line`,
+  );
+}
+
+/** Empty for anything but a regular file, since opening a pipe or a device may block. */
+function headOfExecutable(file: string): string {
+  const stats = fs.lstatSync(file);
+  if (!stats.isFile() || (stats.mode & 0o111) === 0) return '';
+  const head = Buffer.alloc(SHEBANG_BYTES);
+  const fd = fs.openSync(file, 'r');
   try {
-    if (fs.existsSync(resolveIn(rootfs, file))) return true;
+    return head.toString('latin1', 0, fs.readSync(fd, head));
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+function mayExist(rootfs: string, file: string, mountPoints: readonly string[]): boolean {
+  return mayBeMounted(rootfs, file, mountPoints) || fs.existsSync(resolveIn(rootfs, file));
+}
+
+function mayBeMounted(rootfs: string, file: string, mountPoints: readonly string[]): boolean {
+  try {
     const mounted = mountPoints.map((one) => path.join(resolveIn(rootfs, one), '/'));
     // A mount hides the image's links below it, so each directory on the way counts.
     const names = file.split('/');

@@ -55,7 +55,7 @@ export class PullProgress {
 
   describe(): string {
     if (this.steps === 0) return 'waiting for the registry';
-    return `${(this.last.downloaded / 2 ** 20).toFixed(1)} MB downloaded${this.isUnpacking ? ', unpacking' : ''}`;
+    return `${(this.last.downloaded / 2 ** 20).toFixed(1)} MB downloaded${this.isUnpacking && this.last.downloaded > 0 ? ', unpacking' : ''}`;
   }
 
   private sample(): void {

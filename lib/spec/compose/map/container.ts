@@ -27,7 +27,8 @@ export function mapContainer(frame: Frame, workload: Workload): void {
     draft.add('extraHosts', one, [...at, 'extra_hosts', i]);
   mapHostname(frame, workload);
   for (const [i, option] of (service.security_opt ?? []).entries())
-    if (NO_NEW_PRIVILEGES.test(option)) draft.set('noNewPrivileges', true, [...at, 'security_opt', i]);
+    if (NO_NEW_PRIVILEGES.test(option))
+      draft.set('noNewPrivileges', frame.answers.hasOldMasters !== true, [...at, 'security_opt', i]);
     else if (!USUAL_SECURITY.test(option))
       frame.warn(
         [...at, 'security_opt', i],
