@@ -10,3 +10,6 @@ export const ARCHIVE_LIMITS: Readonly<Record<'bundle' | 'upload', ArchiveLimits>
   bundle: { entries: 2000, bytes: 16 * 2 ** 20 },
   upload: { entries: 20_000, bytes: 128 * 2 ** 20 },
 };
+
+/** After compression. */
+export const MAX_UPLOAD_BYTES = 33_554_432;

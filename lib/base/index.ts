@@ -1,4 +1,4 @@
-export { ARCHIVE_LIMITS, type ArchiveLimits } from './archive-limits.js';
+export { ARCHIVE_LIMITS, MAX_UPLOAD_BYTES, type ArchiveLimits } from './archive-limits.js';
 export { InvariantError, assert, must, unreachable } from './assert.js';
 export { backoffMs, type BackoffOptions } from './backoff.js';
 export {

@@ -184,6 +184,7 @@ export {
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_IDLE_CONTAINERS,
   PROTOCOL_OF_SHARING_PODS,
+  PROTOCOL_OF_UPLOADED_BUNDLES,
   PROTOCOL_OF_WORKING_DIRS,
 } from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';

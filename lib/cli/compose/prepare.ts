@@ -8,6 +8,7 @@ import { secretStep } from './secrets.js';
 import type { Action, Step, StepRun } from './steps.js';
 import { supportStep } from './support.js';
 import { takenPortStep } from './taken-ports.js';
+import { uploadStep } from './uploads.js';
 import { existingVolumeStep, importStep } from './volumes.js';
 
 /** Actions are performed in this order too, so what is most likely to fail comes first. */
@@ -20,6 +21,7 @@ const STEPS: readonly Step[] = [
   secretStep,
   existingVolumeStep,
   importStep,
+  uploadStep,
 ];
 
 export interface Prepared {

@@ -3,7 +3,13 @@ import path from 'node:path';
 import { namesRegistry, shellLine } from '../../base/index.js';
 import { MAX_FILE_BYTES } from '../../documents/index.js';
 import type { Spec } from '../../spec/index.js';
-import { composeSpecs, loadSpecFiles, type ComposeSpecs, type VolumeNeed } from '../../spec/read/index.js';
+import {
+  composeSpecs,
+  loadSpecFiles,
+  refuseUploads,
+  type ComposeSpecs,
+  type VolumeNeed,
+} from '../../spec/read/index.js';
 import { formatSpec } from '../../spec/text/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -32,6 +38,7 @@ export function convert({ io, flags }: Context<ApplyFlags>): number {
 
 /** Comments say what `apply` does for a Compose file besides sending its specs. */
 function formatProject(project: ComposeSpecs): string {
+  refuseUploads(project);
   const { source, answers, needs, manager } = project;
   const builds = needs.builds.map(({ key, build, image = '' }) => ({
     variable: `image_${key.replaceAll('.', '-')}`,

@@ -8,7 +8,7 @@ import type { JobSchedule } from './schedules.js';
 
 const MAX_TEXT_LINES = 20;
 /** The heading has the first two, and `bundle.sha256` stands for the archive. */
-const HIDDEN: ReadonlySet<string> = new Set(['name', 'kind', 'bundle.data']);
+const HIDDEN: ReadonlySet<string> = new Set(['name', 'kind', 'bundle.data', 'bundle.upload']);
 
 const added = (text: string): string => paint('green', printable(`+ ${text}`));
 const removed = (text: string): string => paint('red', printable(`- ${text}`));

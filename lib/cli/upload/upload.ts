@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { TepuiError, repeat } from '../../base/index.js';
+import { TepuiError, repeat, type TimerHandle } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { UPLOAD_LIMITS, uploadsService } from '../../wire/index.js';
 import type { Context } from '../context.js';
@@ -31,13 +31,9 @@ export function withUpload(
   const size = packed.archive.length;
   return withOperator(context, async (operator) => {
     const sent = await untilInterrupted(context, (signal) =>
-      send(context, operator, id, packed.archive, signal),
+      sendUpload(context, operator, id, packed.archive, signal),
     );
-    const { timers } = context.io.ports(context.connection).world;
-    // The lease outlasts several renewals that fail.
-    const renewal = repeat(timers, RENEW_MS, () => {
-      operator.invoke(methods.writeUpload, { id, size, offset: size }).catch(() => undefined);
-    });
+    const renewal = renewUploads(context, operator, [{ id, size }]);
     try {
       return sent === EXIT.done ? await use(id) : sent;
     } finally {
@@ -47,16 +43,28 @@ export function withUpload(
   });
 }
 
-async function send(
+/** Keeps complete uploads that no spec names yet. The lease outlasts several renewals that fail. */
+export function renewUploads(
+  context: Context,
+  operator: Operator,
+  uploads: readonly { readonly id: string; readonly size: number }[],
+): TimerHandle {
+  return repeat(context.io.ports(context.connection).world.timers, RENEW_MS, () => {
+    for (const { id, size } of uploads)
+      operator.invoke(methods.writeUpload, { id, size, offset: size }).catch(() => undefined);
+  });
+}
+
+export async function sendUpload(
   { timeoutMs }: Context,
   operator: Operator,
   id: string,
   archive: Buffer,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<number> {
   const size = archive.length;
   try {
-    for (let offset = 0; offset < size && !signal.aborted; offset += UPLOAD_LIMITS.partBytes) {
+    for (let offset = 0; offset < size && signal?.aborted !== true; offset += UPLOAD_LIMITS.partBytes) {
       const data = archive.subarray(offset, offset + UPLOAD_LIMITS.partBytes);
       const patienceMs = offset === 0 ? timeoutMs : Math.max(timeoutMs, PATIENCE_MS);
       await operator.invoke(methods.writeUpload, { id, size, offset, data }, patienceMs, patienceMs / 2);

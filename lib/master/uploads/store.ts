@@ -17,7 +17,7 @@ type Context = Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'>;
 
 /**
  * Uploads in the record store. Each part is a commit of its own, so other commands never wait behind a whole upload. An
- * upload lives while its sender renews it or a job names it.
+ * upload lives while its sender renews it or a spec names it.
  */
 export class UploadStore {
   private readonly context: Context;
@@ -27,8 +27,8 @@ export class UploadStore {
     this.context = context;
   }
 
-  /** `namedByJobs` gives the ids that must stay. Returns what stops it. */
-  start(namedByJobs: () => ReadonlySet<string>): () => void {
+  /** `namedBySpecs` gives the ids that must stay. Returns what stops it. */
+  start(namedBySpecs: () => ReadonlySet<string>): () => void {
     const { replica, timers, logger } = this.context;
     // Without uploads there is no timer.
     const schedule = (): void => {
@@ -37,7 +37,7 @@ export class UploadStore {
         this.timer = null;
         schedule();
         if (replica.leadership().kind === 'leading')
-          this.sweep(namedByJobs).catch((err: unknown) =>
+          this.sweep(namedBySpecs).catch((err: unknown) =>
             logger.debug({ err }, 'uploads are not deleted yet'),
           );
       });
@@ -116,13 +116,13 @@ export class UploadStore {
     }
   }
 
-  private async sweep(namedByJobs: () => ReadonlySet<string>): Promise<void> {
+  private async sweep(namedBySpecs: () => ReadonlySet<string>): Promise<void> {
     const { replica, clock } = this.context;
     const expired = replica.machine.store
       .list(HEADS)
       .filter(({ value }) => STORED.decode(value).expires_ms <= clock.wallMs());
     if (expired.length === 0) return;
-    const named = namedByJobs();
+    const named = namedBySpecs();
     // Made at once, so that an upload that is renewed meanwhile fails the check of its version.
     const deletions = expired
       .filter(({ key }) => !named.has(key))

@@ -189,7 +189,10 @@ function processOf(
   const bundled = bundle
     ? [
         {
-          value: `data:;tar-sha256=${bundle.sha256};base64,${bundle.data}`,
+          value:
+            bundle.upload !== undefined
+              ? uploadUri(bundle.upload).value
+              : `data:;tar-sha256=${bundle.sha256};base64,${bundle.data}`,
           output_file: `${BUNDLE_DIRECTORY}.tar.gz`,
           extract: true,
         },

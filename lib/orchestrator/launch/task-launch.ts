@@ -17,6 +17,7 @@ import {
   PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_SHARING_PODS,
+  PROTOCOL_OF_UPLOADED_BUNDLES,
   PROTOCOL_OF_IDLE_CONTAINERS,
   PROTOCOL_OF_WORKING_DIRS,
   emptyLaunch,
@@ -117,6 +118,8 @@ export function agentNeeds(spec: Spec, allowed?: LaunchGrant): Pick<Want['reques
     return { needs: { protocol: PROTOCOL_OF_ROOT_IN_IMAGES, key: 'rootInImages' } };
   if (containersOf(spec).some(({ privileged, noNewPrivileges }) => privileged && noNewPrivileges))
     return { needs: { protocol: PROTOCOL_OF_NEW_PRIVILEGES, key: 'noNewPrivileges with privileged' } };
+  if (spec.bundle?.upload !== undefined)
+    return { needs: { protocol: PROTOCOL_OF_UPLOADED_BUNDLES, key: 'bundle.upload' } };
   if (spec.sharedVolumes.length > 0 && containersOf(spec).length > 1)
     return { needs: { protocol: PROTOCOL_OF_SHARING_PODS, key: 'sharedVolumes with sidecars' } };
   if (spec.sharedVolumes.length > 0)

@@ -1,6 +1,6 @@
 /** Compose in an editor. None of the steps of `tepui apply` is taken, so the text must need none. */
 import { loadProjectText } from '../compose/load/index.js';
-import { composeLines, composeSpecs } from './compose.js';
+import { composeLines, composeSpecs, refuseUploads } from './compose.js';
 import type { LoadedSpec } from './loaded.js';
 import { refusal } from './refusal.js';
 
@@ -22,7 +22,9 @@ export function loadComposeText(name: string, text: string): LoadedSpec[] {
       : [
           `services with \`profiles\` are left out: ${inactiveServices.join(', ')}. Remove that key to run one`,
         ];
-  const { loaded, warnings } = composeSpecs(source);
+  const specs = composeSpecs(source);
+  refuseUploads(specs);
+  const { loaded, warnings } = specs;
   const [first, ...rest] = loaded;
   if (first === undefined) throw refusal(['the project has no active service', ...leftOut]);
   return [{ ...first, warnings: [...warnings, ...leftOut] }, ...rest];

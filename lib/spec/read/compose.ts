@@ -1,6 +1,7 @@
 /** The specs of a Compose project, with their faults by the lines of its files. */
 import path from 'node:path';
 import { MAX_FILE_BYTES, decodeText, keyed, type KeyPath, type Problem } from '../../documents/index.js';
+import { MAX_BUNDLE_BYTES } from '../bundle.js';
 import type { LoadedProject } from '../compose/load/index.js';
 import {
   mapProject,
@@ -109,4 +110,11 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
     loaded,
     warnings: [...source.warnings, ...composeLines(source, warnings)],
   };
+}
+
+/** For callers that send or print the specs without the steps of `tepui apply`. */
+export function refuseUploads({ source, needs }: ComposeSpecs): void {
+  const text = `the service's files do not fit into a spec, which holds ${MAX_BUNDLE_BYTES / 1024} KiB after compression. Run \`tepui apply\` on the Compose file, or put the files into the image`;
+  const problems = needs.uploads.map(({ at }) => ({ path: at, text }));
+  if (problems.length > 0) throw refusal(composeLines(source, problems));
 }

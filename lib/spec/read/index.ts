@@ -305,7 +305,7 @@ export function withPlaces(error: unknown, loaded: readonly LoadedSpec[]): unkno
 export type { BuildNeed, VolumeNeed } from '../compose/map/index.js';
 export { DEFAULT_ROLE, type Answers } from '../compose/map/index.js';
 export { refusal } from './refusal.js';
-export { composeLines, composeSpecs, type ComposeSpecs } from './compose.js';
+export { composeLines, composeSpecs, refuseUploads, type ComposeSpecs } from './compose.js';
 export type { LoadedSpec } from './loaded.js';
 export { listFiles } from './list-files.js';
 export { plain } from './formats.js';

@@ -122,4 +122,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   ...ofContainers(['noNewPrivileges'], { default: false, level: 14 }),
   { kind: 'service', path: ['volumes', '*', 'awaitImport'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'importDigest'], level: 14 },
+  { kind: 'service', path: ['bundle', 'upload'], level: 14 },
+  { kind: 'job', path: ['bundle', 'upload'], level: 14 },
 ];

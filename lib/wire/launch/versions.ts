@@ -10,3 +10,5 @@ export const PROTOCOL_OF_TYPED_LAUNCHES = 3;
 
 /** Masters below this command level read only the formats of `release-0-2.ts`. */
 export const LEVEL_OF_TYPED_LAUNCHES = 14;
+/** An older agent would start the command in the directory of a job's upload. */
+export const PROTOCOL_OF_UPLOADED_BUNDLES = 3;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { DataSite } from './data-site.js';
 
@@ -112,5 +113,20 @@ describe("a Compose project's data", () => {
       /fill from|not copied|has changed/,
     );
     assert.equal(await site.inside('wiki/web', 'cat /pages/home'), 'home');
+  });
+
+  it('includes large read-only files, which are sent once for each change', async () => {
+    const web = { ...idle, volumes: ['./assets:/assets:ro'] };
+    const project = site.writeProject('large', { services: { web, twin: web } });
+    for (const size of [1_000_000, 2_000_000]) {
+      site.write('large/assets/blob', randomBytes(size));
+      assert.equal((await site.succeed('apply', '-f', project)).match(/: upload /g)?.length, 1);
+      assert.equal(
+        await site.inside('large/web', 'wc -c < /assets/blob; readlink /proc/1/cwd'),
+        `${size}\n/`,
+      );
+    }
+    await site.succeed('diff', '-f', project);
+    assert.match(await site.fail(['convert', '-f', project]), /do not fit into a spec/);
   });
 });

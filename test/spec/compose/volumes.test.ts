@@ -51,7 +51,7 @@ describe("a Compose file's volumes and local files", () => {
   function unpacked({ bundle, mounts }: ServiceSpec, target: string): string {
     const sandbox = fs.mkdtempSync(path.join(scratch.path, 'sandbox'));
     execFileSync('tar', ['-xzp', '-C', sandbox], {
-      input: Buffer.from(bundle!.data, 'base64'),
+      input: Buffer.from(bundle!.data!, 'base64'),
       stdio: 'pipe',
     });
     return path.join(sandbox, mounts.find((one) => one.path === target)!.source);
@@ -189,17 +189,23 @@ describe("a Compose file's volumes and local files", () => {
     assert.notEqual(instanceHash(web()), instanceHash(first));
   });
 
+  it('name an upload for files that do not fit into the spec', () => {
+    const keys = [randomBytes(179 * 1024), randomBytes(181 * 1024), Buffer.alloc(17 * 2 ** 20)].map(
+      (content) => {
+        put('big', content);
+        return Object.keys(mounting('./big:/big:ro').specs['web']!.bundle!).join();
+      },
+    );
+    assert.deepEqual(keys, ['sha256,data', 'sha256,upload', 'sha256,upload']);
+  });
+
   it('refuse files that are missing, too large, in the home directory, or linked from outside', () => {
     assert.throws(() => mounting('./nginx.conf:/etc/nginx.conf'), /.\/nginx.conf does not exist/);
     assert.throws(() => mounting('./conf:/etc/conf:ro'), /.\/conf does not exist/);
     put('.aws/config');
     assert.throws(() => mounting('~/.aws:/root/.aws:ro'), /is in your home directory/);
-    put('big', randomBytes(179 * 1024));
-    assert.ok(mounting('./big:/big:ro').specs['web']!.bundle);
-    put('big', randomBytes(181 * 1024));
-    assert.throws(() => mounting('./big:/big:ro'), /the limit is 180 KiB/);
-    put('big', Buffer.alloc(17 * 2 ** 20));
-    assert.throws(() => mounting('./big:/big:ro'), /more than 16 MiB/);
+    fs.truncateSync(put('big'), 129 * 2 ** 20);
+    assert.throws(() => mounting('./big:/big:ro'), /more than 128 MiB/);
     fs.symlinkSync('../big', path.join(path.dirname(put('src/file')), 'link'));
     assert.throws(() => mounting('./src:/src:ro'), /may lead out of the directory/);
   });

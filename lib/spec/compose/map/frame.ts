@@ -13,6 +13,8 @@ export interface Answers {
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */
   readonly secretVersions?: Readonly<Record<string, number>>;
+  /** The id of each bundle that is too large for its spec, by its digest. */
+  readonly uploadIds?: Readonly<Record<string, string>>;
   /** The names of the volumes in the cluster. */
   readonly existingVolumes?: ReadonlySet<string>;
   /** Keys of each volume's spec, by its name in the cluster. */
@@ -26,10 +28,11 @@ export interface Needs {
   readonly builds: BuildNeed[];
   readonly secrets: SecretNeed[];
   readonly volumes: VolumeNeed[];
+  readonly uploads: UploadNeed[];
 }
 
 export function noNeeds(): Needs {
-  return { builds: [], secrets: [], volumes: [] };
+  return { builds: [], secrets: [], volumes: [], uploads: [] };
 }
 
 export interface BuildNeed {
@@ -50,6 +53,12 @@ export interface SecretNeed {
   readonly at: KeyPath;
   /** Null for an external secret. */
   readonly value: Buffer | null;
+}
+
+export interface UploadNeed extends Pick<Workload, 'kind' | 'name'> {
+  readonly at: KeyPath;
+  readonly sha256: string;
+  readonly gzip: Buffer;
 }
 
 export interface VolumeNeed {

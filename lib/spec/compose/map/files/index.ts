@@ -1,6 +1,6 @@
 /** Local files travel with the spec in its `bundle`, and are mounted from the sandbox. */
 import { posix } from 'node:path';
-import { remembered } from '../../../../base/index.js';
+import { MAX_UPLOAD_BYTES, remembered } from '../../../../base/index.js';
 import { BUNDLE_DIRECTORY, MAX_BUNDLE_BYTES } from '../../../bundle.js';
 import type { Frame, Workload } from '../frame.js';
 import { packEntries } from '../../../archive/index.js';
@@ -10,33 +10,69 @@ import { TOO_LARGE_REMEDY, TreeReader } from './tree.js';
 export type { LocalFile };
 export { configsOf } from './configs.js';
 
+interface Packed extends ReturnType<typeof packEntries> {
+  readonly fitsInSpec: boolean;
+  /** The local paths of the files of each mount. */
+  readonly sources: readonly (readonly string[])[];
+}
+
+/** Stands for an upload until `apply` has chosen its id. */
+const NO_UPLOAD = '0'.repeat(32);
+
+/** A project is mapped several times, and its specs must name the very archives that were uploaded. */
+const packedByMounts = remembered((_: Frame['loaded']) => new Map<string, Packed>());
+
 /** `directories` are the targets of the service's volumes and tmpfs mounts. */
 export function mapLocalFiles(
   frame: Frame,
-  { draft, at: serviceAt }: Workload,
+  { draft, kind, name, at: serviceAt }: Workload,
   given: readonly LocalFile[],
   directories: readonly string[],
 ): void {
   if (given.length === 0) return;
   const all = given.toSorted((a, b) => (a.target < b.target ? -1 : 1));
+  const known = packedByMounts(frame.loaded);
+  const key = JSON.stringify([
+    all.map(({ source, target, mode }) => [typeof source, source.toString(), target, mode]),
+    directories,
+  ]);
+  const packed = known.get(key) ?? pack(frame, all, directories);
+  if (packed === undefined) return;
+  known.set(key, packed);
+  const { sha256, gzip, fitsInSpec, sources } = packed;
+  for (const [i, one] of all.entries()) {
+    warnOfSecrets(frame, one, sources[i]!);
+    draft.add(
+      'mounts',
+      { source: `${BUNDLE_DIRECTORY}/${i}`, path: one.target, readOnly: one.readOnly },
+      one.at,
+    );
+  }
+  const at = all.length === 1 ? all[0]!.at : [...serviceAt, 'volumes'];
+  if (fitsInSpec) return draft.set('bundle', { sha256, data: gzip.toString('base64') }, at);
+  const mib = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
+  if (gzip.length > MAX_UPLOAD_BYTES)
+    return frame.error(
+      at,
+      `the service's local files have ${mib(gzip.length)} MiB when compressed; the limit is ${mib(MAX_UPLOAD_BYTES)} MiB. ${TOO_LARGE_REMEDY}`,
+    );
+  frame.needs.uploads.push({ kind, name, at, sha256, gzip });
+  draft.set('bundle', { sha256, upload: frame.answers.uploadIds?.[sha256] ?? NO_UPLOAD }, at);
+}
+
+/** Undefined after an error. */
+function pack(frame: Frame, all: readonly LocalFile[], directories: readonly string[]): Packed | undefined {
   const tree = new TreeReader(frame.loaded.files);
+  const sources: string[][] = [];
   for (const [i, one] of all.entries()) {
     const name = `${BUNDLE_DIRECTORY}/${i}`;
     const before = tree.sources.length;
     if (frame.attempt(one.at, () => addEntries(frame, tree, one, name, all, directories)) === undefined)
-      return;
-    warnOfSecrets(frame, one, tree.sources.slice(before));
-    draft.add('mounts', { source: name, path: one.target, readOnly: one.readOnly }, one.at);
+      return undefined;
+    sources.push(tree.sources.slice(before));
   }
   const { sha256, gzip } = packEntries(tree.entries);
-  const at = all.length === 1 ? all[0]!.at : [...serviceAt, 'volumes'];
-  const kib = (bytes: number): number => Math.ceil(bytes / 1024);
-  if (gzip.length <= MAX_BUNDLE_BYTES)
-    return draft.set('bundle', { sha256, data: gzip.toString('base64') }, at);
-  frame.error(
-    at,
-    `the service's local files have ${kib(gzip.length)} KiB when compressed; the limit is ${kib(MAX_BUNDLE_BYTES)} KiB. ${TOO_LARGE_REMEDY}`,
-  );
+  return { sha256, gzip, sources, fitsInSpec: tree.fitsInSpec() && gzip.length <= MAX_BUNDLE_BYTES };
 }
 
 /** What another mount covers is left out. Its mount point is added, since none can be made in a read-only mount. */
@@ -80,7 +116,10 @@ function warnOfSecrets(frame: Frame, { at }: LocalFile, sources: readonly string
   const { files, directory } = frame.loaded;
   const secrets = secretFiles(frame);
   const found = sources.find(
-    (path) => secrets.has(path) || posix.basename(path) === '.env' || (files.stat(path)!.mode & 0o077) === 0,
+    (path) =>
+      secrets.has(path) ||
+      posix.basename(path) === '.env' ||
+      ((files.stat(path)?.mode ?? 0o644) & 0o077) === 0,
   );
   if (found !== undefined)
     frame.warn(

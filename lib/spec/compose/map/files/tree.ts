@@ -1,14 +1,11 @@
 /** Reads a local file or directory into the entries of a bundle. */
 import { posix } from 'node:path';
-import { ARCHIVE_LIMITS, TepuiError } from '../../../../base/index.js';
-import type { ProjectFiles } from '../../load/index.js';
+import { ARCHIVE_LIMITS, TepuiError, type ArchiveLimits } from '../../../../base/index.js';
+import { NO_FILES, type ProjectFiles } from '../../load/files.js';
 import type { Entry } from '../../../archive/index.js';
 
-/** For all files of one service, before compression. */
-const LIMITS = ARCHIVE_LIMITS.bundle;
-
 export const TOO_LARGE_REMEDY =
-  'Put the files into the image and remove the bind, or write the absolute path of a directory that the agents have';
+  'Put the files into the image, or give the bind `x-tepui: {kind: data}` in the long syntax to copy them into a volume once';
 
 function refuse(text: string): never {
   throw new TepuiError('BAD_SPEC', text);
@@ -19,10 +16,14 @@ export class TreeReader {
   /** The local paths of the files among them. */
   readonly sources: string[] = [];
   private readonly files: ProjectFiles;
+  /** For all files of one service, before compression. */
+  private readonly limits: ArchiveLimits;
   private bytes = 0;
 
   constructor(files: ProjectFiles) {
     this.files = files;
+    // A master that parses a text uploads nothing.
+    this.limits = ARCHIVE_LIMITS[files === NO_FILES ? 'bundle' : 'upload'];
   }
 
   /** `hidden` are paths below `root` that other mounts cover. Throws BAD_SPEC. */
@@ -40,7 +41,7 @@ export class TreeReader {
       if (facts.kind === 'file') {
         // As in Git, only the executable bit counts. The other bits differ between checkouts.
         const own = (facts.mode & 0o100) === 0 ? 0o644 : 0o755;
-        const content = this.files.read(source, LIMITS.bytes - this.bytes);
+        const content = this.files.read(source, this.limits.bytes - this.bytes);
         this.sources.push(source);
         return this.add({ path, type: 'File', mode: mode ?? own, content });
       }
@@ -51,12 +52,19 @@ export class TreeReader {
     visit('');
   }
 
+  fitsInSpec(): boolean {
+    const { entries, bytes } = ARCHIVE_LIMITS.bundle;
+    return this.entries.length <= entries && this.bytes <= bytes;
+  }
+
   add(entry: Entry): void {
     this.bytes += entry.type === 'File' ? entry.content.length : 0;
-    if (this.entries.push(entry) > LIMITS.entries)
-      refuse(`the service's local files are more than ${LIMITS.entries}. ${TOO_LARGE_REMEDY}`);
-    if (this.bytes > LIMITS.bytes)
-      refuse(`the service's local files have more than ${LIMITS.bytes / 2 ** 20} MiB. ${TOO_LARGE_REMEDY}`);
+    if (this.entries.push(entry) > this.limits.entries)
+      refuse(`the service's local files are more than ${this.limits.entries}. ${TOO_LARGE_REMEDY}`);
+    if (this.bytes > this.limits.bytes)
+      refuse(
+        `the service's local files have more than ${this.limits.bytes / 2 ** 20} MiB. ${TOO_LARGE_REMEDY}`,
+      );
   }
 }
 
