@@ -168,6 +168,7 @@ export class Agent {
       nested,
       locator: parts.locator,
       transfers: parts.transfers,
+      declaredVolumes: parts.images.declaredVolumes,
       tunnels: parts.tunnels,
       network: parts.network,
       probes: parts.probes,

@@ -162,6 +162,7 @@ export const SERVICES: readonly ServiceRow[] = [
     listNamedVolumes: 'state.read',
     placeVolume: 'service.write',
     removeVolume: 'service.write',
+    listImageVolumes: 'spec.parse',
     startExport: 'volume.export',
     readExport: 'agent.call',
     startImport: 'volume.import',

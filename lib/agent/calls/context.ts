@@ -12,6 +12,7 @@ import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { RequestedProbes } from '../network/requested-probes.js';
 import type { Rewrites } from '../tasks/rewrites.js';
 import type { Tunnels } from '../tunnels/tunnels.js';
+import type { DeclaredVolumes } from '../images/declared-volumes.js';
 import type { VolumeTransfers } from '../volumes/transfers.js';
 
 /** What the calls of the agent API work with. */
@@ -21,6 +22,7 @@ export interface CallContext {
   readonly containers: Containers;
   readonly nested: NestedContainers;
   readonly locator: Locator;
+  readonly declaredVolumes: DeclaredVolumes;
   readonly transfers: VolumeTransfers;
   readonly tunnels: Tunnels;
   readonly network?: ClusterNetwork;

@@ -95,7 +95,11 @@ async function serve(
   if (request.diagnose !== undefined) return { output: await diagnose(request.diagnose, context) };
   if (request.probe) return { probe: await context.probes.serve(request.probe) };
   if (request.volume) {
-    const answer = await context.transfers.serve(volumeCall.decode(request.volume), signal);
+    const asked = volumeCall.decode(request.volume);
+    const answer =
+      asked.verb === 'LIST_IMAGE_VOLUMES'
+        ? { image_volumes: await context.declaredVolumes.list(asked.image, signal) }
+        : await context.transfers.serve(asked, signal);
     return { output: wholeOutput(volumeAnswer.encode(answer as api.VolumeAnswer)) };
   }
   if (request.rewrite) {

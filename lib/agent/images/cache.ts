@@ -3,6 +3,7 @@ import { probeDisk } from '../host/disk-probe.js';
 import type { AgentFolder } from '../names.js';
 import type { AgentOptions } from '../options.js';
 import type { Questions } from '../questions.js';
+import { DeclaredVolumes } from './declared-volumes.js';
 import { CONTAINER_SETTINGS } from './settings.js';
 import { RegistryLogins } from './store/logins.js';
 import { Prefetcher } from './store/prefetcher.js';
@@ -16,6 +17,7 @@ export interface ImageCache {
   readonly logins: RegistryLogins;
   readonly store: ImageStore;
   readonly prefetcher: Prefetcher;
+  readonly declaredVolumes: DeclaredVolumes;
 }
 
 export function makeImageCache(
@@ -38,5 +40,5 @@ export function makeImageCache(
     timers,
     logger,
   });
-  return { logins, store, prefetcher };
+  return { logins, store, prefetcher, declaredVolumes: new DeclaredVolumes(store, settings) };
 }

@@ -29,6 +29,7 @@ interface Change {
   readonly make: (services: Services) => Promise<ServiceChange>;
   /** What has begun, such as "restarting". */
   readonly begun: string;
+  readonly warnings?: (services: Services) => Promise<string[]>;
 }
 
 /** Gives a verb the action that makes a change and follows it. `prepare` checks the arguments. */
@@ -40,10 +41,11 @@ export function changing(
   addClientFlags(verb.option('-d, --detach', DETACH_HELP)).action(() => {
     const [name, argument = ''] = verb.processedArgs as [string, string?];
     return run(verb.optsWithGlobals<ChangeFlags>(), (context) => {
-      const { make, begun } = prepare(name, argument, context.flags);
+      const { make, begun, warnings } = prepare(name, argument, context.flags);
       return withOperator(context, async (operator) => {
         const change = await make(operator.services);
         context.print({ name, ...change }, () => `${name}: ${begun}\n`);
+        for (const text of (await warnings?.(operator.services)) ?? []) context.io.err(`warning: ${text}\n`);
         await warnOfConflicts(context, operator.services, name);
         if (context.flags.detach === true) return EXIT.done;
         return follow(context, operator, [{ name, version: change.version }]);

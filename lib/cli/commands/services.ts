@@ -96,6 +96,14 @@ async function show(context: Context<ShowFlags>, services: Services, name: strin
   context.print(spec, () => stringify(withoutDefaults(spec), asWritten, { lineWidth: 0 }));
 }
 
+/** A Compose service can have a volume that its file does not show. The command has done its work, so a failure here is ignored. */
+async function sharingWarnings(services: Services, name: string): Promise<string[]> {
+  const service = await services.get(name).catch(() => undefined);
+  const volumes = service?.spec?.sharedVolumes.map(({ from }) => from) ?? [];
+  if (volumes.length === 0 || !service!.manager.startsWith('compose:')) return [];
+  return [`all instances of ${name} run on one agent, and share ${volumes.join(', ')}`];
+}
+
 function addChanges(noun: Command, run: Run): void {
   const scale = serviceVerb(noun, 'scale', 'Set the number of instances').argument(
     '<instances>',
@@ -103,7 +111,11 @@ function addChanges(noun: Command, run: Run): void {
   );
   changing(scale, run, (name, text) => {
     const count = wholeNumber('the number of instances', text, 0);
-    return { make: (services) => services.scale(name, count), begun: `scaling to ${instances(count)}` };
+    return {
+      make: (services) => services.scale(name, count),
+      begun: `scaling to ${instances(count)}`,
+      ...(count > 1 && { warnings: (services) => sharingWarnings(services, name) }),
+    };
   });
   addSeveralVerbs(noun, run);
   addRebalanceVerb(noun, run);

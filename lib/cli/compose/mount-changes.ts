@@ -1,12 +1,15 @@
 /** Explains why an apply changes where a deployed service keeps its files. */
 import type { SpecChange } from '../../client/index.js';
 import { BUNDLE_DIRECTORY, type Spec } from '../../spec/index.js';
+import { imageVolumePrefix } from '../../spec/read/index.js';
 
 export function mountChangeWarnings(changes: readonly SpecChange[]): string[] {
   return changes.flatMap(({ name, before, after }) =>
     (after?.mounts ?? []).flatMap(({ source, path }) => {
       const volume = volumeAt(after!, source);
       const former = before?.mounts.find((one) => one.path === path);
+      if (before !== null && former === undefined && volume?.startsWith(imageVolumePrefix(name)))
+        return `${name} gets the volume ${volume} for its image's VOLUME ${path}, so that written files are kept. What its present container wrote there is not carried over`;
       if (volume === undefined || former === undefined) return [];
       const left = volumeAt(before!, former.source);
       if (left !== undefined && left !== volume)
@@ -17,6 +20,7 @@ export function mountChangeWarnings(changes: readonly SpecChange[]): string[] {
   );
 }
 
-function volumeAt({ sharedVolumes }: Spec, source: string): string | undefined {
+/** The shared volume that contains the source of a mount. */
+export function volumeAt({ sharedVolumes }: Spec, source: string): string | undefined {
   return sharedVolumes.find(({ path }) => `${source}/`.startsWith(`${path}/`))?.from;
 }

@@ -2,6 +2,7 @@
 import { composeSpecs, type Answers, type ComposeSpecs } from '../../spec/read/index.js';
 import type { FirstImport } from '../volumes/first-import.js';
 import { hostPortStep } from './host-ports.js';
+import { findImageVolumes, imageVolumeStep } from './image-volumes.js';
 import { imageStep } from './images.js';
 import { roleStep } from './role.js';
 import { secretStep } from './secrets.js';
@@ -19,6 +20,7 @@ const STEPS: readonly Step[] = [
   takenPortStep,
   imageStep,
   secretStep,
+  imageVolumeStep,
   existingVolumeStep,
   importStep,
   uploadStep,
@@ -68,4 +70,12 @@ export async function perform(prepared: Prepared, announce: (action: Action) => 
     project = answered(project, await action.perform());
   }
   return project;
+}
+
+/** An image that `perform` has built could not be inspected before. */
+export async function withBuiltVolumes(run: StepRun): Promise<Pick<Prepared, 'project' | 'notes'>> {
+  if (run.context.flags.build !== true) return { project: run.project, notes: [] };
+  const { answers, notes = [] } = await findImageVolumes(run);
+  const project = answered(run.project, answers);
+  return { project, notes: [...project.notes, ...notes] };
 }

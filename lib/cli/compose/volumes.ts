@@ -14,7 +14,7 @@ import type { Step, StepRun } from './steps.js';
 type Source = Pick<FirstImport, 'source' | 'label'>;
 
 /** Masters of 0.2.0 list none, and refuse a spec with `awaitImport`. */
-async function listVolumes(operator: Operator): Promise<Map<string, NamedVolume>> {
+export async function listVolumes(operator: Operator): Promise<Map<string, NamedVolume>> {
   const all = await operator.namedVolumes.list().catch((error: unknown) => {
     if (error instanceof TepuiError && ['UNSUPPORTED', 'PERMISSION_DENIED'].includes(error.code)) return [];
     throw error;

@@ -13,7 +13,7 @@ import { retryFailedJobs } from '../compose/failed-jobs.js';
 import { newJobHints, pullHints, runOnceHints, upgradeHints } from '../compose/hints.js';
 import { mountChangeWarnings } from '../compose/mount-changes.js';
 import { findOrphans } from '../compose/orphans.js';
-import { perform, prepare, type Prepared } from '../compose/prepare.js';
+import { perform, prepare, withBuiltVolumes, type Prepared } from '../compose/prepare.js';
 import { describeImport, fillVolumes } from '../compose/volumes.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -180,7 +180,17 @@ async function submitFiles(
     checkStrict(context, warnings.all);
     if (dryRun) return { ...preview, steps, notes };
   }
-  const project = await perform(prepared, ({ description }) => showStep(context, description));
+  const performed = await perform(prepared, ({ description }) => showStep(context, description));
+  const { project, notes: later } = await withBuiltVolumes({
+    context,
+    operator,
+    project: performed,
+    performs: true,
+  });
+  sayHints(
+    context,
+    later.filter((note) => !notes.includes(note)),
+  );
   const result = await send(project, false);
   warn(context, warnings.addGeneral(mountChangeWarnings(result.changes)));
   await retryFailedJobs(operator, project.group, result.changes);

@@ -5,11 +5,13 @@ import type { Operator, SpecChange } from '../../client/index.js';
 import { kindOf } from '../../spec/index.js';
 import {
   hasComposeFile,
+  imageVolumePrefix,
   loadSpecNames,
   type ComposeOptions,
   type VariableSources,
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
+import { listVolumes } from '../compose/volumes.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
@@ -48,13 +50,18 @@ export function deleteCommand(context: Context<DeleteFlags>, names: readonly str
       deleteAll(context, operator, await findNamed(operator, ['service', 'job'], names), names.some(isGroup)),
     );
   }
-  const { defined, warnings, isCompose } = loadSpecNames(flags.file ?? [], {
+  const {
+    defined: written,
+    warnings,
+    isCompose,
+  } = loadSpecNames(flags.file ?? [], {
     ...flags,
     environment: context.io.env,
   });
   // What is doubtful in a spec no longer matters, but a variable may decide which names are deleted.
   context.io.err(warningLines(new Warnings([], warnings).all));
   return withOperator(context, async (operator) => {
+    const defined = isCompose ? [...written, ...(await imageVolumesOf(operator, written))] : written;
     // As with Compose, a volume stays while another project or an inactive profile uses it.
     const kept = isCompose ? await remainingUsers(operator, defined) : new Map<string, string>();
     for (const [volume, user] of kept)
@@ -63,6 +70,15 @@ export function deleteCommand(context: Context<DeleteFlags>, names: readonly str
     if (isCompose) await warnOfRest(context, operator, defined);
     return deleteAll(context, operator, doomed, false);
   });
+}
+
+/** The files do not name the volumes that `apply` made for the images of their services. */
+async function imageVolumesOf(operator: Operator, defined: readonly Named[]): Promise<Named[]> {
+  const prefixes = defined.flatMap(({ name }) => (name.includes('/') ? imageVolumePrefix(name) : []));
+  return [...(await listVolumes(operator)).values()]
+    .filter(({ name, shared }) => shared && prefixes.some((prefix) => name.startsWith(prefix)))
+    .filter(({ name }) => !defined.some((one) => one.name === name))
+    .map(({ name }) => ({ kind: 'service', name }));
 }
 
 /** What has left the files, or belongs to a profile that is not active. */

@@ -6,6 +6,7 @@ import { agentName, type Machine } from '../../state/index.js';
 import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '../../wire/index.js';
 import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
+import { listImageVolumes } from './image-volumes.js';
 import { checkMayExport, partsInMoves } from './in-move.js';
 import { limitMbOf, tenantsIn, volumeAt, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
@@ -55,6 +56,7 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
   return {
     ...namedHandlers(parts),
     listVolumes: (request, { access }) => listVolumes(parts, access, request),
+    listImageVolumes: (request, { access }) => listImageVolumes(parts, access, request),
     startExport: audited('volume.export', 'START_EXPORT'),
     readExport: part('READ', 'volume.export'),
     startImport: audited('volume.import', 'START_IMPORT'),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
+import { until } from '../network/site.js';
 import { DataSite } from './data-site.js';
 
 const idle = { image: '${REGISTRY}/base:1', command: 'sleep 1000', stop_grace_period: '0s' };
@@ -128,5 +129,40 @@ describe("a Compose project's data", () => {
     }
     await site.succeed('diff', '-f', project);
     assert.match(await site.fail(['convert', '-f', project]), /do not fit into a spec/);
+  });
+
+  it("includes an image's VOLUME, through a crash, a restart and a reboot", async () => {
+    site.registry.push('keeping', '--config.volume=/srv/seed/');
+    const command = ['sh', '-c', 'printf . >> /srv/seed/starts; until rm /crash; do sleep 1; done; exit 1'];
+    const app = { ...idle, image: '${REGISTRY}/keeping:1', command, restart: 'always' };
+    const project = site.writeProject('tally', { services: { app } });
+    const hasStarted = (dots: string) =>
+      until(
+        `the starts are ${dots}`,
+        async () => (await site.inside('tally/app', 'cd /srv/seed; cat starts sub/file')) === `${dots}seed`,
+      );
+    await site.succeed('apply', '-f', project);
+    await site
+      .inside('tally/app', 'touch /crash')
+      .catch(() => 'the container may end before the command does');
+    await hasStarted('..');
+    await site.succeed('services', 'restart', 'tally/app');
+    await hasStarted('...');
+    await site.reboot('tally/app');
+    await hasStarted('....');
+    assert.match(
+      await site.succeed('services', 'scale', 'tally/app', '2', '--detach'),
+      /run on one agent, and share/,
+    );
+
+    site.writeProject('tally', { services: { app: { ...app, image: '${REGISTRY}/absent:1' } } });
+    const output = await site.succeed('apply', '--dry-run', '-f', project);
+    assert.match(output, /cannot read the image's VOLUME lines/);
+    assert.match(output, /volume tally\/volumes\/app\/srv-seed: unchanged/);
+
+    await site.succeed('delete', '--volumes', '--yes', '-f', project);
+    await until('the volume is gone', async () =>
+      (await site.operator.namedVolumes.list()).every(({ name }) => !name.startsWith('tally/')),
+    );
   });
 });

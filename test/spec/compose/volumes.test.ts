@@ -136,15 +136,26 @@ describe("a Compose file's volumes and local files", () => {
     for (const [project, message] of cases) assert.throws(() => read(project), message);
   });
 
-  it('warn of a database without a volume', () => {
-    assert.match(
-      read({ services: { db: { image: 'postgres:17' } } }).warnings,
-      /Add `db-data:\/var\/lib\/postgresql\/data`/,
-    );
-    const { warnings } = read({
-      services: { db: { image: 'postgres:17', volumes: ['/var/lib/postgresql/data'] } },
-    });
-    assert.doesNotMatch(warnings, /is lost/);
+  it("keep an image's VOLUME, unless it is mounted or the service is meant for several hosts", () => {
+    const cases: [object, string[], RegExp][] = [
+      [{}, ['shop/volumes/db/var-db'], /stays on one agent/],
+      [{ scale: 0 }, ['shop/volumes/db/var-db'], /stays on one agent/],
+      [{ volumes: ['/var'] }, ['shop/volumes/db-var'], /^$/],
+      [{ tmpfs: '/var/db/' }, [], /^$/],
+      [{ scale: 2 }, [], /several replicas/],
+      [{ deploy: { mode: 'global' } }, [], /several replicas/],
+      [{ 'x-tepui': { instances: 2 } }, [], /several replicas/],
+      [{ 'x-tepui': { stateful: false } }, [], /x-tepui.stateful/],
+      [{ 'x-tepui': { update: { strategy: 'blue-green' } } }, [], /new container first/],
+    ];
+    for (const [keys, volumes, note] of cases) {
+      const { specs, notes } = read(
+        { services: { db: { image, ...keys } } },
+        { imageVolumes: { 'shop/db': ['/var/db'] } },
+      );
+      assert.deepEqual(usesOf(specs['db']!), volumes, JSON.stringify(keys));
+      assert.match(notes, note);
+    }
   });
 
   it('carry binary files, the executable bit, links, long names and empty directories, and no template', () => {

@@ -10,7 +10,7 @@ import { ImageDirectories, factsFile, factsOf } from './image-directories.js';
 import type { RegistryLogins } from './logins.js';
 import { PullQueue } from './pull-queue.js';
 import { PullProgress, type PullReport } from './progress.js';
-import { Pull, type ImageFacts } from './pull.js';
+import { Pull, type ImageConfig, type ImageFacts } from './pull.js';
 import { SharedWork } from './shared-work.js';
 import { isConfigured, withLogin, type ImageSource } from './source.js';
 
@@ -96,6 +96,21 @@ export class ImageStore {
     };
   }
 
+  /** Downloads no layer, and stores nothing. */
+  async describe(source: ImageSource, signal: AbortSignal): Promise<ImageConfig> {
+    const directory = this.directories.find(source);
+    const facts = directory === undefined ? undefined : factsOf(directory);
+    if (facts?.digest !== undefined) return facts.config;
+    const scratch = this.directories.makeScratch();
+    try {
+      const progress = new PullProgress(path.join(scratch, 'downloads'), this.settings.pullTimeoutMs);
+      const pull = new Pull(await this.loggedIn(source, signal), scratch, progress, signal);
+      return await pull.describe(await pull.digest());
+    } finally {
+      void this.directories.discard(scratch);
+    }
+  }
+
   release(containerId: string): void {
     const directory = this.used.get(containerId);
     if (directory === undefined) return;
@@ -176,18 +191,20 @@ export class ImageStore {
     }
   }
 
+  private async loggedIn(source: ImageSource, signal: AbortSignal): Promise<ImageSource> {
+    if (isConfigured(source, this.settings)) return source;
+    return withLogin(source, await this.logins?.find(source.registry, signal));
+  }
+
   private async pullInTurn(source: ImageSource, signal: AbortSignal): Promise<string> {
     const scratch = this.directories.makeScratch();
     const progress = new PullProgress(path.join(scratch, 'downloads'), this.settings.pullTimeoutMs);
     let directory = '';
     try {
       await this.queue.run(source, progress, async () => {
-        const login = isConfigured(source, this.settings)
-          ? undefined
-          : await this.logins?.find(source.registry, signal);
         directory = await this.pull(
           source,
-          new Pull(withLogin(source, login), scratch, progress, signal),
+          new Pull(await this.loggedIn(source, signal), scratch, progress, signal),
           scratch,
         );
       });

@@ -65,6 +65,7 @@ function needBuild(frame: Frame, workload: Workload): void {
         "another service's image cannot be a context; use a stage of one Dockerfile",
       );
   frame.needs.builds.push({
+    name: workload.name,
     key,
     at,
     repository: repositoryOf(frame, workload),

@@ -15,6 +15,8 @@ export interface Answers {
   readonly secretVersions?: Readonly<Record<string, number>>;
   /** The id of each bundle that is too large for its spec, by its digest. */
   readonly uploadIds?: Readonly<Record<string, string>>;
+  /** The paths that the image of each service declares with VOLUME, by the service's name in the cluster. */
+  readonly imageVolumes?: Readonly<Record<string, readonly string[]>>;
   /** The names of the volumes in the cluster. */
   readonly existingVolumes?: ReadonlySet<string>;
   /** Keys of each volume's spec, by its name in the cluster. */
@@ -36,6 +38,8 @@ export function noNeeds(): Needs {
 }
 
 export interface BuildNeed {
+  /** The service's name in the cluster. */
+  readonly name: string;
   /** The service's name in the file. */
   readonly key: string;
   readonly at: KeyPath;

@@ -17,3 +17,8 @@ export function asLabel(name: string): string {
 export function referenceTo({ kind, name }: { readonly kind: string; readonly name: string }): string {
   return kind === 'job' ? `job:${name}` : name;
 }
+
+/** What the names of the volumes for a service's image begin with. No key of a file gives such a name. */
+export function imageVolumePrefix(service: string): string {
+  return `${service.replace('/', '/volumes/')}/`;
+}

@@ -2,10 +2,9 @@
 import { posix } from 'node:path';
 import { configsOf, mapLocalFiles, type LocalFile } from '../files/index.js';
 import type { Frame, Workload } from '../frame.js';
-import { asLabel } from '../names.js';
 import { checkChoice, judgeBind, type Bind } from './binds.js';
 import { DataBinds, type DataRoot } from './data-binds.js';
-import { dataPathOf } from './data-paths.js';
+import { imageVolumes } from './image-volumes.js';
 import { Keepers } from './keepers.js';
 import { usesByWorkload, type Use } from './mounts.js';
 
@@ -21,7 +20,6 @@ export function mapVolumes(frame: Frame): void {
   );
   for (const [workload, all] of uses) {
     mapMounts(frame, keepers, workload, all, (use) => judged.get(use.mount));
-    warnOfUnkeptData(frame, workload, all);
   }
 }
 
@@ -58,6 +56,7 @@ function mapMounts(
     else if (bind?.kind === 'agent') draft.add('mounts', { source, path: target, readOnly }, at);
     else if (bind?.kind === 'local') local.push({ at, source, target, readOnly });
   }
+  volumes.push(...imageVolumes(frame, keepers, workload, uses));
   mountVolumes(frame, workload, volumes);
   const inMemory = [
     ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
@@ -74,7 +73,7 @@ function bindVolume(
 ): string {
   const isFile = content === 'file';
   const hasFiles = isFile || content === 'directory';
-  return keepers.implied(key, { kind: 'bind', source, written, hasFiles, isFile }, user, at);
+  return keepers.implied(keepers.nameOf(key), { kind: 'bind', source, written, hasFiles, isFile }, user, at);
 }
 
 function tmpfsOf({ mount: { tmpfs: { size, mode } = {} }, target, readOnly }: Use): string {
@@ -101,7 +100,7 @@ function anonymous(
       `replicas cannot each have a volume of their own. Give it a name for all to share it, or write \`tmpfs: ${target}\``,
     );
   return keepers.implied(
-    `${owner.key}${target}`,
+    keepers.nameOf(`${owner.key}${target}`),
     { kind: 'anonymous', service: owner.key, target },
     user,
     at,
@@ -135,20 +134,4 @@ function mountVolumes(
       [...serviceAt, 'deploy', 'update_config', 'order'],
       'is ignored: an instance that writes to a volume stops before its successor starts. Remove it, or mount the volume with :ro',
     );
-}
-
-/** Compose gives an image's VOLUME an anonymous volume. */
-function warnOfUnkeptData(frame: Frame, { service, at, kind, key }: Workload, uses: readonly Use[]): void {
-  const path = kind === 'job' ? undefined : dataPathOf(service.image, service.environment ?? {});
-  if (path === undefined) return;
-  const targets = [
-    ...uses.map(({ target }) => target),
-    ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
-  ];
-  if (targets.some((target) => `${path}/`.startsWith(`${target}/`) || target === `${path}/data`)) return;
-  const name = `${asLabel(key)}-data`;
-  frame.warn(
-    [...at, 'image'],
-    `this image keeps its data in ${path}, where the service has no volume, so the data is lost at each restart. Add \`${name}:${path}\` to the service's \`volumes\` and \`${name}: {}\` to the file's, or write \`tmpfs: ${path}\` if that is meant`,
-  );
 }

@@ -54,14 +54,13 @@ export class Keepers {
     return name;
   }
 
-  /** For an anonymous volume, or a bind. It gets the name that a volume with this key would have. */
+  /** For an anonymous volume, or a bind. */
   implied(
-    key: string,
+    name: string,
     origin: Exclude<VolumeNeed['origin'], { kind: 'named' }>,
     user: Workload,
     at: KeyPath,
   ): string {
-    const name = this.nameOf(key);
     const isBind = origin.kind === 'bind';
     const identity = isBind ? `the directory ${origin.source}` : `${origin.target} of ${origin.service}`;
     if (!this.claim(name, identity, user, at)) return name;

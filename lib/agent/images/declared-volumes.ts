@@ -1,0 +1,57 @@
+import path from 'node:path';
+import { containerSpecOf, type api } from '../../wire/index.js';
+import { unlessAborted } from '../volumes/waiting.js';
+import type { ContainerSettings } from './settings.js';
+import { sourceOf } from './store/source.js';
+import type { ImageStore } from './store/store.js';
+import { imageObstacle } from './tools.js';
+
+type Answer = Partial<api.ImageVolumes>;
+
+const LIMITS = { lookups: 16, lookupMs: 30_000, paths: 32, characters: 1000 } as const;
+
+/** Answers which paths an image declares with VOLUME. A lookup can outlast the call that began it. */
+export class DeclaredVolumes {
+  private readonly store: ImageStore;
+  private readonly settings: ContainerSettings;
+  private readonly lookups: Map<string, Promise<Answer>> = new Map();
+
+  constructor(store: ImageStore, settings: ContainerSettings) {
+    this.store = store;
+    this.settings = settings;
+  }
+
+  /** The answer is not `done` if the signal aborts first. */
+  async list(image: string, signal: AbortSignal): Promise<Answer> {
+    if (!this.lookups.has(image)) {
+      if (this.lookups.size >= LIMITS.lookups)
+        return { done: true, failure: `the agent is inspecting ${LIMITS.lookups} other images` };
+      this.lookups.set(
+        image,
+        this.lookUp(image).finally(() => this.lookups.delete(image)),
+      );
+    }
+    return (await unlessAborted(this.lookups.get(image)!, signal)) ?? {};
+  }
+
+  private async lookUp(image: string): Promise<Answer> {
+    const obstacle = imageObstacle(this.settings);
+    if (obstacle !== undefined) return { done: true, failure: obstacle };
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), LIMITS.lookupMs);
+    try {
+      const source = sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), this.settings);
+      const { volumes = [] } = await this.store.describe(source, late.signal);
+      const paths = [...new Set(volumes.map((one) => path.posix.resolve('/', one)))];
+      const usable = paths.filter((one) => one !== '/' && one.length <= LIMITS.characters);
+      return { done: true, paths: usable.slice(0, LIMITS.paths) };
+    } catch (error) {
+      return {
+        done: true,
+        failure: late.signal.aborted ? 'the registry did not answer' : (error as Error).message,
+      };
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Has the agents find out which paths the project's images declare with VOLUME. */
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import type { Spec } from '../../spec/index.js';
+import { imageVolumePrefix } from '../../spec/read/index.js';
+import { volumesService } from '../../wire/index.js';
+import { volumeAt } from './mount-changes.js';
+import type { Findings, Step, StepRun } from './steps.js';
+import { findStoredSpec } from './stored-spec.js';
+
+type Inspection = { readonly paths: readonly string[] } | { readonly failure: string };
+
+const LIMITS = { atOnce: 8, agents: 3, calls: 12, callMs: 15_000 } as const;
+
+export const imageVolumeStep: Step = (run) => {
+  const { context, project } = run;
+  const builds = context.flags.build === true ? project.needs.builds : [];
+  const unbuilt = builds.filter(({ key }) => project.answers.images?.[key] === undefined);
+  return findImageVolumes(
+    run,
+    unbuilt.map(({ name }) => name),
+  );
+};
+
+/** A service whose image is `unbuilt` or cannot be read keeps the volumes that it has. */
+export async function findImageVolumes(
+  { operator, project }: StepRun,
+  unbuilt: readonly string[] = [],
+): Promise<Findings> {
+  const imageVolumes: Record<string, readonly string[]> = {};
+  const notes: string[] = [];
+  const inspections = new Map<string, Promise<Inspection>>();
+  const find = async (spec: Spec): Promise<void> => {
+    const { name, image = '' } = spec;
+    if (!inspections.has(image) && !unbuilt.includes(name)) inspections.set(image, inspect(operator, spec));
+    const found = await inspections.get(image);
+    if (found !== undefined && 'failure' in found)
+      notes.push(
+        `${name}: cannot read the image's VOLUME lines, so no volume is added for them: ${found.failure}`,
+      );
+    imageVolumes[name] =
+      found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
+  };
+  const specs = project.loaded
+    .map(({ spec }) => spec)
+    .filter(({ kind, image }) => kind === 'service' && image !== undefined);
+  for (let at = 0; at < specs.length; at += LIMITS.atOnce)
+    await Promise.all(specs.slice(at, at + LIMITS.atOnce).map(find));
+  return { answers: { imageVolumes }, notes: notes.sort() };
+}
+
+async function keptPaths(operator: Operator, spec: Spec): Promise<string[]> {
+  const stored = await findStoredSpec(operator, spec);
+  if (stored === undefined) return [];
+  return stored.mounts
+    .filter(({ source }) => volumeAt(stored, source)?.startsWith(imageVolumePrefix(spec.name)))
+    .map(({ path }) => path);
+}
+
+async function inspect(operator: Operator, { image, role, user }: Spec): Promise<Inspection> {
+  let attempt = 0;
+  try {
+    for (let call = 0; call < LIMITS.calls; call++) {
+      const reply = await operator.invoke(
+        volumesService.methods.listImageVolumes,
+        { image, role, user, attempt },
+        LIMITS.callMs,
+      );
+      if (!reply.done) continue;
+      if (reply.failure === '') return { paths: reply.paths };
+      if (!reply.has_more_agents || ++attempt === LIMITS.agents) return { failure: reply.failure };
+    }
+    return { failure: 'the registry did not answer' };
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    if (error.code === 'UNSUPPORTED') return { failure: 'the masters are not upgraded yet' };
+    if (!['PERMISSION_DENIED', 'INVALID_ARGUMENT'].includes(error.code)) throw error;
+    return { failure: error.message };
+  }
+}

@@ -1,0 +1,63 @@
+/** An image's VOLUME gets a volume, as under Docker, unless that would tie a service to one host that is meant to run on several. */
+import { posix } from 'node:path';
+import type { Frame, Workload } from '../frame.js';
+import { asLabel, imageVolumePrefix } from '../names.js';
+import { overrideValue } from '../overrides.js';
+import type { Keepers } from './keepers.js';
+import type { Use } from './mounts.js';
+
+/** With these keys of `x-tepui`, the user decides where the service keeps files, or that its instances may move. */
+const OWN_CHOICES = [
+  'stateful',
+  'volumes',
+  'sharedVolumes',
+  'mounts',
+  'tmpfs',
+  'autoscale',
+  'rebalance',
+  'unreachable',
+];
+
+export function imageVolumes(
+  frame: Frame,
+  keepers: Keepers,
+  workload: Workload,
+  uses: readonly Use[],
+): [name: string, use: Use][] {
+  const { service, key, name } = workload;
+  const targets = [
+    ...uses.map(({ target }) => target),
+    ...(service.tmpfs ?? []).map((one) => posix.resolve('/', one.split(':')[0]!)),
+  ];
+  const paths = (frame.answers.imageVolumes?.[name] ?? []).filter(
+    (path) => !targets.some((target) => `${path}/`.startsWith(`${target}/`)),
+  );
+  const at = [...workload.at, service.image === undefined ? 'build' : 'image'];
+  const obstacle = findObstacle(workload);
+  return paths.sort().flatMap((target): [string, Use][] => {
+    const subject = `${name}: the image's VOLUME ${target}`;
+    if (obstacle !== undefined) {
+      frame.notes.push(
+        `${subject} gets no volume, because the service has ${obstacle}. To keep its files, mount a named volume there`,
+      );
+      return [];
+    }
+    const volume = imageVolumePrefix(name) + asLabel(target);
+    keepers.implied(volume, { kind: 'anonymous', service: key, target }, workload, at);
+    frame.notes.push(
+      `${subject} is kept in the volume ${volume}, so the service stays on one agent. If it holds no data, write \`x-tepui: {stateful: false}\``,
+    );
+    return [[volume, { mount: { type: 'volume', target }, at, owner: workload, target, readOnly: false }]];
+  });
+}
+
+function findObstacle({ instances, overrides, service }: Workload): string | undefined {
+  if (instances === 'per-agent' || instances > 1) return 'several replicas';
+  const chosen = OWN_CHOICES.find((key) => key in overrides);
+  if (chosen !== undefined) return `x-tepui.${chosen}`;
+  const { strategy = 'rolling' } = (overrideValue(overrides, 'service', 'update') ?? {}) as {
+    strategy?: unknown;
+  };
+  const overlaps = strategy !== 'rolling' || service.deploy?.update_config?.order === 'start-first';
+  return overlaps ? 'updates that start the new container first' : undefined;
+}
