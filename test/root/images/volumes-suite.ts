@@ -55,7 +55,10 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
       db: {
         ...server,
         user: 'app',
-        volumes: ['data:/var/db', './site:/app'],
+        volumes: [
+          'data:/var/db',
+          { type: 'bind', source: './site', target: '/app', 'x-tepui': { kind: 'config' } },
+        ],
         depends_on: { chown: { condition: 'service_completed_successfully' } },
       },
       admin: { ...server, volumes: ['data:/d'], depends_on: ['db'] },
@@ -64,6 +67,7 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
         ...server,
         volumes: ['./site:/srv:ro', '/srv/seed', './app.conf:/etc/app.conf', 'uploads:/uploads'],
         configs: ['motd'],
+        'x-tepui': { ...server['x-tepui'], stateful: false },
       },
     };
     const volumes = { data: size === undefined ? {} : { 'x-tepui': { size } }, uploads: {} };
