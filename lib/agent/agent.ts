@@ -4,6 +4,7 @@ import { RelayedCalls } from './calls/relayed.js';
 import { wholeAgentInfo } from './grpc/agent-info.js';
 import type { HolderEvents } from './holder/port.js';
 import { partMetrics } from './host/part-metrics.js';
+import { allowedHostAccess } from './images/host-paths.js';
 import { CONTAINER_SETTINGS } from './images/settings.js';
 import { warnOfShortage } from './isolation/shortage.js';
 import type { AgentMessage, Order, Registered } from './link.js';
@@ -278,6 +279,7 @@ export class Agent {
       tasks: table.reports(),
       executors: table.executors.reports(),
       enforced: parts.containers.enforced,
+      hostAccess: allowedHostAccess(this.options.containers),
       release: this.options.release,
     };
   }

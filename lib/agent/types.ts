@@ -1,4 +1,11 @@
-import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../base/index.js';
+import {
+  type AgentId,
+  type ClusterId,
+  type ExecutorId,
+  type FrameworkId,
+  type HostAccess,
+  type TaskId,
+} from '../base/index.js';
 import type { MesosAttribute, Resources } from '../resources/index.js';
 import type { AuthorizedLaunch, RestartPolicy, RestartReport, VolumeUse, mesos } from '../wire/index.js';
 
@@ -265,5 +272,6 @@ export interface Registration {
   readonly executors: readonly RunRef[];
   /** See `Isolator.enforces`. */
   readonly enforced?: readonly string[];
+  readonly hostAccess?: HostAccess;
   readonly release?: string | undefined;
 }

@@ -34,6 +34,16 @@ export {
   type TaskId,
 } from './ids.js';
 export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from './image-reference.js';
+export {
+  COMMON_CAPABILITIES,
+  describeAccess,
+  isCommonHostPath,
+  isEmptyAccess,
+  isPathWithin,
+  mergeAccess,
+  missingAccess,
+  type HostAccess,
+} from './host-access.js';
 export { ipv4ToNumber, numberToIpv4, parseSubnet, subnetHas, subnetsOverlap } from './ipv4.js';
 export {
   CONTAINER_HOSTNAME,

@@ -23,6 +23,7 @@ import {
   type Overrides,
 } from '../node/config/index.js';
 import type { ImportConfigFlags } from '../import/index.js';
+import type { AllowFlags } from '../setup/index.js';
 import { AGENT_FLAGS, MASTER_FLAGS, SHARED_FLAGS } from './process-flags.js';
 
 interface ProcessFlags {
@@ -151,7 +152,8 @@ async function specsIn(name: string, flags: DevFlags, io: CliIo): Promise<{ appl
 function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => void): void {
   const config = program
     .command('config')
-    .description('Check, print or import the configuration of a master or agent');
+    .description('Check, print, extend or import the configuration of a master or agent');
+  addAllow(config, io, finish);
   config
     .command('import')
     .description(
@@ -203,6 +205,30 @@ function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => vo
         return guarded(io, finish, inspect, json);
       });
   }
+}
+
+function addAllow(config: Command, io: CliIo, finish: (exitCode: number) => void): void {
+  const repeated = (one: string, before: string[] = []): string[] => [...before, one];
+  config
+    .command('allow')
+    .description("Let containers use more of this host, by adding to its agent's configuration")
+    .option('--path <path>', 'a path that containers may mount; may be repeated', repeated)
+    .option(
+      '--read-only-path <path>',
+      'a path that containers may mount read-only; may be repeated',
+      repeated,
+    )
+    .option('--capability <name>', 'a capability that containers may add; may be repeated', repeated)
+    .option('--privileged', 'allow privileged containers, which have root on this host')
+    .option('--config <file>', "the agent's configuration (default: where `tepui join agent` writes it)")
+    .option('--json', 'print JSON')
+    .action((flags: AllowFlags) => {
+      const allow = async (): Promise<number> => {
+        (await import('../setup/allow.js')).allowHostAccess(flags, io);
+        return EXIT.done;
+      };
+      return guarded(io, finish, allow, flags.json === true);
+    });
 }
 
 /** What a master or agent that is started without flags takes from its variables. */

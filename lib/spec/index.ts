@@ -47,6 +47,7 @@ export {
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { dockerKeysInUse, ulimitRange } from './docker-options.js';
+export { canMapAnyPort } from './host-ports.js';
 export { writesSharedVolume } from './shared-volumes.js';
 export { BUNDLE_DIRECTORY } from './bundle.js';
 export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';

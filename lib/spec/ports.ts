@@ -76,7 +76,9 @@ export const port = withShortForm(
       .describe('The instance finds the number of a port named `http` in `$PORT_HTTP`.'),
     hostPort: portNumber
       .optional()
-      .describe("A fixed port on the agent, which must be among the agent's `ports`. Default: any free one."),
+      .describe(
+        "A fixed port on the agent. It must be among the agent's `ports`, unless an admin applies a service in the cluster network that is not stateful. Default: any free one.",
+      ),
     containerPort: portNumber
       .optional()
       .describe('The port inside the container that the host port is mapped to.'),

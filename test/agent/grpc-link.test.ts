@@ -121,6 +121,7 @@ describe('stream of an agent over gRPC', () => {
       tasks,
       protocol: 3,
       enforced: [],
+      hostAccess: null,
       release: '',
       moreResources: [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '80', end: '81' }] } }],
       executors: [],

@@ -151,6 +151,7 @@ describe('the gRPC door', () => {
         protocol: 0,
         moreResources: [],
         enforced: [],
+        hostAccess: null,
         release: '0.2.0',
         executors: [],
         clusterId: null,

@@ -135,6 +135,7 @@ export class FakeAgent {
       protocol: 0,
       moreResources: [],
       enforced: [],
+      hostAccess: null,
       release: '0.2.0',
       executors: [],
       ...request,

@@ -210,6 +210,12 @@ describe('messages that carry Mesos', () => {
         incarnation: 'i',
         protocol: 1,
         enforced: ['mem'],
+        hostAccess: {
+          hostPaths: ['/srv'],
+          readOnlyHostPaths: ['/opt'],
+          allowedCapabilities: ['NET_ADMIN'],
+          allowPrivileged: true,
+        },
         release: '0.2.0+1a2b3c4d',
         moreResources: [{ name: 'gpus', type: 'SET', set: { item: ['a'] } }],
         executors: [run],

@@ -28,6 +28,7 @@ export function registerMessage(registration: Registration): wire.AgentMessage {
     executors: registration.executors,
     enforced: registration.enforced ?? [],
     release: registration.release ?? '',
+    hostAccess: registration.hostAccess ?? null,
   };
 }
 

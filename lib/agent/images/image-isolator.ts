@@ -67,6 +67,7 @@ export class ImageIsolator implements Isolator {
     if (info === undefined || !hasImage(info)) return order;
     const spec = containerSpecOf(info);
     const command = must((container.task ?? container.executor)?.command, 'what is started has a command');
+    checkPrivileges(spec, this.settings, container.launch.by_admin === true);
     this.refuseEarly(spec);
     // A user of the host could otherwise link any file of root's into the sandbox.
     if (order.imageOnly === true && !protectsHardLinks())
@@ -127,7 +128,6 @@ export class ImageIsolator implements Isolator {
 
   /** What can be refused without the image is refused before the pull. */
   private refuseEarly(spec: ContainerSpec): void {
-    checkPrivileges(spec, this.settings);
     const obstacle = imageObstacle(this.settings);
     if (obstacle !== undefined) throw new Error(obstacle);
     if (spec.init) findInit();

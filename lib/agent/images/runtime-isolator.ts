@@ -72,7 +72,7 @@ export class RuntimeIsolator implements Isolator {
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
     const cdi = this.options.cdiEditsOf(container);
     makeRoot(given.sandbox);
-    const binds = bindsOf(provision.spec, given, owner, settings);
+    const binds = bindsOf(provision.spec, given, owner, settings, container.launch.by_admin === true);
     await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
     const record = this.recordOf(container, given, provision, binds, cdi);
     const { order, hooks } = withLateQuota(await bundles.open(container, given));

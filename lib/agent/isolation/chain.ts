@@ -13,6 +13,7 @@ import { AccessIsolator, type AccessOptions } from './access.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
 import { MemoryProtection } from './cgroups/protection.js';
 import { DevicesIsolator } from './devices.js';
+import { DirectPortIsolator } from './direct-ports.js';
 import { DiskIsolator, type VolumeLimit } from './disk.js';
 import { processLimitsIsolator } from './process-limits.js';
 import { SavedOrders } from './saved-orders.js';
@@ -66,6 +67,7 @@ export function isolatorChain(
     devices,
     processLimitsIsolator,
     glooIsolator,
+    new DirectPortIsolator(logger),
     ...images.network,
     ...gangs,
     images.runtime,

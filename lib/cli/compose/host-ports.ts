@@ -1,4 +1,6 @@
 import { TepuiError } from '../../base/index.js';
+import { canMapAnyPort } from '../../spec/index.js';
+import { authService } from '../../wire/index.js';
 import type { Findings, StepRun } from './steps.js';
 
 /** `ranges` is in Mesos's syntax. */
@@ -8,22 +10,28 @@ function includes(ranges: string, port: number): boolean {
   );
 }
 
-/** Refuses a host port that no agent offers, for which the service would wait for ever. */
+/** Refuses a host port that no agent offers, for which the service would wait for ever. An admin's service needs no offer. */
 export async function hostPortStep({ operator, project }: StepRun): Promise<Findings> {
   const wanted = project.loaded.flatMap(({ spec, locate }) =>
     spec.ports.flatMap(({ hostPort, protocol }, i) =>
-      hostPort === undefined ? [] : { hostPort, protocol, place: locate(['ports', i]) },
+      hostPort === undefined ? [] : { spec, hostPort, protocol, place: locate(['ports', i]) },
     ),
   );
   if (wanted.length === 0) return {};
+  const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
+  const { mode, answers } = await operator.invoke(authService.methods.whoAmI, {
+    questions: [{ action: 'task.launch', target: { roles, user: 'root', privileged: true } }],
+  });
+  const isAdmin = mode !== 'enforce' || answers[0] === true;
   const offered = (await operator.agents()).items.flatMap(({ totalNonScalar }) =>
     totalNonScalar.flatMap(({ name, text }) => (name === 'ports' ? text : [])),
   );
   const lines = wanted
+    .filter(({ spec }) => !isAdmin || !canMapAnyPort(spec))
     .filter(({ hostPort }) => offered.length > 0 && !offered.some((one) => includes(one, hostPort)))
     .map(
       ({ hostPort, protocol, place }) =>
-        `${place}: ${hostPort}/${protocol} is a port of the instance's host, and no agent offers it. Add it to resources.ports of an agent, publish one of ${offered[0]}, or remove ${protocol === 'udp' ? 'it' : 'mode: host'}`,
+        `${place}: ${hostPort}/${protocol} is a port of the instance's host, and no agent offers it. ${isAdmin ? 'Add' : 'Have an admin apply the project, add'} it to resources.ports of an agent, publish one of ${offered[0]}, or remove ${protocol === 'udp' ? 'it' : 'mode: host'}`,
     );
   if (lines.length > 0) throw new TepuiError('BAD_SPEC', lines.join('\n       '));
   return {};

@@ -93,6 +93,7 @@ export const EXAMPLES: readonly string[] = [
 
   'tepui master --config /etc/tepui/master.yaml',
   'tepui agent --masters 10.0.0.1:5060',
+  'tepui config allow --path /srv/media --capability NET_ADMIN',
   'tepui config import zoo.cfg --out master.yaml',
   'tepui config check master.yaml',
   'tepui config show master.yaml --with-env',

@@ -57,7 +57,7 @@ export function registerCommand(
   replica: Replica,
   ip: string = '',
 ): AgentAttach {
-  const { info, bootId, protocol, moreResources } = request;
+  const { info, bootId, protocol, moreResources, hostAccess } = request;
   const listed = [...(info.resources ?? []), ...moreResources];
   const resources = declaredResources(listed);
   const kind = request.agentId === null ? 'agent-register' : 'agent-reregister';
@@ -69,7 +69,7 @@ export function registerCommand(
     attributes: (info.attributes ?? []).map(textAttribute).sort((a, b) => (a.name < b.name ? -1 : 1)),
     spec: Buffer.concat([
       mesosCodecs.agentInfo.encode({ ...info, resources: listed, id: { value: agentId } }),
-      agentInfoExtension.encode({ enforced: request.enforced, ip, release, protocol }),
+      agentInfoExtension.encode({ enforced: request.enforced, ip, release, protocol, hostAccess }),
     ]),
     connection,
   };

@@ -1,19 +1,18 @@
 import { TepuiError } from '../../base/index.js';
-import { containerSpecOf, hasImage, networkOf, type mesos } from '../../wire/index.js';
+import { containerSpecOf, hasImage, networkOf, type Delegated, type mesos } from '../../wire/index.js';
 
 /** Validates the image and network of a task and of its executor. Throws INVALID_ARGUMENT or UNSUPPORTED. */
-export function checkImage({
-  container,
-  executor,
-  resources = [],
-}: Pick<mesos.TaskInfo, 'container' | 'executor' | 'resources'>): void {
-  checkContainer(container, 'container', resources);
+export function checkImage(
+  task: Pick<Delegated<mesos.TaskInfo>, 'container' | 'executor' | 'resources' | 'launch'>,
+): void {
+  const { executor, resources = [] } = task;
+  checkContainer(task, 'container', resources);
   if (executor !== undefined)
-    checkContainer(executor.container, 'executor.container', [...resources, ...(executor.resources ?? [])]);
+    checkContainer(executor, 'executor.container', [...resources, ...(executor.resources ?? [])]);
 }
 
 function checkContainer(
-  container: mesos.ContainerInfo | undefined,
+  { container, launch }: Pick<Delegated<mesos.TaskInfo>, 'container' | 'launch'>,
   path: string,
   resources: readonly mesos.Resource[],
 ): void {
@@ -21,6 +20,7 @@ function checkContainer(
   const network = hasImage(container) ? containerSpecOf(container, path).network : networkOf(container, path);
   const owned = resources.flatMap(({ name, ranges }) => (name === 'ports' ? (ranges?.range ?? []) : []));
   for (const { host_port: port } of network.kind === 'cni' ? network.ports : []) {
+    if (launch?.direct_ports.some((direct) => direct.port === port)) continue;
     if (!owned.some(({ begin, end }) => Number(begin) <= port && port <= Number(end)))
       throw new TepuiError(
         'INVALID_ARGUMENT',

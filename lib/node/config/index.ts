@@ -1,4 +1,5 @@
 /** The configuration of masters and agents. */
+export { containersSchema } from './containers.js';
 export { listenOf } from './doors.js';
 export type { ProcessKind } from './inspect.js';
 export { loadConfig, surroundingsOf, type Overrides } from './load.js';

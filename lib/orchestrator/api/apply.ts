@@ -14,6 +14,7 @@ import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
 import { gangFaultFinder } from './gang-faults.js';
+import { hostAccessFaults } from './host-access-faults.js';
 import { jobEffects, leftToService } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
 import { jobWaitFaults } from './job-waits.js';
@@ -115,6 +116,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
     faults.push(...abandonments(world, given, removed, application.undoTo));
   const proposal = { world, access, given, removed };
   faults.push(
+    ...hostAccessFaults(world, agents, grants),
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),
     ...sharingFaults(proposal, application),

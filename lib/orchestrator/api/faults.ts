@@ -47,7 +47,7 @@ function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {
 }
 
 /** As in Marathon, an app or pod that no agent is large enough for waits in the queue. */
-function waitsForAgent(spec: Spec): boolean {
+export function waitsForAgent(spec: Spec): boolean {
   return spec.kind === 'service' && spec.annotations[MARATHON_ANNOTATION] !== undefined;
 }
 

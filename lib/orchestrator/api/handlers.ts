@@ -178,7 +178,12 @@ async function apply(
     const find = warningFinder(situation);
     warnings = [
       ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),
-      ...application.specs.flatMap(({ spec }) => find(spec)),
+      ...application.specs.flatMap(({ spec }) =>
+        find(
+          spec,
+          situation.access.allows('task.launch', { role: spec.role, user: 'root', privileged: true }),
+        ),
+      ),
     ];
     return planned.flatMap(({ writes }) => writes);
   };

@@ -4,7 +4,7 @@ import { TepuiError } from '../../base/index.js';
 import { hasSecret } from '../../master/secrets/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import { mergeRanges, reservedRole, roleAndAncestors, type Range } from '../../resources/index.js';
-import { secretReferences, type Problem, type Spec } from '../../spec/index.js';
+import { canMapAnyPort, secretReferences, type Problem, type Spec } from '../../spec/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Desired } from '../engine/core.js';
@@ -22,20 +22,21 @@ const STRICT_SHOWN = 20;
 type Cluster = Pick<Situation, 'world' | 'agents' | 'access' | 'hasSecret'>;
 
 /** Returns a function for one request, since it remembers the agents' ports. */
-export function warningFinder(cluster: Cluster): (spec: Spec) => api.SpecWarning[] {
+export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) => api.SpecWarning[] {
   const { world, agents } = cluster;
   let byRole: Map<string | null, Range[]> | undefined;
   const offeredTo = (role: string): Range[] => {
     const ports = (byRole ??= portsByRole(agents));
     return mergeRanges([null, ...roleAndAncestors(role)].flatMap((one) => ports.get(one) ?? []));
   };
-  return (spec) =>
+  const knowsDirectPorts = agents.some(({ hostAccess }) => hostAccess !== undefined);
+  return (spec, byAdmin) =>
     [
       ...sandboxDataWarnings(world, spec),
       ...sizeWarnings(spec, agents),
       ...ownWarnings(spec),
       ...secretWarnings(spec, cluster),
-      ...portWarnings(spec, offeredTo),
+      ...(knowsDirectPorts && byAdmin && canMapAnyPort(spec) ? [] : portWarnings(spec, offeredTo)),
     ]
       .slice(0, MOST_PER_SPEC)
       .map((problem) => toWarning(spec, problem));
@@ -74,7 +75,9 @@ export async function storedWarnings(
     const desired = world.record<Desired<Spec>>(owner)?.value;
     if (desired === undefined || desired.deleted === true) return [];
     const { kind, role, name } = desired.spec;
-    return access.allows(`${kind}.read`, { role, name }) ? find(desired.spec) : [];
+    return access.allows(`${kind}.read`, { role, name })
+      ? find(desired.spec, desired.grant === undefined)
+      : [];
   });
   return each.flat();
 }

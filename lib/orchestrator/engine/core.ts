@@ -1,5 +1,6 @@
 // The interface between the engine and the cores of services and jobs.
 import type { LaunchGrant } from '../../auth/index.js';
+import type { HostAccess } from '../../base/index.js';
 import type { LeaningRequest, PlacementRequest } from '../../client/placement/index.js';
 import type { Resources } from '../../resources/index.js';
 import type { api, mesos } from '../../wire/index.js';
@@ -63,6 +64,10 @@ export interface Want {
     readonly role: string;
     readonly clusterNetwork?: true;
     readonly prefer?: NonNullable<LeaningRequest['prefer']>;
+    /** What the agent's configuration must allow. */
+    readonly hostAccess?: HostAccess;
+    /** The record that the grant writes must have them as `Claim.directPorts`. */
+    readonly directPorts?: readonly api.TaskLaunchDirectPort[];
     /** The agent protocol that a key of the spec needs. */
     readonly needs?: { readonly protocol: number; readonly key: string };
   };

@@ -11,6 +11,7 @@ import {
 import { add, contains, quantityOf, quotaShortage, subtract, type Resources } from '../../resources/index.js';
 import { portResources, scalarsOf, taker } from './amounts.js';
 import type { AgentRefusal, Want } from './core.js';
+import { DirectPortUse } from './direct-ports.js';
 import { Barrier, KEPT, QUOTA_KEPT, isOwed, outranks, type Claimant } from './gangs/keeps.js';
 import { matchGang } from './gangs/members.js';
 import { GangQueue } from './gangs/queue.js';
@@ -83,6 +84,7 @@ export class Placement {
   readonly queue: GangQueue | null;
   readonly rule: PlacementRule = (request, { agent }) => this.ruledOut(request as Request, agent.id);
   private readonly cluster: Cluster;
+  private readonly directPorts: DirectPortUse;
   /** Of the matches. */
   private readonly roles: Set<string> = new Set();
   private readonly pools: Map<string, Pool | null> = new Map();
@@ -90,6 +92,7 @@ export class Placement {
   /** `only`: all other agents are known to have no room. */
   constructor(cluster: Cluster, demands: readonly Demand[], only: ReadonlySet<string> | null = null) {
     this.cluster = cluster;
+    this.directPorts = new DirectPortUse(cluster.world);
     const hasGangs = demands.some(({ step }) => (step.gangs?.length ?? 0) > 0);
     this.queue = hasGangs ? new GangQueue(cluster, demands, this.poolsOf(cluster.rooms.ids())) : null;
     const requests = this.requestsOf(demands.filter(({ step, isStale }) => !isStale && step.wants?.length));
@@ -218,6 +221,7 @@ export class Placement {
     const resources = add(drawn, want.reserved ?? []);
     pool.left = subtract(pool.left, resources);
     this.turns.count(role, resources);
+    this.directPorts.take(pool.agent.id, want.request.directPorts);
     this.count(owner, pool.agent.id);
     const seat = { agent: pool.facts, role, ports, take: taker(drawn) };
     this.matches.push({
@@ -234,7 +238,10 @@ export class Placement {
   private ruledOut({ want }: Request, agentId: string): string | null {
     const { priority = 0, clusterNetwork, agentId: named } = want.request;
     const { closed, left, facts } = this.pool(agentId)!;
-    const reason = closed ?? unsuitable(want.request, facts);
+    const reason =
+      closed ??
+      unsuitable(want.request, facts) ??
+      this.directPorts.conflict(agentId, want.request.directPorts);
     if (reason !== null) return reason;
     if (want.optionalOn?.has(agentId) === false) return 'it has its share of the instances';
     if (clusterNetwork && named === undefined && this.cluster.isNetworkStarting) return AWAITS_NETWORK;
@@ -373,9 +380,10 @@ export class Placement {
 /** Equal for requests that fail alike. */
 function failureKey(request: Request): string {
   const { reserved, queuedMs } = request.want;
-  const { needs, clusterNetwork } = request.want.request;
+  const { needs, clusterNetwork, hostAccess, directPorts } = request.want.request;
   if (reserved?.length) return request.id;
-  return `${reserved === undefined}${needs?.key}${clusterNetwork}${queuedMs}${shapeOf(request)}`;
+  const ofHost = JSON.stringify([hostAccess, directPorts]);
+  return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${shapeOf(request)}`;
 }
 
 /** Whose reservations the request may draw on. Only what is unreserved can be reserved, and `*` has no reservations. */

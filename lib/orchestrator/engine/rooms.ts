@@ -1,3 +1,4 @@
+import { describeAccess, isEmptyAccess, missingAccess } from '../../base/index.js';
 import type { Stock } from '../../client/placement/index.js';
 import {
   isSubrole,
@@ -107,11 +108,16 @@ export function isUsableBy(role: string, resource: Resource): boolean {
 }
 
 /** What the agent lacks for the request, apart from resources; null if nothing. */
-export function unsuitable({ needs, clusterNetwork }: Want['request'], facts: AgentFacts): string | null {
+export function unsuitable(request: Want['request'], facts: AgentFacts): string | null {
+  const { needs, clusterNetwork, hostAccess, directPorts } = request;
   if (needs !== undefined && (facts.protocol ?? 0) < needs.protocol)
     return `needs an upgrade for ${needs.key}`;
   if (clusterNetwork && facts.network?.joined === false)
     return `not in the cluster network${facts.network.fault === '' ? ' yet' : ` (${facts.network.fault})`}`;
+  if (directPorts !== undefined && facts.hostAccess === undefined)
+    return 'needs an upgrade for a hostPort outside its ports';
+  const missing = hostAccess && facts.hostAccess && missingAccess(hostAccess, facts.hostAccess);
+  if (missing !== undefined && !isEmptyAccess(missing)) return `does not allow ${describeAccess(missing)}`;
   return null;
 }
 

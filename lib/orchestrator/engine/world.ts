@@ -1,5 +1,5 @@
 // What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
-import { index, unindex } from '../../base/index.js';
+import { index, unindex, type HostAccess } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
 import { secretReferences, type Spec } from '../../spec/index.js';
 import type { Silence, api, mesos } from '../../wire/index.js';
@@ -71,6 +71,8 @@ export interface AgentFacts {
   readonly mode: 'active' | 'deactivated' | 'draining';
   /** See `Register.protocol` in agent.proto. */
   readonly protocol?: number;
+  /** What it allows containers. Absent if it is too old to report that. */
+  readonly hostAccess?: HostAccess;
   /** Why it cannot start tasks, such as a full disk. */
   readonly fault?: string | undefined;
   /** Absent while the cluster network is off. `fault` is empty unless the agent has said why it cannot join. */
@@ -119,6 +121,8 @@ export interface Claim {
   readonly agentId?: string;
   /** Tasks with a higher priority may preempt these. Without it they are never preempted. */
   readonly priority?: number;
+  /** The ports that its tasks have on the agent's host, and that are no resources. */
+  readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   /** See `Want.hash`. */
   readonly hash?: string;
   /** An owner's records with the same value are one gang, which is preempted whole or not at all. */

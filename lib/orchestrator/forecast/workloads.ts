@@ -4,7 +4,7 @@ import type { Desired, Want } from '../engine/core.js';
 import { liveTasks } from '../engine/placement.js';
 import { splitOwner, type Owner } from '../engine/records.js';
 import type { Claim, World } from '../engine/world.js';
-import { requestOf } from '../launch/index.js';
+import { findDirectPorts, requestOf } from '../launch/index.js';
 import { conditionOf } from '../services/condition.js';
 import { ServiceRecords } from '../services/records.js';
 
@@ -38,7 +38,7 @@ export function runningWorkload(world: World, owner: Owner): Workload | null {
     kind,
     name,
     manager: main.manager,
-    request: requestOf(spec, grant),
+    request: requestOf(spec, grant, findDirectPorts(world, spec, grant)),
     images: containersOf(spec).flatMap(({ image }) => image ?? []),
     imageHolders: running.instances.map(({ agentId }) => agentId),
     ...running,

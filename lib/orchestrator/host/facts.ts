@@ -6,6 +6,7 @@ import { membershipOf } from '../../master/network/index.js';
 import { recordedSilence } from '../../master/reach/index.js';
 import { ORCHESTRATOR_ID, isTerminal, type Machine } from '../../state/index.js';
 import {
+  agentInfoExtension,
   checkPassed,
   mesosCodecs,
   readStatusDetails,
@@ -69,6 +70,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
   const agent = machine.agents.get(id as AgentId);
   if (agent === null || agent.status.kind === 'removed') return null;
   const domain = agentInfoOf(agent)?.domain?.fault_domain;
+  const { hostAccess } = agentInfoExtension.decode(agent.spec);
   const fault = whyUnhealthy(machine, id);
   const network = membershipOf(machine, id);
   const silence = recordedSilence(machine, id);
@@ -85,6 +87,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
     protocol: agent.protocol,
     ...(fault === null ? {} : { fault }),
     ...(network && { network }),
+    ...(hostAccess && { hostAccess }),
     ...(silence && { silence }),
   };
 }

@@ -1,10 +1,11 @@
 import type { LaunchGrant } from '../../auth/index.js';
 import { add, scalars, type Resources } from '../../resources/index.js';
-import { CLUSTER_NETWORK } from '../../wire/index.js';
+import { CLUSTER_NETWORK, type api } from '../../wire/index.js';
 import type { Want } from '../engine/core.js';
 import { footprintOf } from '../engine/amounts.js';
 import { ownerOf } from '../engine/records.js';
 import { containersOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import { neededHostAccess } from './host-access.js';
 import { agentNeeds } from './task-launch.js';
 
 export { portResources } from '../engine/amounts.js';
@@ -23,8 +24,15 @@ export function demandOf(spec: Spec): Resources {
 }
 
 /** What to ask the placer for. A fixed port that is named for both TCP and UDP is asked for once. */
-export function requestOf(spec: Spec, allowed?: LaunchGrant): Want['request'] {
-  const ports = spec.ports.map(({ hostPort = 0 }) => hostPort);
+export function requestOf(
+  spec: Spec,
+  allowed?: LaunchGrant,
+  directPorts: readonly api.TaskLaunchDirectPort[] = [],
+): Want['request'] {
+  const ports = spec.ports
+    .map(({ hostPort = 0 }) => hostPort)
+    .filter((port) => !directPorts.some((direct) => direct.port === port));
+  const hostAccess = neededHostAccess(spec, allowed);
   const { cpus, memMb, scalars: others } = footprintOf(demandOf(spec));
   return {
     cpus,
@@ -44,6 +52,8 @@ export function requestOf(spec: Spec, allowed?: LaunchGrant): Want['request'] {
     strategy: spec.packing,
     ...agentNeeds(spec, allowed),
     ...networkNeeds(spec),
+    ...(hostAccess && { hostAccess }),
+    ...(directPorts.length > 0 && { directPorts }),
   };
 }
 

@@ -4,3 +4,4 @@ export { agentNeeds } from './task-launch.js';
 export { demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
 export { releaseTask, type Release } from './release.js';
 export { launchOperation, renderFor, taskIdsOf, type Identity, type Peer } from './operation.js';
+export { findDirectPorts, neededHostAccess } from './host-access.js';

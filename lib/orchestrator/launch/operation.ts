@@ -1,4 +1,3 @@
-import type { LaunchGrant } from '../../auth/index.js';
 import { add, toMesos, type Resources } from '../../resources/index.js';
 import { nanosecondsOf, uploadUri, visibleLabels, type Delegated, type mesos } from '../../wire/index.js';
 import type { Grant } from '../engine/core.js';
@@ -42,8 +41,6 @@ export interface Identity extends LaunchFacts {
   readonly volumes?: Resources;
   /** The digests to which tags are pinned, by the spec's name of the image. */
   readonly pins?: Readonly<Record<string, string>> | undefined;
-  /** What whoever wrote the spec may launch. Absent: everything. */
-  readonly allowed?: LaunchGrant | undefined;
 }
 
 type Place = Pick<Grant, 'agent' | 'role' | 'ports' | 'take' | 'renderMs'>;
@@ -98,6 +95,7 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
     ...shared.map(({ path }) => path),
   ];
   const heldPorts = new Set(Object.values(hostPorts));
+  for (const { port } of identity.directPorts ?? []) heldPorts.delete(port);
   if (masterPort !== undefined && self?.ordinal === 0) heldPorts.add(masterPort);
   if (identity.launcherPort !== undefined) heldPorts.add(identity.launcherPort);
   const taskIds = taskIdsOf(spec, id);

@@ -25,6 +25,7 @@ import {
 } from '../../wire/index.js';
 import type { Grant, Want } from '../engine/core.js';
 import { healthCheckOf, type PortOf } from './checks.js';
+import { usesHost } from './host-access.js';
 import { isInClusterNetwork } from './network.js';
 
 /** What a TaskLaunch says of an instance or run that its spec does not. */
@@ -38,6 +39,9 @@ export interface LaunchFacts {
   readonly held?: boolean | undefined;
   /** Of a rank of an MPI job. Its task holds it. */
   readonly launcherPort?: number | undefined;
+  readonly directPorts?: readonly api.TaskLaunchDirectPort[];
+  /** What whoever wrote the spec may launch. Absent: everything. */
+  readonly allowed?: LaunchGrant | undefined;
   /** See `Desired`. */
   readonly mayGainPrivileges?: true | undefined;
 }
@@ -54,7 +58,16 @@ interface Setting {
 export function taskLaunch(
   spec: Spec,
   container: ContainerSpec,
-  { used = [], borrowed = [], shared = [], held, launcherPort, mayGainPrivileges }: LaunchFacts,
+  {
+    used = [],
+    borrowed = [],
+    shared = [],
+    held,
+    launcherPort,
+    directPorts = [],
+    allowed,
+    mayGainPrivileges,
+  }: LaunchFacts,
   { agent, isMain, isPod, portOf, portVariableNames }: Setting,
 ): api.TaskLaunch {
   const isService = spec.kind === 'service';
@@ -74,6 +87,8 @@ export function taskLaunch(
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
     shared_volumes: isPod ? [] : shared,
+    direct_ports: isPod ? [] : directPorts,
+    ...(allowed === undefined && usesHost(container) && { by_admin: true }),
     ...(container.image !== undefined &&
       (agent.protocol ?? 0) >= PROTOCOL_OF_NEW_PRIVILEGES &&
       imageLaunch(container, portVariableNames, mayGainPrivileges === true)),
@@ -97,7 +112,7 @@ function imageLaunch(
 /** For a pod's executor, which holds the pod's network and volumes. */
 export function podLaunch(
   spec: Spec,
-  { used = [], shared = [] }: LaunchFacts,
+  { used = [], shared = [], directPorts = [] }: LaunchFacts,
   agent: Grant['agent'],
 ): api.TaskLaunch {
   return {
@@ -107,6 +122,7 @@ export function podLaunch(
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),
     used_volume_paths: used,
     shared_volumes: shared,
+    direct_ports: directPorts,
   };
 }
 

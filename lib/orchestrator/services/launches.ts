@@ -1,5 +1,6 @@
 import type { Grant, Want } from '../engine/core.js';
 import {
+  findDirectPorts,
   hostPortsOf,
   isInClusterNetwork,
   launchOperation,
@@ -8,7 +9,7 @@ import {
   taskIdsOf,
   type Identity,
 } from '../launch/index.js';
-import { marathonVariables, containersOf } from '../../spec/index.js';
+import { canMapAnyPort, containersOf, marathonVariables } from '../../spec/index.js';
 import { takeHostName } from './host-names.js';
 import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
@@ -23,10 +24,13 @@ export function instanceWant(
 ): Want {
   const { spec } = version;
   const located = locateFor(rollout, spec);
+  const directPorts = findDirectPorts(rollout.pass.world, spec, version.grant);
+  // Which ports are direct depends on the agents' resources.
+  if (canMapAnyPort(spec)) rollout.pass.watches.push('agents');
   return {
     request: {
       agentId: located?.agentId ?? agentId,
-      ...requestOf(spec, version.grant),
+      ...requestOf(spec, version.grant, directPorts),
       ...imagePreference(rollout, version, more),
     },
     hash: version.hash,
@@ -35,7 +39,12 @@ export function instanceWant(
         rollout,
         version,
         grant,
-        { id: `${flatName(spec.name)}.${grant.unique}`, shared: located?.shared, used: located?.used },
+        {
+          id: `${flatName(spec.name)}.${grant.unique}`,
+          shared: located?.shared,
+          used: located?.used,
+          directPorts,
+        },
         { ...(located === null ? { priority: spec.priority } : { shares: located.shares }), ...more },
       ),
   };
@@ -66,7 +75,7 @@ export function launchInstance(
   more: Partial<Instance>,
 ): ReturnType<Want['grant']> {
   const { spec, grant: allowed, mayGainPrivileges, version, hash, versionMs } = launched;
-  const { id } = identity;
+  const { id, directPorts = [] } = identity;
   const { inputs } = rollout;
   const { records } = rollout.pass;
   const kept = takeHostName(rollout, launched, more);
@@ -83,6 +92,7 @@ export function launchInstance(
     host: grant.agent.hostname,
     ports: spec.ports.map(({ name, protocol }) => ({ name, port: ports[name]!, protocol })),
     ...(isInClusterNetwork(spec, grant.agent) && { clusterNetwork: true }),
+    ...(directPorts.length > 0 && { directPorts }),
     version,
     hash,
     launchedMs: grant.nowMs,

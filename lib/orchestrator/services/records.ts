@@ -5,7 +5,7 @@ import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
 import type { Share } from '../volumes/core/share.js';
 import type { AssignedPorts, Endpoint, ServiceSpec } from '../../spec/index.js';
-import type { ClaimOrder } from '../../wire/index.js';
+import { type ClaimOrder, type api } from '../../wire/index.js';
 
 /** A spec as it was deployed. The current one is in the main record, and earlier ones are `#version/N`. */
 export interface Version {
@@ -58,6 +58,7 @@ export interface Instance {
   readonly ports: readonly { readonly name: string; readonly port: number; readonly protocol: string }[];
   /** Then `ports` are at its own address. */
   readonly clusterNetwork?: true;
+  readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   readonly version: number;
   readonly hash: string;
   readonly launchedMs: number;

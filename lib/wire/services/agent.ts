@@ -1,4 +1,11 @@
-import type { AgentId, ClusterId, ExecutorId, FrameworkId, TaskId } from '../../base/index.js';
+import {
+  type AgentId,
+  type ClusterId,
+  type ExecutorId,
+  type FrameworkId,
+  type HostAccess,
+  type TaskId,
+} from '../../base/index.js';
 import { agentAnswer, agentQuestion, type AgentAnswer, type AgentQuestion } from './agent-questions.js';
 import { messageCodec, type MessageCodec } from '../codec.js';
 import { refusal, type Refusal } from './common.js';
@@ -99,6 +106,7 @@ export interface RegisterAgent {
   readonly executors: readonly ExecutorRun[];
   readonly enforced: readonly string[];
   readonly release: string;
+  readonly hostAccess: HostAccess | null;
 }
 
 /** How a task's process ended. */
@@ -207,6 +215,13 @@ export interface AgentMethods {
   readonly connect: Bidi<AgentMessage, MasterMessage>;
 }
 
+const hostAccess = struct<HostAccess>({
+  hostPaths: texts(),
+  readOnlyHostPaths: texts(),
+  allowedCapabilities: texts(),
+  allowPrivileged: bool,
+});
+
 const executorRun: Codec<ExecutorRun> = struct<ExecutorRun>({
   frameworkId: branded(),
   executorId: branded(),
@@ -279,6 +294,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
   executors: repeated(executorRun),
   enforced: texts(),
   release: text,
+  hostAccess: nestedOrNull(hostAccess),
 });
 
 const heartbeatFields = struct({ sentAtMs: uint64, report: bytes });
@@ -363,12 +379,20 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
   executorMessage: nested(executorMessage),
 });
 
-type AgentInfoExtension = Pick<RegisterAgent, 'enforced' | 'release' | 'protocol'> & { readonly ip: string };
+type AgentInfoExtension = Pick<RegisterAgent, 'enforced' | 'release' | 'protocol' | 'hostAccess'> & {
+  readonly ip: string;
+};
 
 export const agentInfoExtension: MessageCodec<AgentInfoExtension> = messageCodec(
   'agent',
   'tepui.v1.AgentInfoExtension',
-  struct<AgentInfoExtension>({ enforced: texts(), ip: text, release: text, protocol: int32 }),
+  struct<AgentInfoExtension>({
+    enforced: texts(),
+    ip: text,
+    release: text,
+    protocol: int32,
+    hostAccess: nestedOrNull(hostAccess),
+  }),
   AGENT_MESSAGE_LIMIT_BYTES,
 );
 

@@ -146,6 +146,7 @@ export class SimAgent {
       protocol: this.ports.tenants === null ? 0 : 1,
       moreResources: this.ports.tenants === null ? [] : [DISK],
       enforced: [],
+      hostAccess: null,
       release: '0.2.0',
       executors: [],
     });

@@ -191,6 +191,7 @@ export class Agent extends HostState {
         { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: '31000', end: '31099' }] } },
       ],
       enforced: [],
+      hostAccess: null,
       release: '0.2.0',
       executors: [],
     };

@@ -332,12 +332,9 @@ describe('Compose projects on three hosts', () => {
       await check('third');
     });
 
-    it('is refused a host port that no agent offers', async () => {
+    it('may publish a UDP port that no agent offers', async () => {
       edit('pages', "'9000:80'", "'53:53/udp'");
-      assert.match(
-        await tepui(`apply -f ${fileOf('pages')}`, 2),
-        /53\/udp is a port of the instance's host, and no agent offers it/,
-      );
+      assert.doesNotMatch(await apply('pages', ' --dry-run'), /no agent offers/);
     });
   });
 

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { UPLOAD_DIRECTORY, type ContainerSpec } from '../../../wire/index.js';
 import { makeDirectories, statEntry } from '../../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../../holder/port.js';
+import { prepareHostPath } from '../host-paths.js';
 import { SANDBOX } from '../process.js';
 import type { ContainerSettings } from '../settings.js';
 import { runTool } from '../tools.js';
@@ -16,6 +17,7 @@ export function bindsOf(
   order: SpawnOrder,
   owner: Owner,
   settings: ContainerSettings,
+  byAdmin: boolean,
 ): Mount[] {
   const sandbox = fs.realpathSync(order.sandbox);
   // A mount of a path over itself hides a device, and a container has no devices of the host to hide.
@@ -29,12 +31,12 @@ export function bindsOf(
       readOnly,
     }));
   const mounted = [{ source: sandbox, target: SANDBOX, readOnly: false }, ...given].sort(parentsFirst);
-  const volumes = spec.volumes.map(({ source, target, readOnly }) => ({
-    ...(path.isAbsolute(source)
-      ? onHost(source, readOnly, settings)
-      : inSandbox(source, readOnly, mounted, owner)),
-    target: path.resolve(SANDBOX, target),
-  }));
+  const volumes = spec.volumes.flatMap(({ source, target, readOnly }) => {
+    const found = path.isAbsolute(source)
+      ? prepareHostPath({ source, readOnly }, settings, byAdmin)
+      : inSandbox(source, readOnly, mounted, owner);
+    return found === null ? [] : { ...found, target: path.resolve(SANDBOX, target) };
+  });
   return [...mounted, ...volumes].sort(parentsFirst);
 }
 
@@ -56,22 +58,6 @@ export async function giveFetchedFiles(
 }
 
 type Source = Omit<Mount, 'target'>;
-
-function onHost(written: string, readOnly: boolean, settings: ContainerSettings): Source {
-  const listed = [...settings.hostPaths, ...(readOnly ? settings.readOnlyHostPaths : [])];
-  const allowed = listed.flatMap((one) => (fs.existsSync(one) ? [one, fs.realpathSync(one)] : [one]));
-  const check = (file: string): void => {
-    if (allowed.some((directory) => contains(directory, file))) return;
-    const keys = `containers.hostPaths${readOnly ? ' or containers.readOnlyHostPaths' : ''}`;
-    throw new Error(`the host path ${written} is not under ${keys} of the agent's configuration`);
-  };
-  check(written);
-  if (!fs.existsSync(written))
-    throw new Error(`the host path ${written} does not exist; create it on the agent's host`);
-  const source = fs.realpathSync(written);
-  check(source);
-  return { source, readOnly };
-}
 
 /** A path in a persistent volume counts as one in the sandbox. Missing directories are made. */
 function inSandbox(written: string, readOnly: boolean, mounted: readonly Mount[], owner: Owner): Source {

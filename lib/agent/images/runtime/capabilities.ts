@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { DEFAULT_CAPABILITIES } from '../../../base/index.js';
+import { COMMON_CAPABILITIES, DEFAULT_CAPABILITIES } from '../../../base/index.js';
 import type { ContainerSpec } from '../../../wire/index.js';
 import type { SpawnOrder } from '../../holder/port.js';
 import type { ContainerSettings } from '../settings.js';
@@ -19,7 +19,7 @@ export const CAPABILITIES: readonly string[] =
   CHECKPOINT_RESTORE`.split(/\s+/);
 
 /** Throws if the container asks for more than the agent's configuration allows. */
-export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings): void {
+export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings, byAdmin: boolean): void {
   if (settings.allowPrivileged) return;
   const asked = {
     'docker.privileged': spec.privileged,
@@ -30,6 +30,7 @@ export function checkPrivileges(spec: ContainerSpec, settings: ContainerSettings
   for (const [field, set] of Object.entries(asked))
     if (set) throw new Error(`${field} needs containers.allowPrivileged in the agent's configuration`);
   for (const name of [...(spec.effectiveCapabilities ?? []), ...(spec.boundingCapabilities ?? [])]) {
+    if (byAdmin && COMMON_CAPABILITIES.includes(name)) continue;
     if (!DEFAULT_CAPABILITIES.includes(name) && !settings.allowedCapabilities.includes(name))
       throw new Error(
         `the capability ${name} is not in containers.allowedCapabilities of the agent's configuration`,

@@ -1,10 +1,12 @@
 // A shared volume is placed before its users, so it asks for an agent that suits them too.
+import { mergeAccess } from '../../../base/index.js';
 import { add, scalars, type Resources } from '../../../resources/index.js';
 import type { Spec } from '../../../spec/index.js';
-import type { Want } from '../../engine/core.js';
+import type { Desired, Want } from '../../engine/core.js';
 import { footprintOf } from '../../engine/amounts.js';
+import { ownerOf } from '../../engine/records.js';
 import type { World } from '../../engine/world.js';
-import { agentNeeds, demandOf, networkNeeds } from '../../launch/index.js';
+import { agentNeeds, demandOf, neededHostAccess, networkNeeds } from '../../launch/index.js';
 import { declarationOf } from '../stored.js';
 
 /** The other operators compare an instance with its siblings. */
@@ -33,6 +35,10 @@ export function withRoomFor(
   const [needs] = [want.request, ...users.map((spec) => agentNeeds(spec))]
     .flatMap((one) => one.needs ?? [])
     .sort((a, b) => b.protocol - a.protocol);
+  const access = users.flatMap((spec) => {
+    const grant = world.record<Desired<Spec>>(ownerOf(spec.kind, spec.name))?.value.grant;
+    return neededHostAccess(spec, grant) ?? [];
+  });
   return {
     ...want,
     request: {
@@ -41,6 +47,7 @@ export function withRoomFor(
       scalars: { ...room.scalars, disk },
       constraints,
       ...network,
+      ...(access.length > 0 && { hostAccess: mergeAccess(access) }),
       ...(needs && { needs }),
     },
   };

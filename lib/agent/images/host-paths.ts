@@ -1,0 +1,60 @@
+/** Which paths of the host a container may mount. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { isCommonHostPath, isPathWithin, type HostAccess } from '../../base/index.js';
+import { makeDirectories } from '../confined/index.js';
+import type { Mount } from '../holder/port.js';
+import { CONTAINER_SETTINGS, type ContainerSettings } from './settings.js';
+
+type Source = Omit<Mount, 'target'>;
+
+/** A configured path that is a link allows its target too. */
+export function allowedHostAccess(settings: Partial<ContainerSettings> | undefined): HostAccess {
+  const { hostPaths, readOnlyHostPaths, allowedCapabilities, allowPrivileged } = {
+    ...CONTAINER_SETTINGS,
+    ...settings,
+  };
+  const withTargets = (paths: readonly string[]): string[] => [
+    ...new Set([...paths, ...paths.map(withoutLinks)]),
+  ];
+  return {
+    hostPaths: withTargets(hostPaths),
+    readOnlyHostPaths: withTargets(readOnlyHostPaths),
+    allowedCapabilities,
+    allowPrivileged,
+  };
+}
+
+/** Throws if the path is not allowed. Returns null for a common path that this host lacks, as many lack /etc/timezone. */
+export function prepareHostPath(
+  { source: written, readOnly }: Source,
+  settings: ContainerSettings,
+  byAdmin: boolean,
+): Source | null {
+  const { hostPaths, readOnlyHostPaths } = allowedHostAccess(settings);
+  const source = withoutLinks(written);
+  const isUnder = (directories: readonly string[]): boolean =>
+    [written, source].every((file) => directories.some((directory) => isPathWithin(directory, file)));
+  const isAllowed = isUnder([...hostPaths, ...(readOnly ? readOnlyHostPaths : [])]);
+  const exists = fs.existsSync(source);
+  if (byAdmin && isCommonHostPath(written))
+    return exists ? { source, readOnly: readOnly || !isAllowed } : null;
+  if (!isAllowed) {
+    const keys = `containers.hostPaths${readOnly ? ' or containers.readOnlyHostPaths' : ''}`;
+    throw new Error(`the host path ${written} is not under ${keys} of the agent's configuration`);
+  }
+  if (!exists) {
+    if (!byAdmin || !isUnder(hostPaths))
+      throw new Error(`the host path ${written} does not exist; create it on the agent's host`);
+    // It follows no link, which a running container could have put there since the check.
+    makeDirectories('/', path.relative('/', source), { uid: 0, gid: 0 });
+  }
+  return { source, readOnly };
+}
+
+/** Resolves the links in the part of the path that exists. */
+function withoutLinks(written: string): string {
+  const file = path.resolve(written);
+  if (fs.existsSync(file)) return fs.realpathSync(file);
+  return path.join(withoutLinks(path.dirname(file)), path.basename(file));
+}
