@@ -48,3 +48,18 @@ export function upgradeHints(changes: readonly SpecChange[]): string[] {
     'these keys are new, and restart nothing. As under Docker, exit status 0 is final (afterSuccess), depends_on waits for the start and outlasts a failure (dependsOnStart, autoResume), names work before a health check passes (earlyTraffic), host names stay (keepHostname), and a writer of data is not rolled back (autoRollback)',
   ];
 }
+
+/** For newly published ports. A mail server that trusts private addresses would relay for everyone. */
+export function clientAddressHints(changes: readonly SpecChange[]): string[] {
+  return changes.flatMap(({ name, before, after }) => {
+    const added = (after?.ports ?? []).filter(
+      ({ lb }) =>
+        lb?.mode === 'tcp' &&
+        lb.address === undefined &&
+        !before?.ports.some((old) => old.lb?.port === lb.port),
+    );
+    const [first] = added;
+    if (first === undefined) return [];
+    return `on port ${added.map(({ lb }) => lb!.port).join(', ')}, ${name} sees the load balancer's address instead of its client's. If it needs the client's, publish \`{target: ${first.containerPort}, published: ${first.lb!.port}, mode: host}\``;
+  });
+}

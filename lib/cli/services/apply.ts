@@ -10,7 +10,7 @@ import {
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
-import { newJobHints, pullHints, runOnceHints, upgradeHints } from '../compose/hints.js';
+import { clientAddressHints, newJobHints, pullHints, runOnceHints, upgradeHints } from '../compose/hints.js';
 import { mountChangeWarnings } from '../compose/mount-changes.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare, withBuiltVolumes, type Prepared } from '../compose/prepare.js';
@@ -83,7 +83,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
     const { compose } = files;
     if (compose === undefined || context.json) return code;
-    const hints = pullHints(changes);
+    const hints = [...pullHints(changes), ...clientAddressHints(changes)];
     if (code === EXIT.endedBadly)
       hints.push(...(await runOnceHints(operator, compose)), ...hintsAfterFailure);
     sayHints(context, hints);

@@ -14,10 +14,12 @@ const HTPASSWD = 'tester:$2b$04$Igs5RjKeKhcCsEidQCXh3.NtFSsgza.8Mnauz8n02k4Znfkz
 
 /** A registry with a password and without TLS, and images of BusyBox to put in it. */
 export class Registry {
+  readonly address: string;
   private readonly directory: string;
   private server: ChildProcess | undefined;
 
-  constructor(directory: string) {
+  constructor(directory: string, address: string = REGISTRY) {
+    this.address = address;
     this.directory = directory;
   }
 
@@ -28,7 +30,7 @@ export class Registry {
     const config = {
       version: '0.1',
       storage: { filesystem: { rootdirectory: this.path('data') } },
-      http: { addr: REGISTRY },
+      http: { addr: this.address },
       auth: { htpasswd: { realm: 'test', path: this.path('htpasswd') } },
     };
     fs.writeFileSync(this.path('config.yml'), stringify(config));
@@ -38,7 +40,7 @@ export class Registry {
     });
     fs.closeSync(log);
     await eventually(
-      async () => (await fetch(`http://${REGISTRY}/v2/`)).status === 401,
+      async () => (await fetch(`http://${this.address}/v2/`)).status === 401,
       60_000,
       'the registry listens',
     );
@@ -50,8 +52,8 @@ export class Registry {
     const tagged = `${this.path('layout')}:${name}`;
     runTool('umoci', ['config', '--image', `${this.path('layout')}:base`, '--tag', name, ...options]);
     const access = ['--dest-tls-verify=false', `--dest-creds=${ACCOUNT.username}:${ACCOUNT.password}`];
-    runTool('skopeo', ['copy', '--quiet', ...access, `oci:${tagged}`, `docker://${REGISTRY}/${name}:1`]);
-    return `${REGISTRY}/${name}:1`;
+    runTool('skopeo', ['copy', '--quiet', ...access, `oci:${tagged}`, `docker://${this.address}/${name}:1`]);
+    return `${this.address}/${name}:1`;
   }
 
   /** Adds a layer to the images that are pushed from now on. */

@@ -308,7 +308,7 @@ describe("a Compose file's volumes and local files", () => {
     put('src/key.pem', 'key', 0o600);
     const { warnings, notes } = mounting('./src/key.pem:/key.pem', '/srv/media:/media:ro');
     assert.match(notes, /What a container writes there is lost/);
-    for (const text of [/src\/key.pem looks private/, /\/srv\/media is a path on whichever agent/])
+    for (const text of [/src\/key.pem looks private/, /\/srv\/media is a path on the agent's host/])
       assert.match(warnings, text);
   });
 

@@ -9,6 +9,8 @@ export interface Answers {
   readonly hasOldMasters?: boolean;
   /** The image of each service with `build`, by its name in the file. */
   readonly images?: Readonly<Record<string, string>>;
+  /** The names in the cluster of the services and jobs that already use absolute paths without an anchor. */
+  readonly unanchored?: readonly string[];
   /** For services without `x-tepui.role`. */
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */

@@ -17,6 +17,8 @@ import { mapPorts } from './ports.js';
 import { mapProcess } from './process.js';
 import { fitToMemory, mapResources } from './resources.js';
 import { mapSecrets } from './secrets.js';
+import { explainTraefikLabels } from './traefik.js';
+import { mapHostData } from './volumes/host-data.js';
 import { mapVolumes } from './volumes/index.js';
 import { workloadsOf } from './workloads.js';
 
@@ -63,6 +65,8 @@ const PASSES: readonly ((frame: Frame) => void)[] = [
   mapBuilds,
   mapPorts,
   mapVolumes,
+  mapHostData,
+  explainTraefikLabels,
   each(fitToMemory),
   each(mapDockerWays),
 ];

@@ -65,7 +65,7 @@ const SERVICE: readonly Row[] = [
   [
     'cap_add cap_drop',
     'honoured',
-    'Becomes `capAdd` and `capDrop`. Agents must allow what is added, and `ALL` cannot be added',
+    'Becomes `capAdd` and `capDrop`. Agents must [allow](../guides/containers.md#give-containers-access-to-the-host) all but the common ones, and `ALL` cannot be added',
   ],
   [
     'security_opt',

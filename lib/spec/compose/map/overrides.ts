@@ -20,7 +20,7 @@ const DISPLACED: Readonly<Record<string, readonly string[]>> = {
   health: ['imageCheck'],
 };
 
-function isRemoval(value: unknown): boolean {
+export function isRemoval(value: unknown): boolean {
   return value === null || isBlank(value);
 }
 

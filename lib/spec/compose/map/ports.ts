@@ -1,6 +1,6 @@
 /** `ports` and `expose`. A TCP port is published through the load balancer, and what that cannot carry as a host port. */
 import { createHash } from 'node:crypto';
-import type { KeyPath } from '../../../documents/index.js';
+import { isRecord, type KeyPath } from '../../../documents/index.js';
 import { MOST_PORTS } from '../../ports.js';
 import type { Port } from '../load/index.js';
 import type { Frame, Workload } from './frame.js';
@@ -50,6 +50,19 @@ export function mapPorts(frame: Frame): void {
   }
   for (const one of workloads)
     if (one.kind === 'service' && one.draft.get('network') === 'cluster') mapExposed(one);
+  for (const [{ workload, at }, publication] of published)
+    if (publication !== undefined && 'hostPort' in publication) stopFirst(workload, at);
+}
+
+/** A new instance cannot have a host port until the old one has given it up. */
+function stopFirst({ service, instances, overrides, draft }: Workload, at: KeyPath): void {
+  const own = isRecord(overrides['update']) ? Object.keys(overrides['update']) : [];
+  const isChosen =
+    service.deploy?.update_config !== undefined ||
+    own.some((key) => /^(?:strategy|minHealthy|maxSurge)/.test(key));
+  if (isChosen || instances === 'per-agent' || 'stateful' in overrides || 'volumes' in overrides) return;
+  draft.put('update', 'maxSurgeCount', 0, at);
+  draft.put('update', 'minHealthyCount', Math.max(0, instances - 1), at);
 }
 
 function checkPublisher(frame: Frame, { service, kind, draft, at }: Workload): boolean {
@@ -87,7 +100,7 @@ function checkPort(frame: Frame, { port, at }: Entry): boolean {
       `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`,
     );
   else if (isHostPort(port) && !Number.parseInt(published, 10))
-    frame.warn(at, `is not published: a host port needs a number, such as "31000:${target}/${protocol}"`);
+    frame.warn(at, `is not published: a host port needs a number, such as "${target}:${target}/${protocol}"`);
   else return true;
   return false;
 }

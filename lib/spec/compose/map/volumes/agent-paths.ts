@@ -1,26 +1,33 @@
 /** Binds whose source is on the agent: absolute paths, and Docker's own files. */
+import { isCommonHostPath } from '../../../../base/index.js';
 import type { Frame } from '../frame.js';
 import type { Use } from './mounts.js';
 
 const ENGINE_SOCKET = /(?:^|\/)(?:docker|podman|containerd)\.sock$|^\/var\/lib\/docker(?:\/|$)/;
 
+export function isEnginePath(source: string): boolean {
+  return ENGINE_SOCKET.test(source);
+}
+
 /** Reports an error and returns true if the source is Docker's socket or data directory. */
-export function refuseEngineBind(frame: Frame, { at, mount }: Use, written: string): boolean {
-  if (!ENGINE_SOCKET.test(mount.source!)) return false;
+export function refuseEngineBind(frame: Frame, { at, mount, owner }: Use, written: string): boolean {
+  if (!isEnginePath(mount.source!)) return false;
   frame.error(
     at,
-    `${written} is Docker's, and agents run containers without Docker. Remove this service: the cluster has its own balancer (\`ports\`), logs and web UI`,
+    `${written} is Docker's, and agents run containers without Docker. If ${owner.key} works without it, remove this mount. Otherwise remove the service: the cluster routes by host name (\`lb\` in docs/guides/find-services.md), replaces unhealthy containers, and has logs, metrics and a web UI`,
   );
   return true;
 }
 
-export function describeAgentPath(frame: Frame, { at, readOnly }: Use, written: string): void {
-  const keys = readOnly ? 'containers.readOnlyHostPaths' : 'containers.hostPaths';
-  const advice = readOnly
-    ? ''
-    : '. Its files stay there if the service moves: for data, use a named volume, or add a placement constraint';
+export function describeAgentPath(frame: Frame, { at, readOnly, mount }: Use, written: string): void {
+  if (isCommonHostPath(written)) return;
+  const flag = readOnly ? '--read-only-path' : '--path';
+  const creation =
+    mount.bind?.create_host_path === false
+      ? '. Under containers.hostPaths, a missing directory is created despite create_host_path'
+      : '';
   frame.warn(
     at,
-    `${written} is a path on whichever agent runs the service. It must exist there, and be under ${keys} in the agent's configuration${advice}`,
+    `${written} is a path on the agent's host, where \`tepui config allow ${flag}\` must have allowed it${creation}`,
   );
 }

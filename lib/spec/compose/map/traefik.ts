@@ -1,0 +1,103 @@
+/** Traefik reads its labels from Docker, so they route nothing here. This pass shows the `lb` keys that do the same. */
+import type { Frame, Workload } from './frame.js';
+import { isEnginePath } from './volumes/agent-paths.js';
+
+/** By their names in lower case, as Traefik reads them. */
+type Labels = ReadonlyMap<string, string>;
+
+interface Route {
+  readonly port: string;
+  readonly hosts: readonly string[];
+  readonly path: string | undefined;
+  readonly isSecure: boolean;
+}
+
+const MOST_ROUTERS = 20;
+
+export function explainTraefikLabels(frame: Frame): void {
+  const workloads = [...frame.workloads.values()];
+  // A refused project shows no warnings.
+  const isRefused = workloads.some(({ service }) =>
+    service.volumes?.some(({ type, source }) => type === 'bind' && isEnginePath(source!)),
+  );
+  for (const workload of workloads) {
+    const { service, overrides, at } = workload;
+    const written = Object.entries({ ...service.labels, ...service.deploy?.labels });
+    const labels = new Map(written.map(([name, value]) => [name.toLowerCase(), value]));
+    if ('ports' in overrides || labels.get('traefik.enable') === 'false') continue;
+    const advice = adviceFor(workload, labels);
+    if (advice === '') continue;
+    const key = service.deploy?.labels === undefined ? [...at, 'labels'] : [...at, 'deploy', 'labels'];
+    frame[isRefused ? 'error' : 'warn'](key, `Traefik's labels route nothing without Docker. ${advice}`);
+  }
+}
+
+function adviceFor(workload: Workload, labels: Labels): string {
+  const names = [...labels.keys()];
+  const routers = names.flatMap((name) => /^(traefik\.http\.routers\.[^.]+)\.rule$/.exec(name)?.[1] ?? []);
+  const routes = new Map<string, Route>();
+  const untranslated = names.filter((name) =>
+    /^traefik\.(?:http\.routers\.[^.]+\.middlewares|(?:tcp\.routers\.[^.]+|frontend)\.rule)$/.test(name),
+  );
+  for (const router of routers.slice(0, MOST_ROUTERS)) {
+    const route = parseRouter(workload, labels, router);
+    // Files often have one router for HTTP and one for HTTPS.
+    const key = JSON.stringify([route?.hosts, route?.path]);
+    if (route === undefined) untranslated.push(`${router}.rule`);
+    else if (routes.get(key)?.isSecure !== true) routes.set(key, route);
+  }
+  const secret = `${workload.name}-tls`;
+  const ports = [...routes.values()].map((route, i) => portText(route, i, secret));
+  const sentences: string[] = [];
+  if (ports.length > 0)
+    sentences.push(
+      `Add \`x-tepui: {ports: [${ports.join(', ')}]}\` to the service, and run \`tepui install lb\``,
+    );
+  if ([...routes.values()].some(({ isSecure }) => isSecure))
+    sentences.push(`Store the certificate with its key by \`tepui secrets set ${secret}\``);
+  if (untranslated.length > 0)
+    sentences.push(
+      `\`lb\` has no direct equivalent of ${untranslated.slice(0, MOST_ROUTERS).join(', ')}; see docs/guides/find-services.md`,
+    );
+  return sentences.join('. ');
+}
+
+/** Undefined unless the rule is a choice of hosts, a path prefix, or both. */
+function parseRouter({ service }: Workload, labels: Labels, router: string): Route | undefined {
+  const hosts: string[] = [];
+  let path: string | undefined;
+  const shape = labels
+    .get(`${router}.rule`)!
+    .replaceAll(/\s/g, '')
+    .replaceAll(/(Host|PathPrefix)\(([^()]*)\)/g, (_, matcher: string, list: string) => {
+      const values = list.replaceAll(/[`"]/g, '').split(',');
+      if (matcher === 'Host') hosts.push(...values);
+      else path = values[0];
+      return matcher === 'Host' ? 'H' : 'P'.repeat(values.length);
+    })
+    .replace(/^H(?:\|\|H)*$|\(H(?:\|\|H)*\)/, 'H');
+  if (!['H', 'P', 'H&&P', 'P&&H'].includes(shape)) return undefined;
+  const backend = labels
+    .get(`${router}.service`)
+    ?.toLowerCase()
+    .replace(/@(?:docker|swarm)$/, '');
+  // Such as api@internal, which is Traefik's own dashboard.
+  if (backend?.includes('@')) return undefined;
+  const port =
+    labels.get(`traefik.http.services.${backend}.loadbalancer.server.port`) ??
+    [...labels].find(([name]) => /^traefik\.http\..*\.server\.port$/.test(name))?.[1] ??
+    String(service.ports?.[0]?.target ?? service.expose?.[0]?.split('/')[0] ?? 'PORT');
+  const isSecure =
+    [...labels].some(([name, value]) => name.startsWith(`${router}.tls`) && value !== 'false') ||
+    /websecure|https/.test(labels.get(`${router}.entrypoints`) ?? '');
+  return { port, hosts, path, isSecure: isSecure && hosts.length > 0 };
+}
+
+function portText({ port, hosts, path, isSecure }: Route, index: number, secret: string): string {
+  const keys = [
+    ...(hosts.length > 0 ? [`hosts: [${hosts.join(', ')}]`] : []),
+    ...(path === undefined ? [] : [`path: ${path}`]),
+    ...(isSecure ? [`certificate: ${secret}`] : []),
+  ];
+  return `{name: http${index === 0 ? '' : `-${index + 1}`}, containerPort: ${port}, lb: {${keys.join(', ')}}}`;
+}
