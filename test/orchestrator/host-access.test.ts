@@ -102,6 +102,22 @@ describe('host paths and capabilities', () => {
   });
 });
 
+describe('a volume that does not exist', () => {
+  it('is reported once, with the command that creates it', () => {
+    const using = (name: string, from: string): ServiceInput => ({
+      ...WEB,
+      name,
+      sharedVolumes: [{ from, path: 'data' }],
+    });
+    assert.throws(
+      () => clusterAllowing({}).apply(using('a', 'certs'), using('b', 'certs'), using('c', 'keys')),
+      {
+        message: /^.*`tepui volumes create certs --role shop`\n.*`tepui volumes create keys --role shop`$/,
+      },
+    );
+  });
+});
+
 describe('a host port that no agent offers', () => {
   const publishing = (name: string, protocol: 'tcp' | 'udp' = 'udp'): ServiceInput => ({
     ...WEB,

@@ -31,11 +31,12 @@ export function sharingFaults(
     [...untouched, ...given.values()].flatMap(({ sharedVolumes }) => sharedVolumes.map(({ from }) => from)),
   );
   const findTwin = twinFinder(world, untouched, manager);
+  const reported = new Set<string>();
   return concerned.flatMap(([owner, spec]) => {
     const before = standingSpec(world, owner);
     const faults = [
       ...takeoverFaults(world, spec, mounted),
-      ...useFaults(proposal, spec),
+      ...useFaults(proposal, spec, reported),
       ...(before === null ? renameFaults(findTwin(spec)) : []),
       ...(before === null || abandonVolumes === true ? [] : abandonments(spec, before, mounted)),
     ];
@@ -65,7 +66,8 @@ function takeoverFaults(world: World, spec: Spec, mounted: ReadonlySet<string>):
     : [];
 }
 
-function useFaults({ world, access, given }: Proposal, spec: Spec): string[] {
+/** Adds missing volumes to `reported`, so that one with many users does not crowd out the others. */
+function useFaults({ world, access, given }: Proposal, spec: Spec, reported: Set<string>): string[] {
   const { sharedVolumes, role } = spec;
   if (sharedVolumes.length === 0) return [];
   const faults = sharedVolumes.flatMap(({ from: name, readOnly }, i) => {
@@ -74,11 +76,11 @@ function useFaults({ world, access, given }: Proposal, spec: Spec): string[] {
       access.check('service.write', { role, name });
     const applied = given.get(volumeOwner(name));
     const volume = applied === undefined ? sharedVolume(world, name) : volumeSpecOf(applied);
-    return volume?.role === role
-      ? []
-      : `sharedVolumes.${i}.from: there is no shared volume ${name} in the role ${role}; apply one with \`kind: volume\`, or run \`tepui volumes create ${name} --role ${role}\``;
+    if (volume?.role === role || reported.has(name)) return [];
+    reported.add(name);
+    return `sharedVolumes.${i}.from: there is no shared volume ${name} in the role ${role}; apply one with \`kind: volume\`, or run \`tepui volumes create ${name} --role ${role}\``;
   });
-  if (faults.length > 0) return faults;
+  if (sharedVolumes.some(({ from }) => reported.has(from))) return faults;
   const placed = [
     ...sharedVolumes.map(({ from }) => ({ from, agentId: sharedVolume(world, from)?.place?.agentId ?? '' })),
     ...instancesAmong(world, [spec]).map(({ holder, slot }) => ({

@@ -153,7 +153,7 @@ describe('the files of an image and its sandbox', () => {
     const spec = specOf('a', { volumes: [{ host_path: 'link/made', container_path: '/x', mode: 'RW' }] });
     const order = { sandbox: at('sandbox') } as SpawnOrder;
     assert.throws(
-      () => bindsOf(spec, order, fs.statSync(at('sandbox')), CONTAINER_SETTINGS),
+      () => bindsOf(spec, order, fs.statSync(at('sandbox')), CONTAINER_SETTINGS, false),
       /leads through a link/,
     );
     assert.deepEqual(fs.readdirSync(at('outside')), ['file']);

@@ -14,7 +14,7 @@ export function refuseEngineBind(frame: Frame, { at, mount, owner }: Use, writte
   if (!isEnginePath(mount.source!)) return false;
   frame.error(
     at,
-    `${written} is Docker's, and agents run containers without Docker. If ${owner.key} works without it, remove this mount. Otherwise remove the service: the cluster routes by host name (\`lb\` in docs/guides/find-services.md), replaces unhealthy containers, and has logs, metrics and a web UI`,
+    `${written} is Docker's, and agents run containers without Docker. If ${owner.key} works without it, remove this mount. Otherwise remove the service: the cluster routes by host name (\`lb\` in docs/guides/find-services.md), and has health checks, logs, metrics and a web UI`,
   );
   return true;
 }
