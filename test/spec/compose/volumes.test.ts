@@ -212,7 +212,6 @@ describe("a Compose file's volumes and local files", () => {
 
   it('refuse files that are missing, too large, in the home directory, or linked from outside', () => {
     assert.throws(() => mounting('./nginx.conf:/etc/nginx.conf'), /.\/nginx.conf does not exist/);
-    assert.throws(() => mounting('./conf:/etc/conf:ro'), /.\/conf does not exist/);
     put('.aws/config');
     assert.throws(() => mounting('~/.aws:/root/.aws:ro'), /is in your home directory/);
     fs.truncateSync(put('big'), 129 * 2 ** 20);
@@ -310,6 +309,17 @@ describe("a Compose file's volumes and local files", () => {
     assert.match(notes, /What a container writes there is lost/);
     for (const text of [/src\/key.pem looks private/, /\/srv\/media is a path on the agent's host/])
       assert.match(warnings, text);
+  });
+
+  it('mount an empty directory for a missing read-only one, except in the long syntax', () => {
+    const missing = mounting('./conf:/etc/conf:ro');
+    assert.match(missing.warnings, /.\/conf does not exist, so \/etc\/conf is an empty directory/);
+    assert.throws(
+      () => mounting({ type: 'bind', source: './conf', target: '/etc/conf', read_only: true }),
+      /does not exist/,
+    );
+    fs.mkdirSync(path.join(directory, 'conf'));
+    assert.deepEqual(missing.specs, mounting('~/conf:/etc/conf:ro').specs);
   });
 
   it('carry configs from a file, a text and a variable', () => {

@@ -79,7 +79,7 @@ function pack(frame: Frame, all: readonly LocalFile[], directories: readonly str
 function addEntries(
   { loaded: { files } }: Frame,
   tree: TreeReader,
-  { source, target, mode }: LocalFile,
+  { source, target, mode, mayBeMissing }: LocalFile,
   name: string,
   all: readonly LocalFile[],
   directories: readonly string[],
@@ -98,7 +98,8 @@ function addEntries(
       .sort()
       .map((one) => [one, false] as const),
   ].map(([path, asFile]) => [posix.relative(target, path), asFile] as const);
-  tree.read(source, name, new Set(inner.map(([path]) => path)), mode);
+  if (mayBeMissing && files.stat(source) === undefined) tree.add({ path: name, type: 'Directory' });
+  else tree.read(source, name, new Set(inner.map(([path]) => path)), mode);
   for (const [relative, asFile] of inner) {
     const path = `${name}/${relative}`;
     tree.add(

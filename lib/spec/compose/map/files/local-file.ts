@@ -6,5 +6,7 @@ export interface LocalFile {
   readonly source: string | Buffer;
   readonly target: string;
   readonly readOnly: boolean;
+  /** As under Docker, an empty directory then takes its place. */
+  readonly mayBeMissing?: true;
   readonly mode?: number | undefined;
 }

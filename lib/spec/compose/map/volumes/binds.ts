@@ -40,10 +40,7 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
   }
   const content = contentOf(frame.loaded.files, source);
   const root = data.rootOf(use);
-  if (
-    content === 'missing' &&
-    (root === undefined || posix.extname(source) !== '' || mount.bind?.create_host_path !== true)
-  )
+  if (content === 'missing' && (posix.extname(source) !== '' || mount.bind?.create_host_path !== true))
     return refuse(
       `${written} does not exist. Create it, or correct the path. If it is for data, use a named volume`,
     );
@@ -67,13 +64,14 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
     const top = root.content === 'file' ? posix.dirname(source) : root.source;
     return { kind: 'volume', root, subpath: posix.relative(top, source) };
   }
-  if (content === 'empty')
+  const hasFiles = content !== 'empty' && content !== 'missing';
+  if (!hasFiles)
     frame.warn(
       at,
-      `${written} is empty, and so is ${target} in the container. Add its files, or remove the bind`,
+      `${written} ${content === 'empty' ? `is empty, and so is ${target}` : `does not exist, so ${target} is an empty directory`} in the container. Add its files, or remove the bind`,
     );
   // Such as ~/.ssh or ~/.aws.
-  if (written.startsWith('~'))
+  if (written.startsWith('~') && hasFiles)
     return refuse(
       `${written} is in your home directory, whose files are not copied into a spec. Pass credentials under \`secrets\`, copy other files beside the Compose file, or write an agent's absolute path. If it is data, ${CHOOSE_DATA}`,
     );

@@ -54,7 +54,7 @@ function mapMounts(
         { ...use, mount: { ...mount, volume: { subpath: bind.subpath } } },
       ]);
     else if (bind?.kind === 'agent') draft.add('mounts', { source, path: target, readOnly }, at);
-    else if (bind?.kind === 'local') local.push({ at, source, target, readOnly });
+    else if (bind?.kind === 'local') local.push({ at, source, target, readOnly, mayBeMissing: true });
   }
   volumes.push(...imageVolumes(frame, keepers, workload, uses));
   mountVolumes(frame, workload, volumes);
