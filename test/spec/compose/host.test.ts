@@ -4,17 +4,17 @@ import path from 'node:path';
 import { parse, stringify } from 'yaml';
 import { LOCAL_FILES, loadProject } from '../../../lib/spec/compose/load/index.js';
 import type { ServiceSpec } from '../../../lib/spec/index.js';
-import { composeSpecs } from '../../../lib/spec/read/index.js';
+import { composeSpecs, type Answers } from '../../../lib/spec/read/index.js';
 import { tempFolder } from '../../support/temp-folder.js';
 
 const image = 'app:1';
 
-function read(services: object): { specs: ServiceSpec[]; warnings: string } {
+function read(services: object, answers: Answers = {}): { specs: ServiceSpec[]; warnings: string } {
   const scratch = tempFolder();
   try {
     fs.writeFileSync(path.join(scratch.path, 'compose.yaml'), stringify({ name: 'shop', services }));
     const options = { paths: ['compose.yaml'], workingDirectory: scratch.path, environment: {} };
-    const { loaded, warnings } = composeSpecs(loadProject(options, LOCAL_FILES));
+    const { loaded, warnings } = composeSpecs(loadProject(options, LOCAL_FILES), answers);
     return { specs: loaded.map(({ spec }) => spec as ServiceSpec), warnings: warnings.join('\n') };
   } finally {
     scratch.remove();
@@ -48,6 +48,15 @@ describe("a Compose file's absolute paths", () => {
     const [a, b, c] = ties({ a: on('one'), b: on('two'), c: on('one') }).map((line) => line.split(' ')[2]);
     assert.notEqual(a, b);
     assert.equal(a, c);
+  });
+
+  it('tie a writer that is not stateful', () => {
+    assert.equal(ties({ web: { ...writer, 'x-tepui': { stateful: false } } }).length, 1);
+  });
+
+  it('get no volume that could take an untied service away from them', () => {
+    const answers = { unanchored: ['shop/writer'], imageVolumes: { 'shop/writer': ['/cache'] } };
+    assert.deepEqual(read({ writer }, answers).specs[0]!.sharedVolumes, []);
   });
 
   it('tie no service that is meant for several hosts', () => {

@@ -4,6 +4,7 @@ import { isRecord, type KeyPath } from '../../../documents/index.js';
 import { MOST_PORTS } from '../../ports.js';
 import type { Port } from '../load/index.js';
 import type { Frame, Workload } from './frame.js';
+import { overrideValue } from './overrides.js';
 
 /** For ports without a published number. It is below the agents' ports, and those of outgoing connections. */
 const SPARE = { first: 20_000, count: 10_000 };
@@ -60,7 +61,13 @@ function stopFirst({ service, instances, overrides, draft }: Workload, at: KeyPa
   const isChosen =
     service.deploy?.update_config !== undefined ||
     own.some((key) => /^(?:strategy|minHealthy|maxSurge)/.test(key));
-  if (isChosen || instances === 'per-agent' || 'stateful' in overrides || 'volumes' in overrides) return;
+  if (
+    isChosen ||
+    instances === 'per-agent' ||
+    overrideValue(overrides, 'service', 'stateful') === true ||
+    'volumes' in overrides
+  )
+    return;
   draft.put('update', 'maxSurgeCount', 0, at);
   draft.put('update', 'minHealthyCount', Math.max(0, instances - 1), at);
 }

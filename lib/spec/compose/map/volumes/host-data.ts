@@ -60,7 +60,7 @@ export function isHostDataPath(source: string): boolean {
 /** Not if the file spreads its instances over hosts, or has tied or freed them under `x-tepui`. */
 function staysOnOneHost({ instances, overrides, draft }: Workload): boolean {
   if (instances === 'per-agent' || isRemoval(overrides['sharedVolumes'])) return false;
-  if ('stateful' in overrides || 'volumes' in overrides) return false;
+  if (overrideValue(overrides, 'service', 'stateful') === true || 'volumes' in overrides) return false;
   const { strategy = 'rolling' } = isRecord(overrides['update']) ? overrides['update'] : {};
   // Neither goes with a volume.
   if (strategy !== 'rolling' || (overrides['role'] ?? draft.get('role')) === '*') return false;

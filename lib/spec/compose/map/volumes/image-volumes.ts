@@ -33,7 +33,14 @@ export function imageVolumes(
     (path) => !targets.some((target) => `${path}/`.startsWith(`${target}/`)),
   );
   const at = [...workload.at, service.image === undefined ? 'build' : 'image'];
-  const obstacle = findObstacle(workload);
+  // A first volume could be placed on another host, and would take the service with it.
+  const mayLeaveData =
+    frame.answers.unanchored?.includes(name) === true &&
+    workload.draft.get('constraints') === undefined &&
+    !uses.some(({ mount }) => mount.type === 'volume');
+  const obstacle = mayLeaveData
+    ? 'absolute paths, and no constraint on node.hostname'
+    : findObstacle(workload);
   return paths.sort().flatMap((target): [string, Use][] => {
     const subject = `${name}: the image's VOLUME ${target}`;
     if (obstacle !== undefined) {
