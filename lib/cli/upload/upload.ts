@@ -64,7 +64,8 @@ export async function sendUpload(
 ): Promise<number> {
   const size = archive.length;
   try {
-    for (let offset = 0; offset < size && signal?.aborted !== true; offset += UPLOAD_LIMITS.partBytes) {
+    for (let offset = 0; offset < size; offset += UPLOAD_LIMITS.partBytes) {
+      if (signal?.aborted === true) break;
       const data = archive.subarray(offset, offset + UPLOAD_LIMITS.partBytes);
       const patienceMs = offset === 0 ? timeoutMs : Math.max(timeoutMs, PATIENCE_MS);
       await operator.invoke(methods.writeUpload, { id, size, offset, data }, patienceMs, patienceMs / 2);

@@ -20,7 +20,7 @@ interface Packed extends ReturnType<typeof packEntries> {
 const NO_UPLOAD = '0'.repeat(32);
 
 /** A project is mapped several times, and its specs must name the very archives that were uploaded. */
-const packedByMounts = remembered((_: Frame['loaded']) => new Map<string, Packed>());
+const packedByMounts = remembered((_project: Frame['loaded']) => new Map<string, Packed>());
 
 /** `directories` are the targets of the service's volumes and tmpfs mounts. */
 export function mapLocalFiles(
