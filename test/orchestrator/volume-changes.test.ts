@@ -159,7 +159,7 @@ describe('a change that would part a stateful instance from its data', () => {
         access: FULL_ACCESS,
         hasSecret: () => true,
       });
-      return find(parseSpec(input)).map(({ key, message }) => `${key}: ${message}`);
+      return find(parseSpec(input), true).map(({ key, message }) => `${key}: ${message}`);
     };
     const restart = async (): Promise<void> => {
       cluster.call((situation) => restartWrites(situation, { name: 'db' }));
