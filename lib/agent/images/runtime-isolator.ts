@@ -100,6 +100,12 @@ export class RuntimeIsolator implements Isolator {
     return { ...order, ...startCommand(bundle) };
   }
 
+  /** A deployment counts the time for which a service has run. The runtime writes the file once the program has started. */
+  isSettingUp(container: Container): boolean {
+    if (container.launch.service === undefined || !hasImage(infoOf(container))) return false;
+    return !fs.existsSync(path.join(this.options.bundles.pathOf(container), 'pid'));
+  }
+
   enter(container: Container, order: SpawnOrder): SpawnOrder {
     if (!hasImage(infoOf(container))) return order;
     const bundle = this.options.bundles.pathOf(container);

@@ -154,6 +154,11 @@ export class Containers {
     return container !== undefined && this.options.isolators.some((one) => one.isProgressing?.(container));
   }
 
+  isSettingUp(name: TaskRef): boolean {
+    const container = this.get(name);
+    return container !== undefined && this.options.isolators.some((one) => one.isSettingUp?.(container));
+  }
+
   async reclaim(): Promise<boolean> {
     for (const isolator of this.options.isolators) if ((await isolator.reclaim?.()) === true) return true;
     return false;

@@ -47,6 +47,8 @@ export interface Isolator {
   isProgressing?(container: Container): boolean;
   /** Present if the container's image is for another processor than the host's. */
   architectureWarning?(container: Container): string | undefined;
+  /** Whether the process that the supervisor has started is still setting the container up. */
+  isSettingUp?(container: Container): boolean;
   /** The disk is nearly full: deletes one thing that no container needs. False if there is none. */
   reclaim?(): Promise<boolean>;
   /** Changes the order of a further command so that it runs inside the container. */

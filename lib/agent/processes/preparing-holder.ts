@@ -6,6 +6,8 @@ import type { StartOrder } from './order.js';
 import type { Sandboxes } from './sandboxes.js';
 import { fetchUnprivileged } from './unprivileged-fetch.js';
 
+const SET_UP_POLL_MS = 20;
+
 interface Preparation {
   readonly name: TaskRef;
   readonly abort: AbortController;
@@ -25,6 +27,8 @@ export class PreparingHolder implements Holder {
   private readonly fetcher: Fetcher;
   private readonly containers: Containers;
   private readonly preparing: Map<string, Preparation> = new Map();
+  /** The pids of the processes whose start is not reported yet. */
+  private readonly settingUp: Map<string, number> = new Map();
   private events: HolderEvents | undefined;
 
   constructor(holder: Holder, sandboxes: Sandboxes, fetcher: Fetcher, containers: Containers) {
@@ -39,13 +43,15 @@ export class PreparingHolder implements Holder {
     this.holder.start({
       ...events,
       onTasks: (held) => {
+        this.settingUp.clear();
         const all = [...held, ...this.stillPreparing()];
         this.containers.align(all);
         events.onTasks(all);
       },
       onStarted: (name, pid) => {
         this.containers.started(name, pid);
-        events.onStarted(name, pid);
+        this.settingUp.set(taskKey(name), pid);
+        this.awaitSetUp(name, pid);
       },
       onEnded: (name, outcome) => this.ended(name, outcome),
     });
@@ -83,6 +89,7 @@ export class PreparingHolder implements Holder {
 
   close(): void {
     this.events = undefined;
+    this.settingUp.clear();
     for (const { abort } of this.preparing.values()) abort.abort();
     this.containers.close();
     this.holder.close();
@@ -117,7 +124,21 @@ export class PreparingHolder implements Holder {
     return this.containers.prepare(order, signal);
   }
 
+  private awaitSetUp(name: TaskRef, pid: number): void {
+    if (this.settingUp.get(taskKey(name)) !== pid) return;
+    if (this.containers.isSettingUp(name))
+      setTimeout(() => this.awaitSetUp(name, pid), SET_UP_POLL_MS).unref();
+    else this.reportStart(name);
+  }
+
+  private reportStart(name: TaskRef): void {
+    const pid = this.settingUp.get(taskKey(name));
+    this.settingUp.delete(taskKey(name));
+    if (pid !== undefined) this.events?.onStarted(name, pid);
+  }
+
   private ended(name: TaskRef, outcome: Outcome): void {
+    this.reportStart(name);
     this.containers.exited(name);
     this.events?.onEnded(name, outcome);
   }

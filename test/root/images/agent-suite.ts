@@ -246,6 +246,23 @@ describe('an agent with images', () => {
       cniPluginDirs: [...CONTAINER_SETTINGS.cniPluginDirs, at('plugins')],
     });
 
+    it("reports a service's task as running only once the runtime has started its program", async () => {
+      const { task } = launch(rig.master, `t${++launches}`, {
+        frameworkId: ORCHESTRATOR_ID,
+        launch: { service: 'web' },
+        task: { container: docker(plain), command: { value: IDLE }, resources: resources('cpus:1;mem:64') },
+      });
+      const bundles = path.join(rig.folder, 'meta/containers');
+      await eventually(() => rig.master.lastOf(task)?.state === 'RUNNING', WAIT_MS);
+      const pidFiles = fs.readdirSync(bundles).map((id) => path.join(bundles, id, 'pid'));
+      const pids = pidFiles
+        .filter((file) => fs.existsSync(file))
+        .map((file) => Number(fs.readFileSync(file, 'utf8')));
+      assert.equal(pids.length, 1);
+      process.kill(pids[0]!, 'SIGKILL');
+      await eventually(() => rig.master.hasEnded(task), WAIT_MS);
+    });
+
     it('pulls once for concurrent tasks, and gives each a writable layer of its own', async () => {
       const image = registry.push('shared');
       const script = 'echo $MESOS_TASK_ID >> /www/index.html; wc -l < /www/index.html';
