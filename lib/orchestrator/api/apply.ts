@@ -116,7 +116,8 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
     faults.push(...abandonments(world, given, removed, application.undoTo));
   const proposal = { world, access, given, removed };
   faults.push(
-    ...hostAccessFaults(world, agents, grants),
+    // Chronos stores a job whatever its agents allow.
+    ...(sent.manager === 'chronos' ? [] : hostAccessFaults(world, agents, grants)),
     ...referenceFaults(proposal),
     ...borrowFaults(proposal),
     ...sharingFaults(proposal, application),
