@@ -10,7 +10,7 @@ import { findStoredSpec } from './stored-spec.js';
 
 type Inspection = { readonly paths: readonly string[] } | { readonly failure: string };
 
-const LIMITS = { atOnce: 8, agents: 3, calls: 12, callMs: 15_000 } as const;
+const LIMITS = { atOnce: 8, agents: 3, calls: 12, callMs: 15_000, patienceMs: 60_000 } as const;
 
 export const imageVolumeStep: Step = (run) => {
   const { context, project } = run;
@@ -64,6 +64,7 @@ async function inspect(operator: Operator, { image, role, user }: Spec): Promise
       const reply = await operator.invoke(
         volumesService.methods.listImageVolumes,
         { image, role, user, attempt },
+        LIMITS.patienceMs,
         LIMITS.callMs,
       );
       if (!reply.done) continue;
