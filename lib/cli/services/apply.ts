@@ -157,7 +157,7 @@ async function submitFiles(
     : { orphans: [], volumes: [] };
   const unused = volumes.map(
     (name) =>
-      `no active service of the files uses the volume ${name}. It keeps its data until \`tepui volumes remove ${name}\``,
+      `no active service of the files uses the volume ${name}. It keeps its data until \`tepui volumes remove ${name}\`. To go on using that data, mount a named volume that has \`x-tepui: {name: ${name}}\``,
   );
   warn(context, warnings.addGeneral(unused));
   const left = orphans.map(

@@ -97,7 +97,12 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
       },
     ];
   });
-  if (errors.length > 0) throw refusal(composeLines(source, errors));
+  if (errors.length > 0) {
+    // Such as a variable that is not set.
+    const places = new Set(errors.map((one) => placeIn(source, one.at ?? one.path)));
+    const causes = source.warnings.filter((line) => places.has(/^.*?: line \d+/.exec(line)?.[0] ?? ''));
+    throw refusal([...composeLines(source, errors), ...causes]);
+  }
   return {
     source,
     group,

@@ -285,6 +285,21 @@ describe("a Compose file's volumes and local files", () => {
     assert.match(later.warnings, /backup does not see/);
   });
 
+  it("warn if a service's later bind of a parent would show stale files of a volume", () => {
+    put('all/db/rows');
+    const warnings = (target: string): string =>
+      read(
+        { services: { web: { image, volumes: [`./all/db:${target}`, './all:/all'] } } },
+        { existingVolumes: new Set(['shop/volumes/all-db']) },
+      ).warnings;
+    assert.match(warnings('/db'), /web does not see .* bind \.\/all\/db at \/all\/db there too/);
+    assert.equal(warnings('/all/db'), '');
+  });
+
+  it('name an unset variable beside the error on its line', () => {
+    assert.throws(() => read({ services: { web: { image: '$REGISTRY/app' } } }), /REGISTRY is not set/);
+  });
+
   it('keep the volume of a directory that was empty and now looks like configuration', () => {
     put('conf/a.conf');
     const services = { web: { image, volumes: ['./conf:/etc/app'] } };

@@ -47,11 +47,11 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
   const subject = `${use.owner.name}: ${written} at ${target}`;
   if (root !== undefined) {
     const name = keepers.nameOf(root.key);
-    const outer = data.outerBinds(use).find((other) => data.rootOf(other) !== root);
-    if (outer !== undefined)
+    const stale = data.staleView(use);
+    if (stale !== undefined)
       frame.warn(
         at,
-        `${written} has the volume ${name}, which ${outer.owner.key} does not see through its bind of ${writtenSource(frame, outer)}. To share it, bind ${written} in both`,
+        `${written} has the volume ${name}, which ${stale.outer.owner.key} does not see through its bind of ${writtenSource(frame, stale.outer)}. To share it, bind ${written} at ${stale.target} there too`,
       );
     if (root.content === 'missing')
       frame.warn(

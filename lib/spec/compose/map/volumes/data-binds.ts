@@ -68,8 +68,22 @@ export class DataBinds {
     return root;
   }
 
+  /** A bind of a directory above this one that shows other files in its place, and where it shows them. */
+  staleView(use: Use): { readonly outer: Use; readonly target: string } | undefined {
+    const source = use.mount.source!;
+    const same = [...this.usesBySource.get(source)!];
+    return parentsOf(source)
+      .flatMap((parent) => [...(this.usesBySource.get(parent) ?? [])])
+      .filter((outer) => this.rootOf(outer) !== this.rootOf(use))
+      .map((outer) => ({
+        outer,
+        target: posix.join(outer.target, posix.relative(outer.mount.source!, source)),
+      }))
+      .find(({ outer, target }) => !same.some((one) => one.owner === outer.owner && one.target === target));
+  }
+
   /** Other services' binds of the directories above this one. */
-  outerBinds({ mount, owner }: Use): Use[] {
+  private outerBinds({ mount, owner }: Use): Use[] {
     return parentsOf(mount.source!)
       .flatMap((parent) => [...(this.usesBySource.get(parent) ?? [])])
       .filter((other) => other.owner !== owner);
