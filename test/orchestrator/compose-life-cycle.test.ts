@@ -129,6 +129,16 @@ describe('the services of a Compose project', () => {
       assert.equal(launched('app').filter(({ env }) => env['V'] === '1').length, runs);
     });
 
+  it('keep running if a new constraint rules out the host of their volume', async () => {
+    await up({ app: 'volumes: ["data:/data"]' });
+    const [first] = live('app');
+    await up({
+      app: `volumes: ["data:/data"], deploy: {placement: {constraints: ["node.hostname != ${first!.facts.agentId}.test"]}}`,
+    });
+    assert.deepEqual(live('app'), [first]);
+    assert.match(cluster.service('p/app').waiting[0]!.reason, /tepui volumes move/);
+  });
+
   it('keep their distinct host names through a crash and a restart', async () => {
     await up({ queue: 'scale: 3' });
     const names = () => new Set(live('queue').map(({ info }) => info.container?.hostname));

@@ -3,6 +3,7 @@ import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
 import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';
+import { constraintTest } from './per-agent.js';
 import { PinGate } from './pins.js';
 import { isHeld, type DesiredService, type Status, type Version } from './records.js';
 import type { Retries } from './retries.js';
@@ -90,9 +91,14 @@ export class Rollout {
   obstacleTo(version: Version): string | null {
     this.pass.watches.push(...volumeOwners(version.spec.sharedVolumes));
     const located = locateShared(this.pass.world, version.spec);
-    return (
-      this.inputs.obstacle(version) ?? (located !== null && 'obstacle' in located ? located.obstacle : null)
-    );
+    const ofInputs = this.inputs.obstacle(version);
+    if (ofInputs !== null || located === null) return ofInputs;
+    if ('obstacle' in located) return located.obstacle;
+    const agent = this.pass.world.agent(located.agentId);
+    if (agent === null || constraintTest(version.spec)(agent)) return null;
+    // A writer would otherwise stop for a successor that cannot start.
+    this.pass.watches.push('agents');
+    return `its volumes are on ${agent.hostname}, which its constraints rule out; change them, or run \`tepui volumes move\``;
   }
 
   isCurrent(member: Member): boolean {
