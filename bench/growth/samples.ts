@@ -68,6 +68,11 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   },
   lookups: REFERENCE,
   dependsOn: REFERENCE,
+  dependsOnStart: {
+    value: () => specName(-1),
+    target: (place) => ({ kind: 'service', manual: undefined, name: earlier(place) }),
+    beside: { dependsOn: [specName(-1)] },
+  },
   'job:dependsOn': { ...REFERENCE, value: (place) => `job:${earlier(place)}` },
   'job:parents': { ...REFERENCE, beside: { manual: false } },
   ports: { value: (place) => ({ name: word(place), lb: { hosts: ['a.test'], path: `/${unique(place)}` } }) },
