@@ -1,7 +1,7 @@
 /** Has the agents find out which paths the project's images declare with VOLUME. */
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
-import type { Spec } from '../../spec/index.js';
+import { writesSharedVolume, type Spec } from '../../spec/index.js';
 import { imageVolumePrefix } from '../../spec/read/index.js';
 import { volumesService } from '../../wire/index.js';
 import { volumeAt } from './mount-changes.js';
@@ -23,10 +23,8 @@ export const imageVolumeStep: Step = (run) => {
 };
 
 /** A service whose image is `unbuilt` or cannot be read keeps the volumes that it has. */
-export async function findImageVolumes(
-  { operator, project }: StepRun,
-  unbuilt: readonly string[] = [],
-): Promise<Findings> {
+export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] = []): Promise<Findings> {
+  const { operator, project } = run;
   const imageVolumes: Record<string, readonly string[]> = {};
   const notes: string[] = [];
   const inspections = new Map<string, Promise<Inspection>>();
@@ -34,9 +32,10 @@ export async function findImageVolumes(
     const { name, image = '' } = spec;
     if (!inspections.has(image) && !unbuilt.includes(name)) inspections.set(image, inspect(operator, spec));
     const found = await inspections.get(image);
+    if (found !== undefined && 'failure' in found) await refuseMissingImage(run, spec, found.failure);
     if (found !== undefined && 'failure' in found)
       notes.push(
-        `${name}: cannot read the image's VOLUME lines, so no volume is added for them: ${found.failure}`,
+        `${name}: cannot read the image's VOLUME lines, so no volume is added for them: ${found.failure}. Apply again before it holds data, since adding a volume replaces its container`,
       );
     imageVolumes[name] =
       found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
@@ -47,6 +46,25 @@ export async function findImageVolumes(
   for (let at = 0; at < specs.length; at += LIMITS.atOnce)
     await Promise.all(specs.slice(at, at + LIMITS.atOnce).map(find));
   return { answers: { imageVolumes }, notes: notes.sort() };
+}
+
+/**
+ * A writer stops before its successor pulls, and a new service would later start without its image's volumes. Other failures
+ * may pass, or be those of one agent.
+ */
+async function refuseMissingImage(
+  { operator, performs, context }: StepRun,
+  spec: Spec,
+  failure: string,
+): Promise<void> {
+  if (!performs || context.flags.detach === true || !/manifest unknown|name unknown/.test(failure)) return;
+  const stored = await findStoredSpec(operator, spec);
+  const stopsWriter = stored?.kind === 'service' && stored.image !== spec.image && writesSharedVolume(stored);
+  if (stored !== undefined && !stopsWriter) return;
+  throw new TepuiError(
+    'BAD_SPEC',
+    `${spec.name} has an image that cannot be pulled: ${failure}. Correct the image's name, or push it first`,
+  );
 }
 
 async function keptPaths(operator: Operator, spec: Spec): Promise<string[]> {

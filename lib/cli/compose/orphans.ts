@@ -3,6 +3,7 @@ import type { Operator } from '../../client/index.js';
 import type { ComposeSpecs } from '../../spec/read/index.js';
 import type { Named } from '../services/names.js';
 import { withoutRight } from './role.js';
+import { listVolumes } from './volumes.js';
 
 /** The services of profiles that are not active are still in the files. A volume holds data, and goes only by name. */
 export async function findOrphans(
@@ -22,8 +23,13 @@ export async function findOrphans(
     .filter(({ manager, state }) => manager === project.manager && state !== 'deleting')
     .filter(({ kind, name }) => !defined.has(`${kind} ${name}`) && !project.inactive.includes(name))
     .map(({ kind, name }) => ({ kind, name }));
-  const isVolume = ({ name }: Named): boolean => name.startsWith(`${prefix}volumes/`);
+  const isVolume = ({ name }: Pick<Named, 'name'>): boolean => name.startsWith(`${prefix}volumes/`);
   const orphans = left.filter((one) => !isVolume(one));
+  // `tepui delete` leaves a volume's data without its spec.
+  const kept = [...(await listVolumes(operator)).values()].filter(
+    ({ name, declared }) => !declared && !defined.has(`service ${name}`),
+  );
+  const unused = new Set([...left, ...kept].filter(isVolume).map(({ name }) => name));
   const mayBeInactive = orphans.length === 0 && project.inactive.length > 0;
-  return { orphans, volumes: mayBeInactive ? [] : left.filter(isVolume).map(({ name }) => name) };
+  return { orphans, volumes: mayBeInactive ? [] : [...unused] };
 }

@@ -117,7 +117,9 @@ async function compareWithSource(
   const text = `${fact}, and the volume ${name} keeps its own data. To replace that data, stop the volume's services and run \`${command}\``;
   if (need.origin.kind !== 'bind')
     refuseVolume(run, need, `${text}. To keep it, apply without --from-docker`);
-  return [text];
+  return [
+    `${text}. If the files should follow your edits, give their binds \`x-tepui: {kind: config}\`, and apply with --abandon-volumes`,
+  ];
 }
 
 export function describeImport({ name, label }: FirstImport): string {

@@ -46,7 +46,6 @@ export function describeLifeCycle({ operator, at, write, tepui, succeed, inside 
       until('seed has finished', async () => (await operator.services.get('life/seed')).finished === 1);
 
     before(() => write('life/compose.yaml', PROJECT));
-    after(() => succeed('delete', '-f', at('life'), '--profile', 'app'));
 
     it('runs a seed once against an unhealthy service, and under the same host name after a restart', async () => {
       await succeed('apply', '-f', at('life'));
@@ -55,6 +54,18 @@ export function describeLifeCycle({ operator, at, write, tepui, succeed, inside 
       await operator.services.restart('life/seed');
       await seedFinishes();
       assert.match(await inside('life/store', 'cat /state/seeds'), /^([\da-f]{12})\n\1$/);
+    });
+
+    it('stops no writer, and creates no service, for an image that does not exist', async () => {
+      write('life/typo.yaml', 'services: {store: {image: "${IMAGE}x"}}');
+      const { stderr } = await tepui('apply', '-f', at('life/compose.yaml'), '-f', at('life/typo.yaml'));
+      assert.match(stderr, /life\/store has an image that cannot be pulled/);
+      assert.equal((await operator.services.get('life/store')).version, 1);
+      write('late/compose.yaml', 'services: {db: {image: "${IMAGE}x"}}');
+      assert.match(
+        (await tepui('apply', '-f', at('late'))).stderr,
+        /late\/db has an image that cannot be pulled/,
+      );
     });
 
     it('runs a command like a service that crashes, and leaves nothing behind', async () => {
@@ -80,6 +91,15 @@ export function describeLifeCycle({ operator, at, write, tepui, succeed, inside 
         async () => (await operator.services.get('life/app')).deployment?.state === 'complete',
       );
       await until('the copy is gone', async () => !(await succeed('services')).includes('-run-'));
+    });
+
+    it('names a volume that a deletion has kept, and that the files no longer use', async () => {
+      await succeed('delete', '-f', at('life'), '--profile', 'app');
+      write('life/compose.yaml', PROJECT.replaceAll('state:', 'other:'));
+      assert.match(
+        await succeed('apply', '--dry-run', '-f', at('life')),
+        /x-tepui: {name: life\/volumes\/state}/,
+      );
     });
   });
 }

@@ -296,6 +296,48 @@ describe("a Compose file's volumes and local files", () => {
     assert.equal(warnings('/all/db'), '');
   });
 
+  it("pass an image's VOLUME on through volumes_from", () => {
+    const services = {
+      backup: { image, volumes_from: ['copy:ro'] },
+      copy: { image, volumes_from: ['db'] },
+      db: { image, volumes: ['/logs'] },
+    };
+    const { specs } = read({ services }, { imageVolumes: { 'shop/db': ['/data'], 'shop/copy': ['/data'] } });
+    const volumes = ['shop/volumes/db-logs', 'shop/volumes/db/data'];
+    assert.deepEqual(usesOf(specs['copy']!), volumes);
+    assert.deepEqual(
+      usesOf(specs['backup']!),
+      volumes.map((one) => `${one}:ro`),
+    );
+  });
+
+  it('need no local directory for a bind that has its volume, as in a fresh checkout', () => {
+    const project = { services: { web: { image, volumes: ['./media:/media'] } } };
+    put('media/a');
+    const first = read(project).specs['web']!;
+    fs.rmSync(path.join(directory, 'media'), { recursive: true });
+    const existingVolumes = new Set(usesOf(first));
+    const later = read(project, { existingVolumes });
+    assert.deepEqual([later.specs['web'], later.warnings], [first, '']);
+  });
+
+  it('warn that a file of a data directory is a separate copy', () => {
+    put('logs/access');
+    assert.match(
+      mounting('./logs:/logs', './logs/access:/access:ro').warnings,
+      /is a copy of your local file/,
+    );
+  });
+
+  it('keep what a job writes under etc for a service that only reads it', () => {
+    put('certs/README');
+    const services = {
+      make: { image, volumes: ['./certs:/etc/certs'], 'x-tepui': { kind: 'job' } },
+      web: { image, volumes: ['./certs:/etc/web:ro'] },
+    };
+    assert.deepEqual(usesOf(read({ services }).specs['web']!), ['shop/volumes/certs:ro']);
+  });
+
   it('name an unset variable beside the error on its line', () => {
     assert.throws(() => read({ services: { web: { image: '$REGISTRY/app' } } }), /REGISTRY is not set/);
   });

@@ -53,7 +53,7 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
         at,
         `${written} has the volume ${name}, which ${stale.outer.owner.key} does not see through its bind of ${writtenSource(frame, stale.outer)}. To share it, bind ${written} at ${stale.target} there too`,
       );
-    if (root.content === 'missing')
+    if (root.content === 'missing' && root.source === source && !data.exists(root))
       frame.warn(
         at,
         `${written} does not exist, so the volume ${name} takes its place, which is empty at first. To say so, write \`${root.key}:${target}\` here, and \`${root.key}: {}\` under the file's \`volumes\``,
@@ -74,6 +74,12 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
   if (written.startsWith('~') && hasFiles)
     return refuse(
       `${written} is in your home directory, whose files are not copied into a spec. Pass credentials under \`secrets\`, copy other files beside the Compose file, or write an agent's absolute path. If it is data, ${CHOOSE_DATA}`,
+    );
+  const above = chosenKind(use) === 'config' ? undefined : data.dataAbove(use);
+  if (above !== undefined && above.source !== frame.loaded.directory)
+    frame.warn(
+      at,
+      `${written} is a copy of your local file, and not the one in the volume of ${above.written}. To share that one, ${CHOOSE_DATA}`,
     );
   const loss =
     readOnly || chosenKind(use) === 'config'

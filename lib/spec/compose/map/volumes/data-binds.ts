@@ -68,6 +68,11 @@ export class DataBinds {
     return root;
   }
 
+  /** The data directory that holds the source of a bind of configuration. */
+  dataAbove({ mount }: Use): DataRoot | undefined {
+    return this.candidates.get(parentsOf(mount.source!).find((path) => this.dataSources.has(path)) ?? '');
+  }
+
   /** A bind of a directory above this one that shows other files in its place, and where it shows them. */
   staleView(use: Use): { readonly outer: Use; readonly target: string } | undefined {
     const source = use.mount.source!;
@@ -116,10 +121,12 @@ export class DataBinds {
     if (content === 'file' || use.owner.instances === 'per-agent') return false;
     // Old masters cannot hold a service back until its volume is filled, so the bind stays a copy during their upgrade.
     if (this.frame.answers.hasOldMasters === true) return false;
+    const isRead = [...this.usesBySource.get(source)!].some(({ readOnly }) => readOnly);
+    if (isRead && use.owner.kind === 'job') return true;
     return !CONFIGURATION_TARGET.test(use.target) || hasState(this.frame.loaded.files, source);
   }
 
-  private exists({ key }: DataRoot): boolean {
+  exists({ key }: DataRoot): boolean {
     return this.frame.answers.existingVolumes?.has(this.keepers.nameOf(key)) === true;
   }
 }

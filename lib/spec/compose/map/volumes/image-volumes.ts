@@ -4,7 +4,7 @@ import type { Frame, Workload } from '../frame.js';
 import { asLabel, imageVolumePrefix } from '../names.js';
 import { overrideValue } from '../overrides.js';
 import type { Keepers } from './keepers.js';
-import type { Use } from './mounts.js';
+import { lenderOf, type Use } from './mounts.js';
 
 /** With these keys of `x-tepui`, the user decides where the service keeps files, or that its instances may move. */
 const OWN_CHOICES = [
@@ -18,12 +18,28 @@ const OWN_CHOICES = [
   'unreachable',
 ];
 
+export type ImageVolume = [name: string, use: Use];
+
+/** Those of the service's own image, and those that the services of its `volumes_from` have in `known`. */
 export function imageVolumes(
   frame: Frame,
   keepers: Keepers,
   workload: Workload,
   uses: readonly Use[],
-): [name: string, use: Use][] {
+  known: ReadonlyMap<Workload, readonly ImageVolume[]>,
+): ImageVolume[] {
+  const byTarget = new Map<string, ImageVolume>();
+  for (const entry of workload.service.volumes_from ?? []) {
+    const lender = lenderOf(frame, entry);
+    for (const [name, use] of (lender && known.get(lender)) ?? [])
+      byTarget.set(use.target, [name, entry.endsWith(':ro') ? { ...use, readOnly: true } : use]);
+  }
+  for (const { target } of uses) byTarget.delete(target);
+  const borrowed = [...byTarget.values()];
+  return [...borrowed, ...ownVolumes(frame, keepers, workload, [...uses, ...borrowed.map(([, use]) => use)])];
+}
+
+function ownVolumes(frame: Frame, keepers: Keepers, workload: Workload, uses: readonly Use[]): ImageVolume[] {
   const { service, key, name } = workload;
   const targets = [
     ...uses.map(({ target }) => target),

@@ -4,7 +4,7 @@ import { configsOf, mapLocalFiles, type LocalFile } from '../files/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { checkChoice, judgeBind, type Bind } from './binds.js';
 import { DataBinds, type DataRoot } from './data-binds.js';
-import { imageVolumes } from './image-volumes.js';
+import { imageVolumes, type ImageVolume } from './image-volumes.js';
 import { Keepers } from './keepers.js';
 import { usesByWorkload, type Use } from './mounts.js';
 
@@ -18,8 +18,10 @@ export function mapVolumes(frame: Frame): void {
   const judged = new Map(
     binds.map((use) => [use.mount, frame.attempt(use.at, () => judgeBind(frame, keepers, use, data))]),
   );
+  const ofImages = new Map<Workload, ImageVolume[]>();
   for (const [workload, all] of uses) {
-    mapMounts(frame, keepers, workload, all, (use) => judged.get(use.mount));
+    ofImages.set(workload, imageVolumes(frame, keepers, workload, all, ofImages));
+    mapMounts(frame, keepers, workload, all, ofImages.get(workload)!, (use) => judged.get(use.mount));
   }
 }
 
@@ -28,6 +30,7 @@ function mapMounts(
   keepers: Keepers,
   workload: Workload,
   uses: readonly Use[],
+  ofImages: readonly ImageVolume[],
   bindOf: (use: Use) => Bind | undefined,
 ): void {
   const { draft, service } = workload;
@@ -56,7 +59,7 @@ function mapMounts(
     else if (bind?.kind === 'agent') draft.add('mounts', { source, path: target, readOnly }, at);
     else if (bind?.kind === 'local') local.push({ at, source, target, readOnly, mayBeMissing: true });
   }
-  volumes.push(...imageVolumes(frame, keepers, workload, uses));
+  volumes.push(...ofImages);
   mountVolumes(frame, workload, volumes);
   const inMemory = [
     ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),

@@ -15,7 +15,7 @@ export interface Use {
 /** Above what a spec can hold. More are refused before they multiply through `volumes_from`. */
 const MOST_USES = 256;
 
-/** Each service's mounts and those of its `volumes_from`. The loader has refused cycles. */
+/** Each service's mounts and those of its `volumes_from`, whose services come before it. The loader has refused cycles. */
 export function usesByWorkload(frame: Frame): Map<Workload, Use[]> {
   const workloads = [...frame.workloads.values()];
   const known = new Map<Workload, Use[]>();
@@ -30,10 +30,10 @@ export function usesByWorkload(frame: Frame): Map<Workload, Use[]> {
     if (unknown.length > 0) pending.push(next, ...unknown);
     else known.set(next, collectUses(frame, next, known));
   }
-  return new Map(workloads.map((one) => [one, known.get(one)!]));
+  return known;
 }
 
-function lenderOf({ workloads }: Frame, entry: string): Workload | undefined {
+export function lenderOf({ workloads }: Frame, entry: string): Workload | undefined {
   return entry.startsWith('container:') ? undefined : workloads.get(entry.split(':')[0]!);
 }
 
@@ -50,7 +50,7 @@ function collectUses(frame: Frame, workload: Workload, known: ReadonlyMap<Worklo
         [...at, 'volumes_from', i],
         other === undefined
           ? 'can name only a service of this project. Mount a volume with `external: true` instead'
-          : `${name} lists no volumes, and those that only its image declares are not shared. Add their paths to its \`volumes\``,
+          : `${name} lists no volumes. Add the paths that its image declares to its \`volumes\``,
       );
     for (const use of theirs)
       if (use.mount.type !== 'tmpfs')
