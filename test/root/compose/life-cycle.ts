@@ -97,7 +97,7 @@ export function describeLifeCycle({ operator, at, write, tepui, succeed, inside 
       await succeed('delete', '-f', at('life'), '--profile', 'app');
       write('life/compose.yaml', PROJECT.replaceAll('state:', 'other:'));
       assert.match(
-        await succeed('apply', '--dry-run', '-f', at('life')),
+        await succeed('apply', '--dry-run', '-f', at('life'), '--profile', 'app'),
         /x-tepui: {name: life\/volumes\/state}/,
       );
     });
