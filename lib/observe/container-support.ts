@@ -31,7 +31,8 @@ export async function containerSupport(
   };
   return {
     cluster_network: networkSettings(machine) !== null,
-    knows_level_14: replica.allKnow(14),
+    // A master that has yet to report its level must not cost a project the keys that it has.
+    knows_level_14: machine.cluster.members().every(({ commandLevel }) => commandLevel >= 14),
     image_fault: await faultOfAll(IMAGE_PROBE),
     ...(init === true && { init_fault: await faultOfAll(INIT_PROBE) }),
   };

@@ -5,7 +5,7 @@ import { TEPUI } from '../support/dev-cluster.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { MixedCluster, WAIT_MS } from './cluster.js';
 import { buildRelease02 } from './release.js';
-import { IN_USE, VolumeWorkloads } from './volume-workloads.js';
+import { IN_USE, SPEC_FILES, VolumeWorkloads } from './volume-workloads.js';
 import { orchestrate } from './workloads.js';
 
 /** On a busy host, the chosen master must stay the leader, and no move may fail for a slow agent. */
@@ -65,8 +65,10 @@ describe('a rolling upgrade of release 0.2.0 with volumes', () => {
   });
 
   it('changes none when either release applies the same files', async () => {
-    for (const program of [old, TEPUI]) await workloads.assertApplyChangesNothing(program);
+    await workloads.assertApplyChangesNothing(old);
+    await workloads.assertApplyChangesNothing(TEPUI, SPEC_FILES);
     await assertUnchangedUnder('m1');
+    await workloads.assertComposeChangesInPlace();
   });
 
   it('shows each volume by its name', () => workloads.assertShownByName());

@@ -50,6 +50,7 @@ const ORPHAN: Volume = volume('ledger', 'ledger\n');
 const MOVING: readonly string[] = ['queue', 'inbox', 'outbox'];
 const SERVICES: readonly string[] = ['db', 'queue', 'shop/db', 'shop/web'];
 
+export const SPEC_FILES: string[] = ['services.yaml', 'orphaned.yaml'];
 export const AGENTS: readonly string[] = ['a1', 'a2'];
 /** The volumes of the instances that run and do not move. */
 export const IN_USE: readonly string[] = Object.keys(VOLUMES).filter((name) =>
@@ -128,11 +129,31 @@ export class VolumeWorkloads {
     }).sort();
   }
 
-  async assertApplyChangesNothing(program: string = TEPUI): Promise<void> {
-    for (const file of ['services.yaml', 'compose.yaml', 'orphaned.yaml']) {
+  async assertApplyChangesNothing(
+    program: string = TEPUI,
+    files = [...SPEC_FILES, 'compose.yaml'],
+  ): Promise<void> {
+    for (const file of files) {
       const changes = await this.apply(file, program);
       assert.deepEqual([...new Set(changes.map(({ action }) => action))], ['none'], JSON.stringify(changes));
     }
+  }
+
+  /** Once all masters are upgraded, the project's services get the keys of Compose's life cycle. */
+  async assertComposeChangesInPlace(): Promise<void> {
+    const names = ['shop/db', 'shop/web'];
+    const taskIds = async (name: string): Promise<string[]> => {
+      await this.awaitHealthy(name);
+      return (await this.cluster.operator.services.get(name)).instances.flatMap((one) => one.taskIds);
+    };
+    const before = await Promise.all(names.map(taskIds));
+    const changed = (await this.apply('compose.yaml', TEPUI)).filter(({ action }) => action !== 'none');
+    assert.deepEqual(
+      changed.map(({ name, restarts }) => [name, restarts]),
+      names.map((name) => [name, false]),
+    );
+    assert.deepEqual(await Promise.all(names.map(taskIds)), before);
+    await this.assertApplyChangesNothing(TEPUI, ['compose.yaml']);
   }
 
   async assertShownByName(): Promise<void> {

@@ -6,7 +6,7 @@ import { TEPUI } from '../support/dev-cluster.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { MixedCluster, WAIT_MS } from './cluster.js';
 import { ROOT } from './release.js';
-import { AGENTS, IN_USE, VolumeWorkloads } from './volume-workloads.js';
+import { AGENTS, IN_USE, SPEC_FILES, VolumeWorkloads } from './volume-workloads.js';
 
 // Each test goes on with the cluster as the one before it left it.
 describe('volumes that release 0.2.0 wrote', () => {
@@ -29,9 +29,9 @@ describe('volumes that release 0.2.0 wrote', () => {
     folder.remove();
   });
 
-  it('have the same places, users and moves, and the same files change nothing', async () => {
+  it('have the same places, users and moves, and the same spec files change nothing', async () => {
     const expected: unknown = JSON.parse(fs.readFileSync(path.join(folder.path, 'expected.json'), 'utf8'));
-    await workloads.assertApplyChangesNothing();
+    await workloads.assertApplyChangesNothing(TEPUI, SPEC_FILES);
     assert.deepEqual(await workloads.state(), expected);
   });
 
@@ -41,6 +41,9 @@ describe('volumes that release 0.2.0 wrote', () => {
     await workloads.assertMovesFinish();
     await workloads.awaitStarts(IN_USE, 2);
   });
+
+  it('stay with the running services of a Compose project that is applied again', () =>
+    workloads.assertComposeChangesInPlace());
 
   it('are shown by their names', () => workloads.assertShownByName());
 

@@ -29,7 +29,7 @@ export const supportStep: Step = async ({ operator, project }) => {
   return {
     answers: { hasOldMasters: true },
     warnings: [
-      'until all masters are upgraded, a service is restarted after a success too, and depends_on waits for health',
+      'until all masters are upgraded, the project runs as under release 0.2.0: a service is restarted after a success too, depends_on waits for health, and a failed update is rolled back',
     ],
   };
 };

@@ -5,7 +5,7 @@ const USUAL_DEADLINE_SECONDS = 600;
 
 export function mapDockerWays(frame: Frame, workload: Workload): void {
   const { service, at, kind, draft } = workload;
-  if (kind === 'job') return;
+  if (kind === 'job' || frame.answers.hasOldMasters === true) return;
   const startPeriod = service.healthcheck?.start_period ?? 0;
   if (startPeriod > USUAL_DEADLINE_SECONDS / 2)
     draft.put('update', 'deadline', startPeriod + USUAL_DEADLINE_SECONDS, [
@@ -16,7 +16,6 @@ export function mapDockerWays(frame: Frame, workload: Workload): void {
   // The failed version may have migrated the data.
   if (writesData(workload) && draft.get('update')?.autoRollback === undefined)
     draft.put('update', 'autoRollback', false, [...at, 'volumes']);
-  if (frame.answers.hasOldMasters === true) return;
   if (mayFinish(workload)) draft.put('restart', 'afterSuccess', false, [...at, 'restart']);
   if (draft.get('dependsOn') !== undefined) draft.put('update', 'autoResume', true, [...at, 'depends_on']);
   const hasOwnChecks = 'health' in workload.overrides || 'ready' in workload.overrides;

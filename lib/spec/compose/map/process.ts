@@ -49,7 +49,7 @@ function mapCommand(frame: Frame, { service, at, kind, draft }: Workload): void 
   }
   const own = entrypoint.join('') === '' ? [] : entrypoint;
   const words = [...own, ...(command ?? [])];
-  if (kind === 'service' && own.length > 0)
+  if (kind === 'service' && own.length > 0 && frame.answers.hasOldMasters !== true)
     draft.put('annotations', ENTRYPOINT_WORDS, String(own.length), [...at, 'entrypoint']);
   if (words.length > 0) draft.set('command', words, [...at, 'entrypoint']);
   else frame.error([...at, 'entrypoint'], 'is empty, and there is no `command`: write what to run');
