@@ -1,9 +1,8 @@
 // A service with one instance on each agent: the old instance stops before the new one starts.
-import { fieldOf, valueTest } from '../../client/placement/index.js';
 import type { Want } from '../engine/core.js';
-import { placerFacts } from '../engine/placement.js';
 import { isLost, takesTasks, type AgentFacts, type World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
+import { constraintTest } from './constraints.js';
 import { servicesLeavingFirst } from './drain-order.js';
 import { instanceWant } from './launches.js';
 import { isActive, type Member } from './pass.js';
@@ -19,12 +18,6 @@ export function agentsFor(world: World, spec: ServiceSpec, members: readonly Mem
     if (!occupied.has(agent.id) && !takesTasks(agent)) return false;
     return meetsConstraints(agent);
   });
-}
-
-/** The part of the constraints that depends on the agent alone. */
-export function constraintTest({ constraints }: ServiceSpec): (agent: AgentFacts) => boolean {
-  const tests = constraints.map((rule) => ({ field: rule.field, holds: valueTest(rule) }));
-  return (agent) => tests.every(({ field, holds }) => holds(fieldOf(placerFacts(agent), field)));
 }
 
 export function stepPerAgent(rollout: Rollout): void {

@@ -3,7 +3,7 @@ import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
 import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';
-import { constraintTest } from './per-agent.js';
+import { constraintTest } from './constraints.js';
 import { PinGate } from './pins.js';
 import { isHeld, type DesiredService, type Status, type Version } from './records.js';
 import type { Retries } from './retries.js';

@@ -8,7 +8,7 @@ import { takesTasks, type AgentFacts } from '../engine/world.js';
 import { pinned } from '../launch/container.js';
 import { demandOf, requestOf } from '../launch/demand.js';
 import { isActive, type Pass } from './pass.js';
-import { constraintTest } from './per-agent.js';
+import { constraintTest } from './constraints.js';
 import type { Status, Version } from './records.js';
 
 const STANDBYS = 2;
