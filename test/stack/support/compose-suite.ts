@@ -270,7 +270,7 @@ describe('Compose projects on three hosts', () => {
     it('is refused without --build while no image was pushed', async () => {
       assert.match(
         await tepui(`apply -f ${fileOf('pages')}`, 2),
-        /line \d+: .*no image of counter, web has been pushed/,
+        /line \d+: .*no image of web has been pushed/,
       );
     });
 
