@@ -47,15 +47,8 @@ export class BackupFolder implements BackupStore {
       const { clusterId, createdAtMs, index } = backup.header;
       const stamp = stampOf(createdAtMs);
       const name = `tepui-${clusterId.slice(0, CLUSTER_DIGITS)}-${memberId}-${stamp}-${index}.snapshot`;
-      const file = await WholeFile.create(path.join(dir, name));
-      try {
-        for await (const bytes of backup.bytes()) await file.write(bytes);
-        await file.finish(verify);
-      } catch (error) {
-        await file.abandon();
-        throw error;
-      }
-      return { file: file.path, atMs: createdAtMs };
+      const file = await saveVerified(backup, path.join(dir, name), verify);
+      return { file, atMs: createdAtMs };
     } finally {
       await backup.close();
     }
@@ -102,4 +95,21 @@ export class BackupFolder implements BackupStore {
       throw new TepuiError('STORAGE', `${this.options.dir}: ${(cause as Error).message}`, { cause });
     }
   }
+}
+
+/** Writes a snapshot file and returns its path. Leaves no file if writing or `verify` fails. */
+export async function saveVerified(
+  backup: Backup,
+  target: string,
+  verify: BackupFolderOptions['verify'],
+): Promise<string> {
+  const file = await WholeFile.create(target);
+  try {
+    for await (const bytes of backup.bytes()) await file.write(bytes);
+    await file.finish(verify);
+  } catch (error) {
+    await file.abandon();
+    throw error;
+  }
+  return file.path;
 }
