@@ -42,10 +42,11 @@ export function instanceHash(service: ServiceSpec): string {
   const spec = withoutLaterDefaults(service);
   const kept = Object.entries(spec).filter(([key]) => !CHANGED_IN_PLACE.has(key));
   const ports = spec.ports.map((port) => ({ ...port, lb: undefined }));
+  const volumes = spec.volumes.map((volume) => ({ ...volume, backup: undefined }));
   // Another version of zlib compresses the same files to other bytes.
   const bundle = spec.bundle?.sha256;
   return createHash('sha256')
-    .update(canonicalJson({ ...Object.fromEntries(kept), ports, bundle }))
+    .update(canonicalJson({ ...Object.fromEntries(kept), ports, volumes, bundle }))
     .digest('hex')
     .slice(0, 16);
 }

@@ -51,6 +51,7 @@ export { canMapAnyPort } from './host-ports.js';
 export { writesSharedVolume } from './shared-volumes.js';
 export { BUNDLE_DIRECTORY } from './bundle.js';
 export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';
+export type { BackupSpec } from './backup.js';
 export type { VolumeInput, VolumeSpec } from './volume.js';
 export { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 export { rebalanceObstacle, wantsRebalancing } from './rebalance.js';

@@ -24,6 +24,7 @@ import {
   workloadFields,
   type Refuse,
 } from './workload.js';
+import { backup } from './backup.js';
 import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
 
@@ -148,6 +149,7 @@ const volume = z.strictObject({
   path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
   size: megabytes.min(1).describe('The disk space that is reserved.'),
   unlimited: z.boolean().default(false).describe('With `shared`: the volume may hold more than its size.'),
+  backup,
   ...importFields,
 });
 
@@ -311,9 +313,12 @@ function checkScaling(spec: Fields, stateful: boolean, refuse: Refuse): void {
 }
 
 function checkSharing(spec: Fields, refuse: Refuse): void {
-  for (const [i, one] of spec.volumes.entries())
+  for (const [i, one] of spec.volumes.entries()) {
     for (const key of ['unlimited', 'awaitImport', 'importDigest'] as const)
       if (one[key]) refuse(['volumes', i, key], 'is only for a document with `kind: volume`');
+    if (one.backup && one.backup.service !== undefined)
+      refuse(['volumes', i, 'backup', 'service'], 'is only for a document with `kind: volume`');
+  }
   if (spec.sharedVolumes.length === 0) return;
   for (const [i, { path }] of spec.sharedVolumes.entries()) {
     const own = spec.volumes.find(

@@ -1,5 +1,6 @@
 /** A volume that has a name of its own. Services and jobs mount it with `sharedVolumes`. */
 import { z } from 'zod';
+import { backup } from './backup.js';
 import { megabytes, serviceName } from './fields.js';
 import { defaultRole, refusing, workloadFields } from './workload.js';
 
@@ -32,6 +33,7 @@ export const volumeSchema = z
       .optional()
       .describe('The volume may hold more than its size. Default: true without `size`.'),
     constraints: workloadFields.constraints,
+    backup,
     ...importFields,
   })
   .transform(({ role = defaultRole(true), size, unlimited = size === undefined, ...rest }, context) => {

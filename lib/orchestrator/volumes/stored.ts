@@ -48,7 +48,7 @@ export function sharedVolume(world: World, name: string): Volume | null {
   if (declared === null && standing(world, name) !== null) return null;
   const holder = { name, ordinal: 0 };
   const slot = slotOf(world, holder);
-  const common = { name, isShared: true, isDeclared: declared !== null };
+  const common = { name, isShared: true, isDeclared: declared !== null, backup: declared?.backup };
   if (slot?.shared !== undefined) {
     const { limitMb } = slot.shared;
     const placed = placedVolume(world, holder, slot, slot.volumes![0]!, declared?.size);
@@ -73,11 +73,17 @@ export function volumesOf(world: World, holder: Holder): Volume[] {
   const held = slot === null ? [] : holdingOf(world, slot).volumes.map((one) => volumePath(one)!);
   const paths = [...new Set([...held, ...(slot?.volumes ?? [])])].sort();
   if (slot === null || paths.length === 0)
-    return spec?.volumes.map(({ path, size }) => unplacedVolume(holder, spec.role, path, size)) ?? [];
+    return (
+      spec?.volumes.map(({ path, size, backup }) => ({
+        ...unplacedVolume(holder, spec.role, path, size),
+        backup,
+      })) ?? []
+    );
   const declared = spec?.role === slot.role ? spec.volumes : [];
-  return paths.map((path) =>
-    placedVolume(world, holder, slot, path, declared.find((one) => one.path === path)?.size),
-  );
+  return paths.map((path) => {
+    const volume = declared.find((one) => one.path === path);
+    return { ...placedVolume(world, holder, slot, path, volume?.size), backup: volume?.backup };
+  });
 }
 
 /** The shared volume of this name, or the volumes of the service's instances that have a place. */
@@ -141,6 +147,7 @@ function unplacedVolume(holder: Holder, role: string, path: string, sizeMb: numb
     limitMb: sizeMb,
     place: null,
     wasUsed: false,
+    backup: undefined,
     lastMove: undefined,
   };
 }

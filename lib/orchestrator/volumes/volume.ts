@@ -1,4 +1,5 @@
 // A volume, whether it belongs to a stateful instance or is shared, and its name.
+import type { BackupSpec } from '../../spec/index.js';
 import type { Release } from '../services/records.js';
 import type { Move } from './core/move-records.js';
 
@@ -29,6 +30,8 @@ export interface Volume {
   readonly place: Place | null;
   /** A task has had it, so a missing directory means lost data. */
   readonly wasUsed: boolean;
+  /** Undefined if its spec does not say, or it has none. */
+  readonly backup: BackupSpec | undefined;
   readonly lastMove: Move | undefined;
 }
 

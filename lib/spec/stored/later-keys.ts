@@ -124,4 +124,10 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['volumes', '*', 'importDigest'], level: 14 },
   { kind: 'service', path: ['bundle', 'upload'], level: 14 },
   { kind: 'job', path: ['bundle', 'upload'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'backup'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'schedule'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'timeZone'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'dump'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'service'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'files'], level: 14 },
 ];

@@ -57,6 +57,20 @@ describe("a Compose file's volumes and local files", () => {
     return path.join(sandbox, mounts.find((one) => one.path === target)!.source);
   }
 
+  it('take the settings of backups from x-tepui, where a service has its name in the file', () => {
+    const applied = (backup: unknown): unknown =>
+      read({
+        services: { db: { image, volumes: ['data:/data'] } },
+        volumes: { data: { 'x-tepui': { backup } } },
+      }).specs['volumes/data']!.volumes[0]!.backup;
+    assert.equal(applied(false), false);
+    assert.deepEqual(applied({ dump: 'dump a,b', service: 'db' }), { dump: 'dump a,b', service: 'shop/db' });
+    assert.throws(
+      () => applied({ dump: 'dump', service: 'web' }),
+      /backup\.service: must name an active service/,
+    );
+  });
+
   it('give each volume a name that no service decides, and no limit without a size', () => {
     const { specs } = read({
       services: {

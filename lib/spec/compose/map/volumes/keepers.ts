@@ -4,7 +4,7 @@ import type { Frame, VolumeNeed, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
 import { OVERRIDES, overrideValue, overridesIn } from '../overrides.js';
 
-const KEYS = ['size', 'constraints', 'name'];
+const KEYS = ['size', 'constraints', 'name', 'backup'];
 
 interface Keeper {
   /** What the volume is in the project. Two of these must not get one name. */
@@ -99,10 +99,22 @@ export class Keepers {
     return first === undefined;
   }
 
+  /** In a Compose file, `backup.service` is a key of `services`. */
+  private withClusterName(backup: unknown, at: KeyPath): unknown {
+    if (!isRecord(backup) || typeof backup['service'] !== 'string') return backup;
+    const user = this.frame.workloads.get(backup['service']);
+    if (user?.kind !== 'service')
+      this.frame.error(
+        [...at, OVERRIDES, 'backup', 'service'],
+        'must name an active service of this project',
+      );
+    return { ...backup, service: user?.name };
+  }
+
   private emit(
     name: string,
     at: KeyPath,
-    { size, constraints }: Readonly<Record<string, unknown>>,
+    { size, constraints, backup }: Readonly<Record<string, unknown>>,
     awaitImport = false,
   ): void {
     const content = {
@@ -111,6 +123,7 @@ export class Keepers {
       role: this.known.get(name)!.role,
       ...(size !== undefined && { size }),
       ...(constraints !== undefined && { constraints }),
+      ...(backup !== undefined && { backup: this.withClusterName(backup, at) }),
       ...(this.frame.answers.importKeys?.[name] ?? (awaitImport && { awaitImport })),
     };
     this.frame.extras.push({ at, content });

@@ -1,0 +1,48 @@
+/** How a volume differs from the cluster's settings for backups. */
+import { z } from 'zod';
+import { command, line, serviceName } from './fields.js';
+import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
+import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
+import { refusing } from './workload.js';
+
+const section = z.strictObject({
+  schedule: z
+    .string()
+    .min(1)
+    .max(4096)
+    .overwrite(normalizeSchedule)
+    .pipe(line)
+    .optional()
+    .describe("When the volume is saved, written as a job's schedule. Default: the cluster's."),
+  timeZone: line
+    .overwrite(normalizeTimeZone)
+    .optional()
+    .describe('The time zone of `schedule`. Default: UTC.'),
+  dump: command
+    .optional()
+    .describe('A command that runs inside an instance that uses the volume. Its output is saved.'),
+  service: serviceName.optional().describe("Which of a shared volume's users runs `dump`."),
+  files: z.boolean().optional().describe('With `false`, only the dump is saved. Default: true.'),
+});
+
+export const backup = z
+  .union([z.boolean(), section])
+  .transform((given, context): false | z.output<typeof section> => {
+    if (typeof given === 'boolean') return given && {};
+    const refuse = refusing(context);
+    const { schedule, timeZone = 'UTC', dump } = given;
+    const zoneFault = timeZoneFault(timeZone);
+    const fault = zoneFault ?? (schedule === undefined ? null : scheduleFault(schedule, timeZone));
+    if (fault !== null) refuse([zoneFault === null ? 'schedule' : 'timeZone'], fault);
+    else if (schedule === undefined && given.timeZone !== undefined)
+      refuse(['timeZone'], 'has no effect without schedule: add one, or remove it');
+    if (dump === undefined && given.service !== undefined)
+      refuse(['service'], 'has no effect without dump: add the command, or remove it');
+    if (dump === undefined && given.files === false)
+      refuse(['files'], 'can be false only with dump. To save nothing, write `backup: false`');
+    return given;
+  })
+  .optional()
+  .describe('How the volume is saved once backups are configured. With `false`, it is left out.');
+
+export type BackupSpec = NonNullable<z.output<typeof backup>>;

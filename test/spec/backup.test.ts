@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { instanceHash, parseSpec, volumeSpecOf, type ServiceSpec } from '../../lib/spec/index.js';
+
+function withBackup(backup: unknown): ServiceSpec {
+  return parseSpec({
+    name: 'db',
+    command: 'db',
+    volumes: [{ path: 'data', size: 10, backup }],
+  }) as ServiceSpec;
+}
+
+describe("a volume's backup key", () => {
+  it('restarts no instance when it changes', () => {
+    const specs = [undefined, true, false, { schedule: '@hourly', dump: 'pg_dumpall' }].map(withBackup);
+    assert.equal(new Set(specs.map(instanceHash)).size, 1);
+  });
+
+  it('is kept in the stored form of a shared volume', () => {
+    const backup = { dump: ['pg_dumpall'], service: 'db', files: false };
+    assert.deepEqual(volumeSpecOf(parseSpec({ kind: 'volume', name: 'data', backup }))?.backup, backup);
+  });
+
+  it('is refused with the key that is wrong', () => {
+    for (const [backup, message] of [
+      [{ schedule: 'often' }, /backup\.schedule: "often" is not a schedule/],
+      [{ schedule: '@daily', timeZone: 'Mars' }, /backup\.timeZone: .*Mars/],
+      [{ timeZone: 'UTC' }, /backup\.timeZone: has no effect without schedule/],
+      [{ files: false }, /backup\.files: can be false only with dump/],
+      [{ dump: 'x', service: 'db' }, /backup\.service: is only for a document with `kind: volume`/],
+      [{ timezone: 'UTC' }, /backup: unknown key "timezone": write timeZone/],
+    ] as const)
+      assert.throws(() => withBackup(backup), message);
+  });
+});
