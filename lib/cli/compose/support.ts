@@ -1,5 +1,6 @@
 /** Refuses a cluster on which the project's services would wait or fail. */
 import { TepuiError } from '../../base/index.js';
+import { containersOf } from '../../spec/index.js';
 import { diagnosticsService } from '../../wire/index.js';
 import type { Step } from './steps.js';
 
@@ -20,7 +21,10 @@ export const supportStep: Step = async ({ operator, project }) => {
     faults.push(
       "Compose's services need the cluster network, which is off. Add `network: {range: 10.208.0.0/16, virtualRange: 10.209.0.0/16}` to the masters' configuration, and restart them. See docs/guides/network.md",
     );
-  if (support?.image_fault)
+  const usesImages = project.loaded.some(({ spec }) =>
+    containersOf(spec).some(({ image }) => image !== undefined),
+  );
+  if (support?.image_fault && usesImages)
     faults.push(
       `no agent can run Compose's services. One says: ${support.image_fault}. See docs/guides/containers.md`,
     );
