@@ -44,6 +44,7 @@ const SCRIPTS = {
     default: [mocha('default')],
     ...Object.fromEntries(TIERS.map((tier) => [tier, [mocha(tier)]])),
     root: [[...OWN_MOUNTS, ...mocha('root')]],
+    backups: [[...OWN_MOUNTS, ...mocha('backups')]],
     outages: [built('test/root/images/box-main', ...mocha('outages'))],
     stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],

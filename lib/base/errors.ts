@@ -77,6 +77,7 @@ export type ErrorCode =
   | 'VOLUME_IN_USE'
   | 'COPY_FAILED'
   | 'COPY_LOST'
+  | 'BACKUP_FAILED'
   | 'UNKNOWN_CONTAINER'
   | 'NO_FILE'
   | 'PORT_CLOSED'
@@ -426,6 +427,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'The agent was restarted during an export or import, or heard nothing of it for 60 s.',
     remedy: 'Repeat the command.',
+  },
+  BACKUP_FAILED: {
+    certainty: 'not-done',
+    meaning: 'Backups are off, or a backup could not be saved, found or read.',
+    remedy: 'See docs/guides/backups.md.',
   },
   UNKNOWN_CONTAINER: {
     certainty: 'not-done',

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { TepuiError, repeat, type MemberId } from '../base/index.js';
 import {
   GrpcDoor,
@@ -17,6 +18,7 @@ import { createMaster, encodeReport, type Master, type VerdictListener } from '.
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
 import {
+  Repositories,
   StandbyImageFeed,
   checkMayDestroy,
   storedConflicts,
@@ -183,7 +185,8 @@ export class MasterProcess {
         },
       },
     );
-    const orchestrator = makeOrchestrator(replica, master, agents, logger);
+    const repositories = new Repositories(protection.secrets, path.join(config.dataDir, 'restic'));
+    const orchestrator = makeOrchestrator(replica, master, agents, repositories, logger);
     const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
     const names: NameService = new NameService(replica, orchestrator.directory);
     this.stops.push(() => names.stop());

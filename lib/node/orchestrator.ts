@@ -8,6 +8,7 @@ import {
   numberStoredApps,
   spawnWorker,
   type ApiParts,
+  type Repositories,
 } from '../orchestrator/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import type { Logger } from '../base/index.js';
@@ -15,6 +16,7 @@ import type { Master } from '../master/index.js';
 import type { Replica } from '../replica/index.js';
 
 export interface Orchestrator extends ApiParts {
+  readonly repositories: Repositories;
   readonly directory: ServiceDirectory;
   /** Once the replica and the master have started. Returns its stop. */
   start(): () => void;
@@ -25,6 +27,7 @@ export function makeOrchestrator(
   replica: Replica,
   master: Master,
   agents: AgentService,
+  repositories: Repositories,
   logger: Logger,
 ): Orchestrator {
   const { clock, timers, random } = SYSTEM;
@@ -45,6 +48,7 @@ export function makeOrchestrator(
   return {
     replica,
     view,
+    repositories,
     directory: new ServiceDirectory(view),
     clock,
     timers,

@@ -7,6 +7,8 @@ export { readServices } from './api/service-views.js';
 export { numberStoredApps } from './api/stored-service-ports.js';
 export { uploadsInUse } from './api/upload-users.js';
 export { storedWarnings } from './api/warnings.js';
+export { isRehearsal } from './backups/records.js';
+export { Repositories } from './backups/repositories.js';
 export { storedConflicts } from './claims/conflicts.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export { isGone, type World } from './engine/world.js';

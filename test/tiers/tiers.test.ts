@@ -43,6 +43,7 @@ describe('the test tiers', () => {
       'marathon',
       'deploy',
       'docker',
+      'backups',
       'outages',
       'stack',
       'upgrade',

@@ -1,0 +1,72 @@
+import { TepuiError } from '../../base/index.js';
+import type { SecretStore } from '../../master/secrets/index.js';
+import { Repository, resticCause, roleAccess, type StoredBackup } from '../../restic/index.js';
+import { ownCodec, type api } from '../../wire/index.js';
+
+/** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches it. */
+const ACCESS_SECRET = '@backups/repository';
+const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
+
+export function notConfigured(): TepuiError {
+  return new TepuiError(
+    'BACKUP_FAILED',
+    'backups are off; an admin turns them on with `tepui backups configure`',
+  );
+}
+
+/** A master's access to the repositories. The role '' stands for the repository of the state and the keys. */
+export class Repositories {
+  readonly workDir: string;
+  private readonly secrets: SecretStore;
+  /** Listings run one at a time, since each restic process needs about 100 MB. */
+  private lastListing: Promise<unknown> = Promise.resolve();
+  private readonly queuedListings: Map<string, Promise<StoredBackup[]>> = new Map();
+
+  constructor(secrets: SecretStore, workDir: string) {
+    this.secrets = secrets;
+    this.workDir = workDir;
+  }
+
+  async store(cluster: api.RepositoryAccess, principal: string): Promise<void> {
+    await this.secrets.set(ACCESS_SECRET, ACCESS.encode(cluster), principal);
+  }
+
+  async forget(): Promise<void> {
+    if ((await this.secrets.list(ACCESS_SECRET)).secrets.length > 0) await this.secrets.delete(ACCESS_SECRET);
+  }
+
+  /** Takes about 50 ms off the event loop. An agent may get that of a role, and never that of ''. */
+  async access(role: string): Promise<api.RepositoryAccess> {
+    const stored = await this.secrets.valueOf(ACCESS_SECRET).catch((error: unknown) => {
+      throw error instanceof TepuiError && error.code === 'UNKNOWN_SECRET' ? notConfigured() : error;
+    });
+    return role === '' ? ACCESS.decode(stored) : roleAccess(ACCESS.decode(stored), role);
+  }
+
+  async open(role: string, signal?: AbortSignal): Promise<Repository> {
+    return new Repository(await this.access(role), this.workDir, signal);
+  }
+
+  /** Newest first, as of a moment after this call. It takes a second or more. */
+  list(role: string): Promise<StoredBackup[]> {
+    const queued = this.queuedListings.get(role);
+    if (queued !== undefined) return queued;
+    const listing = this.lastListing.then(() => {
+      this.queuedListings.delete(role);
+      return this.listNow(role);
+    });
+    this.queuedListings.set(role, listing);
+    this.lastListing = listing.catch(() => {});
+    return listing;
+  }
+
+  private async listNow(role: string): Promise<StoredBackup[]> {
+    try {
+      return await (await this.open(role)).list();
+    } catch (error) {
+      // A role gets its repository with its first backup. If that of the cluster is missing too, the storage is at fault.
+      if (resticCause(error) === 'missing' && (await (await this.open('')).exists())) return [];
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,133 @@
+// One restic process. Credentials reach it through its environment and private files, never through its arguments.
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Readable } from 'node:stream';
+import { TepuiError } from '../base/index.js';
+import type { api } from '../wire/index.js';
+import { resticFailure } from './failures.js';
+import { checkStorage, storageOptions } from './storage.js';
+
+/** `retryingMs`: from 0.17 on, restic itself would retry a failing request for 15 minutes. */
+const LIMITS = { stderrChars: 16_000, retryingMs: 45_000, interruptMs: 5_000 } as const;
+const INHERITED = /^(?:PATH|SSL_CERT_(?:FILE|DIR)|(?:https?|no)_proxy)$/i;
+const EXIT_UNREAD_FILES = 3;
+
+export interface RunOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly cwd?: string | undefined;
+  /** restic sees the end of its input only if this stream ends without an error. */
+  readonly input?: Readable | undefined;
+  /** Consumes standard output. */
+  readonly read?: (stdout: Readable) => Promise<void>;
+  /** For a command that reads little: how long the storage may take. */
+  readonly timeoutMs?: number;
+}
+
+export function repositoryUrl({ storage, path: below }: api.RepositoryAccess): string {
+  return `${storage!.location.replace(/\/+$/, '')}/${below}`;
+}
+
+/** Resolves with restic's warnings if a backup has left out files, and otherwise with null. Throws BACKUP_FAILED. */
+export async function runRestic(
+  access: api.RepositoryAccess,
+  workDir: string,
+  args: readonly string[],
+  options: RunOptions,
+): Promise<string | null> {
+  checkStorage(access.storage!);
+  options.signal?.throwIfAborted();
+  const restic = findProgram('restic');
+  if (restic === undefined)
+    throw new TepuiError(
+      'BACKUP_FAILED',
+      'restic is not installed. Install version 0.14 or later, such as with `apt install restic`',
+    );
+  const scratch = makeScratch(workDir);
+  try {
+    const storage = storageOptions(access.storage!, (name, text) => {
+      fs.writeFileSync(path.join(scratch, name), text, { mode: 0o600 });
+      return path.join(scratch, name);
+    });
+    const env = {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => INHERITED.test(name))),
+      ...storage.env,
+      HOME: scratch,
+      TMPDIR: scratch,
+      RESTIC_CACHE_DIR: path.resolve(workDir, 'cache'),
+      RESTIC_REPOSITORY: repositoryUrl(access),
+      RESTIC_PASSWORD: access.password,
+      RESTIC_PROGRESS_FPS: '1',
+    };
+    // If restic outlived this process, it would take the closed pipe for the end of a dump, and save it.
+    const setpriv = findProgram('setpriv');
+    const [program, ...rest] = setpriv === undefined ? [restic] : [setpriv, '--pdeathsig', 'KILL', restic];
+    const child = spawn(program, [...rest, ...storage.args, ...args], { env, cwd: options.cwd ?? scratch });
+    return await supervise(child, args[0]!, options);
+  } finally {
+    await fs.promises.rm(scratch, { recursive: true, force: true });
+  }
+}
+
+async function supervise(
+  child: ChildProcessWithoutNullStreams,
+  command: string,
+  { signal, input, read, timeoutMs }: RunOptions,
+): Promise<string | null> {
+  const timers: Partial<Record<'limit' | 'retrying' | 'kill', NodeJS.Timeout | undefined>> = {};
+  let stderr = '';
+  let failure: Error | undefined;
+  const stop = (reason: unknown): void => {
+    failure ??= reason as Error;
+    // On SIGINT, restic removes its lock.
+    child.kill('SIGINT');
+    timers.kill ??= setTimeout(() => {
+      child.kill('SIGKILL');
+      child.stdout.destroy();
+    }, LIMITS.interruptMs);
+  };
+  const abort = (): void => stop(signal!.reason);
+  const giveUp = (): void => stop(resticFailure(command, stderr || 'the storage timed out'));
+  signal?.addEventListener('abort', abort);
+  if (timeoutMs !== undefined) timers.limit = setTimeout(giveUp, timeoutMs);
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr = (stderr + text).slice(-LIMITS.stderrChars);
+    if (text.includes('returned error, retrying')) timers.retrying ??= setTimeout(giveUp, LIMITS.retryingMs);
+    if (!text.includes('operation successful after')) return;
+    clearTimeout(timers.retrying);
+    timers.retrying = undefined;
+  });
+  // Its exit code says why it has stopped reading.
+  child.stdin.on('error', () => {});
+  if (input === undefined) child.stdin.end();
+  else input.on('error', stop).pipe(child.stdin);
+  if (read === undefined) child.stdout.resume();
+  try {
+    await Promise.all([once(child, 'close'), read?.(child.stdout).catch(stop)]);
+  } finally {
+    signal?.removeEventListener('abort', abort);
+    for (const timer of Object.values(timers)) clearTimeout(timer);
+  }
+  if (failure !== undefined) throw failure;
+  if (child.exitCode === 0) return null;
+  if (child.exitCode === EXIT_UNREAD_FILES && command === 'backup') return stderr;
+  throw resticFailure(command, child.signalCode === null ? stderr : `it was ended by ${child.signalCode}`);
+}
+
+function findProgram(name: string): string | undefined {
+  return (process.env['PATH'] ?? '')
+    .split(path.delimiter)
+    .map((directory) => path.resolve(directory, name))
+    .find((file) => fs.existsSync(file));
+}
+
+/** Also deletes what earlier processes have left, since that may include a key. */
+function makeScratch(workDir: string): string {
+  const own = `run-${process.pid}-`;
+  fs.mkdirSync(workDir, { recursive: true, mode: 0o700 });
+  for (const name of fs.readdirSync(workDir))
+    if (name.startsWith('run-') && !name.startsWith(own))
+      fs.rmSync(path.join(workDir, name), { recursive: true, force: true });
+  return fs.mkdtempSync(path.resolve(workDir, own));
+}

@@ -1,0 +1,66 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import type { api } from '../../../lib/wire/index.js';
+import { rclone } from './tools.js';
+
+export const S3_KEYS = { AWS_ACCESS_KEY_ID: 'test-key', AWS_SECRET_ACCESS_KEY: 'test-secret-of-s3' } as const;
+
+/** rclone's S3 server. Its buckets are the subdirectories of `directory`. */
+export class S3Server {
+  readonly directory: string;
+  private address: string;
+  private child: ChildProcess | null = null;
+
+  constructor(directory: string, host = '127.0.0.1') {
+    this.directory = directory;
+    this.address = `${host}:0`;
+  }
+
+  get location(): string {
+    return `s3:http://${this.address}/backups`;
+  }
+
+  get storage(): api.BackupStorage {
+    return {
+      location: this.location,
+      s3_key_id: S3_KEYS.AWS_ACCESS_KEY_ID,
+      s3_secret_key: S3_KEYS.AWS_SECRET_ACCESS_KEY,
+      s3_region: '',
+      ca: '',
+      ssh_key: '',
+      known_hosts: '',
+    };
+  }
+
+  /** After a stop, it listens on the same port again. */
+  async start(...flags: string[]): Promise<void> {
+    mkdirSync(this.directory, { recursive: true });
+    const args = ['serve', 's3', this.directory, '--config=', '--dir-cache-time=0s', '--addr', this.address];
+    const child = spawn(rclone(), [...args, '--auth-key', Object.values(S3_KEYS).join(','), ...flags], {
+      env: { HOME: this.directory },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    this.child = child;
+    let log = '';
+    this.address = await new Promise((resolve, reject) => {
+      child.once('exit', () => reject(new Error(`rclone has exited: ${log}`)));
+      child.stderr.on('data', (data: Buffer) => {
+        log = (log + data.toString()).slice(-4_000);
+        const address = /http:\/\/([\d.]+:\d+)\//.exec(log)?.[1];
+        if (address !== undefined) resolve(address);
+      });
+    });
+  }
+
+  /** SIGSTOP holds up a backup or restore until SIGCONT. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.child!.kill(signal);
+  }
+
+  async stop(): Promise<void> {
+    const { child } = this;
+    this.child = null;
+    if (child?.kill('SIGKILL') === true) await once(child, 'exit');
+  }
+}
