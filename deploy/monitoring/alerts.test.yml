@@ -187,6 +187,39 @@ tests:
               description: See docs/operations/backup.md.
   - interval: 1m
     input_series:
+      - { series: 'tepui_backups_failing{cluster="c",instance="m1"}', values: 1x40 }
+    alert_rule_test:
+      - alertname: TepuiBackupFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: A backup, or the check of a repository, keeps failing
+              description: Run tepui backups.
+  - interval: 1m
+    input_series:
+      - { series: 'tepui_volume_backups_by_state{state="overdue",cluster="c",instance="m1"}', values: 1x40 }
+    alert_rule_test:
+      - alertname: TepuiBackupOverdue
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: The backup of a volume is overdue or inconsistent
+              description: Run tepui backups.
+  - interval: 1m
+    input_series:
+      - { series: 'tepui_volume_backups_by_state{state="none",cluster="c",instance="m1"}', values: 1x40 }
+    alert_rule_test:
+      - alertname: TepuiVolumeWithoutBackup
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: A volume is not backed up
+              description: Run tepui backups.
+  - interval: 1m
+    input_series:
       - { series: 'tepui_build_info{cluster="c",instance="m1",release="1"}', values: 1x40 }
       - { series: 'tepui_build_info{cluster="c",instance="m2",release="2"}', values: 1x40 }
     alert_rule_test:

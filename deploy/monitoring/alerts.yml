@@ -103,6 +103,27 @@ groups:
         annotations:
           summary: There is no backup from the last 25 hours
           description: See docs/operations/backup.md.
+      - alert: TepuiBackupFailing
+        expr: max by (cluster) (tepui_backups_failing) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A backup, or the check of a repository, keeps failing
+          description: Run tepui backups.
+      - alert: TepuiBackupOverdue
+        expr: max by (cluster) (tepui_volume_backups_by_state{state=~"overdue|inconsistent"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The backup of a volume is overdue or inconsistent
+          description: Run tepui backups.
+      - alert: TepuiVolumeWithoutBackup
+        expr: max by (cluster) (tepui_volume_backups_by_state{state=~"none|stopped"}) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: A volume is not backed up
+          description: Run tepui backups.
       - alert: TepuiMixedVersions
         expr: count by (cluster) (count by (cluster, release) (tepui_build_info)) > 1
         for: 30m

@@ -103,6 +103,7 @@ const ROWS = {
   'leader.transfer': { grant: 'operator', on: 'none', audited: true, does: 'Transfer leadership' },
   'member.update': { grant: 'admin', on: 'none', audited: true, does: 'Add, remove and replace masters' },
   'snapshot.save': { grant: 'admin', on: 'none', audited: true, does: 'Save a snapshot, which holds all data of the cluster' },
+  'backup.configure': { grant: 'admin', on: 'none', audited: true, does: 'Choose where all data and keys of the cluster are backed up, and check or delete backups' },
   'snapshot.restore': { grant: 'admin', on: 'none', audited: true, does: 'Restore a snapshot' },
 
   'audit.read': { grant: 'admin', on: 'none', does: 'Read the audit log' },

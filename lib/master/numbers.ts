@@ -32,6 +32,8 @@ export const PUSH_TOPICS = {
   agentReply: 21,
   peerQuestion: 40,
   peerAnswer: 41,
+  backupProbe: 42,
+  backupProbeAnswer: 43,
 } as const;
 
 const STREAMS_PER_BOOT = 2 ** 32;

@@ -31,6 +31,8 @@ import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '..
 import { NetworkTransport } from '../transport/index.js';
 import { authSettingsOf } from './auth-settings.js';
 import { startBackups } from './backups/index.js';
+import { writeClusterFiles } from './backups/cluster-files.js';
+import { makeRepositoryBackups, type RepositoryBackups } from './backups/repository-backups.js';
 import { notingSaves } from './backups/record.js';
 import type { BackupSchedule } from './backups/schedule.js';
 import { checkReachable, isLoopback, parseAddress } from './addresses.js';
@@ -86,6 +88,7 @@ export class MasterProcess {
   private protection!: Protection;
   private readonly timings = new MasterTimings(SYSTEM.clock);
   private observer!: Observer;
+  private repositoryBackups!: RepositoryBackups;
   private schedule: BackupSchedule | null = null;
 
   constructor(config: MasterConfig, listen: Listen, secrets: Secrets, logger: FileLogger) {
@@ -211,6 +214,13 @@ export class MasterProcess {
     });
     this.stops.push(this.observer.start());
     const backups = this.makeBackups(disk, replica);
+    this.repositoryBackups = makeRepositoryBackups({
+      ...context,
+      ...orchestrator,
+      relay: agents.relay,
+      writeClusterFiles: (directory) =>
+        writeClusterFiles(directory, { config, source: backups, ring: this.keys.ring }),
+    });
     const door = this.makeDoor(replica, disk, master, agents, orchestrator, backups, space);
     await replica.start();
     this.stops.push(() => replica.stop());
@@ -221,7 +231,7 @@ export class MasterProcess {
     this.stops.push(reachLoop({ ...context, replica }, master, agents, orchestrator.view).start());
     agents.start();
     this.stops.push(() => agents.stop());
-    this.stops.push(orchestrator.start());
+    this.stops.push(orchestrator.start(), this.repositoryBackups.start());
     await door.start();
     this.stops.push(() => door.stop());
     const zookeeper = this.makeZooKeeperDoor(replica, disk);
@@ -363,6 +373,7 @@ export class MasterProcess {
         agents,
         orchestrator,
         protection: this.protection,
+        backups: this.repositoryBackups.service,
         ring: this.keys.ring,
         observer: this.observer,
         logger: this.logger,

@@ -5,6 +5,7 @@ import { SYSTEM } from '../client/internal/index.js';
 import { release } from '../cli/index.js';
 import { shapeOf } from '../documents/index.js';
 import { Observer, type ObserverOptions, type ProcessQuestion } from '../observe/index.js';
+import { stateSavedMs } from '../orchestrator/index.js';
 import { backupFacts } from './backups/record.js';
 import type { BackupSchedule } from './backups/schedule.js';
 import { redact } from './config/redact.js';
@@ -41,7 +42,7 @@ export function masterObserver(config: MasterConfig, logger: FileLogger, parts: 
     timing: config.timing,
     region: config.domain?.region ?? null,
     traces: config.traces,
-    backups: () => backupFacts(config, parts.schedule()),
+    backups: () => backupFacts(config, parts.schedule(), stateSavedMs(parts.replica)),
     basicMetrics: () => basicFamilies(parts.replica, null),
     answerProcess: processAnswers({ dataDir, logger, config: () => redact(config, shapeOf(masterSchema)) }),
   });

@@ -34,6 +34,7 @@ export interface ServiceSource {
   readonly master: Master;
   readonly agents: AgentService;
   readonly protection: Protection;
+  readonly backups: ServedService;
   readonly orchestrator: Orchestrator;
   readonly ring: KeyRing;
   readonly observer: Observer;
@@ -52,6 +53,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(specsService, specsHandlers({ ...jobs, ...services })),
     serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId! })),
     serve(volumesService, volumesHandlers({ ...source.orchestrator, relay: source.agents.relay })),
+    source.backups,
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),
     serve(

@@ -2,3 +2,4 @@ export type { BackupFacts } from './source.js';
 export { MasterTimings } from './metrics/timings.js';
 export { Observer, type ObserverOptions } from './observer.js';
 export type { AnswerProcess, ProcessQuestion } from './questions.js';
+export { Peers } from './peers.js';

@@ -5,14 +5,27 @@ import { errorOf, refusalOf, type Refusal } from '../wire/index.js';
 
 type Envelope = { readonly id: number } & ({ readonly body: unknown } | { readonly refused: Refusal });
 
+interface Topics {
+  readonly question: number;
+  readonly answer: number;
+}
+
+const OBSERVERS: Topics = { question: PUSH_TOPICS.peerQuestion, answer: PUSH_TOPICS.peerAnswer };
+
 /** Asks other masters, or this one, over the connections of consensus. Questions and answers are JSON, and need no leader. */
 export class Peers<Question> {
   private readonly context: MasterContext;
   private readonly answer: (question: Question) => Promise<unknown>;
   private readonly pending = new Map<number, (envelope: Envelope) => void>();
+  private readonly topics: Topics;
   private lastId: number;
 
-  constructor(context: MasterContext, answer: (question: Question) => Promise<unknown>) {
+  constructor(
+    context: MasterContext,
+    answer: (question: Question) => Promise<unknown>,
+    topics: Topics = OBSERVERS,
+  ) {
+    this.topics = topics;
     this.context = context;
     this.answer = answer;
     // A random start keeps a late answer to an earlier process from matching.
@@ -48,20 +61,20 @@ export class Peers<Question> {
         if ('refused' in envelope) reject(errorOf(envelope.refused));
         else resolve(envelope.body as Answer);
       });
-      this.send(member, PUSH_TOPICS.peerQuestion, { id, body: question });
+      this.send(member, this.topics.question, { id, body: question });
     });
   }
 
   private pushed(from: MemberId, topic: number, bytes: Uint8Array): void {
-    if (topic !== PUSH_TOPICS.peerQuestion && topic !== PUSH_TOPICS.peerAnswer) return;
+    if (topic !== this.topics.question && topic !== this.topics.answer) return;
     const receive = async (): Promise<void> => {
       const envelope = JSON.parse(utf8Decode(bytes)) as Envelope & { readonly body: Question };
-      if (topic === PUSH_TOPICS.peerAnswer) return this.pending.get(envelope.id)?.(envelope);
+      if (topic === this.topics.answer) return this.pending.get(envelope.id)?.(envelope);
       const reply = await this.answer(envelope.body).then(
         (body) => ({ body }),
         (error: unknown) => ({ refused: refusalOf(asTepuiError(error)) }),
       );
-      this.send(from, PUSH_TOPICS.peerAnswer, { id: envelope.id, ...reply });
+      this.send(from, this.topics.answer, { id: envelope.id, ...reply });
     };
     receive().catch((err: unknown) =>
       this.context.logger.warn({ from, err }, 'a question or answer of another master could not be read'),

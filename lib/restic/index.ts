@@ -1,6 +1,7 @@
 /** Runs restic for masters, agents and `tepui init --from-backup`. */
 export { resticCause } from './failures.js';
 export {
+  BACKUP_KINDS,
   CLUSTER_SUBJECT,
   clusterAccess,
   probeAccess,

@@ -41,22 +41,19 @@ export function clusterAccess(storage: api.BackupStorage, password: string): api
 }
 
 /** The repository of a role's volumes. Escaping keeps that of `a/data` out of that of `a`. */
-export function roleAccess(cluster: api.RepositoryAccess, role: string): Promise<api.RepositoryAccess> {
+export async function roleAccess(cluster: api.RepositoryAccess, role: string): Promise<api.RepositoryAccess> {
   const directory = role.replaceAll(/[^A-Za-z\d-]+/g, (text) =>
     Buffer.from(text).toString('hex').replaceAll(/../g, '_$&'),
   );
-  return derivedAccess(cluster, `volumes/${directory}`);
-}
-
-/** The repository to which each host writes a few bytes, to show that it can. */
-export function probeAccess(cluster: api.RepositoryAccess): Promise<api.RepositoryAccess> {
-  return derivedAccess(cluster, 'probe');
-}
-
-/** Agents learn these passwords. scrypt makes it slow to guess the operator's from one. */
-async function derivedAccess(cluster: api.RepositoryAccess, path: string): Promise<api.RepositoryAccess> {
+  const path = `volumes/${directory}`;
+  // Agents learn this password. scrypt makes it slow to guess the operator's from it.
   const key = (await promisify(scrypt)(cluster.password, `tepui/${path}`, 32)) as Buffer;
   return { ...cluster, path, password: key.toString('hex').toUpperCase() };
+}
+
+/** The repository to which each host writes a few bytes, to show that it can. It holds nothing secret. */
+export function probeAccess(storage: api.BackupStorage): api.RepositoryAccess {
+  return { storage, path: 'probe', password: 'probe' };
 }
 
 export function backupTags({ kind, run, sizeMb, root, lineage }: BackupLabels): string[] {

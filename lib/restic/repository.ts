@@ -15,6 +15,7 @@ import {
 import { repositoryUrl, runRestic, type RunOptions } from './process.js';
 
 const SHORT = { timeoutMs: 120_000 } as const;
+const PROBE = '@probe';
 const IDS_PER_COMMAND = 1_000;
 
 export interface SaveOptions extends BackupLabels {
@@ -113,7 +114,11 @@ export class Repository {
     const args = ['backup', '--json', `--host=${name}`, `--tag=${backupTags(options).join(',')}`, ...flags];
     const unread = await (typeof from === 'string'
       ? this.run([...args, '.'], { cwd: from, read })
-      : this.run([...args, '--stdin', '--stdin-filename=dump'], { input: from, read }));
+      : this.run([...args, '--stdin', '--stdin-filename=dump'], {
+          input: from,
+          read,
+          ...(name === PROBE && SHORT),
+        }));
     if (summary.snapshot_id === undefined)
       throw new TepuiError('BACKUP_FAILED', 'restic has saved no snapshot');
     return { id: summary.snapshot_id.slice(0, 8), bytes: summary.total_bytes_processed ?? 0, unread };
@@ -122,7 +127,7 @@ export class Repository {
   /** Saves a few bytes as the run `id`. */
   async probe(id: string): Promise<void> {
     await this.save({
-      name: 'probe',
+      name: PROBE,
       kind: 'dump',
       run: id,
       from: Readable.from(['probe']),

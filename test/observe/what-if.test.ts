@@ -36,6 +36,7 @@ describe('the forecast of the loss of a host', () => {
       volumes: [],
       registries: [],
       quotas: [],
+      nowMs: 0,
     };
   }
   /** Of a0. */

@@ -1,4 +1,5 @@
 /** Durations, sizes, releases, states of services and shell words as text. The web UI uses this part of `base` alone. */
+export { describeBackup } from './backups.js';
 export { editDistance } from './edit-distance.js';
 export { describeHostLoss } from './host-loss.js';
 export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease } from './releases.js';

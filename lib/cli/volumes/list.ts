@@ -7,7 +7,7 @@ import { EXIT } from '../exit.js';
 import { agentNames } from '../names.js';
 import { fieldLines } from '../nouns.js';
 import { count, table, type Column } from '../table.js';
-import { usedText } from './named.js';
+import { backupText, usedText } from './named.js';
 
 type ListContext = Context<ClientFlags & { readonly role?: string }>;
 
@@ -27,6 +27,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'STATE' },
   { title: 'USERS', optional: true },
   { title: 'DISK', optional: true },
+  { title: 'BACKUP', optional: true },
 ];
 
 export function listVolumes(context: ListContext): Promise<number> {
@@ -95,15 +96,36 @@ function volumeRow(volume: Item): string[] {
   const { id, agentName, role, sizeMb, path, shared, inUse, disk, unreachable, move = '' } = volume;
   const use = unreachable ? 'unreachable' : (MOVE_STATES[move] ?? (inUse ? 'in use' : 'free'));
   const state = use + (shared ? ', shared' : '');
-  return [id, agentName, role, `${count(sizeMb)} MB`, '', path, state, '', disk ?? ''];
+  return [id, agentName, role, `${count(sizeMb)} MB`, '', path, state, '', disk ?? '', ''];
 }
 
-function namedRow({ name, agentName, role, sizeMb, unlimited, usedMb, state, users }: NamedVolume): string[] {
+function namedRow({
+  name,
+  agentName,
+  role,
+  sizeMb,
+  unlimited,
+  usedMb,
+  state,
+  users,
+  backup,
+}: NamedVolume): string[] {
   const size = unlimited ? 'no limit' : `${count(sizeMb)} MB`;
   const shown =
     users
       .slice(0, 3)
       .map((one) => one.name)
       .join(', ') + (users.length > 3 ? `, +${users.length - 3}` : '');
-  return [name, agentName, role, size, usedText(usedMb), '', state.replace('-', ' '), shown, ''];
+  return [
+    name,
+    agentName,
+    role,
+    size,
+    usedText(usedMb),
+    '',
+    state.replace('-', ' '),
+    shown,
+    '',
+    backupText(backup),
+  ];
 }

@@ -1,5 +1,5 @@
 // The verbs of `tepui volumes` for a volume that is given by its name.
-import { TepuiError, UNITS } from '../../base/index.js';
+import { TepuiError, UNITS, describeBackup } from '../../base/index.js';
 import type { NamedVolume, Operator } from '../../client/index.js';
 import { positive, type Context } from '../context.js';
 import { fieldLines } from '../nouns.js';
@@ -108,6 +108,7 @@ function details({
   users,
   waiting,
   awaitsImport,
+  backup,
 }: NamedVolume): string {
   const described = users.map(
     (one) => `${one.kind} ${one.name} (${one.running} running${one.readOnly ? ', read-only' : ''})`,
@@ -120,9 +121,14 @@ function details({
     size: `${count(sizeMb)} MB${unlimited ? ' reserved, no limit' : ''}`,
     used: usedText(usedMb),
     users: described.length === 0 ? 'none' : described,
+    backup: backupText(backup),
     id,
     note: [...waiting, ...(awaitsImport ? ['its users wait for an import'] : [])].join('; '),
   });
+}
+
+export function backupText(backup: NamedVolume['backup']): string {
+  return backup === undefined ? '' : describeBackup(backup.state, backup.lastConsistentAtMs, Date.now());
 }
 
 export function usedText(usedMb: number | undefined): string {

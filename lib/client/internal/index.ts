@@ -12,3 +12,4 @@ export { fetchPinnedCa, normalFingerprint } from '../pinned-ca.js';
 export { Framework } from '../framework.js';
 export { hasEnded } from '../tasks.js';
 export { isRepeatable } from '../refusals.js';
+export { camel } from '../camel.js';

@@ -31,9 +31,10 @@ export function notingSaves(backups: Backups, dataDir: string): Backups {
 export async function backupFacts(
   { dataDir, backup }: MasterConfig,
   schedule: BackupSchedule | null,
+  inRepositoryMs: number | undefined,
 ): Promise<BackupFacts> {
   const saved = await stat(markerOf(dataDir)).catch(() => null);
-  const times = [saved?.mtimeMs, await schedule?.newestMs()].filter((ms) => ms !== undefined);
+  const times = [saved?.mtimeMs, await schedule?.newestMs(), inRepositoryMs].filter((ms) => ms !== undefined);
   return {
     newestMs: times.length === 0 ? null : Math.max(...times),
     everyMs: backup === undefined ? null : backup.everyMinutes * 60_000,

@@ -14,7 +14,12 @@ export function backupAgeMs(masters: readonly Surveyed[], nowMs: number): number
   return times.length === 0 ? null : Math.max(0, nowMs - Math.max(...times));
 }
 
-export function backupFindings(masters: readonly Surveyed[], nowMs: number): Finding[] {
+/** A repository has findings of its own for a backup that is missing. */
+export function backupFindings(
+  masters: readonly Surveyed[],
+  nowMs: number,
+  hasRepository = false,
+): Finding[] {
   const ageMs = backupAgeMs(masters, nowMs);
   const everyMs = Math.max(0, ...masters.map(({ report }) => report?.backups.everyMs ?? 0));
   const failures = masters.flatMap(
@@ -22,7 +27,7 @@ export function backupFindings(masters: readonly Surveyed[], nowMs: number): Fin
   );
   // The hour is for a daily job that runs a little late.
   const isRecent = ageMs !== null && ageMs <= Math.max(DAY_MS + DAY_MS / 24, 2 * everyMs);
-  if (isRecent && failures.length === 0) return [];
+  if ((isRecent || hasRepository) && failures.length === 0) return [];
   const newest =
     ageMs === null ? 'no master knows of a backup' : `the newest backup is ${formatDuration(ageMs)} old`;
   return [
@@ -32,7 +37,10 @@ export function backupFindings(masters: readonly Surveyed[], nowMs: number): Fin
       ...CLUSTER,
       summary: isRecent ? 'Scheduled backups fail' : 'There is no recent backup',
       evidence: [newest, ...failures, ...(everyMs === 0 ? ['no master has a backup schedule'] : [])],
-      remedy: `Save one now, and ${everyMs === 0 ? 'set' : 'check'} \`backup.dir\` on the masters; see docs/operations/backup.md.`,
+      remedy:
+        everyMs === 0
+          ? 'Turn backups on with `tepui backups configure`; see docs/guides/backups.md. Until then, save the state by hand.'
+          : 'Save one now, and check `backup.dir` on the masters; see docs/operations/backup.md.',
       command: 'tepui snapshot save backup.snap',
     },
   ];

@@ -1,4 +1,5 @@
 import type { Access } from '../../auth/index.js';
+import { backupStatus } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Peers } from '../peers.js';
@@ -6,6 +7,7 @@ import type { PeerQuestion } from '../questions.js';
 import type { Timeline } from '../timeline/timeline.js';
 import { visibleTo } from '../timeline/visibility.js';
 import { agentFindings } from './agents.js';
+import { repositoryFindings } from './backups.js';
 import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } from './cluster.js';
 import { crashLoopFindings } from './crash-loops.js';
 import { drainFindings } from './drains.js';
@@ -46,6 +48,7 @@ export async function examine(
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
+  const backups = await backupStatus({ replica, clock, view: source.orchestrator }, access);
   const warnings = await source.specWarnings(access);
   const conflicts = await source.claimConflicts(access);
   const services = await observedServices(source, access);
@@ -61,7 +64,8 @@ export async function examine(
     ...peerFindings(masters, replica.memberId, timing.heartbeatMs),
     ...skewFindings(masters),
     ...versionFindings(masters),
-    ...backupFindings(masters, nowMs),
+    ...backupFindings(masters, nowMs, backups.enabled),
+    ...repositoryFindings(backups, nowMs),
     ...authFindings(masters),
     ...stateFindings(machine),
     ...missingKeyFindings(missingKeys),

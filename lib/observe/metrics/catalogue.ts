@@ -1,7 +1,7 @@
 import type { MetricRow } from '../../metrics/index.js';
 
 /** Of roles, and of resource names: the most that get series of their own. */
-export const MOST = { roles: 100, resources: 20 } as const;
+export const MOST = { roles: 100, resources: 20, volumes: 500 } as const;
 
 /** Masters' metrics besides those of the process, the host, Raft and the ZooKeeper port. */
 export const MASTER_METRICS = {
@@ -91,6 +91,20 @@ export const MASTER_METRICS = {
   tepui_role_quota_limit: { type: 'gauge', labels: ['role', 'resource'], help: 'Its limit' },
   tepui_backup_timestamp_seconds: {
     type: 'gauge',
-    help: 'When this master last took or served a backup; 0 if never',
+    help: 'When the state was last saved, by this master or into the backup repository; 0 if never',
+  },
+  tepui_backups_failing: {
+    type: 'gauge',
+    help: 'Backups, checks and removals of old backups whose last attempt failed',
+  },
+  tepui_volume_backups_by_state: {
+    type: 'gauge',
+    labels: ['state'],
+    help: 'Volumes, by the state that `tepui backups` shows',
+  },
+  tepui_volume_backup_timestamp_seconds: {
+    type: 'gauge',
+    labels: ['volume'],
+    help: `When the last consistent backup began, for the ${MOST.volumes} volumes with the oldest; 0 if never`,
   },
 } as const satisfies Record<string, MetricRow>;

@@ -11,6 +11,7 @@ import {
   type Family,
   type Sample,
 } from '../../metrics/index.js';
+import { backupStatus } from '../../orchestrator/index.js';
 import { countOf, isRevocable, type Resources } from '../../resources/index.js';
 import {
   NO_REASON,
@@ -24,6 +25,7 @@ import { observedServices } from '../services.js';
 import type { ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
 import { restartReport, stateWord } from '../timeline/task-events.js';
+import { backupValues } from './backups.js';
 import { CallMetrics } from './calls.js';
 import { MASTER_METRICS, MOST } from './catalogue.js';
 
@@ -65,6 +67,7 @@ export class MasterMetrics {
     const { replica, master, timings, host, backups } = this.source;
     const [facts, { newestMs }] = await Promise.all([hostFacts(host), backups()]);
     const services = (await observedServices(this.source, FULL_ACCESS)).map(({ status }) => status);
+    const saved = await backupStatus({ ...this.source, view: this.source.orchestrator }, FULL_ACCESS);
     // Each of these reads a whole table.
     const tasks = tasksByState(replica.machine);
     await nextTurn();
@@ -106,6 +109,7 @@ export class MasterMetrics {
       tepui_frameworks_hoarding: master.hoarders().length,
       ...resourceValues(machine),
       ...roleValues(roles),
+      ...backupValues(saved),
       tepui_backup_timestamp_seconds: (newestMs ?? 0) / 1000,
     });
     return [...hostFamilies('master', facts, this.loopDelay), ...own];

@@ -1,7 +1,7 @@
 // The words for what a host's loss does to the masters, volumes, registries and frameworks.
-import { formatSize, shellLine } from '../../base/index.js';
+import { formatAge, formatSize, shellLine } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
-import { counted, listed } from '../words.js';
+import { argument, counted, listed } from '../words.js';
 import type { Host, HostMaster } from './hosts.js';
 
 export interface Effect extends api.HostLossEffect {
@@ -69,21 +69,32 @@ export function quorumEffects(masters: readonly HostMaster[], host: Host): Effec
   ];
 }
 
-export function volumeEffect({
-  id,
-  name,
-  role,
-  size_mb: sizeMb,
-  agent_name: agent,
-}: api.VolumeStatus): Effect {
+export function volumeEffect(
+  { id, name, role, size_mb: sizeMb, agent_name: agent, backup }: api.VolumeStatus,
+  nowMs: number,
+): Effect {
   const title = name ?? `${id} of role ${role}`;
-  return {
+  const effect = {
     code: 'volume',
     severity: 'critical',
     subject_kind: 'volume',
     subject: name ?? id,
-    summary: `Volume ${title} (${formatSize(sizeMb * 2 ** 20)}) is only on this host, and would be lost with its disk.`,
-    remedy: `Unless the application has replicas of the data, keep a backup elsewhere: \`tepui volumes export ${shellLine(name === undefined ? [agent, id] : [name])} -f FILE\`.`,
+  } as const;
+  const summary = `Volume ${title} (${formatSize(sizeMb * 2 ** 20)}) is only on this host, and would be lost with its disk.`;
+  if (backup !== undefined && backup.last_consistent_at_ms > 0)
+    return {
+      ...effect,
+      summary: `${summary} Its last backup is ${formatAge(nowMs - backup.last_consistent_at_ms)} old.`,
+      remedy: `After a loss, \`tepui backups restore ${argument(title)}\` puts that backup on another host.`,
+    };
+  const command =
+    name === undefined
+      ? `volumes export ${shellLine([agent, id])} -f FILE`
+      : `backups ${backup === undefined ? 'configure' : `run ${argument(name)}`}`;
+  return {
+    ...effect,
+    summary,
+    remedy: `It has no backup. Unless the application has replicas of the data, make one: \`tepui ${command}\`.`,
   };
 }
 

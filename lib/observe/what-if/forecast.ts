@@ -23,6 +23,7 @@ export interface Snapshot {
   /** Those that the caller may see. */
   readonly volumes: readonly api.VolumeStatus[];
   readonly registries: readonly Pick<api.RegistryInfo, 'address' | 'manager'>[];
+  readonly nowMs: number;
   readonly quotas: readonly QuotaSpace[];
 }
 
@@ -92,7 +93,7 @@ function forecastHost(snapshot: Snapshot, host: Host): HostForecast {
     ...outcomes.flatMap((outcome) => workloadEffects(outcome, lostAgentIds)),
     ...snapshot.volumes
       .filter((volume) => lostAgentIds.has(volume.agent_id) && !volume.released && volume.move !== 'target')
-      .map(volumeEffect),
+      .map((one) => volumeEffect(one, snapshot.nowMs)),
     ...[...registries].flatMap(([address, users]) => {
       const names = users.filter((one) => visible.has(one)).map(({ name }) => name);
       return names.length === 0 ? [] : registryEffect(address, names);

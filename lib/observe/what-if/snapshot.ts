@@ -38,6 +38,7 @@ export async function takeSnapshot(source: ObservedMaster, access: Access): Prom
     workloads: workloads.flat(),
     volumes: await mapInSlices(volumes, (volume) => JSON.stringify(volume)),
     registries: registries.map(({ address, manager }) => ({ address, manager })),
+    nowMs: source.clock.wallMs(),
     quotas: await inSlice(() => quotaSpace(replica.machine)),
   };
 }

@@ -12,7 +12,7 @@ const TIES: Readonly<
   volumes: {
     why: 'a stateful instance waits for its host',
     remedy:
-      'Run enough replicas on other hosts, or keep a backup. After a loss, `tepui volumes replace` starts an instance elsewhere, with empty volumes.',
+      'Run enough replicas on other hosts, or keep a backup. After a loss, `tepui backups restore` starts the instance elsewhere from its backup.',
   },
   'shared-volumes': {
     why: 'it mounts a volume of this host',

@@ -43,8 +43,6 @@ export interface History {
   readonly lastConsistentMs?: number | undefined;
   /** Of the attempts since `last`. */
   readonly failure?: { readonly atMs: number; readonly count: number; readonly message: string } | undefined;
-  /** For a repository: when it last passed a check. */
-  readonly checkedMs?: number | undefined;
 }
 
 export interface Running {

@@ -21,6 +21,7 @@ export class Repositories {
   /** Listings run one at a time, since each restic process needs about 100 MB. */
   private lastListing: Promise<unknown> = Promise.resolve();
   private readonly queuedListings: Map<string, Promise<StoredBackup[]>> = new Map();
+  private readonly creations: Map<string, Promise<void>> = new Map();
 
   constructor(secrets: SecretStore, workDir: string) {
     this.secrets = secrets;
@@ -45,6 +46,26 @@ export class Repositories {
 
   async open(role: string, signal?: AbortSignal): Promise<Repository> {
     return new Repository(await this.access(role), this.workDir, signal);
+  }
+
+  /** Creates a role's repository if it is missing. Two runs of `restic init` at once would leave two different keys. */
+  create(role: string, signal: AbortSignal): Promise<void> {
+    const creation =
+      this.creations.get(role) ?? this.createNow(role, signal).finally(() => this.creations.delete(role));
+    this.creations.set(role, creation);
+    return creation;
+  }
+
+  private async createNow(role: string, signal: AbortSignal): Promise<void> {
+    const repository = await this.open(role, signal);
+    if (await repository.exists()) return;
+    // Otherwise the backups would go to the local disk below a mount point that has lost its storage.
+    if (!(await (await this.open('', signal)).exists()))
+      throw new TepuiError(
+        'BACKUP_FAILED',
+        'the storage no longer has the backups. Mount it, or run `tepui backups configure --repository` to begin anew',
+      );
+    await repository.createIfMissing();
   }
 
   /** Newest first, as of a moment after this call. It takes a second or more. */

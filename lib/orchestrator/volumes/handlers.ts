@@ -1,9 +1,11 @@
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type AgentId } from '../../base/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
+import { mapInSlices } from '../../offload/index.js';
 import { currentState } from '../../replica/index.js';
 import { agentName, type Machine } from '../../state/index.js';
 import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '../../wire/index.js';
+import { backupOf } from '../backups/subjects.js';
 import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { listImageVolumes } from './image-volumes.js';
@@ -120,7 +122,7 @@ async function listVolumes(
   const moves = partsInMoves(parts.view.world());
   const shared = new Set<string | undefined>(borrowersIn(parts.view.world()).map((one) => one.reservation));
   const fits = (wanted: string, value: string): boolean => wanted === '' || wanted === value;
-  const found = machine.agents
+  const listed = machine.agents
     .list()
     .filter(({ agentId }) => fits(request.agent_id, agentId))
     .flatMap(volumesOn)
@@ -145,8 +147,12 @@ async function listVolumes(
         empty: false,
         ...(named && { name: named.name }),
       };
-      return { volume, status };
+      return { volume, status, named };
     });
+  const found = await mapInSlices(listed, ({ volume, status, named }) => ({
+    volume,
+    status: { ...status, ...backupOf(parts, named) },
+  }));
   const volumes = await askEach(found, async ({ volume, status }) => {
     if (!request.inspect || status.in_use) return status;
     const answer = await callVolumes(parts, volume.agent, { verb: 'INSPECT', volume: volume.name }).catch(

@@ -12,6 +12,7 @@ import { deleteWrites, releaseWrites } from '../api/changes.js';
 import { commitWrites } from '../api/commit.js';
 import { NAMED_VOLUMES_LEVEL, checkLevel } from '../api/levels.js';
 import { findService } from '../api/rights.js';
+import { backupOf } from '../backups/subjects.js';
 import type { Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords, wantedInstances } from '../services/records.js';
@@ -43,9 +44,10 @@ export function namedHandlers(parts: VolumeParts): Handlers<NamedMethods> {
           : findVolumes(world, access, name);
       const users = new VolumeUsers(world);
       await mapInSlices(found.length === 0 ? [] : world.owners().sort(), (owner) => users.add(owner));
-      const volumes = await mapInSlices(found, (one) =>
-        volumeView(world, access, one, users.of(one), silent),
-      );
+      const volumes = await mapInSlices(found, (one) => ({
+        ...volumeView(world, access, one, users.of(one), silent),
+        ...backupOf(parts, one),
+      }));
       return { volumes: measure ? await withUse(parts, volumes) : volumes };
     },
     placeVolume: async (request, caller) => ({

@@ -1,4 +1,4 @@
-import { Meter, None, State } from '../components/basics.js';
+import { Ago, Meter, None, State } from '../components/basics.js';
 import { Filter, matches, useFilter } from '../components/controls.js';
 import { Card, Empty, Loaded, Page } from '../components/page.js';
 import { NoMatch } from '../components/paged-table.js';
@@ -90,6 +90,18 @@ function Use({ volume, used }: { volume: api.NamedVolume; used: number | undefin
   );
 }
 
+function LastBackup({ backup }: { backup: api.BackupSubject | undefined }) {
+  if (backup === undefined) return <span title="Turn backups on with tepui backups configure">none</span>;
+  const { state, message, last_consistent_at_ms: savedMs } = backup;
+  if (savedMs === 0) return <span title={message}>{state}</span>;
+  return (
+    <span class="named">
+      <Ago ms={savedMs} />
+      {state !== 'ok' && <small title={message}>then {state}</small>}
+    </span>
+  );
+}
+
 function namedColumns(usedMb: ReadonlyMap<string, number | undefined>): Column<api.NamedVolume>[] {
   return [
     {
@@ -117,6 +129,7 @@ function namedColumns(usedMb: ReadonlyMap<string, number | undefined>): Column<a
       width: 200,
       cell: (one) => <Use volume={one} used={usedMb.get(one.name)} />,
     },
+    { title: 'Backup', from: 'medium', width: 132, cell: ({ backup }) => <LastBackup backup={backup} /> },
   ];
 }
 

@@ -1,0 +1,14 @@
+import type { Command } from 'commander';
+import type { Run } from '../context.js';
+import { addConfigure } from './configure.js';
+import { addBackupList } from './list.js';
+import { addRuns } from './runs.js';
+
+export function addBackups(program: Command, run: Run): void {
+  const noun = program
+    .command('backups')
+    .description("Show the last backup of each volume and of the cluster's state");
+  addBackupList(noun, run);
+  addConfigure(noun, run);
+  addRuns(noun, run);
+}

@@ -1,0 +1,100 @@
+// Findings about the backups in restic repositories.
+import { formatAge } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import { argument, counted, listed } from '../words.js';
+import { CLUSTER, type Finding } from './finding.js';
+
+export function repositoryFindings(
+  { enabled, subjects, repositories }: api.BackupStatus,
+  nowMs: number,
+): Finding[] {
+  if (!enabled) return unconfiguredFindings(subjects);
+  return [
+    ...subjects.flatMap((one) => subjectFindings(one, nowMs)),
+    ...repositories.flatMap(maintenanceFindings),
+  ];
+}
+
+function unconfiguredFindings(subjects: readonly api.BackupSubject[]): Finding[] {
+  const names = subjects.flatMap(({ name, role, state }) =>
+    role === '' || state === 'off' || state === 'removed' ? [] : name,
+  );
+  if (names.length === 0) return [];
+  return [
+    {
+      code: 'no-backup',
+      severity: 'warning',
+      subject_kind: 'volume',
+      subject: '',
+      summary: `Nothing backs up ${counted(names.length, 'volume')}`,
+      evidence: [listed(names)],
+      remedy:
+        'Turn backups on, or write `backup: false` on volumes that need none; see docs/guides/backups.md.',
+      command: 'tepui backups configure --help',
+    },
+  ];
+}
+
+function subjectFindings(
+  { name, role, state, message, last_consistent_at_ms: goodMs, running }: api.BackupSubject,
+  nowMs: number,
+): Finding[] {
+  const what = role === '' ? "the cluster's state" : `volume ${name}`;
+  const last =
+    goodMs === 0
+      ? 'it has no consistent backup'
+      : `its last consistent backup is ${formatAge(nowMs - goodMs)} old`;
+  const finding = (code: Finding['code'], summary: string, cause: string, remedy: string): Finding[] => [
+    {
+      code,
+      severity: 'warning',
+      ...(role === '' ? CLUSTER : { subject_kind: 'volume', subject: name }),
+      summary,
+      evidence: [cause, last],
+      remedy,
+      command: `tepui backups run ${argument(name)}`,
+    },
+  ];
+  if (state === 'failed')
+    return finding(
+      'backup-failed',
+      `The backup of ${what} failed`,
+      message,
+      'Remove the cause. Tepui tries again by itself, at least every 30 minutes.',
+    );
+  if (state === 'inconsistent')
+    return finding(
+      'backup-inconsistent',
+      `The last backup of ${what} is inconsistent`,
+      message,
+      'A database may not start from it; see docs/guides/backups.md#databases.',
+    );
+  if (state !== 'overdue') return [];
+  const cause = running ? 'it is still running' : 'it waits for other backups, a move or a restore';
+  return finding(
+    'backup-overdue',
+    `The backup of ${what} is overdue`,
+    cause,
+    'Run `tepui backups` to see what takes so long.',
+  );
+}
+
+function maintenanceFindings({ name, role, state, message }: api.BackupSubject): Finding[] {
+  if (state !== 'failed') return [];
+  const what = role === '' ? "the cluster's state" : `role ${role}`;
+  const isCheck = name === 'check';
+  return [
+    {
+      code: 'backup-repository',
+      severity: isCheck ? 'critical' : 'warning',
+      subject_kind: 'repository',
+      subject: role,
+      summary: isCheck
+        ? `The backups of ${what} did not pass their check`
+        : `Old backups of ${what} cannot be removed`,
+      evidence: [message],
+      remedy: 'Remove the cause, and run the command; see docs/guides/backups.md#when-a-backup-fails.',
+      command: `tepui backups ${name}`,
+    },
+  ];
+}

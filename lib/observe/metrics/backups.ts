@@ -1,0 +1,27 @@
+import type { Sample } from '../../metrics/index.js';
+import type { api } from '../../wire/index.js';
+import { MOST } from './catalogue.js';
+
+const STATES = ['ok', 'empty', 'none', 'stopped', 'inconsistent', 'failed', 'overdue', 'off'];
+
+interface BackupValues {
+  readonly tepui_volume_backups_by_state: Sample[];
+  readonly tepui_volume_backup_timestamp_seconds: Sample[];
+  readonly tepui_backups_failing: number;
+}
+
+export function backupValues({ subjects, repositories }: api.BackupStatus): BackupValues {
+  const volumes = subjects.filter(({ role }) => role !== '');
+  return {
+    tepui_volume_backups_by_state: STATES.map((state) => [
+      { state },
+      volumes.filter((one) => one.state === state).length,
+    ]),
+    tepui_volume_backup_timestamp_seconds: volumes
+      .filter(({ state }) => !['off', 'removed', 'empty'].includes(state))
+      .sort((a, b) => a.last_consistent_at_ms - b.last_consistent_at_ms)
+      .slice(0, MOST.volumes)
+      .map((one) => [{ volume: one.name }, one.last_consistent_at_ms / 1000]),
+    tepui_backups_failing: [...subjects, ...repositories].filter(({ state }) => state === 'failed').length,
+  };
+}

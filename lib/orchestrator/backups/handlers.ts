@@ -1,0 +1,127 @@
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import type { Handlers } from '../../net/index.js';
+import { currentState, updateRecords } from '../../replica/index.js';
+import type { BackupsMethods, api } from '../../wire/index.js';
+import { nameSome } from '../volumes/core/users.js';
+import { BackupConfigurer } from './configure.js';
+import { newHistory, updateHistories } from './history.js';
+import type { BackupParts } from './parts.js';
+import { SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } from './records.js';
+import { notConfigured } from './repositories.js';
+import { backupStatus, findSubjects } from './status.js';
+import type { CheckParts } from './storage-check.js';
+import { isMaintenance, isWanted, listSubjects, type Subject } from './subjects.js';
+
+export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
+  const { replica, repositories } = parts;
+  const configurer = new BackupConfigurer(parts);
+  return {
+    configureBackups: (wanted, { access }) => configurer.configure(wanted, access.principal.name),
+    async disableBackups() {
+      const index = await updateRecords(replica, (machine) => {
+        const settings = readSettings(machine);
+        return settings === undefined
+          ? []
+          : [backupsWrite(machine, SETTINGS_KEY, { ...settings, enabled: false })];
+      });
+      await repositories.forget();
+      return { index, names: [] };
+    },
+    async getBackupStatus({ name }, { access }) {
+      await currentState(replica);
+      return backupStatus(parts, access, name);
+    },
+    async listBackups({ name }, { access }) {
+      await currentState(replica);
+      return { backups: await storedBackups(parts, await findSubjects(parts, access, name)) };
+    },
+    runBackups: ({ name }, { access }) => runBackups(parts, access, name),
+    async maintainBackups({ check }) {
+      await checkActive(parts);
+      return request(
+        parts,
+        (await listSubjects(parts)).filter(({ kind }) => kind === (check ? 'check' : 'prune')),
+      );
+    },
+    removeBackups: ({ name }, { access }) => removeBackups(parts, access, name),
+  };
+}
+
+async function checkActive({ replica }: BackupParts): Promise<void> {
+  const machine = await currentState(replica);
+  if (readSettings(machine)?.enabled !== true) throw notConfigured();
+  if (isRehearsal(machine))
+    throw new TepuiError(
+      'BACKUP_FAILED',
+      'this cluster is a rehearsal, which only reads the backups; `tepui backups resume` makes it take over',
+    );
+}
+
+async function request(
+  { replica, clock }: BackupParts,
+  subjects: readonly Subject[],
+): Promise<api.BackupsChange> {
+  const nowMs = clock.wallMs();
+  const index = await updateHistories(replica, subjects, (history, subject) => ({
+    ...(history ?? newHistory(subject, nowMs)),
+    requested: true,
+  }));
+  return { index, names: subjects.map(({ name }) => name) };
+}
+
+async function runBackups(parts: BackupParts, access: Access, name: string): Promise<api.BackupsChange> {
+  await checkActive(parts);
+  const wanted = (await findSubjects(parts, access, name)).filter(
+    (one) => !isMaintenance(one) && isWanted(one),
+  );
+  if (wanted.length === 0 && name !== '')
+    throw new TepuiError(
+      'BACKUP_FAILED',
+      `${name} has nothing to save: its volumes have \`backup: false\`, were removed, or are on no agent yet`,
+    );
+  const allowed = wanted.filter(
+    ({ kind, role }) => name !== '' || kind === 'cluster' || access.allows('volume.export', { role }),
+  );
+  for (const { kind, role, name: id } of allowed)
+    if (kind === 'volume') access.check('volume.export', { role, id });
+  return request(parts, allowed);
+}
+
+async function storedBackups(
+  { repositories }: BackupParts,
+  subjects: readonly Subject[],
+): Promise<api.Backup[]> {
+  const saved = subjects.filter((one) => !isMaintenance(one));
+  const byRole = [...new Set(saved.map(({ role }) => role))].map(async (role) => {
+    const names = new Set(saved.flatMap((one) => (one.role === role ? one.name : [])));
+    return (await repositories.list(role))
+      .filter(({ name }) => names.has(name))
+      .map(({ id, name, timeMs, kind }) => ({ id, name, role, time_ms: timeMs, kind }));
+  });
+  return (await Promise.all(byRole)).flat().sort((a, b) => b.time_ms - a.time_ms);
+}
+
+async function removeBackups(parts: BackupParts, access: Access, name: string): Promise<api.BackupsChange> {
+  if (name === '')
+    throw new TepuiError('INVALID_ARGUMENT', 'name the volume whose backups are to be deleted');
+  await checkActive(parts);
+  const subjects = await findSubjects(parts, access, name);
+  const live = subjects.filter(
+    ({ kind, volume }) => kind === 'cluster' || (volume !== undefined && volume.backup !== false),
+  );
+  if (live.length > 0)
+    throw new TepuiError(
+      'VOLUME_IN_USE',
+      `Tepui still backs up ${nameSome(live.map((one) => one.name))}; it deletes only the backups of volumes that were removed or have \`backup: false\``,
+    );
+  const backups = await storedBackups(parts, subjects);
+  for (const role of new Set(backups.map((one) => one.role)))
+    await (
+      await parts.repositories.open(role)
+    ).forget(backups.flatMap((one) => (one.role === role ? one.id : [])));
+  return {
+    index: await updateHistories(parts.replica, subjects, () => undefined),
+    names: subjects.map((one) => one.name),
+  };
+}

@@ -1,0 +1,63 @@
+// How runs change a subject's record.
+import { updateRecords, type Replica } from '../../replica/index.js';
+import { backupsWrite, readHistory, type Completed, type History, type Running } from './records.js';
+import type { Subject } from './subjects.js';
+
+const WRITES_PER_COMMIT = 500;
+const LONGEST_MESSAGE = 1_000;
+
+/** Both are present if the files were saved and the dump was not. */
+export interface Outcome {
+  readonly saved?: Omit<Completed, 'startedMs'> | undefined;
+  readonly failure?: string | undefined;
+}
+
+export function newHistory({ name, role }: Subject, nowMs: number): History {
+  return { name, role, sinceMs: nowMs };
+}
+
+/** A request that came after a run began waits for the next one. */
+export function begun(history: History, { id, startedMs }: Running): History {
+  if (history.running?.id === id) return history;
+  const requested = history.requested ?? history.running?.requested;
+  return { ...history, requested: undefined, running: { id, startedMs, requested } };
+}
+
+export function ended({ running, ...history }: History, { saved, failure }: Outcome, nowMs: number): History {
+  const { startedMs } = running!;
+  return {
+    ...history,
+    ...(saved && { last: { ...saved, startedMs } }),
+    ...(saved &&
+      saved.inconsistency === undefined &&
+      saved.empty !== true && { lastConsistentMs: startedMs }),
+    failure:
+      failure === undefined
+        ? undefined
+        : {
+            atMs: nowMs,
+            count: (history.failure?.count ?? 0) + 1,
+            message: failure.slice(0, LONGEST_MESSAGE),
+          },
+  };
+}
+
+/** `change` returns undefined to delete a record, or its argument to leave it. With a `term`, only that term's leader can commit. */
+export async function updateHistories(
+  replica: Replica,
+  subjects: readonly Subject[],
+  change: (history: History | undefined, subject: Subject) => History | undefined,
+  term = 0,
+): Promise<number> {
+  for (let at = 0; at < subjects.length; at += WRITES_PER_COMMIT)
+    await updateRecords(replica, (machine) => ({
+      kind: 'records-write',
+      term,
+      writes: subjects.slice(at, at + WRITES_PER_COMMIT).flatMap((subject) => {
+        const before = readHistory(machine, subject.key);
+        const after = change(before, subject);
+        return after === before ? [] : backupsWrite(machine, subject.key, after ?? null);
+      }),
+    }));
+  return replica.machine.revision;
+}

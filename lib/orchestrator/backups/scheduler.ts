@@ -1,0 +1,228 @@
+import { randomHex, type Logger, type Random, type TimerHandle } from '../../base/index.js';
+import { mapInSlices } from '../../offload/index.js';
+import { isUnderWay } from '../volumes/core/move-records.js';
+import { begun, ended, newHistory, updateHistories, type Outcome } from './history.js';
+import { check, prune, saveState } from './master-runs.js';
+import type { BackupParts } from './parts.js';
+import { chooseBatches, type Batch } from './plan.js';
+import { BACKUPS_NAMESPACE, readHistory, type History, type Settings } from './records.js';
+import { activeSettings, dueMs, isWanted, listSubjects, type Subject } from './subjects.js';
+import { backUpVolumes, mountedTogether, type Run } from './volume-run.js';
+
+/** `idleMs` is how soon a new volume, a changed schedule or the end of a move is noticed. */
+const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
+
+export interface SchedulerParts extends BackupParts {
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Writes what a rebuild needs into an empty directory. */
+  readonly writeClusterFiles: (directory: string) => Promise<unknown>;
+}
+
+interface Office {
+  readonly term: number;
+  readonly over: AbortController;
+}
+
+/** On the leader, begins the backups and the maintenance that are due. Each run is recorded first, so the next leader goes on with it. */
+export class BackupScheduler {
+  private readonly parts: SchedulerParts;
+  private readonly running: Set<Batch> = new Set();
+  private office: Office | null = null;
+  private wake: { readonly atMs: number; readonly timer: TimerHandle } | null = null;
+  private isReviewing = false;
+  private stopped = false;
+
+  constructor(parts: SchedulerParts) {
+    this.parts = parts;
+  }
+
+  /** Returns its stop. */
+  start(): () => void {
+    const changed = (): void => this.reviewIn(DELAYS.changeMs);
+    const stopListening = this.parts.replica.listen({
+      leadership: changed,
+      applied: (events) => {
+        if (
+          events.some(
+            (one) =>
+              one.kind === 'restored' ||
+              (one.kind === 'record-changed' && one.namespace === BACKUPS_NAMESPACE),
+          )
+        )
+          changed();
+      },
+    });
+    changed();
+    return () => {
+      this.stopped = true;
+      stopListening();
+      this.wake?.timer.cancel();
+      this.office?.over.abort();
+    };
+  }
+
+  private reviewIn(delayMs: number): void {
+    const { clock, timers, logger } = this.parts;
+    const atMs = clock.monotonicMs() + delayMs;
+    if (this.stopped || atMs >= (this.wake?.atMs ?? Infinity)) return;
+    this.wake?.timer.cancel();
+    const timer = timers.after(delayMs, () => {
+      this.wake = null;
+      if (this.isReviewing) return this.reviewIn(DELAYS.changeMs);
+      this.isReviewing = true;
+      void this.review()
+        .catch((error: unknown) => {
+          logger.warn({ why: String(error) }, 'cannot schedule backups');
+          this.reviewIn(DELAYS.errorMs);
+        })
+        .finally(() => (this.isReviewing = false));
+    });
+    this.wake = { atMs, timer };
+  }
+
+  private async review(): Promise<void> {
+    const { replica, view, clock } = this.parts;
+    const { kind, term } = replica.leadership();
+    const settings = kind === 'leading' ? activeSettings(replica.machine) : undefined;
+    if (settings === undefined || this.office?.term !== term) {
+      this.office?.over.abort();
+      this.office = settings === undefined ? null : { term, over: new AbortController() };
+    }
+    const { office } = this;
+    if (settings === undefined || office === null) return;
+    // One that ends during this review still counts, since its subjects may have been read before that.
+    const running = [...this.running];
+    const subjects = await listSubjects(this.parts);
+    const nowMs = clock.wallMs();
+    const times = await mapInSlices(subjects, (subject) => ({
+      subject,
+      atMs: this.startMs(subject, subjects, settings),
+    }));
+    const due = times
+      .filter(({ atMs }) => atMs <= nowMs)
+      .sort((a, b) => a.atMs - b.atMs)
+      .map(({ subject }) => subject);
+    for (const batch of chooseBatches(due, running, ({ volume }) => mountedTogether(view.world(), volume!)))
+      void this.begin(batch, settings, office);
+    this.reviewIn(
+      times.reduce<number>(
+        (least, { atMs }) => (atMs > nowMs ? Math.min(least, atMs - nowMs) : least),
+        DELAYS.idleMs,
+      ),
+    );
+    await this.recordArrivals(subjects, term);
+  }
+
+  private startMs(subject: Subject, all: readonly Subject[], settings: Settings): number {
+    const { kind, role, history, volume } = subject;
+    const atMs = dueMs(subject, settings);
+    if (volume?.lastMove !== undefined && isUnderWay(volume.lastMove)) return Infinity;
+    // An older backup may be all that is whole.
+    if (kind === 'prune' && atMs > 0 && readHistory(this.parts.replica.machine, `check/${role}`)?.failure)
+      return Infinity;
+    if (kind !== 'cluster' || history?.last === undefined || history.failure !== undefined) return atMs;
+    // A rebuild finds a new volume's backup only if the saved state has that volume.
+    const savedMs = history.last.startedMs;
+    const isNew = ({ volume: one, history: its }: Subject): boolean =>
+      one !== undefined &&
+      its?.last !== undefined &&
+      its.sinceMs > savedMs &&
+      its.sinceMs < this.parts.clock.wallMs();
+    return all.some(isNew) ? Math.min(atMs, savedMs) : atMs;
+  }
+
+  /** Gives new subjects a record, and drops those of removed volumes that have no backup. */
+  private async recordArrivals(subjects: readonly Subject[], term: number): Promise<void> {
+    const { replica, clock } = this.parts;
+    const nowMs = clock.wallMs();
+    const added = subjects.filter((one) => one.history === undefined && isWanted(one));
+    await updateHistories(replica, added, (history, subject) => history ?? newHistory(subject, nowMs), term);
+    const hasBackups = (history: History | undefined): boolean =>
+      history?.lastConsistentMs !== undefined || (history?.last !== undefined && history.last.empty !== true);
+    const gone = subjects.filter(
+      ({ kind, volume, history }) => kind === 'volume' && volume === undefined && !hasBackups(history),
+    );
+    await updateHistories(replica, gone, (history) => (hasBackups(history) ? history : undefined), term);
+  }
+
+  /** Never rejects. */
+  private async begin(batch: Batch, settings: Settings, office: Office): Promise<void> {
+    const { timers, logger } = this.parts;
+    this.running.add(batch);
+    try {
+      await this.runAndRecord(batch, settings, office);
+    } catch (error) {
+      logger.warn(
+        { name: batch[0].name, why: String(error) },
+        'a backup was interrupted, and is tried again',
+      );
+      await new Promise<void>((resolve) => timers.after(DELAYS.errorMs, resolve));
+    }
+    this.running.delete(batch);
+    this.reviewIn(DELAYS.changeMs);
+  }
+
+  private async runAndRecord(
+    batch: Batch,
+    settings: Settings,
+    { term, over: { signal } }: Office,
+  ): Promise<void> {
+    const { replica, clock, random, logger } = this.parts;
+    const [first] = batch;
+    // An agent's work outlives the leader that asked for it.
+    const resumed = first.kind === 'volume' ? first.history!.running : undefined;
+    const { id, startedMs } = resumed ?? { id: randomHex(random, 8), startedMs: clock.wallMs() };
+    await updateHistories(replica, batch, (history) => history && begun(history, { id, startedMs }), term);
+    const update = (change: (history: History, subject: Subject) => History): Promise<number> =>
+      updateHistories(
+        replica,
+        batch,
+        (history, subject) => (history?.running?.id === id ? change(history, subject) : history),
+        term,
+      );
+    const progress: Run['progress'] = ({ done_bytes: doneBytes, total_bytes: totalBytes }) =>
+      update((history) => ({ ...history, running: { ...history.running!, doneBytes, totalBytes } })).catch(
+        () => {},
+      );
+    const outcomes = await this.run(batch, settings, { id, signal, progress }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      return batch.map((): Outcome => ({ failure: (error as Error).message }));
+    });
+    const endedMs = clock.wallMs();
+    await update((history, subject) => ended(history, outcomes[batch.indexOf(subject)]!, endedMs));
+    for (const [i, { failure }] of outcomes.entries())
+      if (failure !== undefined)
+        logger.warn({ name: batch[i]!.name, role: first.role, why: failure }, 'a backup failed');
+  }
+
+  private async run(batch: Batch, { lineage, keep }: Settings, run: Run): Promise<Outcome[]> {
+    const { repositories, clock, writeClusterFiles: writeFiles } = this.parts;
+    const [{ kind, role, history }] = batch;
+    if (kind === 'volume') {
+      if (history!.last === undefined || history!.failure !== undefined)
+        await repositories.create(role, run.signal);
+      return backUpVolumes(
+        this.parts,
+        batch.map(({ volume }) => volume!),
+        run,
+      );
+    }
+    const repository = await repositories.open(role, run.signal);
+    if (kind === 'cluster')
+      return [
+        {
+          saved: {
+            bytes: await saveState(repository, {
+              run: run.id,
+              lineage,
+              workDir: repositories.workDir,
+              writeFiles,
+            }),
+          },
+        },
+      ];
+    await (kind === 'prune' ? prune(repository, keep) : check(repository, history!, clock.wallMs()));
+    return [{ saved: { bytes: 0 } }];
+  }
+}

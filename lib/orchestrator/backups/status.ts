@@ -1,0 +1,58 @@
+import type { Access } from '../../auth/index.js';
+import { TepuiError } from '../../base/index.js';
+import { mapInSlices } from '../../offload/index.js';
+import type { api } from '../../wire/index.js';
+import type { ApiParts } from '../api/commit.js';
+import { parseVolumeName } from '../volumes/volume.js';
+import { coversVolume } from './names.js';
+import { CLUSTER_KEY, readHistory, readSettings } from './records.js';
+import { activeSettings, isMaintenance, listSubjects, subjectStatus, type Subject } from './subjects.js';
+
+type Parts = Pick<ApiParts, 'replica' | 'view' | 'clock'>;
+
+/** Those that the caller may see. Throws UNKNOWN_VOLUME for a name that means none. */
+export async function findSubjects(parts: Parts, access: Access, name: string): Promise<Subject[]> {
+  const visible = (await listSubjects(parts)).filter((one) => sees(access, one));
+  if (name === '') return visible;
+  const named = visible.filter((one) => !isMaintenance(one) && coversVolume(name, one.name));
+  if (named.length > 0) return named;
+  throw new TepuiError(
+    'UNKNOWN_VOLUME',
+    `${JSON.stringify(name.slice(0, 200))} names no volume, and no service or group that has one; \`tepui backups\` lists the names`,
+  );
+}
+
+/** From this master's own state, so the doctor needs no leader for it. */
+export async function backupStatus(parts: Parts, access: Access, name = ''): Promise<api.BackupStatus> {
+  const subjects = await findSubjects(parts, access, name);
+  const settings = readSettings(parts.replica.machine);
+  const active = activeSettings(parts.replica.machine);
+  const statusOf = (some: Subject[]): Promise<api.BackupSubject[]> =>
+    mapInSlices(some, (one) => subjectStatus(one, active, parts.clock.wallMs()));
+  return {
+    enabled: settings?.enabled ?? false,
+    location: (access.allows('config.read') && settings?.location) || '',
+    schedule: settings?.schedule ?? '',
+    time_zone: settings?.timeZone ?? '',
+    keep: settings?.keep ?? {},
+    subjects: await statusOf(subjects.filter((one) => !isMaintenance(one))),
+    repositories: await statusOf(subjects.filter(isMaintenance)),
+  };
+}
+
+/** When the last backup of the cluster's state began. */
+export function stateSavedMs({ machine }: Parts['replica']): number | undefined {
+  return readHistory(machine, CLUSTER_KEY)?.last?.startedMs;
+}
+
+function sees(access: Access, { kind, role, name }: Subject): boolean {
+  if (kind !== 'volume')
+    return (
+      access.allows('backup.configure') ||
+      (access.allows('doctor.read') && (role === '' || access.allows('role.read', { role })))
+    );
+  return (
+    access.allows('service.read', { role, name: parseVolumeName(name).name }) ||
+    (['role.read', 'volume.export', 'volume.import'] as const).some((one) => access.allows(one, { role }))
+  );
+}

@@ -1,0 +1,141 @@
+// One backup of volumes, as the leader asks their agent for it.
+import { TepuiError } from '../../base/index.js';
+import type { AgentView } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import type { World } from '../engine/world.js';
+import { ServiceRecords } from '../services/records.js';
+import {
+  companionsOf,
+  instancesAmong,
+  mounts,
+  nameSome,
+  sharersIn,
+  standingSpec,
+} from '../volumes/core/users.js';
+import { volumeOwner, volumesOf } from '../volumes/stored.js';
+import type { Volume } from '../volumes/volume.js';
+import { awaitAgentWork, workingAgent } from './agent-work.js';
+import type { Outcome } from './history.js';
+import type { BackupParts } from './parts.js';
+
+export interface Run {
+  readonly id: string;
+  readonly signal: AbortSignal;
+  readonly progress: (progress: api.BackupProgress) => Promise<unknown>;
+}
+
+interface Planned {
+  readonly source: api.BackupCallSource;
+  /** Why the dump that the spec names cannot be made. */
+  readonly dumpFault: string | undefined;
+}
+
+/** The names of the volume and of all that are mounted together with it. */
+export function mountedTogether(world: World, { name, role, holder, isShared }: Volume): Set<string> {
+  const shared = isShared ? name : standingSpec(world, volumeOwner(holder.name))?.sharedVolumes[0]?.from;
+  const { volumes, users } =
+    shared === undefined ? { volumes: [], users: [] } : companionsOf(world, shared, role);
+  const holders = [holder, ...instancesAmong(world, users).map((one) => one.holder)];
+  return new Set([...volumes, ...holders.flatMap((one) => volumesOf(world, one)).map((one) => one.name)]);
+}
+
+/** The volumes have one agent and one role. Returns an outcome for each. */
+export async function backUpVolumes(
+  parts: BackupParts,
+  volumes: readonly Volume[],
+  run: Run,
+): Promise<Outcome[]> {
+  const { role, place } = volumes[0]!;
+  const agent = workingAgent(parts, place!.agentId);
+  const planned = volumes.map((volume) => plan(parts.view.world(), agent, volume));
+  const sources = planned.map(({ source }) => source).filter(({ files, dump }) => files || dump.length > 0);
+  const call = { id: run.id, repository: await parts.repositories.access(role), sources };
+  const { results } =
+    sources.length === 0
+      ? { results: [] }
+      : await awaitAgentWork(parts, { ...run, agentId: agent.agentId, verb: 'BACK_UP', call });
+  return planned.map((one) =>
+    outcomeOf(
+      one,
+      results.find(({ name }) => name === one.source.name),
+    ),
+  );
+}
+
+function plan(world: World, agent: AgentView, volume: Volume): Planned {
+  const { name, role, place, sizeMb, wasUsed } = volume;
+  const stored = agent.volumes.find((one) => one.id === place!.id && one.role === role);
+  if (stored === undefined)
+    throw new TepuiError(
+      'BACKUP_FAILED',
+      `the volume ${name} was destroyed. \`tepui backups restore\` brings back its last backup`,
+    );
+  const { dump, service, files = true } = volume.backup || {};
+  const source = {
+    name,
+    volume: stored,
+    size_mb: sizeMb,
+    unused: !wasUsed,
+    files,
+    dump: [],
+    dump_task_id: '',
+  };
+  if (dump === undefined) return { source, dumpFault: undefined };
+  const tasks = runningTasks(world, volume).filter((one) => one.service === (service ?? one.service));
+  const writers = tasks.filter(({ writes }) => writes);
+  const candidates = writers.length > 0 ? writers : tasks;
+  const services = [...new Set(candidates.map((one) => one.service))];
+  if (services.length > 1)
+    return { source, dumpFault: `${nameSome(services)} could run the dump. Name one in \`backup.service\`` };
+  if (candidates[0] !== undefined)
+    return {
+      source: {
+        ...source,
+        dump: typeof dump === 'string' ? ['/bin/sh', '-c', dump] : dump,
+        dump_task_id: candidates[0].taskId,
+      },
+      dumpFault: undefined,
+    };
+  // The files of a volume that nothing uses are as good as a dump.
+  const isIdle = files && runningTasks(world, volume).length === 0;
+  return {
+    source,
+    dumpFault: isIdle
+      ? undefined
+      : `the dump needs a running instance of ${service ?? 'a service'} that mounts the volume. Start one`,
+  };
+}
+
+function runningTasks(
+  world: World,
+  { name, holder, isShared, place }: Volume,
+): { service: string; taskId: string; writes: boolean }[] {
+  const services = isShared
+    ? sharersIn(world).filter((spec) => spec.kind === 'service' && mounts(spec, name))
+    : [holder];
+  return services.flatMap(({ name: service }) =>
+    new ServiceRecords(world, service)
+      .instances()
+      .flatMap(({ taskIds: [taskId = ''], reservation, shares = [] }) => {
+        const use = [{ reservation, writes: true }, ...shares].find(
+          (one) => one.reservation === place!.reservation,
+        );
+        return use !== undefined && world.task(taskId)?.state === 'TASK_RUNNING'
+          ? { service, taskId, writes: use.writes }
+          : [];
+      }),
+  );
+}
+
+function outcomeOf({ source, dumpFault }: Planned, result: api.BackupProgressResult | undefined): Outcome {
+  if (result === undefined) return { failure: dumpFault ?? 'its spec changed during the backup' };
+  const failure = result.failure || dumpFault;
+  const hasDump = result.dump_id !== '';
+  if (!(source.files ? result.files_id !== '' || result.empty : hasDump))
+    return { failure: failure ?? 'nothing was saved' };
+  const inconsistency = hasDump || result.inconsistency === '' ? undefined : result.inconsistency;
+  return {
+    failure,
+    saved: { bytes: result.bytes, empty: (result.empty && !hasDump) || undefined, inconsistency },
+  };
+}

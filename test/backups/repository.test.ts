@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import { prune } from '../../lib/orchestrator/backups/master-runs.js';
+import { Repository, clusterAccess, type BackupKind } from '../../lib/restic/index.js';
+import type { api } from '../../lib/wire/index.js';
+import { tempFolder } from '../support/temp-folder.js';
+import { S3Server } from './support/s3.js';
+import { startSftp } from './support/sftp.js';
+import { installTools, laterResticDirectory } from './support/tools.js';
+
+for (const release of ['0.14', '0.18'])
+  describe(`a repository of restic ${release}`, () => {
+    const searchPath = process.env['PATH'];
+    let folder: ReturnType<typeof tempFolder>;
+    let s3: S3Server;
+    const below = (name: string): string => path.join(folder.path, name);
+    const open = (storage: Partial<api.BackupStorage> = {}, password = 'right'): Repository =>
+      new Repository(clusterAccess({ ...s3.storage, ...storage }, password), below('work'));
+    const save = (name: string, kind: BackupKind, run: string, repository = open()) =>
+      repository.save({ name, kind, run, from: below('files') });
+
+    before(async () => {
+      installTools();
+      if (release === '0.18') process.env['PATH'] = `${laterResticDirectory()}:${searchPath}`;
+      folder = tempFolder();
+      fs.mkdirSync(below('files'));
+      fs.writeFileSync(below('files/row'), 'one');
+      s3 = new S3Server(below('s3'));
+      await s3.start();
+      await open().createIfMissing();
+    });
+
+    after(async () => {
+      process.env['PATH'] = searchPath;
+      await s3.stop();
+      folder.remove();
+    });
+
+    it('loses a backup only to a newer one of the same volume and kind', async () => {
+      await save('removed', 'consistent', 'only');
+      await save('db', 'consistent', 'old');
+      await save('db', 'consistent', 'good');
+      await save('db', 'inconsistent', 'torn');
+      await prune(open(), { last: 1, daily: 0, weekly: 0, monthly: 0 });
+      assert.deepEqual(
+        (await open().list()).map(({ run }) => run),
+        ['torn', 'good', 'only'],
+      );
+    });
+
+    it('saves nothing of a stream that breaks off', async () => {
+      function* broken() {
+        for (let i = 0; i < 8; i++) yield Buffer.alloc(1 << 20);
+        throw new Error('the dump has failed');
+      }
+      await assert.rejects(
+        open().save({ name: 'dumped', kind: 'dump', run: 'r', from: Readable.from(broken()) }),
+        /the dump has failed/,
+      );
+      assert.ok((await open().list()).every(({ name }) => name !== 'dumped'));
+    });
+
+    it('names a wrong password and wrong keys', async () => {
+      await assert.rejects(open({}, 'wrong').exists(), /the password does not open the repository/);
+      await assert.rejects(open({ s3_secret_key: 'wrong' }).exists(), /the storage refuses access/);
+    });
+
+    it('works over SFTP, only with the known host key, and leaves no key on disk', async () => {
+      const sftp = await startSftp(folder.path);
+      try {
+        const repository = open(sftp.storage);
+        await repository.createIfMissing();
+        await repository.restore((await save('db', 'consistent', 'r', repository)).id, below('restored'));
+        assert.equal(fs.readFileSync(below('restored/row'), 'utf8'), 'one');
+        await assert.rejects(open({ ...sftp.storage, known_hosts: '# none' }).list(), /unknown host key/);
+        assert.deepEqual(fs.readdirSync(below('work')), ['cache']);
+      } finally {
+        sftp.stop();
+      }
+    });
+
+    it('does not take an unreachable server for a missing repository', async () => {
+      await s3.stop();
+      await assert.rejects(open().exists(), /the repository cannot be reached/);
+    });
+  });

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { begun, ended } from '../../../lib/orchestrator/backups/history.js';
+import { chooseBatches, type Batch } from '../../../lib/orchestrator/backups/plan.js';
+import type { History, Settings } from '../../../lib/orchestrator/backups/records.js';
+import { dueMs, subjectStatus, type Subject } from '../../../lib/orchestrator/backups/subjects.js';
+import type { Volume } from '../../../lib/orchestrator/volumes/volume.js';
+
+const at = (time: string): number => Date.parse(`2030-01-${time}Z`);
+const SETTINGS = { schedule: '0 3 * * *', timeZone: 'UTC' } as Settings;
+const SAVED = { last: { startedMs: at('02T03:00'), bytes: 1 }, lastConsistentMs: at('02T03:00') };
+
+function volume(
+  name: string,
+  history: Partial<History> = {},
+  more: { role?: string; agentId?: string; backup?: Volume['backup'] } = {},
+): Subject {
+  const { role = 'a', agentId = name, backup } = more;
+  return {
+    kind: 'volume',
+    key: name,
+    name,
+    role,
+    history: { name, role, sinceMs: at('01T12:00'), ...history },
+    volume: { place: { agentId }, backup } as Volume,
+  };
+}
+
+function other(kind: Subject['kind'], role: string, history: Partial<History> = {}): Subject {
+  return { ...volume(kind, history, { role }), kind, volume: undefined };
+}
+
+function chosen(due: Subject[], running: Batch[] = [], together: string[] = []): string[] {
+  const companions = ({ name }: Subject) => new Set(together.includes(name) ? together : [name]);
+  return chooseBatches(due, running, companions).map((batch) => batch.map(({ name }) => name).join('+'));
+}
+
+describe("a volume's backup", () => {
+  it("is due five minutes after the volume appears, and then by the cluster's schedule or its own", () => {
+    assert.equal(dueMs(volume('v'), SETTINGS), at('01T12:05'));
+    assert.equal(dueMs(volume('v', SAVED), SETTINGS), at('03T03:00'));
+    assert.equal(
+      dueMs(volume('v', SAVED, { backup: { schedule: '0 9 * * *', timeZone: 'Europe/Paris' } }), SETTINGS),
+      at('02T08:00'),
+    );
+    assert.equal(dueMs(volume('v', { requested: true }, { backup: false }), SETTINGS), Infinity);
+  });
+
+  it('is tried again after 30 s, and then at least every 30 minutes', () => {
+    const delay = (count: number) =>
+      dueMs(volume('v', { failure: { atMs: 0, count, message: '' } }), SETTINGS) / 1000;
+    assert.deepEqual([1, 2, 7, 5000].map(delay), [30, 60, 1800, 1800]);
+  });
+
+  it('is overdue an hour after its time, or twelve hours if it runs', () => {
+    const state = (time: string, more = {}) =>
+      subjectStatus(volume('v', { ...SAVED, ...more }), SETTINGS, at(time)).state;
+    const running = { id: 'r', startedMs: at('03T03:00') };
+    assert.deepEqual(
+      [state('03T03:59'), state('03T04:01'), state('03T14:59', { running }), state('03T15:01', { running })],
+      ['ok', 'overdue', 'ok', 'overdue'],
+    );
+  });
+
+  it('keeps the age of the last consistent one through a failed, an inconsistent and an empty one', () => {
+    const running = begun(volume('v', SAVED).history!, { id: 'r', startedMs: at('03T03:00') });
+    for (const outcome of [
+      { failure: 'full' },
+      { saved: { bytes: 1, inconsistency: 'slow' } },
+      { saved: { bytes: 0, empty: true as const } },
+    ])
+      assert.equal(ended(running, outcome, 0).lastConsistentMs, SAVED.lastConsistentMs);
+    assert.equal(ended(running, { saved: { bytes: 1 } }, 0).lastConsistentMs, at('03T03:00'));
+  });
+
+  it('does not answer a request that came after it began, also under the next leader', () => {
+    const run = { id: 'r', startedMs: 1 };
+    const requested = { ...begun(volume('v').history!, run), requested: true as const };
+    assert.equal(ended(begun(requested, run), { saved: { bytes: 1 } }, 2).requested, true);
+  });
+});
+
+describe('the choice of backups to begin', () => {
+  const on = (name: string, role = 'a', history = {}) => volume(name, history, { role, agentId: 'one' });
+
+  it('joins volumes that are mounted together, and lets no role take a whole agent', () => {
+    assert.deepEqual(
+      chosen([on('data'), on('x'), on('wal'), on('y', 'b'), on('z', 'c')], [], ['data', 'wal']),
+      ['data+wal', 'y'],
+    );
+  });
+
+  it('adds no volume to a run that a former leader began', () => {
+    assert.deepEqual(
+      chosen([on('data', 'a', { running: { id: 'r', startedMs: 1 } }), on('wal')], [], ['data', 'wal']),
+      ['data'],
+    );
+  });
+
+  it('gives maintenance its repository alone, and keeps later backups from overtaking it', () => {
+    assert.deepEqual(chosen([other('prune', 'a'), volume('w'), on('y', 'b')], [[volume('v')]]), ['y']);
+    assert.deepEqual(chosen([volume('w'), on('y', 'b')], [[other('check', 'a')]]), ['y']);
+  });
+
+  it('saves the state after the volumes that were requested with it', () => {
+    const state = other('cluster', '', { requested: true });
+    assert.deepEqual(chosen([state, volume('v', { requested: true })]), ['v']);
+    assert.deepEqual(chosen([state, volume('v')]), ['cluster', 'v']);
+  });
+});
