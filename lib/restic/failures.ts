@@ -15,7 +15,7 @@ const CAUSES = [
   ['certificate', /x509: /, "the server's certificate is not trusted", 'Give the certificate of its CA with --repository-ca'],
   ['denied', /permission denied|access denied|forbidden|read-only file system|signature|access key/i, 'the storage refuses access', 'Check the credentials and permissions; see docs/guides/backups.md#storage'],
   ['unreachable', /dial tcp|connection (?:refused|reset|lost|closed)|timed out|timeout|no route to host|resolve hostname|unable to start the sftp/i, 'the repository cannot be reached', 'Check its address, its server and the firewall'],
-  ['missing', /(?:config file|repository).*(?:does not exist|no such file)/, 'the repository does not exist', 'Check its address; a path must be on storage that every host has mounted'],
+  ['missing', /(?:config file|repository|bucket).*(?:does not exist|no such file)/, 'the repository does not exist', 'Check its address; a path must be on storage that every host has mounted'],
   ['empty', /snapshot is empty/, 'there are no files to save', 'Nothing needs to be done'],
 ] as const;
 

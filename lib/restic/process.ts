@@ -12,6 +12,7 @@ import { checkStorage, storageOptions } from './storage.js';
 /** `retryingMs`: from 0.17 on, restic itself would retry a failing request for 15 minutes. */
 const LIMITS = { stderrChars: 16_000, retryingMs: 45_000, interruptMs: 5_000 } as const;
 const INHERITED = /^(?:PATH|SSL_CERT_(?:FILE|DIR)|(?:https?|no)_proxy)$/i;
+const HOPELESS_RETRY = /retrying.*(?:bucket does not exist|access denied|forbidden|signature|access key)/i;
 const EXIT_UNREAD_FILES = 3;
 
 export interface RunOptions {
@@ -94,6 +95,7 @@ async function supervise(
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr = (stderr + text).slice(-LIMITS.stderrChars);
     if (text.includes('returned error, retrying')) timers.retrying ??= setTimeout(giveUp, LIMITS.retryingMs);
+    if (HOPELESS_RETRY.test(text)) giveUp();
     if (!text.includes('operation successful after')) return;
     clearTimeout(timers.retrying);
     timers.retrying = undefined;

@@ -9,6 +9,11 @@ import { installTools } from './tools.js';
 
 export const PASSWORD = 'correct horse battery staple';
 
+/** Long enough for a failed backup to be tried twice more. */
+export function until<T>(condition: () => T | false | Promise<T | false>): Promise<T> {
+  return eventually(condition, 3 * PATIENCE_MS, condition.toString(), 200);
+}
+
 /** A dev cluster with an S3 server beside it. Backups are off until `configure`. */
 export class BackupCluster extends VolumeCluster {
   s3!: S3Server;
@@ -33,9 +38,8 @@ export class BackupCluster extends VolumeCluster {
   /** Resolves when the first backups have ended. */
   async configure(location?: string): Promise<void> {
     await this.succeeds(this.configureLine(location));
-    await eventually(
+    await until(
       async () => (await this.status()).subjects.every(({ requested }) => !requested),
-      2 * PATIENCE_MS,
     );
   }
 
