@@ -169,6 +169,7 @@ export class Agent {
       nested,
       locator: parts.locator,
       transfers: parts.transfers,
+      backups: parts.backups,
       declaredVolumes: parts.images.declaredVolumes,
       tunnels: parts.tunnels,
       network: parts.network,
@@ -359,6 +360,7 @@ function letGo(
     holder,
     fitness,
     transfers,
+    backups,
     tunnels,
     images,
   }: AgentParts,
@@ -373,6 +375,7 @@ function letGo(
   sandboxes.close();
   holder.close();
   transfers.close();
+  backups.close();
   tunnels.close();
   images.prefetcher.close();
 }

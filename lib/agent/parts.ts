@@ -4,7 +4,9 @@ import type { TaskId, TepuiError } from '../base/index.js';
 import { Gate } from './api/access.js';
 import { AdvertisedNames } from './api/advertised.js';
 import { AgentListener } from './api/listener.js';
+import { AgentBackups } from './backups/backups.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
+import { disksOf, loadSandboxes, privateDirectories } from './directories.js';
 import { AgentCatalogue } from './dns/catalogue.js';
 import { Resolver } from './dns/resolver/resolver.js';
 import { hostEnvironment } from './environment.js';
@@ -18,7 +20,6 @@ import { makeFitness } from './host/disk-watch.js';
 import type { Fitness } from './host/fitness.js';
 import { makeImageCache, type ImageCache } from './images/cache.js';
 import { CONTAINER_SETTINGS } from './images/settings.js';
-import type { AccessOptions } from './isolation/access.js';
 import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
 import { ContainerRecords } from './isolation/records.js';
@@ -26,19 +27,11 @@ import type { Container } from './isolation/types.js';
 import { acquireLock, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
-import { SANDBOX_SETTINGS } from './logs/settings.js';
 import { ClusterNetwork } from './network/cluster-network.js';
 import { ClusterNames } from './network/names/cluster-names.js';
 import { AGENT_NETWORK_SETTINGS } from './network/settings.js';
 import { NestedContainers } from './nested/containers.js';
-import {
-  agentFolder,
-  executorSandboxOf,
-  listSandboxes,
-  realPaths,
-  sandboxOf,
-  type AgentFolder,
-} from './names.js';
+import { agentFolder, realPaths, type AgentFolder } from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
 import { refuseCopy } from './origin.js';
 import { thisPlatform, type Platform } from './platform/index.js';
@@ -47,7 +40,7 @@ import { executorProcess } from './processes/names.js';
 import type { OrderContext } from './processes/order.js';
 import { PreparingHolder } from './processes/preparing-holder.js';
 import { makeSandboxesReachable } from './processes/reachable.js';
-import { Sandboxes } from './processes/sandboxes.js';
+import type { Sandboxes } from './processes/sandboxes.js';
 import { Questions } from './questions.js';
 import { ESTIMATE_INTERVAL_MS, Oversubscription } from './revocable/oversubscription.js';
 import { SecretDirectories } from './secrets/directories.js';
@@ -79,6 +72,7 @@ export interface AgentParts {
   readonly volumes: VolumeStore;
   readonly volumeUsers: VolumeUsers;
   readonly transfers: VolumeTransfers;
+  readonly backups: AgentBackups;
   readonly tunnels: Tunnels;
   readonly probes: RequestedProbes;
   readonly rewrites: Rewrites;
@@ -227,6 +221,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
           [launchers, barrier],
         ),
         evictor,
+        { recover: (): void => backups.recover(disksOf(options)) },
       ],
       records,
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
@@ -247,8 +242,23 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         .running()
         .flatMap((one) => (one.sandbox === sandbox ? pods.linkedDirectoriesOf(one) : [])),
     ]);
+    const backups: AgentBackups = new AgentBackups({
+      folder,
+      containers,
+      locator,
+      store: volumes,
+      users: volumeUsers,
+      guard: table.volumeGuard,
+      checks: table.checks,
+      podExecutorOf: (one) => pods.executorOfTask(one),
+      settings: options,
+      clock: options.clock,
+      timers,
+      logger,
+    });
     return {
       folder,
+      backups,
       sandboxes,
       nested,
       locator,
@@ -340,35 +350,6 @@ function makeOutbox(options: AgentOptions): Outbox {
     timers,
     random,
   });
-}
-
-function loadSandboxes(options: AgentOptions, folder: AgentFolder, { model }: Checkpoint): Sandboxes {
-  const sandboxes = new Sandboxes(folder, { ...SANDBOX_SETTINGS, ...options.sandboxes }, options);
-  sandboxes.load([
-    ...[...model.tasks.values()].map(({ task }) => sandboxOf(folder, task)),
-    ...[...model.executors.values()].map(({ executor }) => executorSandboxOf(folder, executor)),
-  ]);
-  return sandboxes;
-}
-
-function privateDirectories(
-  options: AgentOptions,
-  folder: AgentFolder,
-  volumes: VolumeStore,
-): Pick<AccessOptions, 'settings' | 'existing'> {
-  const settings = { ...SANDBOX_SETTINGS, ...options.sandboxes };
-  return {
-    settings,
-    existing: () => [
-      folder.meta,
-      ...(settings.private ? listSandboxes(folder) : []),
-      ...volumes.privateDirectories(disksOf(options)),
-    ],
-  };
-}
-
-function disksOf({ resources }: AgentOptions): string[] {
-  return resources.flatMap(({ traits }) => traits?.disk?.source?.root ?? []);
 }
 
 function orderContext(

@@ -18,6 +18,8 @@ const EXIT_UNREAD_FILES = 3;
 export interface RunOptions {
   readonly signal?: AbortSignal | undefined;
   readonly cwd?: string | undefined;
+  /** A command that is given restic's command line, and becomes restic. */
+  readonly wrapper?: readonly string[] | undefined;
   /** restic sees the end of its input only if this stream ends without an error. */
   readonly input?: Readable | undefined;
   /** Consumes standard output. */
@@ -63,7 +65,8 @@ export async function runRestic(
     };
     // If restic outlived this process, it would take the closed pipe for the end of a dump, and save it.
     const setpriv = findProgram('setpriv');
-    const [program, ...rest] = setpriv === undefined ? [restic] : [setpriv, '--pdeathsig', 'KILL', restic];
+    const tether = setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL'];
+    const [program, ...rest] = [...tether, ...(options.wrapper ?? []), restic];
     const child = spawn(program, [...rest, ...storage.args, ...args], { env, cwd: options.cwd ?? scratch });
     return await supervise(child, args[0]!, options);
   } finally {

@@ -18,7 +18,7 @@ const SHORT = { timeoutMs: 120_000 } as const;
 const PROBE = '@probe';
 const IDS_PER_COMMAND = 1_000;
 
-export interface SaveOptions extends BackupLabels {
+export interface SaveOptions extends BackupLabels, Pick<RunOptions, 'wrapper'> {
   readonly name: string;
   /** A directory, whose entries go to the snapshot's root, or a stream, which becomes the file `/dump`. */
   readonly from: string | Readable;
@@ -113,7 +113,7 @@ export class Repository {
     };
     const args = ['backup', '--json', `--host=${name}`, `--tag=${backupTags(options).join(',')}`, ...flags];
     const unread = await (typeof from === 'string'
-      ? this.run([...args, '.'], { cwd: from, read })
+      ? this.run([...args, '.'], { cwd: from, wrapper: options.wrapper, read })
       : this.run([...args, '--stdin', '--stdin-filename=dump'], {
           input: from,
           read,

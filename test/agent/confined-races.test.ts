@@ -54,7 +54,13 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
   /** The compiler asks for a race for each new operation. Mounts need root: see test/root/confined.test.ts. No task can enter a TreeWriter's tree. */
   type Raced = Exclude<
     keyof typeof confined,
-    'enterOwnMountNamespace' | 'mountFrom' | 'mountInto' | 'mountOverName' | 'readAt' | 'TreeWriter'
+    | 'enterOwnMountNamespace'
+    | 'mountFrom'
+    | 'mountInto'
+    | 'mountOverName'
+    | 'mountWithoutLinks'
+    | 'readAt'
+    | 'TreeWriter'
   >;
   const races: Record<Raced, (round: number) => unknown> = {
     addEntry: (round) => {
@@ -105,6 +111,14 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
           for await (const part of entry.data) assert.notEqual(part.toString(), MARKER_TEXT);
       }
     },
+    TreeMirror: () => {
+      if (process.platform !== 'linux') return;
+      const pool = fs.mkdtempSync(`${tree}.pool`);
+      new confined.TreeMirror(tree, pool, { beforeWrite: () => {}, wallMs: () => 0 }).pass();
+      for (const name of fs.readdirSync(pool))
+        assert.equal(fs.readFileSync(`${pool}/${name}`, 'utf8'), 'own');
+      fs.rmSync(pool, { recursive: true });
+    },
     removeTree: async () => {
       await confined.removeTree(tree).catch((error: Error) => assert.match(error.message, /keeps writing/));
       if (!fs.existsSync(tree)) fill();
@@ -127,6 +141,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     measureTrees: 20,
     entriesOf: 200,
     TreeReader: 50,
+    TreeMirror: 50,
     removeTree: 30,
     removeEntries: 30,
   };

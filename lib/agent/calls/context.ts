@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/index.js';
 import type { Subject, mesos, api } from '../../wire/index.js';
 import type { AdvertisedNames } from '../api/advertised.js';
+import type { AgentBackups } from '../backups/backups.js';
 import type { AgentModel } from '../checkpoint/model.js';
 import type { Barrier } from '../gangs/barrier.js';
 import type { HostMonitor } from '../host/monitor.js';
@@ -24,6 +25,7 @@ export interface CallContext {
   readonly locator: Locator;
   readonly declaredVolumes: DeclaredVolumes;
   readonly transfers: VolumeTransfers;
+  readonly backups: AgentBackups;
   readonly tunnels: Tunnels;
   readonly network?: ClusterNetwork;
   readonly probes: RequestedProbes;

@@ -82,6 +82,18 @@ export function codedError(error: unknown): TepuiError {
     : new TepuiError('INTERNAL', `the agent failed: ${String(error)}`);
 }
 
+async function serveVolumes(
+  call: api.VolumeCall,
+  context: CallContext,
+  signal: AbortSignal,
+): Promise<Given<api.VolumeAnswer>> {
+  if (call.verb === 'LIST_IMAGE_VOLUMES')
+    return { image_volumes: await context.declaredVolumes.list(call.image, signal) };
+  if (call.verb === 'BACK_UP' || call.verb === 'PROBE_REPOSITORY')
+    return { backup: await context.backups.serve(call, signal) };
+  return context.transfers.serve(call, signal);
+}
+
 async function serve(
   request: api.AgentRequest,
   context: CallContext,
@@ -95,11 +107,7 @@ async function serve(
   if (request.diagnose !== undefined) return { output: await diagnose(request.diagnose, context) };
   if (request.probe) return { probe: await context.probes.serve(request.probe) };
   if (request.volume) {
-    const asked = volumeCall.decode(request.volume);
-    const answer =
-      asked.verb === 'LIST_IMAGE_VOLUMES'
-        ? { image_volumes: await context.declaredVolumes.list(asked.image, signal) }
-        : await context.transfers.serve(asked, signal);
+    const answer = await serveVolumes(volumeCall.decode(request.volume), context, signal);
     return { output: wholeOutput(volumeAnswer.encode(answer as api.VolumeAnswer)) };
   }
   if (request.rewrite) {

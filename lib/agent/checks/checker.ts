@@ -23,6 +23,8 @@ export class Checker<Result> {
   private hurryMs = SHORTEST_INTERVAL_MS;
   private timer: TimerHandle | null = null;
   private running: AbortController | null = null;
+  private isSuspended = false;
+  private suspensions = 0;
 
   /**
    * `probe` must settle soon after its signal is aborted, and never reject. From the start, and for as long as `isAwaited`
@@ -53,12 +55,26 @@ export class Checker<Result> {
     this.running = null;
   }
 
+  /** Until `resume`, no probe starts. One that is under way does not count. */
+  suspend(): void {
+    this.isSuspended = true;
+    this.suspensions++;
+  }
+
+  resume(): void {
+    this.isSuspended = false;
+  }
+
   private async run(): Promise<void> {
+    const tryAgain = (): void => this.after(SHORTEST_INTERVAL_MS, () => void this.run());
+    if (this.isSuspended) return tryAgain();
+    const { suspensions } = this;
     const { timeout_seconds: timeout = 20, interval_seconds: interval = 10 } = this.periods;
     const running = (this.running = new AbortController());
     if (timeout > 0) this.after(timeout * 1000, () => running.abort());
     const result = await this.probe(running.signal);
     if (this.running !== running) return;
+    if (this.suspensions !== suspensions) return tryAgain();
     if (!this.isAwaited(result)) this.hurryMs = Infinity;
     this.after(
       Math.max(Math.min(interval * 1000, this.hurryMs), SHORTEST_INTERVAL_MS),

@@ -20,7 +20,7 @@ export interface ChecksOptions {
 const BACKLOG = 8;
 
 interface Checked {
-  readonly checkers: { start(): void; stop(): void }[];
+  readonly checkers: Pick<Checker<unknown>, 'start' | 'stop' | 'suspend' | 'resume'>[];
   /** A deployment waits for its first success. */
   readonly hurried: boolean;
   /** The health checks that have no result yet, or failed last. The task is healthy once there is none. */
@@ -86,6 +86,17 @@ export class Checks {
   /** A task that is being killed is not checked. */
   pause(task: AgentTask): void {
     for (const checker of this.checked.get(task)?.checkers ?? []) checker.stop();
+  }
+
+  /** For tasks that are about to be frozen. Returns what resumes their checks. */
+  suspend(isChosen: (task: TaskToRun) => boolean): () => void {
+    const chosen = [...this.checked].flatMap(([{ record }, { checkers }]) =>
+      isChosen(record.task) ? checkers : [],
+    );
+    for (const checker of chosen) checker.suspend();
+    return () => {
+      for (const checker of chosen) checker.resume();
+    };
   }
 
   forget(task: AgentTask): void {

@@ -12,10 +12,11 @@ export {
   type Entry,
 } from './entries.js';
 export { measureTrees } from './measure.js';
-export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName } from './mount.js';
+export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWithoutLinks } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
 export { giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';
 export type { TreeEntry, Xattrs } from './tree.js';
+export { TreeMirror } from './tree-mirror.js';
 export { TreeReader } from './tree-reader.js';
 export { TreeWriter } from './tree-writer.js';

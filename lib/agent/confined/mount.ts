@@ -1,11 +1,13 @@
 import fs from 'node:fs';
 import { libc } from '../platform/libc.js';
-import { O_PATH, pathOfDescriptor, pin } from './directory.js';
+import { Directory, O_PATH, pathOfDescriptor, pin, within } from './directory.js';
+import { protectsHardLinks } from './read.js';
 
 // Linux only. Each path is absolute and had no link when the agent checked it; one that has a link now is refused.
 
 const CLONE_NEWNS = 0x20000;
 const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, REMOUNT: 32, BIND: 0x1000, REC: 0x4000, SLAVE: 0x80000 };
+const MS_NOSYMFOLLOW = 256;
 const MNT_DETACH = 2;
 
 /** Later mounts of this process do not reach the host. */
@@ -36,6 +38,28 @@ export function mountFrom(source: string, mountPoint: string): void {
     else fs.writeFileSync(mountPoint, '');
     bind(from, mountPoint);
   });
+}
+
+/** Shows a root read-only and without its mounts, for a program that walks by path. The kernel follows no link in it. */
+export function mountWithoutLinks(root: string, mountPoint: string): void {
+  if (!protectsHardLinks()) throw new Error('the sysctl fs.protected_hardlinks is not 1');
+  libc('mount', root, mountPoint, null, MS.BIND, null);
+  libc(
+    'mount',
+    null,
+    mountPoint,
+    null,
+    MS.REMOUNT | MS.BIND | MS.RDONLY | MS.NOSUID | MS.NODEV | MS_NOSYMFOLLOW,
+    null,
+  );
+  // Older kernels ignore the flag.
+  const id = within(Directory.open(mountPoint), (top) => top.mountId());
+  const line = fs
+    .readFileSync('/proc/self/mountinfo', 'utf8')
+    .split('\n')
+    .find((one) => one.startsWith(`${id} `));
+  if (line?.split(' ')[5]?.includes('nosymfollow') !== true)
+    throw new Error('the kernel is older than Linux 5.10');
 }
 
 function bind(source: string, target: string): void {

@@ -5,7 +5,7 @@ import { ACCESS_ACL, encodeAcl } from '../platform/posix-acl.js';
 import { entriesBeyondAdmission } from './acl.js';
 import { Directory, hasCode, pathOfDescriptor } from './directory.js';
 import { mayBeForeign, protectsHardLinks } from './read.js';
-import { MAX_TREE_DEPTH, Notes, shown, type TreeEntry, type Xattrs } from './tree.js';
+import { MAX_TREE_DEPTH, Notes, shown, type Attributes, type TreeEntry, type Xattrs } from './tree.js';
 import { HAS_XATTRS, NOT_PORTABLE_NOTE, getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
 const READ_BYTES = 64 << 10;
@@ -14,7 +14,7 @@ const MAX_LINKED_FILES = 200_000;
 /** Of the values of one entry. With their names and the text of ACLs, they fit into the header that an import accepts. */
 const MAX_XATTRS_BYTES = 512 << 10;
 /** What a rename or deletion during the walk causes. */
-const CHANGED = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENODATA'];
+export const CHANGED: readonly string[] = ['ENOENT', 'ENOTDIR', 'ELOOP', 'EINVAL', 'ENODATA'];
 
 const read = promisify(fs.read);
 
@@ -112,10 +112,7 @@ export class TreeReader {
     const fd = this.unlessChanged(path, () => parent.openFile(name));
     if (fd === null) return;
     try {
-      if (this.linker !== null && mayBeForeign(fs.fstatSync(fd), this.linker.uid, this.linker.gid))
-        throw new Error(
-          `${shown(path)} may be a hard link to another user's file; set the sysctl fs.protected_hardlinks to 1`,
-        );
+      refuseForeignLink(fd, this.linker, path);
       const stats = fs.fstatSync(fd, { bigint: true });
       const own = attributes(path, stats);
       // An inode number may be used again during the walk.
@@ -182,7 +179,14 @@ export class TreeReader {
   }
 }
 
-function attributes(path: string, { mode, uid, gid, mtimeNs }: fs.BigIntStats) {
+export function refuseForeignLink(fd: number, linker: fs.Stats | null, path: string): void {
+  if (linker !== null && mayBeForeign(fs.fstatSync(fd), linker.uid, linker.gid))
+    throw new Error(
+      `${shown(path)} may be a hard link to another user's file; set the sysctl fs.protected_hardlinks to 1`,
+    );
+}
+
+export function attributes(path: string, { mode, uid, gid, mtimeNs }: fs.BigIntStats): Attributes {
   return { path, mode: Number(mode) & 0o7777, uid: Number(uid), gid: Number(gid), mtimeNs };
 }
 

@@ -193,7 +193,7 @@ function partsInside(path: string): string[] {
  * As text, because Node takes a negative number for the present. A fraction gets a margin, so that rounding errors cannot cost it
  * a microsecond. Node 20 drops the margin and Node 26 keeps it, so whole seconds, which are exact, get none.
  */
-function seconds({ mtimeNs }: Pick<Attributes, 'mtimeNs'>): string {
+export function seconds({ mtimeNs }: Pick<Attributes, 'mtimeNs'>): string {
   const time = Number(mtimeNs / 1000n) / 1e6;
   return String(Number.isInteger(time) ? time : time + Math.sign(time) * 4e-7);
 }

@@ -92,6 +92,10 @@ export class Containers {
     return this.options.isolators.flatMap((isolator) => isolator.writableLayers?.(container) ?? []);
   }
 
+  cgroup(container: Container): string | undefined {
+    return this.options.isolators.flatMap((isolator) => isolator.cgroup?.(container) ?? [])[0];
+  }
+
   imageDigest(container: Container): string | undefined {
     return this.options.isolators.flatMap((isolator) => isolator.imageDigest?.(container) ?? [])[0];
   }

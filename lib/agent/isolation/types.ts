@@ -63,6 +63,8 @@ export interface Isolator {
   networks?(container: Container): mesos.NetworkInfo[];
   /** Further directories that count as part of its sandbox. */
   writableLayers?(container: Container): string[];
+  /** A cgroup that has all its processes. */
+  cgroup?(container: Container): string | undefined;
   /** The digest of the container's image. */
   imageDigest?(container: Container): string | undefined;
   /** The paths at which its image declares a volume, and nothing is mounted. */

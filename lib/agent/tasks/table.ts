@@ -47,7 +47,7 @@ export class TaskTable {
   private readonly options: TableOptions;
   private readonly ledger: TaskLedger;
   private readonly commands: CommandTasks;
-  private readonly checks: Checks;
+  readonly checks: Checks;
   /** By predecessor. They need no record: the masters repeat a launch that the agent does not report. */
   private readonly successors: Map<AgentTask, Successor> = new Map();
   private ending = false;

@@ -77,7 +77,7 @@ export class VolumeStore {
   }
 
   /** Volumes, and what lies beside them. */
-  private directories(disks: readonly string[]): string[] {
+  directories(disks: readonly string[]): string[] {
     return this.tops(disks).flatMap((one) => (isGate(one) ? foldersIn(one) : one));
   }
 

@@ -7,6 +7,8 @@ interface Use {
   readonly directory: string;
   /** `replace`: no other user at all. `write`: no other writer. */
   readonly mode: 'read' | 'write' | 'replace';
+  /** Writers wait for this reader, and each of them calls this first. */
+  readonly onWriter?: () => void;
 }
 
 /** Who uses each volume's directory: containers, exports and imports. A container waits for the copies that exclude it. */
@@ -26,8 +28,12 @@ export class VolumeUsers implements Isolator {
   }
 
   async prepare(container: Container, order: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    while (this.usesOf(container).some((use) => this.isKeptOut(use)))
-      await once(this.events, 'released', { signal });
+    while (this.usesOf(container).some((use) => this.isKeptOut(use))) {
+      const released = once(this.events, 'released', { signal });
+      for (const { directory, mode } of this.usesOf(container))
+        if (mode === 'write') for (const other of this.of(directory)) other.onWriter?.();
+      await released;
+    }
     this.update(container);
     return order;
   }
@@ -43,7 +49,21 @@ export class VolumeUsers implements Isolator {
 
   /** For an export or import. Returns its release, which may be repeated. */
   hold(directory: string, mode: Use['mode']): () => void {
-    const use = { directory, mode };
+    return this.add({ directory, mode });
+  }
+
+  /** For a backup, which keeps out only the containers that write. */
+  holdAgainstWriters(directory: string, onWriter: () => void): () => void {
+    return this.add({ directory, mode: 'read', onWriter });
+  }
+
+  writersOf(directory: string): Container[] {
+    return [...this.containers]
+      .filter(([, uses]) => uses.some((use) => use.directory === directory && use.mode === 'write'))
+      .map(([container]) => container);
+  }
+
+  private add(use: Use): () => void {
     this.copies.add(use);
     return () => void (this.copies.delete(use) && this.events.emit('released'));
   }
@@ -70,7 +90,8 @@ export class VolumeUsers implements Isolator {
     return [...this.copies].some(
       (copy) =>
         copy.directory === directory &&
-        (copy.mode === 'replace' || (copy.mode === 'write' && mode === 'write')),
+        (copy.mode === 'replace' ||
+          ((copy.mode === 'write' || copy.onWriter !== undefined) && mode === 'write')),
     );
   }
 }

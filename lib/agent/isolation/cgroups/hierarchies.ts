@@ -5,7 +5,7 @@ import { readControl, writeControl } from '../../platform/cgroup-files.js';
 import { delegatingUnit, openScope } from './systemd.js';
 
 const CONTROLLERS = ['cpu', 'cpuacct', 'memory', 'pids'] as const;
-export type Controller = (typeof CONTROLLERS)[number];
+export type Controller = (typeof CONTROLLERS)[number] | 'freezer';
 
 /** A mounted cgroup file system. Version 2 has one for all controllers. */
 export interface Hierarchy {
@@ -26,7 +26,7 @@ export interface Parent extends Hierarchy {
 export const DEFAULT_V2_PARENT = '/tepui';
 
 /** From the text of /proc/self/mountinfo. On a hybrid host the controllers are those of version 1. */
-export function hierarchiesIn(mountinfo: string): Hierarchy[] {
+export function hierarchiesIn(mountinfo: string, wanted: readonly Controller[] = CONTROLLERS): Hierarchy[] {
   const found: Hierarchy[] = [];
   for (const line of mountinfo.split('\n')) {
     const [head = '', tail = ''] = line.split(' - ');
@@ -34,7 +34,7 @@ export function hierarchiesIn(mountinfo: string): Hierarchy[] {
     const [type, , options = ''] = tail.split(' ');
     if (type !== 'cgroup' && type !== 'cgroup2') continue;
     const names = type === 'cgroup' ? options : (readControl(mountPoint, 'cgroup.controllers') ?? '');
-    const controllers = CONTROLLERS.filter(
+    const controllers = wanted.filter(
       (name) => names.split(/[ ,]/).includes(name) && !found.some((one) => one.controllers.includes(name)),
     );
     if (controllers.length > 0)

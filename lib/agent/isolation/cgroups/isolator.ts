@@ -61,6 +61,10 @@ export class CgroupsIsolator implements Isolator {
     return this.placementsOf(container).length > 0;
   }
 
+  cgroup(container: Container): string | undefined {
+    return this.placementsOf(container)[0]?.cgroup;
+  }
+
   prepare(container: Container, order: SpawnOrder): SpawnOrder {
     if (this.parents.length === 0) return order;
     // Someone may have stopped the scope.

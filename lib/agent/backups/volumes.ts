@@ -1,0 +1,77 @@
+// One backup of some volumes: their files, and then their dumps.
+import fs from 'node:fs';
+import { ORCHESTRATOR_ID } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import type { Containers } from '../isolation/containers.js';
+import type { Locator } from '../logs/locator.js';
+import { NestedProcess } from '../nested/process.js';
+import { openPipes } from '../nested/stdio.js';
+import { dumpOutput } from './dump.js';
+import { FilesBackup, type BackupRun, type FilesParts, type Outcome } from './files.js';
+
+export interface VolumeBackupParts extends FilesParts {
+  readonly containers: Containers;
+  readonly locator: Locator;
+}
+
+export async function backUpVolumes(
+  parts: VolumeBackupParts,
+  run: BackupRun,
+  sources: readonly api.BackupCallSource[],
+): Promise<Outcome[]> {
+  const { store, users } = parts;
+  const withFiles = sources.filter(({ files }) => files);
+  // A volume that is held is not deleted.
+  const releases = withFiles.map(({ volume }) => users.hold(store.pathOf(volume!), 'read'));
+  const saved = await new FilesBackup(parts, run).save(withFiles).finally(() => {
+    for (const release of releases) release();
+  });
+  const outcomes: Outcome[] = [];
+  for (const source of sources) {
+    const files = saved.get(source) ?? {};
+    const dump = await saveDump(parts, run, source).catch((error: Error): Outcome => ({
+      failure: error.message,
+    }));
+    outcomes.push({ ...dump, ...files, name: source.name, bytes: (files.bytes ?? 0) + (dump.bytes ?? 0) });
+  }
+  return outcomes;
+}
+
+async function saveDump(
+  { containers, locator, timers }: VolumeBackupParts,
+  run: BackupRun,
+  { name, size_mb, dump, dump_task_id }: api.BackupCallSource,
+): Promise<Outcome> {
+  if (dump.length === 0) return {};
+  run.signal.throwIfAborted();
+  const container = locator.container({
+    framework_id: ORCHESTRATOR_ID,
+    task_id: dump_task_id,
+    executor_id: '',
+    launch_revision: 0,
+    terminal: false,
+  });
+  // For a pod's task that has ended, the locator finds the executor, which has the agent's user.
+  if (container === undefined || container.pid === null || container.executor !== undefined)
+    return {
+      failure:
+        'the instance that runs the dump command is not running. Start its service, or remove `backup.dump`',
+    };
+  const command = new NestedProcess(
+    containers.inside(container, { file: dump[0]!, argv: dump }),
+    openPipes(fs.statSync(container.sandbox)),
+    true,
+  );
+  // restic may fail before it reads.
+  const from = dumpOutput(command, timers).on('error', () => {});
+  try {
+    const progress = (done: number): void => run.progress(name, done, done);
+    const { id, bytes } = await run
+      .repository(run.signal)
+      .save({ name, kind: 'dump', run: run.id, sizeMb: size_mb, from, progress });
+    return { dump_id: id, bytes };
+  } finally {
+    command.stop();
+    from.destroy();
+  }
+}

@@ -1,0 +1,187 @@
+import fs from 'node:fs';
+import { libc } from '../platform/libc.js';
+import { Directory, hasCode, isRoot, pathOfDescriptor, within } from './directory.js';
+import { FileSync } from './file-sync.js';
+import { protectsHardLinks } from './read.js';
+import { CHANGED, attributes, refuseForeignLink } from './tree-reader.js';
+import { seconds } from './tree-writer.js';
+import { MAX_TREE_DEPTH, Notes, shown, type Attributes, type Xattrs } from './tree.js';
+import { XattrWriter } from './xattr-writer.js';
+import { getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
+
+/** A second change within the granularity of timestamps, which can be a second, leaves ctime as it is. */
+const SETTLED_MS = 2000;
+/** ext4, XFS and btrfs set ctime at the first write through mmap to a clean page. tmpfs, for one, does not. */
+const RELIABLE_CTIME = new Set([0xef53, 0x58465342, 0x9123683e]);
+const WRITE_BACK_AND_WAIT = 7;
+const ENTRY_BYTES = 4096;
+
+export interface MirrorOptions {
+  /** Called before the copy grows by about so much. It may throw. */
+  readonly beforeWrite: (bytes: number) => void;
+  readonly wallMs: () => number;
+}
+
+/** The copy of one inode. */
+interface Content {
+  readonly file: string;
+  readonly attributes: Attributes;
+  /** The copy is current while the inode has this ctime. Null if that would prove nothing. */
+  readonly ctimeNs: bigint | null;
+}
+
+type Listed = Attributes &
+  ({ readonly type: 'directory' } | { readonly type: 'symlink' | 'file'; readonly target: string });
+
+interface Pass {
+  readonly mountId: string;
+  /** Set where a task can make a hard link to a file that it may not read. */
+  readonly linker: fs.Stats | null;
+  readonly trustsCtime: boolean;
+  readonly quietSinceMs: number;
+  changed: string | null;
+}
+
+/**
+ * Copies a tree that is being written, in passes that each read only what may have changed. Contents are kept by inode, so
+ * a rename costs nothing, and get their names in `build`. It reads as `TreeReader` does, but blocks. Linux only.
+ */
+export class TreeMirror {
+  private readonly root: string;
+  private readonly pool: string;
+  private readonly options: MirrorOptions;
+  private readonly files: FileSync;
+  private readonly contents: Map<string, Content> = new Map();
+  /** Of the last pass. A directory comes before its entries. */
+  private listing: Listed[] = [];
+
+  /** `pool` is an empty directory that no task can reach. */
+  constructor(root: string, pool: string, options: MirrorOptions) {
+    this.root = root;
+    this.pool = pool;
+    this.options = options;
+    this.files = new FileSync(options.beforeWrite);
+  }
+
+  /** With `quietSinceMs` it is a final pass, and returns the quoted path of an entry that has changed since then, or null. */
+  pass(quietSinceMs: number = Infinity): string | null {
+    this.listing = [];
+    return within(Directory.open(this.root), (top) => {
+      const pass: Pass = {
+        mountId: top.mountId(),
+        linker: protectsHardLinks() ? null : top.stat(),
+        // A final pass has no time to wait for the disk.
+        trustsCtime: quietSinceMs === Infinity && RELIABLE_CTIME.has(fs.statfsSync(top.path).type),
+        quietSinceMs,
+        changed: null,
+      };
+      this.readDirectory(pass, top, '', 0);
+      return pass.changed;
+    });
+  }
+
+  /** Makes the tree of the last pass at a new path beside the pool, and deletes the pool. */
+  build(target: string): void {
+    const xattrs = new XattrWriter({ keepsPrivileges: () => true, maxBytes: Infinity }, new Notes());
+    const placeOf = ({ path }: Listed): Buffer =>
+      Buffer.concat([Buffer.from(`${target}/`), Buffer.from(path, 'latin1')]);
+    for (const entry of this.listing) {
+      this.options.beforeWrite(ENTRY_BYTES);
+      if (entry.type === 'directory') fs.mkdirSync(placeOf(entry));
+      else if (entry.type === 'file') fs.linkSync(entry.target, placeOf(entry));
+      else fs.symlinkSync(Buffer.from(entry.target, 'latin1'), placeOf(entry));
+    }
+    fs.rmSync(this.pool, { recursive: true });
+    for (const entry of this.listing.toReversed()) {
+      const inode = { path: placeOf(entry), isSymlink: entry.type === 'symlink' };
+      if (isRoot()) fs.lchownSync(inode.path, entry.uid, entry.gid);
+      xattrs.writePlain(inode, entry);
+      if (!inode.isSymlink) fs.chmodSync(inode.path, xattrs.writeAcls(inode, entry));
+      fs.lutimesSync(inode.path, seconds(entry), seconds(entry));
+    }
+  }
+
+  private readDirectory(pass: Pass, directory: Directory, path: string, depth: number): void {
+    if (directory.mountId() !== pass.mountId) return;
+    if (depth > MAX_TREE_DEPTH)
+      throw new Error(`${shown(path)} is more than ${MAX_TREE_DEPTH} directories deep`);
+    this.listing.push({
+      ...attributes(path, directory.exactStat()),
+      xattrs: readXattrs(directory),
+      type: 'directory',
+    });
+    // A name that is replaced during the listing can appear twice.
+    for (const name of new Set(fs.readdirSync(directory.path, 'latin1'))) {
+      const below = path === '' ? name : `${path}/${name}`;
+      try {
+        this.readEntry(pass, directory, Buffer.from(name, 'latin1'), below, depth + 1);
+      } catch (error) {
+        if (!hasCode(error, ...CHANGED)) throw error;
+        pass.changed ??= shown(below);
+      }
+    }
+    this.checkQuiet(pass, path, directory.exactStat());
+  }
+
+  private readEntry(pass: Pass, parent: Directory, name: Buffer, path: string, depth: number): void {
+    const entry = parent.entry(name);
+    const stats = fs.lstatSync(entry, { bigint: true });
+    if (stats.isDirectory()) {
+      within(parent.child(name), (directory) => this.readDirectory(pass, directory, path, depth));
+    } else if (stats.isSymbolicLink()) {
+      const xattrs = readXattrs({ path: entry, isSymlink: true });
+      this.listing.push({
+        ...attributes(path, stats),
+        xattrs,
+        type: 'symlink',
+        target: fs.readlinkSync(entry, 'latin1'),
+      });
+    } else if (stats.isFile()) {
+      const known = this.contents.get(inodeKey(stats));
+      const content = known?.ctimeNs === stats.ctimeNs ? known : this.copyFile(pass, parent, name, path);
+      this.listing.push({ ...content.attributes, path, type: 'file', target: content.file });
+    }
+  }
+
+  private copyFile(pass: Pass, parent: Directory, name: Buffer, path: string): Content {
+    const source = parent.openFile(name);
+    let copy: number | undefined;
+    try {
+      refuseForeignLink(source, pass.linker, path);
+      const settledBeforeMs = this.options.wallMs() - SETTLED_MS;
+      const stats = fs.fstatSync(source, { bigint: true });
+      const isSettled = pass.trustsCtime && stats.ctimeMs < settledBeforeMs;
+      // A dirty page can be written through mmap without a trace. Once it is clean, the next write sets ctime.
+      if (isSettled) libc('sync_file_range', source, 0, 0, WRITE_BACK_AND_WAIT);
+      const content = {
+        file: `${this.pool}/${inodeKey(stats)}`,
+        attributes: { ...attributes(path, stats), xattrs: readXattrs({ path: pathOfDescriptor(source) }) },
+        ctimeNs: isSettled ? stats.ctimeNs : null,
+      };
+      this.options.beforeWrite(ENTRY_BYTES);
+      copy = fs.openSync(content.file, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+      this.files.sync(source, copy, Number(stats.size));
+      this.contents.set(inodeKey(stats), content);
+      this.checkQuiet(pass, path, fs.fstatSync(source, { bigint: true }));
+      return content;
+    } finally {
+      fs.closeSync(source);
+      if (copy !== undefined) fs.closeSync(copy);
+    }
+  }
+
+  /** A time in the future is from before the clock was set back. */
+  private checkQuiet(pass: Pass, path: string, { ctimeMs }: fs.BigIntStats): void {
+    if (ctimeMs > pass.quietSinceMs && ctimeMs <= this.options.wallMs()) pass.changed ??= shown(path);
+  }
+}
+
+/** An inode's number may be used again during a pass. */
+function inodeKey({ dev, ino, birthtimeNs }: fs.BigIntStats): string {
+  return `${dev}-${ino}-${birthtimeNs}`;
+}
+
+function readXattrs(inode: Inode): Xattrs | undefined {
+  const names = listXattrs(inode).filter(isPortable);
+  return names.length === 0 ? undefined : new Map(names.map((name) => [name, getXattr(inode, name)]));
+}
