@@ -20,8 +20,11 @@ const connector: MasterConnector = {
     tell({ kind: 'connect', link, address, registration });
     return {
       // The callback of a reply cannot cross the channel.
-      send: (message) =>
-        message.kind === 'relayed-reply' ? message.onSent() : tell({ kind: 'send', link, message }),
+      send: (message) => {
+        if (message.kind !== 'relayed-reply') return tell({ kind: 'send', link, message });
+        tell({ kind: 'reply', reply: { ...message.reply, body: Buffer.from(message.reply.body) } });
+        message.onSent();
+      },
       close: () => {
         links.delete(link);
         tell({ kind: 'close', link });

@@ -6,6 +6,7 @@ import type { IsolationSettings } from '../../../lib/agent/isolation/settings.js
 import type { AgentMessage, MasterMessage } from '../../../lib/agent/link.js';
 import type { AgentOptions } from '../../../lib/agent/options.js';
 import type { Registration } from '../../../lib/agent/types.js';
+import type { RelayedCall } from '../../../lib/wire/index.js';
 import { eventually } from '../eventually.js';
 import { tempFolder } from '../temp-folder.js';
 import { MasterDouble, type Connection } from './master-double.js';
@@ -19,6 +20,7 @@ export type FromAgent =
       readonly registration: Registration;
     }
   | { readonly kind: 'send'; readonly link: number; readonly message: AgentMessage }
+  | { readonly kind: 'reply'; readonly reply: RelayedCall }
   | { readonly kind: 'close'; readonly link: number };
 
 export type ToAgent =
@@ -44,6 +46,7 @@ export interface RigOptions {
 /** A folder, masters, and one agent process after another. Call `close()` whatever happens. */
 export class AgentRig {
   readonly master: MasterDouble = new MasterDouble();
+  readonly replies: RelayedCall[] = [];
   readonly folder: string;
   agent: ChildProcess | undefined;
   private readonly options: RigOptions;
@@ -142,6 +145,8 @@ export class AgentRig {
   }
 
   private receive(agent: ChildProcess, connections: Map<number, Connection>, message: FromAgent): void {
+    if (message.kind === 'reply')
+      return void this.replies.push({ ...message.reply, body: Buffer.from(message.reply.body) });
     if (message.kind === 'connect') {
       const { link, address, registration } = message;
       const tell = (order: ToAgent): void => {
