@@ -57,6 +57,7 @@ export class FilesBackup {
     for (const source of sources) {
       const directory = store.pathOf(source.volume!);
       if (store.exists(source.volume!)) subjects.push({ source, directory, plan: 'in-place' });
+      else if (source.unused) this.outcomes.set(source, { empty: true });
       else
         this.outcomes.set(source, {
           failure: `its directory ${directory} is missing on its agent. Check that the disk is mounted, or restore the volume`,
