@@ -254,6 +254,54 @@ tests:
               description: Run tepui services.
   - interval: 1m
     input_series:
+      - { series: 'tepui_services_rolled_back{cluster="c",instance="m1"}', values: 0x10 1x30 }
+    alert_rule_test:
+      - { alertname: TepuiDeploymentRolledBack, eval_time: 9m, exp_alerts: [] }
+      - alertname: TepuiDeploymentRolledBack
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: A deployment failed and was rolled back
+              description: Run tepui doctor.
+  - interval: 1m
+    input_series:
+      - { series: 'tepui_scheduled_jobs{cluster="c",instance="m1",last_run="failed"}', values: 0x10 1x30 }
+    alert_rule_test:
+      - { alertname: TepuiJobFailed, eval_time: 9m, exp_alerts: [] }
+      - alertname: TepuiJobFailed
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: The last run of a scheduled job failed
+              description: Run tepui doctor.
+  - interval: 1m
+    input_series:
+      - { series: 'tepui_scheduled_jobs{cluster="c",instance="m1",last_run="missed"}', values: 0x10 1x30 }
+    alert_rule_test:
+      - { alertname: TepuiJobMissed, eval_time: 9m, exp_alerts: [] }
+      - alertname: TepuiJobMissed
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: A scheduled job missed its last run
+              description: Run tepui doctor.
+  - interval: 1m
+    input_series:
+      - { series: 'tepui_receivers_failing{cluster="c",instance="m1"}', values: 0x10 1x30 }
+    alert_rule_test:
+      - { alertname: TepuiReceiverFailing, eval_time: 9m, exp_alerts: [] }
+      - alertname: TepuiReceiverFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: Notifications do not reach a receiver
+              description: Run tepui notifications.
+  - interval: 1m
+    input_series:
       - { series: 'tepui_agent_health_check_failing{cluster="c",instance="m1"}', values: 1x40 }
     alert_rule_test:
       - alertname: TepuiHostUnhealthy

@@ -145,6 +145,34 @@ groups:
         annotations:
           summary: Services are degraded, crash-looping or failed
           description: Run tepui services.
+      - alert: TepuiDeploymentRolledBack
+        expr: min by (cluster) (tepui_services_rolled_back) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A deployment failed and was rolled back
+          description: Run tepui doctor.
+      - alert: TepuiJobFailed
+        expr: min by (cluster) (tepui_scheduled_jobs{last_run="failed"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The last run of a scheduled job failed
+          description: Run tepui doctor.
+      - alert: TepuiJobMissed
+        expr: min by (cluster) (tepui_scheduled_jobs{last_run="missed"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A scheduled job missed its last run
+          description: Run tepui doctor.
+      - alert: TepuiReceiverFailing
+        expr: min by (cluster) (tepui_receivers_failing) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Notifications do not reach a receiver
+          description: Run tepui notifications.
       - alert: TepuiHostUnhealthy
         expr: tepui_agent_health_check_failing == 1
         for: 5m

@@ -48,6 +48,7 @@ const ROWS = {
   'metrics.read': { grant: 'read-only', on: 'none', does: 'Read metrics' },
   'config.read': { grant: 'read-only', on: 'none', does: 'Read the configuration, without its secrets' },
   'logging.update': { grant: 'operator', on: 'none', audited: true, does: 'Change the log level' },
+  'notification.write': { grant: 'admin', on: 'none', audited: true, does: 'Add, test and remove receivers of notifications, which get the findings of all roles' },
   'doctor.read': { grant: 'read-only', on: 'none', does: "Read the doctor's findings" },
   'support.read': { grant: 'admin', on: 'none', audited: true, does: 'Read the logs and configuration of masters and agents, for a support bundle' },
   'file.read': { grant: 'admin', on: 'none', does: 'Read files of a master or agent by path' },

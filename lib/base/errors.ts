@@ -68,6 +68,8 @@ export type ErrorCode =
   | 'TASK_EXISTS'
   | 'UNKNOWN_TASK'
   | 'UNKNOWN_SECRET'
+  | 'UNKNOWN_RECEIVER'
+  | 'NOT_DELIVERED'
   | 'SECRET_IN_USE'
   | 'UNKNOWN_UPLOAD'
   | 'UPLOADS_FULL'
@@ -388,6 +390,16 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'No secret has this name.',
     remedy: '`tepui secrets` lists those that exist, and `tepui secrets set` stores one.',
+  },
+  UNKNOWN_RECEIVER: {
+    certainty: 'not-done',
+    meaning: 'No receiver of notifications has that name.',
+    remedy: '`tepui notifications` lists the receivers.',
+  },
+  NOT_DELIVERED: {
+    certainty: 'not-done',
+    meaning: 'A receiver of notifications did not accept a test.',
+    remedy: 'Check its address and password, and that the masters can reach it.',
   },
   SECRET_IN_USE: {
     certainty: 'not-done',

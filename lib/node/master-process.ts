@@ -232,6 +232,7 @@ export class MasterProcess {
     agents.start();
     this.stops.push(() => agents.stop());
     this.stops.push(orchestrator.start(), this.repositoryBackups.start());
+    this.stops.push(this.observer.notifier(protection.secrets).start());
     await door.start();
     this.stops.push(() => door.stop());
     const zookeeper = this.makeZooKeeperDoor(replica, disk);

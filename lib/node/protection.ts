@@ -8,11 +8,13 @@ import type { MasterContext, Authority } from '../master/index.js';
 import { RegistryStore, SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
 import { UploadStore } from '../master/uploads/index.js';
+import { notificationsHandlers } from '../notify/index.js';
 import { checkSecretIsUnused, uploadsInUse, type OrchestratorView } from '../orchestrator/index.js';
 import type { KeyRing } from '../pki/index.js';
 import { currentState } from '../replica/index.js';
 import {
   auditService,
+  notificationsService,
   registriesService,
   secretsService,
   uploadsService,
@@ -76,6 +78,7 @@ export class Protection {
         getRegistryLogin: ({ address }) => this.registries.login(address),
         removeRegistry: ({ address }) => this.registries.remove(address).then(() => ({})),
       }),
+      serve(notificationsService, notificationsHandlers(this.context, this.secrets)),
       serve(uploadsService, {
         writeUpload: (part, { access }) => this.uploads.write(part, access.principal.name).then(() => ({})),
         deleteUpload: ({ id }, { access }) => this.uploads.delete(id, access.principal.name).then(() => ({})),

@@ -1,10 +1,12 @@
 import { TepuiError, utf8Decode, type MemberId } from '../base/index.js';
 import type { MasterProbes } from '../master/index.js';
+import type { SecretStore } from '../master/secrets/index.js';
 import { expose, type Family } from '../metrics/index.js';
 import type { Handlers } from '../net/index.js';
+import { Notifier } from '../notify/index.js';
 import { agentReply, type DiagnosticsMethods, type api } from '../wire/index.js';
 import { containerSupport } from './container-support.js';
-import { examine } from './doctor/doctor.js';
+import { examine, observe } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
 import { MasterMetrics } from './metrics/master-metrics.js';
 import { Peers } from './peers.js';
@@ -63,6 +65,17 @@ export class Observer {
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
       supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),
     };
+  }
+
+  notifier(secrets: SecretStore): Notifier {
+    const { options, peers, timeline } = this;
+    const { agentTimeoutMs } = options.timing;
+    return new Notifier({
+      ...options,
+      secrets,
+      agentTimeoutMs,
+      observe: () => observe(options, peers, timeline),
+    });
   }
 
   private startTraces(): (() => Promise<void>) | null {

@@ -22,7 +22,11 @@ export interface ObservedMaster extends MasterContext {
   readonly orchestrator: OrchestratorView;
   readonly timings: MasterTimings;
   readonly host: HostSource;
-  readonly timing: { readonly heartbeatMs: number; readonly electionMs: number };
+  readonly timing: {
+    readonly heartbeatMs: number;
+    readonly electionMs: number;
+    readonly agentTimeoutMs: number;
+  };
   /** Of the master's fault domain. */
   readonly region: string | null;
   /** As `tepui volumes` lists them for the caller. */

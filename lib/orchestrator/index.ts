@@ -21,6 +21,7 @@ export { StandbyImageFeed, imageHolders } from './host/standby-images.js';
 export { spawnWorker } from './host/thread.js';
 export { OrchestratorView } from './host/view.js';
 export { jobsHandlers } from './jobs/handlers.js';
+export { readLastRuns, type LastRun } from './jobs/last-runs.js';
 export { usesClusterNetwork } from './launch/network.js';
 export { serviceNames, serviceView, type ServiceView } from './services/view.js';
 export type { Desired, WaitingRecord } from './engine/core.js';

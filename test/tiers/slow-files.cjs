@@ -96,6 +96,7 @@ const NIGHTLY_ONLY = [
   'processes/members',
   'processes/mesos-tools',
   'processes/mpi-launcher',
+  'processes/notifications',
   'processes/operator-conformance',
   'processes/operator-failover',
   'processes/own-ca',

@@ -1,5 +1,5 @@
 import type { Access } from '../../auth/index.js';
-import { REGISTRY_PREFIX, type SecretStore } from '../../master/secrets/index.js';
+import type { SecretStore } from '../../master/secrets/index.js';
 import type { Handlers } from '../../net/index.js';
 import { secretName, type SecretsMethods } from '../../wire/index.js';
 
@@ -11,8 +11,9 @@ export function secretsHandlers(
   return {
     async listSecrets({ prefix }, { access }) {
       const { index, secrets } = await store.list(prefix);
+      // The cluster's own secrets have names that begin with @.
       const listed = secrets.filter(
-        ({ name }) => !name.startsWith(REGISTRY_PREFIX) && access.allows('secret.list', { secret: name }),
+        ({ name }) => !name.startsWith('@') && access.allows('secret.list', { secret: name }),
       );
       return { index, secrets: listed };
     },

@@ -1,3 +1,3 @@
 export { checkSecretIsFor } from './delivery.js';
 export { NAMESPACE as SECRETS_NAMESPACE, SecretStore, hasSecret, secretVersion } from './store.js';
-export { REGISTRY_PREFIX, RegistryStore } from './registries.js';
+export { RegistryStore } from './registries.js';

@@ -4,7 +4,7 @@ import { ownCodec, type api } from '../../wire/index.js';
 import type { SecretStore } from './store.js';
 
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches these. */
-export const REGISTRY_PREFIX = '@registries/';
+const REGISTRY_PREFIX = '@registries/';
 const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
 const ADDRESS = /^(?:[a-z\d][a-z\d.-]{0,252}|\[[\da-f:]{2,39}\])(?::\d{1,5})?$/;
 const MOST_REGISTRIES = 64;

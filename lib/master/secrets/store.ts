@@ -30,7 +30,13 @@ export class SecretStore {
     return { index: revision, secrets };
   }
 
-  async set(name: string, value: Uint8Array, principal: string): Promise<api.SecretInfo> {
+  /** `alongside` gives other writes for the same commit. */
+  async set(
+    name: string,
+    value: Uint8Array,
+    principal: string,
+    alongside: (machine: Machine) => RecordWrite[] = () => [],
+  ): Promise<api.SecretInfo> {
     if (value.length > LARGEST_BYTES)
       throw new TepuiError(
         'TOO_LARGE',
@@ -39,10 +45,10 @@ export class SecretStore {
     const sealed = await this.ring.seal(value, contextOf(name));
     const nowMs = this.clock.wallMs();
     const stored = { sealed, created_ms: nowMs, updated_ms: nowMs, updated_by: principal };
-    const index = await updateRecords(this.replica, ({ store }) => {
-      const former = store.get(NAMESPACE, name);
+    const index = await updateRecords(this.replica, (machine) => {
+      const former = machine.store.get(NAMESPACE, name);
       stored.created_ms = former === null ? nowMs : STORED.decode(former.value).created_ms;
-      return [writeOf(name, former, stored)];
+      return [writeOf(name, former, stored), ...alongside(machine)];
     });
     return infoOf(name, index, stored);
   }

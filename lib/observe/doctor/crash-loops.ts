@@ -55,6 +55,7 @@ function findingOf(machine: Machine, chain: readonly Event[], nowMs: number): Fi
     severity: 'warning',
     subject_kind: kind,
     subject: owner === '' ? id : owner,
+    ...(owner === '' && { identity: JSON.stringify([frameworkId, last.name]) }),
     summary: `Tasks ${whose} fail again and again`,
     evidence: [
       `${chain.length} failed one after the other in the last ${formatDuration(nowMs - chain[0]!.timeMs)}`,

@@ -1,5 +1,7 @@
-import type { Access } from '../../auth/index.js';
-import { backupStatus } from '../../orchestrator/index.js';
+import { FULL_ACCESS, type Access } from '../../auth/index.js';
+import { askSilentAgents } from '../../master/index.js';
+import type { Observation } from '../../notify/index.js';
+import { backupStatus, readLastRuns } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Peers } from '../peers.js';
@@ -12,6 +14,7 @@ import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } fr
 import { crashLoopFindings } from './crash-loops.js';
 import { drainFindings } from './drains.js';
 import { ranked, type Finding } from './finding.js';
+import { jobFindings } from './jobs.js';
 import {
   duplicateFindings,
   isUp,
@@ -22,10 +25,11 @@ import {
   versionFindings,
 } from './masters.js';
 import { networkFindings } from './network.js';
+import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
 import type { ObservedMaster } from '../source.js';
 import { observedServices } from '../services.js';
-import { serviceFindings } from './services.js';
+import { hidesOtherDiagnoses, serviceFindings } from './services.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
 
@@ -39,6 +43,45 @@ export async function examine(
   timeline: Timeline,
   access: Access,
 ): Promise<api.DoctorReply> {
+  const { findings, measurements } = await examineFully(source, peers, timeline, access);
+  const shown = ranked(findings).map(({ identity: _identity, ...finding }) => finding);
+  return { findings: shown, measurements, master: source.replica.memberId };
+}
+
+/** All findings of all roles, for notifications. */
+export async function observe(
+  source: ObservedMaster,
+  peers: Peers<PeerQuestion>,
+  timeline: Timeline,
+): Promise<Observation> {
+  const { findings, masters } = await examineFully(source, peers, timeline, FULL_ACCESS);
+  const silent = await askSilentAgents(source.replica);
+  const reported = new Set(
+    findings.flatMap(({ code, subject }) => (code === 'agent-unreachable' ? subject : [])),
+  );
+  const agentIds = source.replica.machine.agents
+    .list()
+    .filter(({ agentId, status }) =>
+      status.kind === 'connected' ? silent.has(agentId) : status.kind !== 'removed',
+    )
+    .map(({ agentId }) => agentId);
+  return {
+    findings,
+    obscured: new Set([
+      ...agentIds.map((id) => `agent ${id}`),
+      ...masters.flatMap(({ id, report }) => (report === null ? `master ${id}` : [])),
+      ...findings.filter(hidesOtherDiagnoses).map(({ subject }) => `service ${subject}`),
+    ]),
+    isAgentInDoubt: agentIds.some((id) => !reported.has(id)),
+  };
+}
+
+async function examineFully(
+  source: ObservedMaster,
+  peers: Peers<PeerQuestion>,
+  timeline: Timeline,
+  access: Access,
+): Promise<{ findings: Finding[]; measurements: api.DoctorMeasurement[]; masters: Surveyed[] }> {
   const { replica, clock, timing } = source;
   const [masters, ofNetwork, missingKeys] = await Promise.all([
     survey(source, peers),
@@ -51,6 +94,7 @@ export async function examine(
   const backups = await backupStatus({ replica, clock, view: source.orchestrator }, access);
   const warnings = await source.specWarnings(access);
   const conflicts = await source.claimConflicts(access);
+  const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
   const services = await observedServices(source, access);
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
@@ -76,6 +120,8 @@ export async function examine(
     ...crashLoopFindings(machine, events, nowMs).filter(
       ({ subject_kind: kind, subject }) => kind !== 'service' || !diagnosed.has(subject),
     ),
+    ...jobFindings(lastRuns, nowMs),
+    ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),
     ...distinct(masters.flatMap(({ report }) => report?.findings ?? [])),
@@ -87,7 +133,7 @@ export async function examine(
     measurement('quorum_margin', quorumMargin(masters)),
     ...measure(masters, machine, nowMs),
   ];
-  return { findings: ranked(all.filter(sees)), measurements, master: replica.memberId };
+  return { findings: all.filter(sees), measurements, masters };
 }
 
 /** An agent that is refused tries every master, and each reports it. */

@@ -3,6 +3,8 @@ import { FINDING_CODES, type api } from '../../wire/index.js';
 export interface Finding extends api.DoctorFinding {
   readonly code: (typeof FINDING_CODES)[number];
   readonly severity: 'critical' | 'warning';
+  /** What notifications recognise the problem by, together with its code. Default: the subject. */
+  readonly identity?: string;
 }
 
 export const CLUSTER = { subject_kind: 'cluster', subject: '' } as const;

@@ -6,6 +6,7 @@ import type { Finding } from './finding.js';
 
 /** Without progress, a deployment is stuck after this long: sooner if something is known to be in its way. */
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
+const DIAGNOSES = ['deployment-failed', 'crash-loop', 'service-degraded', 'deployment-stuck'];
 const ROLLBACK_SHOWN_MS = 86_400_000;
 /** Problems that a deployment has even when all goes well. */
 const PASSING = [
@@ -32,6 +33,7 @@ export function serviceFindings(services: readonly ServiceView[], nowMs: number)
       severity: isDown ? 'critical' : 'warning',
       subject_kind: 'service',
       subject: name,
+      ...(verdict.identity !== undefined && { identity: verdict.identity }),
       summary,
       evidence: [
         `${ready} of ${desired} ready`,
@@ -45,13 +47,25 @@ export function serviceFindings(services: readonly ServiceView[], nowMs: number)
   });
 }
 
-interface Diagnosis extends Pick<Finding, 'code' | 'summary'> {
+/** A service gets only its gravest diagnosis. A rollback, which alone has an identity, is the least grave. */
+export function hidesOtherDiagnoses({ subject_kind: kind, code, identity }: Finding): boolean {
+  return kind === 'service' && DIAGNOSES.includes(code) && identity === undefined;
+}
+
+export function isRecentRollback(
+  { deployment, state, version_ms: versionMs }: api.ServiceStatus,
+  nowMs: number,
+): boolean {
+  return Boolean(deployment?.rollback_of) && state !== 'deleting' && nowMs - versionMs <= ROLLBACK_SHOWN_MS;
+}
+
+interface Diagnosis extends Pick<Finding, 'code' | 'summary' | 'identity'> {
   readonly facts?: readonly string[];
   readonly cause?: Pick<api.ServiceProblem, 'remedy' | 'command'> | undefined;
 }
 
 function diagnose({ status, progressMs }: ServiceView, nowMs: number): Diagnosis | null {
-  const { name, state, deployment, problems, waiting, version_ms: versionMs } = status;
+  const { name, state, deployment, problems, waiting } = status;
   if (state === 'failed')
     return { code: 'deployment-failed', summary: `The deployment of service ${name} failed` };
   if (problems.some(({ kind }) => kind === 'crash-loop'))
@@ -71,12 +85,13 @@ function diagnose({ status, progressMs }: ServiceView, nowMs: number): Diagnosis
       facts: [`no progress for ${formatDuration(idleMs)}`],
     };
   }
-  if (!deployment?.rollback_of || state === 'deleting' || nowMs - versionMs > ROLLBACK_SHOWN_MS) return null;
+  if (deployment === undefined || !isRecentRollback(status, nowMs)) return null;
   const cure =
     downloadRemedy(deployment.rollback_reason) ?? 'Correct the cause, in the spec or in the cluster.';
   return {
     code: 'deployment-failed',
     summary: `Version ${deployment.rollback_of} of service ${name} failed, and was rolled back`,
+    identity: `${name} ${deployment.rollback_of}`,
     facts: [deployment.rollback_reason],
     cause: {
       remedy: `${cure} Then apply the spec again.`,

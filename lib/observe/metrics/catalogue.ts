@@ -49,6 +49,19 @@ export const MASTER_METRICS = {
     labels: ['state'],
     help: 'Instances of all services: desired, ready, or unknown because their agent is not heard',
   },
+  tepui_services_rolled_back: {
+    type: 'gauge',
+    help: 'Services whose last deployment failed and was rolled back within the last day',
+  },
+  tepui_scheduled_jobs: {
+    type: 'gauge',
+    labels: ['last_run'],
+    help: 'Jobs with a schedule or parents that are not paused, by their last run: ok, failed or missed',
+  },
+  tepui_receivers_failing: {
+    type: 'gauge',
+    help: 'Receivers of notifications that failed three times in a row',
+  },
   tepui_agents_by_state: {
     type: 'gauge',
     labels: ['state'],

@@ -11,7 +11,7 @@ import {
   type Family,
   type Sample,
 } from '../../metrics/index.js';
-import { backupStatus } from '../../orchestrator/index.js';
+import { backupStatus, readLastRuns } from '../../orchestrator/index.js';
 import { countOf, isRevocable, type Resources } from '../../resources/index.js';
 import {
   NO_REASON,
@@ -21,6 +21,8 @@ import {
   type TaskState,
   type TaskView,
 } from '../../state/index.js';
+import { receiverFindings } from '../doctor/receivers.js';
+import { isRecentRollback } from '../doctor/services.js';
 import { observedServices } from '../services.js';
 import type { ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
@@ -68,6 +70,8 @@ export class MasterMetrics {
     const [facts, { newestMs }] = await Promise.all([hostFacts(host), backups()]);
     const services = (await observedServices(this.source, FULL_ACCESS)).map(({ status }) => status);
     const saved = await backupStatus({ ...this.source, view: this.source.orchestrator }, FULL_ACCESS);
+    const nowMs = this.source.clock.wallMs();
+    const lastRuns = await readLastRuns(this.source.orchestrator, FULL_ACCESS, nowMs);
     // Each of these reads a whole table.
     const tasks = tasksByState(replica.machine);
     await nextTurn();
@@ -99,6 +103,12 @@ export class MasterMetrics {
         { state },
         services.reduce((sum, one) => sum + one[state], 0),
       ]),
+      tepui_services_rolled_back: services.filter((one) => isRecentRollback(one, nowMs)).length,
+      tepui_scheduled_jobs: ['ok', 'failed', 'missed'].map((result): Sample => [
+        { last_run: result },
+        lastRuns.filter((one) => one.result === result).length,
+      ]),
+      tepui_receivers_failing: receiverFindings(machine).length,
       tepui_agents_by_state: byStatus(machine.agents.list(), ['connected', 'disconnected', 'unreachable']),
       tepui_agents_failing: agentsIn(machine, FAILING).filter(
         (id) => machine.agents.get(id)?.status.kind !== 'unreachable',

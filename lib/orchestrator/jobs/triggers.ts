@@ -21,7 +21,8 @@ import { tasksOf, type Generation, type Records, type ScheduleState, type Trigge
 const SLOTS_COUNTED = 1000;
 /** Clients write the present time as the start of an interval, and it is past when the job is stored. */
 const START_TOLERANCE_MS = 60_000;
-const RESTORED = 'it may have run before a snapshot was restored';
+export const SUPERSEDED = 'a later run was due as well';
+export const RESTORED = 'it may have run before a snapshot was restored';
 
 /** The keys of a one-off job whose change runs it again. A key that a later release adds must not, so they are listed. */
 const WORK: readonly (keyof JobSpec)[] = [
@@ -119,8 +120,7 @@ function followSchedule(draft: Draft): void {
     lastMs = lastSlot(next, firstMs, nowMs) ?? firstMs;
     if (spec.missed === 'skip' && nowMs - lastMs > spec.startDeadline * 1000) miss(lastMs, tooLate(spec));
     else {
-      if (lastMs > firstMs)
-        miss(lastSlot(next, firstMs, lastMs - 1) ?? firstMs, 'a later run was due as well');
+      if (lastMs > firstMs) miss(lastSlot(next, firstMs, lastMs - 1) ?? firstMs, SUPERSEDED);
       start([lastMs]);
     }
   }
