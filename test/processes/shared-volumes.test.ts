@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { Operator } from '../../lib/client/index.js';
@@ -109,6 +110,29 @@ describe('shared volumes on a secure cluster', function () {
       );
     } finally {
       other.close();
+    }
+  });
+
+  it('can be filled by whoever may write their spec, but only while they await their first import', async () => {
+    const { operator } = cluster;
+    const rules = [{ actions: ['service.write'], names: ['own-*', 'v1'] }];
+    await operator.invoke(authService.methods.putPolicies, { policies: [{ name: 'deploy', rules }] });
+    const { token } = await operator.invoke(authService.methods.createToken, { principal: 'deploy', policies: ['deploy'] });
+    const awaiting = (name: string): ServiceInput => ({
+      ...volume(name),
+      volumes: [{ path: 'data', size: 1, unlimited: true, awaitImport: true }],
+    });
+    await operator.services.apply([...['own-new', 'foreign', 'v1'].map(awaiting), volume('own-plain')]);
+    const placed = (name: string) => eventually(() => cluster.volumeOf(name), PATIENCE_MS);
+    const deployer = new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
+    const archive = execFileSync('tar', ['-cC', path.dirname(await cluster.file('v1', 'seed')), 'seed']);
+    try {
+      await deployer.volumeData.import(await placed('own-new'), [archive]);
+      assert.equal(await read('own-new', 'seed'), 'seeded\n');
+      for (const name of ['foreign', 'v1', 'own-plain'])
+        await assert.rejects(deployer.volumeData.import(await placed(name), [archive]), { code: 'PERMISSION_DENIED' });
+    } finally {
+      deployer.close();
     }
   });
 

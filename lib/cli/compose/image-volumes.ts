@@ -1,5 +1,5 @@
 /** Has the agents find out which paths the project's images declare with VOLUME. */
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, isPathWithin } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { writesSharedVolume, type Spec } from '../../spec/index.js';
 import { imageVolumePrefix } from '../../spec/read/index.js';
@@ -26,6 +26,7 @@ export const imageVolumeStep: Step = (run) => {
 export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] = []): Promise<Findings> {
   const { operator, project } = run;
   const imageVolumes: Record<string, readonly string[]> = {};
+  const pathsInContainers: Record<string, readonly string[]> = {};
   const notes: string[] = [];
   const inspections = new Map<string, Promise<Inspection>>();
   const find = async (spec: Spec): Promise<void> => {
@@ -35,17 +36,18 @@ export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] 
     if (found !== undefined && 'failure' in found) await refuseMissingImage(run, spec, found.failure);
     if (found !== undefined && 'failure' in found)
       notes.push(
-        `${name}: cannot read the image's VOLUME lines, so no volume is added for them: ${found.failure}. Apply again before it holds data, since adding a volume replaces its container`,
+        `${name}: cannot read the image's VOLUME lines, so no volume is added for them: ${found.failure}. If it has data, mount a named volume for that now, since a running container gets no volume later`,
       );
     imageVolumes[name] =
       found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
+    pathsInContainers[name] = await findPathsInContainer(run, spec, imageVolumes[name]);
   };
   const specs = project.loaded
     .map(({ spec }) => spec)
     .filter(({ kind, image }) => kind === 'service' && image !== undefined);
   for (let at = 0; at < specs.length; at += LIMITS.atOnce)
     await Promise.all(specs.slice(at, at + LIMITS.atOnce).map(find));
-  return { answers: { imageVolumes }, notes: notes.sort() };
+  return { answers: { imageVolumes, pathsInContainers }, notes: notes.sort() };
 }
 
 /**
@@ -65,6 +67,22 @@ async function refuseMissingImage(
     'BAD_SPEC',
     `${spec.name} has an image that cannot be pulled: ${failure}. Correct the image's name, or push it first`,
   );
+}
+
+/** Empty if a new image replaces the container anyway, or if Docker's data is to take the place of its files. */
+async function findPathsInContainer(
+  { operator, project, context }: StepRun,
+  { name, image }: Spec,
+  paths: readonly string[],
+): Promise<string[]> {
+  const stored = project.answers.deployed?.get(name);
+  if (stored?.kind !== 'service' || context.flags.fromDocker === true) return [];
+  const unmounted = paths.filter((path) => !stored.mounts.some((one) => isPathWithin(one.path, path)));
+  if (unmounted.length === 0) return [];
+  const { instances, deployment } = await operator.services.get(name);
+  // Until a deployment is complete, the container may have another image than the stored spec.
+  const isReplaced = stored.image !== image && deployment?.state === 'complete';
+  return isReplaced || instances.every(({ state }) => state === 'starting') ? [] : unmounted;
 }
 
 async function keptPaths(operator: Operator, spec: Spec): Promise<string[]> {

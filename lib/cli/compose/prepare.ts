@@ -1,6 +1,7 @@
 /** Takes a Compose project through its steps. */
 import { composeSpecs, type Answers, type ComposeSpecs } from '../../spec/read/index.js';
 import type { FirstImport } from '../volumes/first-import.js';
+import { deployedStep } from './deployed.js';
 import { hostDataStep } from './host-data.js';
 import { hostPortStep } from './host-ports.js';
 import { findImageVolumes, imageVolumeStep } from './image-volumes.js';
@@ -16,6 +17,7 @@ import { existingVolumeStep, importStep } from './volumes.js';
 /** Actions are performed in this order too, so what is most likely to fail comes first. */
 const STEPS: readonly Step[] = [
   supportStep,
+  deployedStep,
   roleStep,
   hostDataStep,
   hostPortStep,

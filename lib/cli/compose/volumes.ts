@@ -3,7 +3,6 @@ import { readdir } from 'node:fs/promises';
 import { TepuiError, shellLine } from '../../base/index.js';
 import type { NamedVolume, Operator } from '../../client/index.js';
 import { composeLines, refusal, type Answers, type VolumeNeed } from '../../spec/read/index.js';
-import { authService } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { importFirstContent, type FirstImport } from '../volumes/first-import.js';
 import { summarizeTree } from '../volumes/local-tree.js';
@@ -41,7 +40,7 @@ export const importStep: Step = async (run) => {
         ? { source: origin.source, label: origin.written }
         : await unlessEmpty(docker?.sources.get(name));
     if (from !== undefined && (await isUnfilled(operator, volume))) {
-      await checkCanImport(run, need, from);
+      await checkReadable(run, need, from);
       importKeys[name] = { awaitImport: true };
       imports.push({ name, ...from, isRetry: volume?.awaitsImport === true });
       continue;
@@ -81,7 +80,7 @@ async function isUnfilled(operator: Operator, volume: NamedVolume | undefined): 
   return copies.some(({ empty }) => empty);
 }
 
-async function checkCanImport(run: StepRun, need: VolumeNeed, { source, label }: Source): Promise<void> {
+async function checkReadable(run: StepRun, need: VolumeNeed, { source, label }: Source): Promise<void> {
   await summarizeTree(source).catch((error: Error) =>
     refuseVolume(
       run,
@@ -89,17 +88,6 @@ async function checkCanImport(run: StepRun, need: VolumeNeed, { source, label }:
       `cannot read ${label}: ${error.message}. Run the first apply as root, while nothing writes there`,
     ),
   );
-  const { role } =
-    run.project.loaded.find(({ spec }) => spec.sharedVolumes.some(({ from }) => from === need.name))?.spec ??
-    {};
-  const { mode, principal, answers } = await run.operator.invoke(authService.methods.whoAmI, {
-    questions: [{ action: 'volume.import', target: { roles: role === undefined ? [] : [role] } }],
-  });
-  if (mode === 'enforce' && answers[0] !== true)
-    throw new TepuiError(
-      'PERMISSION_DENIED',
-      `${principal} needs the action volume.import in the role ${role} to copy ${label} into the volume ${need.name}`,
-    );
 }
 
 /** For a volume that keeps its data. Returns notes. */

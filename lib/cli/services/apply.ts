@@ -11,7 +11,7 @@ import {
 import { withOperator } from '../commands/with-operator.js';
 import { retryFailedJobs } from '../compose/failed-jobs.js';
 import { clientAddressHints, newJobHints, pullHints, runOnceHints, upgradeHints } from '../compose/hints.js';
-import { mountChangeWarnings } from '../compose/mount-changes.js';
+import { imageVolumeWarnings, mountChangeWarnings } from '../compose/mount-changes.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare, withBuiltVolumes, type Prepared } from '../compose/prepare.js';
 import { describeImport, fillVolumes } from '../compose/volumes.js';
@@ -178,7 +178,10 @@ async function submitFiles(
     const preview = await send(prepared.project, true);
     warn(context, warnings.addGeneral(mountChangeWarnings(preview.changes)));
     checkStrict(context, warnings.all);
-    if (dryRun) return { ...preview, steps, notes };
+    if (dryRun) {
+      warn(context, warnings.addGeneral(imageVolumeWarnings(preview.changes)));
+      return { ...preview, steps, notes };
+    }
   }
   const performed = await perform(prepared, ({ description }) => showStep(context, description));
   const { project, notes: later } = await withBuiltVolumes({
@@ -193,6 +196,7 @@ async function submitFiles(
   );
   const result = await send(project, false);
   warn(context, warnings.addGeneral(mountChangeWarnings(result.changes)));
+  warn(context, warnings.addGeneral(imageVolumeWarnings(result.changes)));
   await retryFailedJobs(operator, project.group, result.changes);
   const hintsAfterFailure = prepared.actions.flatMap(({ hintAfterFailure }) => hintAfterFailure ?? []);
   return { ...result, steps, notes, imports, hintsAfterFailure };

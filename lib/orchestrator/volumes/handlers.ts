@@ -1,4 +1,4 @@
-import type { Access } from '../../auth/index.js';
+import type { Access, Target } from '../../auth/index.js';
 import { TepuiError, type AgentId } from '../../base/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { mapInSlices } from '../../offload/index.js';
@@ -6,6 +6,7 @@ import { currentState } from '../../replica/index.js';
 import { agentName, type Machine } from '../../state/index.js';
 import { RELAY_CHUNK_BYTES, type Given, type VolumesMethods, type api } from '../../wire/index.js';
 import { backupOf } from '../backups/subjects.js';
+import type { World } from '../engine/world.js';
 import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { listImageVolumes } from './image-volumes.js';
@@ -14,6 +15,7 @@ import { limitMbOf, tenantsIn, volumeAt, volumeTarget, volumesOn, type KnownVolu
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
 import { namedHandlers } from './named-handlers.js';
 import { listOrphans } from './orphans.js';
+import { awaitsImport } from './stored.js';
 import { trashHandlers } from './trash/handlers.js';
 
 const LONGEST_TRANSFER_ID = 64;
@@ -30,7 +32,9 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
     (action: CopyAction, verb: api.VolumeCallVerb) =>
     async (request: api.TransferRequest, { access }: Caller): Promise<api.TransferReply> => {
       const volume = findVolume(await currentState(parts.replica), access, action, request);
-      access.check(action, volumeTarget(volume));
+      const first = action === 'volume.import' ? firstImportTarget(parts.view.world(), access, volume) : null;
+      if (first === null) access.check(action, volumeTarget(volume));
+      else access.check('service.write', first);
       if (action === 'volume.import') checkNotMoving(parts.view.world(), volume);
       else checkMayExport(parts.view.world(), volume);
       const world = parts.view.world();
@@ -47,7 +51,9 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       const action = actions.find((one) => access.allows(one)) ?? actions[0];
       const volume = findVolume(await currentState(parts.replica), access, action, request);
       const target = volumeTarget(volume);
-      if (!actions.some((one) => access.allows(one, target))) access.check(action, target);
+      const isAllowed = actions.some((one) => access.allows(one, target)) ||
+        (actions.includes('volume.import') && firstImportTarget(parts.view.world(), access, volume) !== null);
+      if (!isAllowed) access.check(action, target);
       const { offset, data, last } = request;
       const privileged = verb === 'WRITE' && mayImportPrivileges(access, volume);
       const reply = await send(volume, request, { verb, offset, data, last, privileged });
@@ -77,6 +83,15 @@ export async function visibleVolumes(
   access: Access,
 ): Promise<readonly api.VolumeStatus[]> {
   return (await listVolumes(parts, access, { agent_id: '', id: '', service: '', inspect: false })).volumes;
+}
+
+/** Whoever may write the spec of a volume that awaits its import may fill it. Null unless the caller has that right, and needs it. */
+function firstImportTarget(world: World, access: Access, volume: KnownVolume): Target | null {
+  if (access.allows('volume.import', volumeTarget(volume)) || !access.allows('service.write')) return null;
+  const name = volumeAt(world, tenantsIn(world).get(volume.reservation), volume)?.holder.name;
+  if (name === undefined || !awaitsImport(world, name)) return null;
+  const target = { role: volume.role, name };
+  return access.allows('service.write', target) ? target : null;
 }
 
 /** Such a caller could make the same files with a task. */

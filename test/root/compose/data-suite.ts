@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
+import { authService } from '../../../lib/wire/index.js';
 import { until } from '../network/site.js';
 import { DataSite } from './data-site.js';
 
@@ -97,14 +99,16 @@ describe("a Compose project's data", () => {
     assert.equal(await everything(), 'catdogindex2dark');
   });
 
-  it('replaces a copy with an explanation, and can be imported by hand', async () => {
-    site.write('wiki/pages/home', 'home');
+  it('replaces a deployed copy only on request, and can be imported by hand', async () => {
+    site.write('wiki/pages/home', 'draft');
     const bind = { type: 'bind', source: './pages', target: '/pages' };
     const write = (volume: object): string =>
       site.writeProject('wiki', { services: { web: { ...idle, volumes: [volume] } } });
     await site.succeed('apply', '-f', write({ ...bind, 'x-tepui': { kind: 'config' } }));
+    site.write('wiki/pages/home', 'home');
+    assert.match(await site.succeed('apply', '-f', write(bind)), /is deployed as a copy of your files/);
     assert.match(
-      await site.fail(['apply', '-f', write(bind)], withTar('exit 1')),
+      await site.fail(['apply', '-f', write({ ...bind, 'x-tepui': { kind: 'data' } })], withTar('exit 1')),
       /has had a temporary copy of local files at \/pages/,
     );
     assert.equal(await site.inside('wiki/web', 'cat /pages/home'), 'home');
@@ -114,6 +118,42 @@ describe("a Compose project's data", () => {
       /fill from|not copied|has changed/,
     );
     assert.equal(await site.inside('wiki/web', 'cat /pages/home'), 'home');
+  });
+
+  it('is copied by a token without volume.import, which cannot replace it later', async () => {
+    const rules = [{ actions: ['service.*', 'task.launch'], roles: ['team'], users: ['*'] }];
+    await site.operator.invoke(authService.methods.putPolicies, { policies: [{ name: 'team', rules }] });
+    const { token } = await site.operator.invoke(authService.methods.createToken, { principal: 'ci', policies: ['team'] });
+    site.write('blog/posts/first', 'first');
+    const project = site.writeProject('blog', { services: { web: { ...idle, volumes: ['./posts:/posts'] } } });
+    await site.succeed('apply', '-f', project, '--token', token);
+    assert.equal(await site.inside('blog/web', 'cat /posts/first'), 'first');
+    assert.match(
+      await site.fail(['volumes', 'import', 'blog/volumes/posts', '-f', project, '--yes', '--token', token]),
+      /PERMISSION_DENIED/,
+    );
+  });
+
+  it("stays in a container that started without its image's volume, and moves as advised", async () => {
+    const db = { ...idle, image: '${REGISTRY}/late:1', 'x-tepui': { restart: { maxDelay: 2 } } };
+    const write = (keys: object): string => site.writeProject('late', { services: { db: { ...db, ...keys } } });
+    assert.match(await site.succeed('apply', '--detach', '-f', write({})), /cannot read the image's VOLUME/);
+    for (const name of ['late', 'later']) site.registry.push(name, '--config.volume=/www');
+    await until('it runs', async () => (await site.operator.services.get('late/db')).deployment?.state === 'complete');
+    await site.inside('late/db', 'echo row > /www/table');
+    const output = await site.succeed('apply', '-f', write({}));
+    assert.equal(await site.inside('late/db', 'cat /www/table'), 'row');
+    assert.match(
+      await site.succeed('apply', '--dry-run', '--strict', '-f', write({ image: '${REGISTRY}/later:1' })),
+      /warning: late\/db gets the volume late\/volumes\/db\/www/,
+    );
+
+    const archive = await site.succeed(.../`tepui (exec .*?) \|/.exec(output)![1]!.split(' '));
+    fs.mkdirSync(site.at('late/saved'));
+    execFileSync('tar', ['--numeric-owner', '-xC', site.at('late/saved')], { input: archive });
+    const bind = { type: 'bind', source: './saved', target: '/www', 'x-tepui': { kind: 'data' } };
+    assert.doesNotMatch(await site.succeed('apply', '-f', write({ volumes: [bind] })), /has no volume/);
+    assert.equal(await site.inside('late/db', 'cat /www/table'), 'row');
   });
 
   it('includes large read-only files, which are sent once for each change', async () => {

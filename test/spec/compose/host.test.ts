@@ -9,13 +9,13 @@ import { tempFolder } from '../../support/temp-folder.js';
 
 const image = 'app:1';
 
-function read(services: object, answers: Answers = {}): { specs: ServiceSpec[]; warnings: string } {
+function read(services: object, answers: Answers = {}): { specs: ServiceSpec[]; warnings: string; notes: string } {
   const scratch = tempFolder();
   try {
     fs.writeFileSync(path.join(scratch.path, 'compose.yaml'), stringify({ name: 'shop', services }));
     const options = { paths: ['compose.yaml'], workingDirectory: scratch.path, environment: {} };
-    const { loaded, warnings } = composeSpecs(loadProject(options, LOCAL_FILES), answers);
-    return { specs: loaded.map(({ spec }) => spec as ServiceSpec), warnings: warnings.join('\n') };
+    const { loaded, warnings, notes } = composeSpecs(loadProject(options, LOCAL_FILES), answers);
+    return { specs: loaded.map(({ spec }) => spec as ServiceSpec), warnings: warnings.join('\n'), notes: notes.join('\n') };
   } finally {
     scratch.remove();
   }
@@ -82,16 +82,20 @@ describe("Traefik's labels", () => {
     ],
   });
 
-  it('are answered with keys that route alike, and that end the warning', () => {
+  it('are answered with keys that route alike, and that end the note', () => {
     const rule = '(Host(`a.test`) || Host(`b.test`)) && PathPrefix(`/api`)';
     const web = routed(rule, `traefik.http.routers.safe.rule=${rule}`, 'traefik.http.routers.safe.tls=true');
-    const advised = parse(/`(x-tepui: .*?)`/.exec(read({ web }).warnings)![1]!) as object;
-    const { specs, warnings } = read({ web: { ...web, ...advised } });
+    const advised = parse(/`(x-tepui: .*?)`/.exec(read({ web }).notes)![1]!) as object;
+    const { specs, warnings, notes } = read({ web: { ...web, ...advised } });
     assert.deepEqual(
       specs[0]!.ports.map(({ containerPort, lb }) => [containerPort, lb]),
       [[8000, { mode: 'http', hosts: ['a.test', 'b.test'], path: '/api', certificate: 'shop/web-tls' }]],
     );
-    assert.equal(warnings, '');
+    assert.deepEqual([warnings, notes], ['', '']);
+  });
+
+  it('cause no warning, which --strict would refuse', () => {
+    assert.equal(read({ web: routed('Host(`a.test`)') }).warnings, '');
   });
 
   it('get no keys that would route other requests, and a middleware is named', () => {
@@ -101,11 +105,11 @@ describe("Traefik's labels", () => {
       'ClientIP(`10.0.0.1`)',
     ])
       assert.match(
-        read({ web: routed(rule) }).warnings,
+        read({ web: routed(rule) }).notes,
         /Docker\. `lb` has no direct equivalent of \S+web\.rule/,
       );
     const web = routed('Host(`a.test`)', 'traefik.http.routers.web.middlewares=login');
-    assert.match(read({ web }).warnings, /no direct equivalent of \S+web\.middlewares/);
+    assert.match(read({ web }).notes, /no direct equivalent of \S+web\.middlewares/);
   });
 
   it("are part of the refusal of Docker's socket, which offers to remove only the mount", () => {

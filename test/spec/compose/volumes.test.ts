@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { LOCAL_FILES, loadProject } from '../../../lib/spec/compose/load/index.js';
 import { instanceHash, type ServiceSpec } from '../../../lib/spec/index.js';
 import { composeSpecs, type Answers } from '../../../lib/spec/read/index.js';
@@ -407,5 +407,35 @@ describe("a Compose file's volumes and local files", () => {
       ['{{ text', 0o550],
       ['hello', 0o444],
     ]);
+  });
+
+  describe('with a writable directory of source code', () => {
+    const bind = { type: 'bind', source: './src', target: '/app' };
+    const web = { image, volumes: [bind] };
+    const deployedWith = (volume: unknown): Answers => ({
+      deployed: new Map([['shop/web', mounting(volume).specs['web']!]]),
+    });
+
+    beforeEach(() => put('src/main.js', 'one'));
+
+    it('keep a deployed copy, also for a new service, and name the line that makes it data', () => {
+      const answers = deployedWith({ ...bind, 'x-tepui': { kind: 'config' } });
+      const { specs, warnings } = read({ services: { web, worker: web } }, answers);
+      assert.deepEqual(Object.keys(specs), ['web', 'worker']);
+      const advised: unknown = parse(/`(\{type: .*?)`/.exec(warnings)![1]!);
+      const later = read({ services: { web: { image, volumes: [advised] } } }, answers);
+      assert.deepEqual([usesOf(later.specs['web']!), later.warnings], [['shop/volumes/src'], '']);
+    });
+
+    it('make it data if it was read-only, and do not warn of deployed configuration', () => {
+      assert.ok('volumes/src' in read({ services: { web } }, deployedWith('./src:/app:ro')).specs);
+      const services = { web: { image, volumes: ['./src:/etc/app'] } };
+      assert.equal(read({ services }, deployedWith('./src:/etc/app')).warnings, '');
+    });
+
+    it('copy it for a service that cannot have a volume', () => {
+      for (const keys of [{ role: '*' }, { update: { strategy: 'blue-green' } }])
+        assert.deepEqual(Object.keys(read({ services: { web: { ...web, 'x-tepui': keys } } }).specs), ['web']);
+    });
   });
 });

@@ -1,5 +1,7 @@
 /** What the passes of the mapper share. A pass is a function that takes a `Frame`, and fills in the drafts. */
 import type { KeyPath } from '../../../documents/index.js';
+import type { JobSpec } from '../../job.js';
+import type { ServiceSpec } from '../../service.js';
 import type { Build, LoadedProject, Project, Service } from '../load/index.js';
 import type { Draft } from './draft.js';
 
@@ -7,6 +9,8 @@ import type { Draft } from './draft.js';
 export interface Answers {
   /** Some master would refuse the keys of command level 14. */
   readonly hasOldMasters?: boolean;
+  /** The project's stored services and jobs, by their names in the cluster. */
+  readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
   /** The image of each service with `build`, by its name in the file. */
   readonly images?: Readonly<Record<string, string>>;
   /** The names in the cluster of the services and jobs that already use absolute paths without an anchor. */
@@ -19,6 +23,8 @@ export interface Answers {
   readonly uploadIds?: Readonly<Record<string, string>>;
   /** The paths that the image of each service declares with VOLUME, by the service's name in the cluster. */
   readonly imageVolumes?: Readonly<Record<string, readonly string[]>>;
+  /** Those of `imageVolumes` whose files are only in a running container, which a new volume would replace. */
+  readonly pathsInContainers?: Readonly<Record<string, readonly string[]>>;
   /** The names of the volumes in the cluster. */
   readonly existingVolumes?: ReadonlySet<string>;
   /** Keys of each volume's spec, by its name in the cluster. */

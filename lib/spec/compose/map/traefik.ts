@@ -16,7 +16,7 @@ const MOST_ROUTERS = 20;
 
 export function explainTraefikLabels(frame: Frame): void {
   const workloads = [...frame.workloads.values()];
-  // A refused project shows no warnings.
+  // A refused project shows no notes.
   const isRefused = workloads.some(({ service }) =>
     service.volumes?.some(({ type, source }) => type === 'bind' && isEnginePath(source!)),
   );
@@ -28,7 +28,9 @@ export function explainTraefikLabels(frame: Frame): void {
     const advice = adviceFor(workload, labels);
     if (advice === '') continue;
     const key = service.deploy?.labels === undefined ? [...at, 'labels'] : [...at, 'deploy', 'labels'];
-    frame[isRefused ? 'error' : 'warn'](key, `Traefik's labels route nothing without Docker. ${advice}`);
+    const text = `Traefik's labels route nothing without Docker. ${advice}`;
+    if (isRefused) frame.error(key, text);
+    else frame.notes.push(`${workload.name}: ${text}`);
   }
 }
 

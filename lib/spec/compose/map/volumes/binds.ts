@@ -81,8 +81,14 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
       at,
       `${written} is a copy of your local file, and not the one in the volume of ${above.written}. To share that one, ${CHOOSE_DATA}`,
     );
+  const staysCopy = data.staysCopy(use);
+  if (staysCopy)
+    frame.warn(
+      at,
+      `${written} is deployed as a copy of your files, and stays one, so what a container writes there is lost when it is replaced. If it is data, copy the container's new files into ${written}, and write \`{type: bind, source: ${written}, target: ${target}, x-tepui: {kind: data}}\`. Otherwise write that with \`kind: config\``,
+    );
   const loss =
-    readOnly || chosenKind(use) === 'config'
+    readOnly || staysCopy || chosenKind(use) === 'config'
       ? ''
       : `. What a container writes there is lost; to keep it, ${CHOOSE_DATA}`;
   frame.notes.push(`${subject} is configuration, and follows your edits${loss}`);

@@ -1,12 +1,13 @@
 /** Finds the relative binds that hold data, and the volume that each becomes. All others are configuration. */
 import { posix } from 'node:path';
 import { TepuiError, index } from '../../../../base/index.js';
+import { BUNDLE_DIRECTORY } from '../../../bundle.js';
 import type { ProjectFiles } from '../../load/index.js';
 import type { Frame } from '../frame.js';
 import { asLabel } from '../names.js';
 import { overrideValue, overridesIn } from '../overrides.js';
 import { looksLikeData } from './data-paths.js';
-import type { Keepers } from './keepers.js';
+import { allowsVolumes, type Keepers } from './keepers.js';
 import type { Use } from './mounts.js';
 
 /** A local directory or file that has a volume of its own. */
@@ -58,7 +59,7 @@ export class DataBinds {
     const own = this.candidates.get(source);
     if (own === undefined || chosenKind(use) === 'config') return undefined;
     const isData = this.dataSources.has(source);
-    if (!isData && (own.content === 'file' || use.owner.instances === 'per-agent')) return undefined;
+    if (!isData && (own.content === 'file' || !allowsVolumes(use.owner))) return undefined;
     let root: DataRoot | undefined;
     for (const path of [source, ...parentsOf(source)]) {
       if (this.dataSources.has(path)) root = this.candidates.get(path);
@@ -66,6 +67,15 @@ export class DataBinds {
       if ((root !== undefined && this.exists(root)) || isLink(this.frame.loaded.files, path)) break;
     }
     return root;
+  }
+
+  /** Whether a bind that would be data is deployed as a copy of local files. A volume would no longer deliver their edits. */
+  staysCopy(use: Use): boolean {
+    const candidate = this.candidates.get(use.mount.source!);
+    if (candidate?.content !== 'directory' || chosenKind(use) !== undefined) return false;
+    if (looksLikeData(candidate.source, use.target, 'directory')) return false;
+    const uses = this.exists(candidate) ? [use] : [...this.usesBySource.get(candidate.source)!];
+    return uses.some((one) => isDeployedAsCopy(this.frame, one)) && this.holdsData(candidate, use);
   }
 
   /** The data directory that holds the source of a bind of configuration. */
@@ -103,7 +113,7 @@ export class DataBinds {
     if (takenNames.has(this.keepers.nameOf(key))) key = asLabel(`${fromProject}-bind`);
     const candidate = { source, written, key, content };
     this.candidates.set(source, candidate);
-    const writers = [...this.usesBySource.get(source)!].filter((use) => this.holdsData(candidate, use));
+    const writers = [...this.usesBySource.get(source)!].filter((use) => this.holdsData(candidate, use) && !this.staysCopy(use));
     if (writers.length === 0) return;
     takenNames.add(this.keepers.nameOf(key));
     this.dataSources.add(source);
@@ -118,7 +128,7 @@ export class DataBinds {
     if (content === 'missing' || content === 'empty' || this.exists(candidate)) return true;
     if (written.startsWith('~')) return false;
     if (looksLikeData(source, use.target, content)) return true;
-    if (content === 'file' || use.owner.instances === 'per-agent') return false;
+    if (content === 'file' || !allowsVolumes(use.owner)) return false;
     // Old masters cannot hold a service back until its volume is filled, so the bind stays a copy during their upgrade.
     if (this.frame.answers.hasOldMasters === true) return false;
     const isRead = [...this.usesBySource.get(source)!].some(({ readOnly }) => readOnly);
@@ -129,6 +139,11 @@ export class DataBinds {
   exists({ key }: DataRoot): boolean {
     return this.frame.answers.existingVolumes?.has(this.keepers.nameOf(key)) === true;
   }
+}
+
+function isDeployedAsCopy({ answers }: Frame, { owner, target }: Use): boolean {
+  const mount = answers.deployed?.get(owner.name)?.mounts.find(({ path }) => path === target);
+  return mount !== undefined && !mount.readOnly && mount.source.startsWith(`${BUNDLE_DIRECTORY}/`);
 }
 
 /** The nearest first. */

@@ -4,9 +4,9 @@
  */
 import { createHash } from 'node:crypto';
 import { isCommonHostPath, isPathWithin } from '../../../../base/index.js';
-import { isRecord } from '../../../../documents/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { isRemoval, overrideValue } from '../overrides.js';
+import { allowsVolumes } from './keepers.js';
 
 /** Where the anchor appears in the sandbox. */
 export const ANCHOR_PATH = 'host-paths';
@@ -58,12 +58,10 @@ export function isHostDataPath(source: string): boolean {
 }
 
 /** Not if the file spreads its instances over hosts, or has tied or freed them under `x-tepui`. */
-function staysOnOneHost({ instances, overrides, draft }: Workload): boolean {
-  if (instances === 'per-agent' || isRemoval(overrides['sharedVolumes'])) return false;
+function staysOnOneHost(workload: Workload): boolean {
+  const { instances, overrides, draft } = workload;
+  if (!allowsVolumes(workload) || isRemoval(overrides['sharedVolumes'])) return false;
   if (overrideValue(overrides, 'service', 'stateful') === true || 'volumes' in overrides) return false;
-  const { strategy = 'rolling' } = isRecord(overrides['update']) ? overrides['update'] : {};
-  // Neither goes with a volume.
-  if (strategy !== 'rolling' || (overrides['role'] ?? draft.get('role')) === '*') return false;
   const isPlaced = (['constraints', 'spread'] as const).some(
     (key) => (overrides[key] ?? draft.get(key)) !== undefined,
   );

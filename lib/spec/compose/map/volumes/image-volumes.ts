@@ -1,5 +1,6 @@
 /** An image's VOLUME gets a volume, as under Docker, unless that would tie a service to one host that is meant to run on several. */
 import { posix } from 'node:path';
+import { shellLine } from '../../../../base/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { asLabel, imageVolumePrefix } from '../names.js';
 import { overrideValue } from '../overrides.js';
@@ -65,6 +66,10 @@ function ownVolumes(frame: Frame, keepers: Keepers, workload: Workload, uses: re
       );
       return [];
     }
+    if (frame.answers.pathsInContainers?.[name]?.includes(target) === true) {
+      frame.notes.push(`${subject} ${adviceForContainerFiles(name, target)}`);
+      return [];
+    }
     const volume = imageVolumePrefix(name) + asLabel(target);
     keepers.implied(volume, { kind: 'anonymous', service: key, target }, workload, at);
     frame.notes.push(
@@ -72,6 +77,11 @@ function ownVolumes(frame: Frame, keepers: Keepers, workload: Workload, uses: re
     );
     return [[volume, { mount: { type: 'volume', target }, at, owner: workload, target, readOnly: false }]];
   });
+}
+
+function adviceForContainerFiles(name: string, target: string): string {
+  const command = shellLine(['tepui', 'exec', name, '--', 'tar', '-cC', target, '.']);
+  return `has no volume, so its files are lost when the container restarts or is replaced. None is added now, since that would replace the container. To keep the files, run \`${command} | sudo tar --numeric-owner -xC DIRECTORY\` while nothing writes them, and bind ./DIRECTORY there with \`x-tepui: {kind: data}\`. To start empty, mount a named volume there`;
 }
 
 function findObstacle({ instances, overrides, service }: Workload): string | undefined {

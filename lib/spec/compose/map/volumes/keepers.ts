@@ -12,6 +12,12 @@ interface Keeper {
   readonly role: unknown;
 }
 
+/** A spec with a volume cannot run on every agent, run two versions side by side, or have the role `*`. */
+export function allowsVolumes({ instances, overrides, draft }: Workload): boolean {
+  const { strategy = 'rolling' } = isRecord(overrides['update']) ? overrides['update'] : {};
+  return instances !== 'per-agent' && strategy === 'rolling' && (overrides['role'] ?? draft.get('role')) !== '*';
+}
+
 export class Keepers {
   private readonly frame: Frame;
   private readonly known = new Map<string, Keeper>();
