@@ -1,4 +1,5 @@
 // One project under Docker Compose or under Tepui, behind the same verbs.
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -13,6 +14,7 @@ export interface Side {
   /** This side's own copy of the project. */
   readonly directory: string;
   up(): Promise<unknown>;
+  buildAndUp(): Promise<unknown>;
   down(): Promise<unknown>;
   restart(service: string): Promise<unknown>;
   hasFinished(service: string): Promise<boolean>;
@@ -32,13 +34,15 @@ export function underCompose(site: Site, project: string): Side {
     (
       await promisify(execFile)(process.env['COMPOSE_PROGRAM']!, args, {
         cwd: directory,
-        env: site.engine.env,
+        // Debian 12 has no buildx.
+        env: { ...site.engine.env, DOCKER_BUILDKIT: '0' },
       })
     ).stdout;
   return {
     name: 'docker',
     directory,
     up: () => compose('up', '--detach'),
+    buildAndUp: () => compose('up', '--detach', '--build'),
     down: () => compose('down'),
     restart: (service) => compose('restart', service),
     hasFinished: async (service) =>
@@ -56,6 +60,16 @@ export function underTepui(site: Site, project: string): Side {
     name: 'tepui',
     directory,
     up: () => succeed(cluster, 'apply', '-f', directory),
+    async buildAndUp() {
+      const flags = ['-f', directory, '--build', '--builder', 'docker', '--registry', site.registry.address];
+      const { code, stdout, stderr } = await cluster.cliWith(
+        site.engine.env,
+        cluster.bootstrap.token,
+        'apply',
+        ...flags,
+      );
+      assert.equal(code, 0, stdout + stderr);
+    },
     down: () => succeed(cluster, 'delete', '-f', directory),
     restart: (service) => services.restart(`${project}/${service}`),
     hasFinished: async (service) => (await services.get(`${project}/${service}`)).finished === 1,

@@ -7,6 +7,7 @@ import { HOST_DIRECTORY } from './cases.js';
 import { underCompose, underTepui, type Side } from './compose-sides.js';
 import { compareFacts, covers, readListed, type Difference } from './differences.js';
 import { PROBE_CONFIG, parseFacts, type Facts } from './probe.js';
+import { readPorts } from './published-ports.js';
 import { startSite, type Site } from './site.js';
 
 const WAIT_MS = 180_000;
@@ -42,6 +43,13 @@ describe('a project under Docker Compose and under Tepui', () => {
     return tepui!;
   }
 
+  function compareLogs(service: string): Promise<Facts> {
+    return compare(service, async (side) => {
+      const facts = parseFacts(await side.logs(service));
+      return 'ready' in facts && facts;
+    });
+  }
+
   before(async () => void (site = await startSite()));
   after(() => site.stop());
 
@@ -57,11 +65,47 @@ describe('a project under Docker Compose and under Tepui', () => {
 
     for (const service of ['honoured', 'deployed', 'warned'])
       it(`differs only as listed in the service ${service}`, async () => {
-        await compare(service, async (side) => {
-          const facts = parseFacts(await side.logs(service));
-          return 'ready' in facts && facts;
-        });
+        await compareLogs(service);
       });
+  });
+
+  describe('with keys that reach outside it', () => {
+    const portPrefix = ({ name }: Side): string => (name === 'docker' ? '810' : '820');
+    let neighbours: Side[];
+
+    before(async () => {
+      const image = site.registry.push('bare');
+      neighbours = [underCompose(site, 'neighbour'), underTepui(site, 'neighbour')];
+      sides = [underCompose(site, 'outside'), underTepui(site, 'outside')];
+      for (const side of [...neighbours, ...sides])
+        write(side, { '.env': `IMAGE=${image}\nGIVEN=value\nPORTS=${portPrefix(side)}\n` });
+      await Promise.all(neighbours.map((side) => side.up()));
+      await onBoth((side) => side.buildAndUp());
+    });
+
+    after(async () => {
+      await onBoth((side) => side.down());
+      await Promise.all(neighbours.map((side) => side.down()));
+    });
+
+    it('builds an image with the same content', async () => {
+      assert.equal((await compareLogs('built'))['arguments'], 'a b,value');
+    });
+
+    it("shares another project's network and volume", async () => {
+      const { page, note } = await compareLogs('guest');
+      assert.deepEqual([page, note], ['hello', 'shared']);
+    });
+
+    for (const service of ['tuned', 'attached'])
+      it(`differs only as listed in the service ${service}`, async () => {
+        await compareLogs(service);
+      });
+
+    it('publishes its ports on the same addresses', async () => {
+      const facts = await compare('published', (side) => readPorts(portPrefix(side)));
+      assert.deepEqual([facts['range-end.host'], facts['local.host']], ['83', 'refused']);
+    });
   });
 
   describe('through its life', () => {

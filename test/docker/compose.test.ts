@@ -24,7 +24,7 @@ describe('Compose projects beside those of a Docker engine', function () {
   this.timeout(1_200_000);
 
   it('have every key that is honoured or warned of, unless the manual leaves it out', () => {
-    const files = ['keys/compose.yaml', 'keys/peer.yaml'].map((name): unknown =>
+    const files = ['keys/compose.yaml', 'keys/peer.yaml', 'outside/compose.yaml'].map((name): unknown =>
       parse(fs.readFileSync(new URL(name, PROJECTS), 'utf8')),
     );
     const leftOut = fs.readFileSync(PAGE, 'utf8').split('## Not compared')[1]!;
@@ -32,7 +32,7 @@ describe('Compose projects beside those of a Docker engine', function () {
       .flat()
       .flatMap(({ keys, verdict }) => (verdict === 'error' ? [] : keys))
       .filter((key) => !files.some((file) => has(file, key.split('.'))))
-      .filter((key) => !key.split('.').some((step) => leftOut.includes(`\`${step}\``)));
+      .filter((key) => ![key, ...key.split('.')].some((step) => leftOut.includes(`\`${step}\``)));
     assert.deepEqual(missing, []);
   });
 

@@ -8,6 +8,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
@@ -92,11 +93,22 @@ static void worker(void) {
   wait(0);
 }
 
+static void echo_udp(int port) {
+  struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
+  socklen_t size = sizeof address;
+  char data[64];
+  int fd = socket(AF_INET, SOCK_DGRAM, 0), length;
+  if (bind(fd, (void *)&address, size)) return;
+  while ((length = recvfrom(fd, data, sizeof data, 0, (void *)&address, &size)) >= 0)
+    sendto(fd, data, length, 0, (void *)&address, size);
+}
+
 int main(int count, char **words) {
   setlinebuf(stdout);
   if (!strcmp(words[1], "process")) process();
   if (!strcmp(words[1], "streams")) streams();
   if (!strcmp(words[1], "names")) names(words + 2);
+  if (!strcmp(words[1], "echo")) echo_udp(atoi(words[2]));
   if (!strcmp(words[1], "worker")) worker();
   if (!strcmp(words[1], "privileges")) printf("uid=%d chown=%lu\n", geteuid(), effective_capabilities() >> CAP_CHOWN & 1);
 }

@@ -21,7 +21,8 @@ export interface Site {
   stop(): Promise<void>;
 }
 
-const UPSTREAM = '192.0.2.53';
+/** An address of the box besides its loopback address. */
+export const UPSTREAM = '192.0.2.53';
 const NXDOMAIN = 3;
 const POLICY =
   "{name: team, rules: [{actions: [service.*, job.*, task.*, framework], roles: [$default], users: ['-*'], rootInImages: true}]}";

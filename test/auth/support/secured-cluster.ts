@@ -148,6 +148,10 @@ export class SecuredCluster extends LoopbackCluster {
   }
 
   cli(token: string | null, ...args: string[]): Promise<Ending> {
+    return this.cliWith({}, token, ...args);
+  }
+
+  cliWith(env: Readonly<Record<string, string>>, token: string | null, ...args: string[]): Promise<Ending> {
     const ca = this.write('ca.pem', this.ca.cert);
     return tepui(args, {
       env: {
@@ -155,6 +159,7 @@ export class SecuredCluster extends LoopbackCluster {
         TEPUI_TLS_CA: ca,
         TEPUI_TOKEN: token ?? '',
         TEPUI_TIMEOUT: '30',
+        ...env,
       },
     });
   }
