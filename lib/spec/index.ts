@@ -55,4 +55,4 @@ export type { BackupSpec } from './backup.js';
 export type { VolumeInput, VolumeSpec } from './volume.js';
 export { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 export { rebalanceObstacle, wantsRebalancing } from './rebalance.js';
-export { oneOffCopy, writtenEntrypoint } from './one-off-copy.js';
+export { networksOpenTo, oneOffCopy, writtenEntrypoint } from './one-off-copy.js';

@@ -1,5 +1,8 @@
-/** A copy of a service in which one command runs, as with `docker compose run`. */
+/** A copy of a service or a job in which one command runs, as with `docker compose run`. */
+import { JOB_PREFIX } from './fields.js';
+import type { JobSpec } from './job.js';
 import type { ServiceInput, ServiceSpec } from './service.js';
+import { workloadFields } from './workload.js';
 
 /** An annotation: how many words of `command` are a Compose file's `entrypoint`. */
 export const ENTRYPOINT_WORDS = 'compose.entrypoint-words';
@@ -25,8 +28,12 @@ const LEFT_OUT: ReadonlySet<string> = new Set<keyof ServiceSpec>([
 ]);
 
 /** It has the service's image, variables, files, shared volumes and networks, and only waits. */
-export function oneOffCopy(spec: ServiceSpec, name: string): ServiceInput {
-  const kept = Object.fromEntries(Object.entries(spec).filter(([key]) => !LEFT_OUT.has(key))) as ServiceInput;
+export function oneOffCopy(spec: ServiceSpec | JobSpec, name: string): ServiceInput {
+  const kept = Object.fromEntries(
+    Object.entries(spec).filter(
+      ([key]) => !LEFT_OUT.has(key) && (spec.kind === 'service' || key in workloadFields),
+    ),
+  ) as ServiceInput;
   return {
     ...kept,
     name,
@@ -41,7 +48,17 @@ export function oneOffCopy(spec: ServiceSpec, name: string): ServiceInput {
   };
 }
 
+/** Services admit a job by its name, which its copy lacks. So the copy joins each network whose members all admit the job. */
+export function networksOpenTo(job: JobSpec, services: readonly ServiceSpec[]): string[] {
+  const open = new Map<string, boolean>();
+  for (const { allowFrom } of services) {
+    const admits = allowFrom?.services?.includes(JOB_PREFIX + job.name) === true;
+    for (const network of allowFrom?.networks ?? []) open.set(network, admits && open.get(network) !== false);
+  }
+  return [...open.keys()].filter((network) => open.get(network));
+}
+
 /** What goes before the command. The agent adds the image's entrypoint if the spec has no `command`. */
-export function writtenEntrypoint({ command, annotations }: ServiceSpec): string[] {
+export function writtenEntrypoint({ command, annotations }: ServiceSpec | JobSpec): string[] {
   return Array.isArray(command) ? command.slice(0, Number(annotations[ENTRYPOINT_WORDS] ?? 0)) : [];
 }

@@ -93,6 +93,42 @@ describe('a Compose project on a cluster with auth', () => {
     assert.equal((await cluster.admin.services.get('mine/web')).role, 'services');
   });
 
+  it("names the host's path for which a team is refused", async () => {
+    const { stderr } = await apply(token, FILE.replace('data:/data', '/etc/localtime:/etc/localtime:ro'));
+    assert.match(stderr, /shop\/db mounts the host's \/etc\/localtime.*TZ.*PERMISSION_DENIED/);
+  });
+
+  it("does not run a team's job with an admin's rights", async () => {
+    const { stderr } = await cluster.cli(cluster.bootstrap.token, 'run', '--like', 'shop/seed', '--', 'id');
+    assert.match(stderr, /only its author "alice"/);
+  });
+
+  it("gets the role above all of a team's other roles", async () => {
+    await cluster.put({
+      name: 'b',
+      rules: [{ actions: ['service.*', 'task.launch', 'role.read'], roles: ['b', 'b/*'], users: ['*'] }],
+    });
+    assert.equal((await cluster.cli(cluster.bootstrap.token, 'weights', 'set', 'b/test=2')).stderr, '');
+    const { code, stderr } = await apply(
+      await cluster.token('bob', ['b']),
+      'name: nested\nservices: {web: {image: app}}',
+    );
+    assert.equal(code, 0, stderr);
+    assert.equal((await cluster.admin.services.get('nested/web')).role, 'b');
+  });
+
+  it('explains the stop-first keys, and leaves a job unchanged, if 0.2.0 deployed them', async () => {
+    const admin = cluster.bootstrap.token;
+    const file = (dns: string, job: string): string => `name: old
+services:
+  dns: {image: app, ports: ["31053:53/udp"], x-tepui: {${dns}}}
+  seed: {image: app, entrypoint: seed, x-tepui: {kind: job, ${job}}}`;
+    await apply(admin, file('keepHostname: null, update: null', 'annotations: null'));
+    const { stdout, stderr } = await apply(admin, file('', ''));
+    assert.match(stderr, /an update of old\/dns now stops the old container first/);
+    assert.match(stdout, /job old\/seed: unchanged/);
+  });
+
   it('compares a secret only for a caller who may use it', () =>
     assert.rejects(
       cluster.operator(token).invoke(secretsService.methods.compareSecret, { name: 'other/key' }),

@@ -117,7 +117,10 @@ describe('shared volumes on a secure cluster', function () {
     const { operator } = cluster;
     const rules = [{ actions: ['service.write'], names: ['own-*', 'v1'] }];
     await operator.invoke(authService.methods.putPolicies, { policies: [{ name: 'deploy', rules }] });
-    const { token } = await operator.invoke(authService.methods.createToken, { principal: 'deploy', policies: ['deploy'] });
+    const { token } = await operator.invoke(authService.methods.createToken, {
+      principal: 'deploy',
+      policies: ['deploy'],
+    });
     const awaiting = (name: string): ServiceInput => ({
       ...volume(name),
       volumes: [{ path: 'data', size: 1, unlimited: true, awaitImport: true }],
@@ -130,7 +133,9 @@ describe('shared volumes on a secure cluster', function () {
       await deployer.volumeData.import(await placed('own-new'), [archive]);
       assert.equal(await read('own-new', 'seed'), 'seeded\n');
       for (const name of ['foreign', 'v1', 'own-plain'])
-        await assert.rejects(deployer.volumeData.import(await placed(name), [archive]), { code: 'PERMISSION_DENIED' });
+        await assert.rejects(deployer.volumeData.import(await placed(name), [archive]), {
+          code: 'PERMISSION_DENIED',
+        });
     } finally {
       deployer.close();
     }

@@ -8,9 +8,9 @@ import { imageObstacle } from './tools.js';
 
 type Answer = Partial<api.ImageVolumes>;
 
-const LIMITS = { lookups: 16, lookupMs: 30_000, paths: 32, characters: 1000 } as const;
+const LIMITS = { lookups: 16, lookupMs: 30_000, paths: 32, characters: 1000, startSeconds: 86_400 } as const;
 
-/** Answers which paths an image declares with VOLUME. A lookup can outlast the call that began it. */
+/** Answers which paths an image declares with VOLUME, and its start period. A lookup can outlast the call that began it. */
 export class DeclaredVolumes {
   private readonly store: ImageStore;
   private readonly settings: ContainerSettings;
@@ -41,10 +41,15 @@ export class DeclaredVolumes {
     const timer = setTimeout(() => late.abort(), LIMITS.lookupMs);
     try {
       const source = sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), this.settings);
-      const { volumes = [] } = await this.store.describe(source, late.signal);
+      const { volumes = [], healthcheck } = await this.store.describe(source, late.signal);
       const paths = [...new Set(volumes.map((one) => path.posix.resolve('/', one)))];
       const usable = paths.filter((one) => one !== '/' && one.length <= LIMITS.characters);
-      return { done: true, paths: usable.slice(0, LIMITS.paths) };
+      const startSeconds = Math.ceil(Math.max(0, healthcheck?.StartPeriod ?? 0) / 1e9);
+      return {
+        done: true,
+        paths: usable.slice(0, LIMITS.paths),
+        start_period_seconds: Math.min(startSeconds, LIMITS.startSeconds),
+      };
     } catch (error) {
       return {
         done: true,

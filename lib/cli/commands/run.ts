@@ -111,7 +111,7 @@ export function addRun(program: Command, run: Run): void {
     .addOption(
       new Option(
         '--like <service>',
-        "run once in a new container with this service's image, entrypoint, variables, volumes and networks, and exit with the command's status; goes with --env, --user and --tty",
+        "run once in a new container with this service's or job's image, entrypoint, variables, volumes and networks, and exit with the command's status; goes with --env, --user and --tty",
       ).conflicts(others),
     )
     .option('-t, --tty', 'with --like: give the command a terminal');

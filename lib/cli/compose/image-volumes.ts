@@ -8,7 +8,8 @@ import { volumeAt } from './mount-changes.js';
 import type { Findings, Step, StepRun } from './steps.js';
 import { findStoredSpec } from './stored-spec.js';
 
-type Inspection = { readonly paths: readonly string[] } | { readonly failure: string };
+type Inspection =
+  { readonly paths: readonly string[]; readonly startSeconds: number } | { readonly failure: string };
 
 const LIMITS = { atOnce: 8, agents: 3, calls: 12, callMs: 15_000, patienceMs: 60_000 } as const;
 
@@ -27,6 +28,7 @@ export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] 
   const { operator, project } = run;
   const imageVolumes: Record<string, readonly string[]> = {};
   const pathsInContainers: Record<string, readonly string[]> = {};
+  const imageStartSeconds: Record<string, number> = {};
   const notes: string[] = [];
   const inspections = new Map<string, Promise<Inspection>>();
   const find = async (spec: Spec): Promise<void> => {
@@ -40,6 +42,7 @@ export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] 
       );
     imageVolumes[name] =
       found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
+    if (found !== undefined && 'paths' in found) imageStartSeconds[name] = found.startSeconds;
     pathsInContainers[name] = await findPathsInContainer(run, spec, imageVolumes[name]);
   };
   const specs = project.loaded
@@ -47,7 +50,7 @@ export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] 
     .filter(({ kind, image }) => kind === 'service' && image !== undefined);
   for (let at = 0; at < specs.length; at += LIMITS.atOnce)
     await Promise.all(specs.slice(at, at + LIMITS.atOnce).map(find));
-  return { answers: { imageVolumes, pathsInContainers }, notes: notes.sort() };
+  return { answers: { imageVolumes, pathsInContainers, imageStartSeconds }, notes: notes.sort() };
 }
 
 /**
@@ -104,7 +107,7 @@ async function inspect(operator: Operator, { image, role, user }: Spec): Promise
         LIMITS.callMs,
       );
       if (!reply.done) continue;
-      if (reply.failure === '') return { paths: reply.paths };
+      if (reply.failure === '') return { paths: reply.paths, startSeconds: reply.start_period_seconds };
       if (!reply.has_more_agents || ++attempt === LIMITS.agents) return { failure: reply.failure };
     }
     return { failure: 'the registry did not answer' };

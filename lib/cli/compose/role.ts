@@ -62,7 +62,9 @@ async function writableRole(operator: Operator, group: string, name: string): Pr
     .filter((role) => /^\w[\w./-]*$/.test(role))
     .slice(0, MOST_ASKED);
   const allowed = await ask(candidates).then((reply) => candidates.filter((_, i) => reply.answers[i]));
-  if (allowed.length === 1 || allowed[0] === group) return allowed[0]!;
+  if (allowed[0] === group) return group;
+  const top = allowed.find((role) => allowed.every((one) => `${one}/`.startsWith(`${role}/`)));
+  if (top !== undefined) return top;
   const choices = allowed.length === 0 ? '' : `, such as ${allowed.slice(0, 5).join(' or ')}`;
   throw new TepuiError(
     'PERMISSION_DENIED',

@@ -1,8 +1,8 @@
-/** `tepui run --like`: starts an idle copy of a service, runs one command in it, and removes it. */
+/** `tepui run --like`: starts an idle copy of a service or a job, runs one command in it, and removes it. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { ORCHESTRATOR_ID, TepuiError } from '../../base/index.js';
-import type { Operator, Service } from '../../client/index.js';
+import type { Operator } from '../../client/index.js';
 import { oneOffCopy, writtenEntrypoint, type ServiceInput } from '../../spec/index.js';
 import { execInTask } from '../commands/exec.js';
 import type { Context } from '../context.js';
@@ -10,6 +10,7 @@ import { EXIT } from '../exit.js';
 import { withPatientOperator } from '../gangs/watch.js';
 import type { CliIo } from '../io.js';
 import { printable } from '../table.js';
+import { findOriginal, type Original } from './like-original.js';
 
 /** It keeps `tepui apply --prune` from deleting the copy. */
 const MANAGER = 'run';
@@ -27,10 +28,10 @@ export interface LikeRun {
 export function runLike(context: Context, run: LikeRun): Promise<number> {
   const { io } = context;
   return withPatientOperator(context, async (operator) => {
-    const service = await operator.services.get(run.service);
-    const copy = copyOf(service, run);
-    const [program, ...args] = [...writtenEntrypoint(service.spec!), ...run.command];
-    const restrictedLike = service.restrictedAuthor === undefined ? undefined : service.name;
+    const original = await findOriginal(operator, run.service);
+    const copy = copyOf(original, run);
+    const [program, ...args] = [...writtenEntrypoint(original.spec), ...run.command];
+    const { restrictedLike } = original;
     const interruption = new AbortController();
     const release = io.onInterrupt(() => interruption.abort());
     try {
@@ -46,28 +47,17 @@ export function runLike(context: Context, run: LikeRun): Promise<number> {
   });
 }
 
-function copyOf(
-  { name, spec, pinnedImages, instances, lastFailure }: Service,
-  { env, user }: LikeRun,
-): ServiceInput {
-  if (spec === null || spec.volumes.length > 0)
-    throw new TepuiError(
-      'USAGE',
-      `${name} has volumes that only its own instances can write to; use \`tepui exec\`, or a job with volumesFrom`,
-    );
+function copyOf({ spec, keys }: Original, { env, user }: LikeRun): ServiceInput {
   // A part of a name has at most 63 characters.
   const copy = oneOffCopy(
     spec,
-    `${name.replace(/([^/]{50})[^/]*$/, '$1')}-run-${randomBytes(3).toString('hex')}`,
+    `${spec.name.replace(/([^/]{50})[^/]*$/, '$1')}-run-${randomBytes(3).toString('hex')}`,
   );
-  const host = (instances[0] ?? lastFailure)?.host;
-  const needsHost = host && spec.mounts.some(({ source }) => source.startsWith('/'));
   return {
     ...copy,
-    image: pinnedImages.find((one) => one.startsWith(`${spec.image}@`)) ?? spec.image,
+    ...keys,
     env: { ...spec.env, ...env },
     ...(user !== undefined && (spec.image === undefined ? { user } : { user: undefined, imageUser: user })),
-    ...(needsHost && { constraints: [{ field: 'hostname', operator: 'IS', value: host }] }),
   };
 }
 

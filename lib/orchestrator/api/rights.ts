@@ -38,20 +38,33 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
   const { user = '', image, uris, capabilities, capAdd, mounts, secrets, secretFiles = {} } = container;
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: user: ${fault}`);
+  const hostPath = mounts.find(({ source }) => source.startsWith('/'))?.source;
   const privileged =
     container.privileged ||
     capabilities !== undefined ||
     capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
-    mounts.some(({ source }) => source.startsWith('/'));
+    hostPath !== undefined;
   const names = [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one));
   if (kindOf(spec) === 'volume') return checkVolume(access, role, names);
-  return checkLaunch(access, {
-    role,
-    user,
-    privileged,
-    imageOnly: image !== undefined && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
-    secrets: names,
-  });
+  try {
+    return checkLaunch(access, {
+      role,
+      user,
+      privileged,
+      imageOnly: image !== undefined && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
+      secrets: names,
+    });
+  } catch (cause) {
+    const isDenied = cause instanceof TepuiError && cause.code === 'PERMISSION_DENIED';
+    if (!isDenied || hostPath === undefined || access.allows('task.launch', { role, user, privileged }))
+      throw cause;
+    const remedy = /^\/etc\/(?:localtime|timezone)$/.test(hostPath) ? 'set the variable TZ' : 'use a volume';
+    throw new TepuiError(
+      cause.code,
+      `${cause.message}. The ${kind} ${name} mounts the host's ${hostPath}, which counts as privileged; ${remedy} instead`,
+      { cause, fields: cause.fields },
+    );
+  }
 }
 
 /** A volume starts no process, so it needs no right to launch. Its grant only records whether its author is restricted. */

@@ -51,7 +51,8 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       const action = actions.find((one) => access.allows(one)) ?? actions[0];
       const volume = findVolume(await currentState(parts.replica), access, action, request);
       const target = volumeTarget(volume);
-      const isAllowed = actions.some((one) => access.allows(one, target)) ||
+      const isAllowed =
+        actions.some((one) => access.allows(one, target)) ||
         (actions.includes('volume.import') && firstImportTarget(parts.view.world(), access, volume) !== null);
       if (!isAllowed) access.check(action, target);
       const { offset, data, last } = request;

@@ -20,7 +20,13 @@ export async function listImageVolumes(
     .list()
     .filter(({ status, protocol }) => status.kind === 'connected' && protocol >= PROTOCOL_OF_IMAGE_VOLUMES);
   const has_more_agents = attempt + 1 < agents.length;
-  const failed = (failure: string): api.ImageVolumes => ({ done: true, paths: [], failure, has_more_agents });
+  const failed = (failure: string): api.ImageVolumes => ({
+    done: true,
+    paths: [],
+    failure,
+    has_more_agents,
+    start_period_seconds: 0,
+  });
   const agent = agents[attempt];
   if (agent === undefined) return failed('no agent of this release is connected');
   return callVolumes(parts, agent, { verb: 'LIST_IMAGE_VOLUMES', image }).then(

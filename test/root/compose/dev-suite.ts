@@ -109,7 +109,7 @@ describe('a Compose project under tepui dev', () => {
     await registry.start();
     env['IMAGE'] = registry.push('base', '--config.env=PORT=3000');
     env['WRAPPED'] = registry.push('wrapped', '--config.entrypoint=env', '--config.entrypoint=WRAPPED=yes');
-    const check = { Test: ['CMD-SHELL', 'test -e /ok'], Interval: 1e9, Retries: 100 };
+    const check = { Test: ['CMD-SHELL', 'test -e /ok'], Interval: 1e9, Retries: 100, StartPeriod: 900e9 };
     env['CHECKED'] = pushWithHealthcheck(at('checked'), env['IMAGE'], check);
     const flags = ['--dir', at('dev'), '--masters', '1', '--agents', '1', '--no-sample', '--respawn'];
     dev = new TepuiProcess(['dev', ...flags], { env });

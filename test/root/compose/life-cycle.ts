@@ -93,6 +93,21 @@ export function describeLifeCycle({ operator, at, write, tepui, succeed, inside 
       await until('the copy is gone', async () => !(await succeed('services')).includes('-run-'));
     });
 
+    it("runs a command like a job, with the job's entrypoint and networks", async () => {
+      const job = '{image: "${IMAGE}", entrypoint: env WORD=job, command: "true", x-tepui: {kind: job}}';
+      const site = '{image: "${IMAGE}", command: httpd -f -h /www, stop_grace_period: 0s}';
+      write('chore/compose.yaml', `services: {migrate: ${job}, site: ${site}}`);
+      await succeed('apply', '-f', at('chore'));
+      const script = 'until wget -qO- http://site/; do sleep 1; done; echo $WORD';
+      assert.match(await succeed('run', '--like', 'chore/migrate', '--', 'sh', '-c', script), /hello\njob/);
+      await succeed('delete', '-f', at('chore'));
+    });
+
+    it("extends the deadline by the image's start period", async () => {
+      write('slow/compose.yaml', 'services: {db: {image: "${CHECKED}"}}');
+      assert.match(await succeed('apply', '--dry-run', '--json', '-f', at('slow')), /"deadline": ?1500\b/);
+    });
+
     it('names a volume that a deletion has kept, and that the files no longer use', async () => {
       await succeed('delete', '-f', at('life'), '--profile', 'app');
       write('life/compose.yaml', PROJECT.replaceAll('state:', 'other:'));

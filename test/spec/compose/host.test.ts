@@ -9,13 +9,20 @@ import { tempFolder } from '../../support/temp-folder.js';
 
 const image = 'app:1';
 
-function read(services: object, answers: Answers = {}): { specs: ServiceSpec[]; warnings: string; notes: string } {
+function read(
+  services: object,
+  answers: Answers = {},
+): { specs: ServiceSpec[]; warnings: string; notes: string } {
   const scratch = tempFolder();
   try {
     fs.writeFileSync(path.join(scratch.path, 'compose.yaml'), stringify({ name: 'shop', services }));
     const options = { paths: ['compose.yaml'], workingDirectory: scratch.path, environment: {} };
     const { loaded, warnings, notes } = composeSpecs(loadProject(options, LOCAL_FILES), answers);
-    return { specs: loaded.map(({ spec }) => spec as ServiceSpec), warnings: warnings.join('\n'), notes: notes.join('\n') };
+    return {
+      specs: loaded.map(({ spec }) => spec as ServiceSpec),
+      warnings: warnings.join('\n'),
+      notes: notes.join('\n'),
+    };
   } finally {
     scratch.remove();
   }

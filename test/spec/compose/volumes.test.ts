@@ -435,7 +435,9 @@ describe("a Compose file's volumes and local files", () => {
 
     it('copy it for a service that cannot have a volume', () => {
       for (const keys of [{ role: '*' }, { update: { strategy: 'blue-green' } }])
-        assert.deepEqual(Object.keys(read({ services: { web: { ...web, 'x-tepui': keys } } }).specs), ['web']);
+        assert.deepEqual(Object.keys(read({ services: { web: { ...web, 'x-tepui': keys } } }).specs), [
+          'web',
+        ]);
     });
   });
 });

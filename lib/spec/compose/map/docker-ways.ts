@@ -6,7 +6,8 @@ const USUAL_DEADLINE_SECONDS = 600;
 export function mapDockerWays(frame: Frame, workload: Workload): void {
   const { service, at, kind, draft } = workload;
   if (kind === 'job' || frame.answers.hasOldMasters === true) return;
-  const startPeriod = service.healthcheck?.start_period ?? 0;
+  const ofImage = draft.get('imageCheck') && frame.answers.imageStartSeconds?.[workload.name];
+  const startPeriod = service.healthcheck?.start_period || ofImage || 0;
   if (startPeriod > USUAL_DEADLINE_SECONDS / 2)
     draft.put('update', 'deadline', startPeriod + USUAL_DEADLINE_SECONDS, [
       ...at,

@@ -25,6 +25,8 @@ export interface Answers {
   readonly imageVolumes?: Readonly<Record<string, readonly string[]>>;
   /** Those of `imageVolumes` whose files are only in a running container, which a new volume would replace. */
   readonly pathsInContainers?: Readonly<Record<string, readonly string[]>>;
+  /** The start period of each service's image, by the service's name in the cluster. */
+  readonly imageStartSeconds?: Readonly<Record<string, number>>;
   /** The names of the volumes in the cluster. */
   readonly existingVolumes?: ReadonlySet<string>;
   /** Keys of each volume's spec, by its name in the cluster. */

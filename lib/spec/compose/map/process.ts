@@ -36,7 +36,7 @@ function mapPull(frame: Frame, { service, at, draft }: Workload): void {
 }
 
 /** As with Docker, an entrypoint also puts the image's command aside. */
-function mapCommand(frame: Frame, { service, at, kind, draft }: Workload): void {
+function mapCommand(frame: Frame, { service, at, kind, name, draft }: Workload): void {
   const { entrypoint, command } = service;
   if (entrypoint === undefined) {
     if (command?.length === 0)
@@ -49,7 +49,10 @@ function mapCommand(frame: Frame, { service, at, kind, draft }: Workload): void 
   }
   const own = entrypoint.join('') === '' ? [] : entrypoint;
   const words = [...own, ...(command ?? [])];
-  if (kind === 'service' && own.length > 0 && frame.answers.hasOldMasters !== true)
+  const stored = frame.answers.deployed?.get(name);
+  // A changed job runs again, so a deployed one does not get the annotation.
+  const wouldRunAgain = kind === 'job' && stored !== undefined && !(ENTRYPOINT_WORDS in stored.annotations);
+  if (!wouldRunAgain && own.length > 0 && frame.answers.hasOldMasters !== true)
     draft.put('annotations', ENTRYPOINT_WORDS, String(own.length), [...at, 'entrypoint']);
   if (words.length > 0) draft.set('command', words, [...at, 'entrypoint']);
   else frame.error([...at, 'entrypoint'], 'is empty, and there is no `command`: write what to run');

@@ -113,7 +113,9 @@ export class DataBinds {
     if (takenNames.has(this.keepers.nameOf(key))) key = asLabel(`${fromProject}-bind`);
     const candidate = { source, written, key, content };
     this.candidates.set(source, candidate);
-    const writers = [...this.usesBySource.get(source)!].filter((use) => this.holdsData(candidate, use) && !this.staysCopy(use));
+    const writers = [...this.usesBySource.get(source)!].filter(
+      (use) => this.holdsData(candidate, use) && !this.staysCopy(use),
+    );
     if (writers.length === 0) return;
     takenNames.add(this.keepers.nameOf(key));
     this.dataSources.add(source);

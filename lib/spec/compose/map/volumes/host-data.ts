@@ -65,7 +65,7 @@ function staysOnOneHost(workload: Workload): boolean {
   const isPlaced = (['constraints', 'spread'] as const).some(
     (key) => (overrides[key] ?? draft.get(key)) !== undefined,
   );
-  return instances <= 1 || !isPlaced;
+  return Number(instances) <= 1 || !isPlaced;
 }
 
 /** A project has one anchor, as Docker has one host. But other constraints may mean another host, and a volume has one role. */

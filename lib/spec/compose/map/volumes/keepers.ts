@@ -15,7 +15,9 @@ interface Keeper {
 /** A spec with a volume cannot run on every agent, run two versions side by side, or have the role `*`. */
 export function allowsVolumes({ instances, overrides, draft }: Workload): boolean {
   const { strategy = 'rolling' } = isRecord(overrides['update']) ? overrides['update'] : {};
-  return instances !== 'per-agent' && strategy === 'rolling' && (overrides['role'] ?? draft.get('role')) !== '*';
+  return (
+    instances !== 'per-agent' && strategy === 'rolling' && (overrides['role'] ?? draft.get('role')) !== '*'
+  );
 }
 
 export class Keepers {
