@@ -1,13 +1,16 @@
-import { withoutRight } from './role.js';
+import type { Spec } from '../../spec/index.js';
 import type { Findings, StepRun } from './steps.js';
+import { findStoredSpec } from './stored-spec.js';
 
 /** Reads the project's stored specs, so that an apply keeps the choices with which they were deployed. */
 export async function deployedStep({ operator, project }: StepRun): Promise<Findings> {
   const prefix = `${project.group}/`;
   const services = (await operator.services.list({ prefix, details: true })).items;
-  const jobs = await operator.jobs.list(prefix).then(({ items }) => items, withoutRight);
-  const specs = [...services, ...jobs].flatMap(({ state, spec }) =>
-    state === 'deleting' ? [] : (spec ?? []),
-  );
+  const specs: Spec[] = services.flatMap(({ state, spec }) => (state === 'deleting' ? [] : (spec ?? [])));
+  // A list of jobs has no specs.
+  for (const { spec } of project.loaded) {
+    const job = spec.kind === 'job' ? await findStoredSpec(operator, spec) : undefined;
+    if (job !== undefined) specs.push(job);
+  }
   return { answers: { deployed: new Map(specs.map((spec) => [spec.name, spec])) } };
 }

@@ -1,6 +1,5 @@
 import type { Spec } from '../../spec/index.js';
 import { ANCHOR_PATH, isHostDataPath } from '../../spec/read/index.js';
-import { withoutRight } from './role.js';
 import type { Findings, StepRun } from './steps.js';
 
 function hasAnchor({ sharedVolumes }: Spec): boolean {
@@ -13,9 +12,8 @@ export async function hostDataStep({ operator, project }: StepRun): Promise<Find
   if (anchored.length === 0) return {};
   const prefix = `${project.group}/`;
   const services = (await operator.services.list({ prefix, details: true })).items;
-  const jobs = await operator.jobs.list(prefix).then(({ items }) => items, withoutRight);
   const kept = anchored.filter(({ spec }) => {
-    const stored = [...services, ...jobs].find(({ name }) => name === spec.name)?.spec;
+    const stored = project.answers.deployed?.get(spec.name);
     if (!stored || hasAnchor(stored)) return false;
     return stored.mounts.some(
       ({ source }) => isHostDataPath(source) && spec.mounts.some((one) => one.source === source),
