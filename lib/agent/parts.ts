@@ -276,6 +276,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         users: volumeUsers,
         guard: table.volumeGuard,
         enforcesSize,
+        resticDir: path.join(folder.meta, 'restic'),
         timers,
         logger,
       }),

@@ -16,6 +16,7 @@ import {
   operatorService,
   orchestratorService,
   relayService,
+  restoresService,
   schedulerService,
   registriesService,
   secretsService,
@@ -165,6 +166,13 @@ export const SERVICES: readonly ServiceRow[] = [
     supportFiles: 'support.read',
   }),
   // Each part of a copy is checked like its start, but only the start and the commit belong in the audit log.
+  row(restoresService, {
+    restoreBackups: 'volume.import',
+    listRestores: 'state.read',
+    cancelRestores: 'volume.import',
+    findDump: 'volume.export',
+    readDump: 'agent.call',
+  }),
   row(volumesService, {
     listVolumes: 'state.read',
     listNamedVolumes: 'state.read',

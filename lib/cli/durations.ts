@@ -18,3 +18,15 @@ export function durationFlag(flag: string, text: string, leastMs = 0): number {
 export function lifetimeFlag(flag: string, text: string): number {
   return durationFlag(flag, text, 1);
 }
+
+/** A time, or how long ago it was. */
+export function pastTimeFlag(flag: string, text: string): number {
+  const isTime = /^\d{4}-\d\d-\d\d/.test(text);
+  if (!isTime && /^\d/.test(text)) return Math.max(1, Date.now() - durationFlag(flag, text));
+  const timeMs = isTime ? Date.parse(text) : NaN;
+  if (!Number.isNaN(timeMs)) return Math.max(1, timeMs);
+  throw new TepuiError(
+    'USAGE',
+    `${flag} must be a duration such as 10m, or a time such as 2030-01-31T12:00:00Z, not "${text}"`,
+  );
+}

@@ -44,7 +44,7 @@ export function makeOrchestrator(
     logger,
     spawn: spawnWorker,
   });
-  const mover = new VolumeMover({ replica, view, clock, timers, relay: agents.relay }, logger);
+  const mover = new VolumeMover({ replica, view, repositories, clock, timers, relay: agents.relay }, logger);
   return {
     replica,
     view,

@@ -6,7 +6,12 @@ import { SYSTEM } from '../client/internal/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
 import type { Observer } from '../observe/index.js';
-import { jobsHandlers, orchestratorHandlers, volumesHandlers } from '../orchestrator/index.js';
+import {
+  jobsHandlers,
+  orchestratorHandlers,
+  restoresHandlers,
+  volumesHandlers,
+} from '../orchestrator/index.js';
 import { catalogHandlers } from '../packages/form/index.js';
 import type { Replica } from '../replica/index.js';
 import {
@@ -19,6 +24,7 @@ import {
   specsService,
   viewsService,
   keysService,
+  restoresService,
   volumesService,
 } from '../wire/index.js';
 import type { KeyRing } from '../pki/index.js';
@@ -51,6 +57,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(jobsService, jobs),
     serve(orchestratorService, services),
     serve(specsService, specsHandlers({ ...jobs, ...services })),
+    serve(restoresService, restoresHandlers({ ...source.orchestrator, relay: source.agents.relay })),
     serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId! })),
     serve(volumesService, volumesHandlers({ ...source.orchestrator, relay: source.agents.relay })),
     source.backups,

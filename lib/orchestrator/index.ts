@@ -27,6 +27,8 @@ export { serviceNames, serviceView, type ServiceView } from './services/view.js'
 export type { Desired, WaitingRecord } from './engine/core.js';
 export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';
 export { ServiceRecords, type DesiredService, type Status, type Version } from './services/records.js';
+export { restoresHandlers } from './backups/restore/handlers.js';
+export { listRestores } from './backups/restore/status.js';
 export { visibleVolumes, volumesHandlers } from './volumes/handlers.js';
 export { checkMayDestroy } from './volumes/in-move.js';
 export { VolumeMover } from './volumes/mover.js';

@@ -136,8 +136,8 @@ export class Repository {
   }
 
   /** Takes no lock, so it works on a repository that is full, locked or read-only. */
-  async restore(id: string, directory: string): Promise<void> {
-    await this.run(['restore', '--no-lock', `--target=${directory}`, '--', id]);
+  async restore(id: string, directory: string, options: RunOptions = {}): Promise<void> {
+    await this.run(['restore', '--no-lock', `--target=${directory}`, '--', id], options);
   }
 
   /** Removes snapshots. Their data stays until `restic prune`. */

@@ -34,7 +34,7 @@ export {
   requiredJobs,
   serviceLabels,
 } from './views.js';
-export { JOB_PREFIX } from './fields.js';
+export { JOB_PREFIX, sandboxPath, serviceName } from './fields.js';
 export { MARATHON_ANNOTATION, marathonVariables, podVariables } from './marathon/environment.js';
 export { labelRoutes, type LabelRoute } from './marathon/haproxy-labels.js';
 export {

@@ -126,6 +126,15 @@ export class VolumeStore {
     return staging;
   }
 
+  /** Like `stage`, but a volume whose directory is missing does not get an empty one, with which its users would start. */
+  stageBeside(volume: VolumeName): string {
+    this.checkRoot(volume);
+    const directory = this.pathOf(volume);
+    const staging = stagingOf(directory);
+    for (const one of [findGate(directory) ?? [], staging].flat()) makeRoot(one);
+    return staging;
+  }
+
   /** Makes `staging` the volume's directory, and puts the former one in the trash. After a crash the volume has all of the one or all of the other. */
   swap(volume: VolumeName, staging: string, cause: TrashCause = 'import'): void {
     const directory = this.open(volume);

@@ -1,5 +1,6 @@
 import { TepuiError, type Logger, type TimerHandle, type Timers } from '../../base/index.js';
 import type { Given, VolumeName, api } from '../../wire/index.js';
+import { Download, DownloadQueue } from '../restores/download.js';
 import { Export } from './export.js';
 import type { VolumeGuard } from './guard.js';
 import { Import } from './import.js';
@@ -14,7 +15,7 @@ const LIMITS = { transfers: 16, idleMs: 60_000 } as const;
 const MEGABYTE = 2 ** 20;
 
 interface Transfer {
-  readonly work: Export | Import | TrashSource;
+  readonly work: Export | Import | TrashSource | Download;
   /** Lets tasks have the volume again. */
   release: () => void;
   readonly isRestore?: true;
@@ -26,6 +27,7 @@ export interface TransferParts {
   readonly users: VolumeUsers;
   readonly guard: Pick<VolumeGuard, 'mayBeUsed'>;
   readonly enforcesSize: boolean;
+  readonly resticDir: string;
   readonly timers: Timers;
   readonly logger: Logger;
 }
@@ -34,6 +36,7 @@ export interface TransferParts {
 export class VolumeTransfers {
   private readonly parts: TransferParts;
   private readonly open: Map<string, Transfer> = new Map();
+  private readonly downloads: DownloadQueue = new DownloadQueue();
   private readonly meter: VolumeMeter;
 
   constructor(parts: TransferParts) {
@@ -103,6 +106,7 @@ export class VolumeTransfers {
       return verb === 'READ' ? work.read(call.offset, signal) : lost(volume);
     }
     if (verb === 'START_IMPORT') return { offset: work.offset };
+    if (verb === 'START_RESTORE' && work instanceof Download) return work.progress();
     if (verb === 'START_RESTORE')
       return { offset: work.offset, done: work.state === 'staged' || work.state === 'committed' };
     if (verb === 'HOLD') return work.state === 'committed' ? {} : this.hold(transfer, directory);
@@ -125,7 +129,14 @@ export class VolumeTransfers {
   private start(call: api.VolumeCall, volume: VolumeName): Transfer {
     const { store, users, guard } = this.parts;
     const directory = store.pathOf(volume);
-    if (this.open.size >= LIMITS.transfers)
+    // A volume has one restore at a time, which limits their number.
+    if (call.verb === 'START_RESTORE' && call.backup_files !== undefined)
+      return {
+        work: this.startDownload(call, call.backup_files, volume),
+        release: users.hold(directory, 'read'),
+        isRestore: true,
+      };
+    if ([...this.open.values()].filter(({ work }) => !(work instanceof Download)).length >= LIMITS.transfers)
       throw new TepuiError('OVERLOADED', `the agent is copying ${LIMITS.transfers} volumes`);
     if (call.verb === 'START_RESTORE') {
       const work =
@@ -161,7 +172,20 @@ export class VolumeTransfers {
     });
   }
 
-  private commit(work: Import | TrashSource, volume: VolumeName, cause: TrashCause): void {
+  private startDownload(call: api.VolumeCall, files: api.BackupFiles, volume: VolumeName): Download {
+    const { store, enforcesSize, resticDir } = this.parts;
+    const maxBytes = enforcesSize ? call.size_mb * MEGABYTE : Infinity;
+    const download = new Download(store.stageBeside(volume), {
+      files,
+      resticDir,
+      maxBytes,
+      privileged: call.privileged,
+    });
+    this.downloads.add(download);
+    return download;
+  }
+
+  private commit(work: Import | TrashSource | Download, volume: VolumeName, cause: TrashCause): void {
     const { store, users, logger } = this.parts;
     if (work.state !== 'staged')
       throw new TepuiError('INVALID_ARGUMENT', `the import into volume ${volume.id} is not complete`);

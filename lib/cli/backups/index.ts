@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { Run } from '../context.js';
 import { addConfigure } from './configure.js';
 import { addBackupList } from './list.js';
+import { addRestores } from './restore.js';
 import { addRuns } from './runs.js';
 
 export function addBackups(program: Command, run: Run): void {
@@ -11,4 +12,5 @@ export function addBackups(program: Command, run: Run): void {
   addBackupList(noun, run);
   addConfigure(noun, run);
   addRuns(noun, run);
+  addRestores(noun, run);
 }

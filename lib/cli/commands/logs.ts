@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { LogEvent, MergeOptions, Operator } from '../../client/index.js';
 import { addClientFlags, wholeNumber, type Context, type Run } from '../context.js';
-import { durationFlag } from '../durations.js';
+import { pastTimeFlag } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { FRAMEWORK_FLAG } from '../find-task.js';
 import { LogPrinter } from '../logs/printer.js';
@@ -105,17 +105,6 @@ function mergeOptions({
     previous,
     ...(stdout === stderr ? {} : { streams: [stdout ? 'stdout' : 'stderr'] }),
     ...(tail === undefined ? {} : { tailLines: wholeNumber('--tail', tail, 0) }),
-    ...(since === undefined ? {} : { sinceMs: sinceFlag(since) }),
+    ...(since === undefined ? {} : { sinceMs: pastTimeFlag('--since', since) }),
   };
-}
-
-function sinceFlag(text: string): number {
-  const isTime = /^\d{4}-\d\d-\d\d/.test(text);
-  if (!isTime && /^\d/.test(text)) return Math.max(1, Date.now() - durationFlag('--since', text));
-  const timeMs = isTime ? Date.parse(text) : NaN;
-  if (!Number.isNaN(timeMs)) return Math.max(1, timeMs);
-  throw new TepuiError(
-    'USAGE',
-    `--since must be a duration such as 10m, or a time such as 2030-01-31T12:00:00Z, not "${text}"`,
-  );
 }

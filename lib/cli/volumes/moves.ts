@@ -92,7 +92,7 @@ async function waitingReason(operator: Operator, { name, state }: Move): Promise
   return service?.waiting.find(({ sinceMs }) => sinceMs > 0)?.reason ?? '';
 }
 
-function duringOutage(error: unknown): null {
+export function duringOutage(error: unknown): null {
   const passing = ['NO_LEADER', 'UNREACHABLE', 'DEADLINE', 'OUTCOME_UNKNOWN'];
   if (error instanceof TepuiError && passing.includes(error.code)) return null;
   throw error;

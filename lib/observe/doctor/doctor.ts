@@ -27,6 +27,7 @@ import {
 import { networkFindings } from './network.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
+import { restoreFindings } from './volume-restores.js';
 import type { ObservedMaster } from '../source.js';
 import { observedServices } from '../services.js';
 import { hidesOtherDiagnoses, serviceFindings } from './services.js';
@@ -115,6 +116,7 @@ async function examineFully(
     ...missingKeyFindings(missingKeys),
     ...agentFindings(machine, events, nowMs),
     ...ofNetwork,
+    ...restoreFindings(source.orchestrator.world(), access),
     ...drainFindings(machine, services, nowMs),
     ...ofServices,
     ...crashLoopFindings(machine, events, nowMs).filter(

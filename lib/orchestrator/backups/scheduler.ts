@@ -1,6 +1,6 @@
 import { randomHex, type Logger, type Random, type TimerHandle } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
-import { isUnderWay } from '../volumes/core/move-records.js';
+import { isRestoring, isUnderWay } from '../volumes/core/move-records.js';
 import { begun, ended, newHistory, updateHistories, type Outcome } from './history.js';
 import { check, prune, saveState } from './master-runs.js';
 import type { BackupParts } from './parts.js';
@@ -118,6 +118,9 @@ export class BackupScheduler {
     const { kind, role, history, volume } = subject;
     const atMs = dueMs(subject, settings);
     if (volume?.lastMove !== undefined && isUnderWay(volume.lastMove)) return Infinity;
+    // A restore takes no lock, so a prune could delete what it reads.
+    if (kind === 'prune' && all.some((one) => one.role === role && isRestoring(one.volume?.lastMove)))
+      return Infinity;
     // An older backup may be all that is whole.
     if (kind === 'prune' && atMs > 0 && readHistory(this.parts.replica.machine, `check/${role}`)?.failure)
       return Infinity;

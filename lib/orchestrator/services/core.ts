@@ -86,6 +86,8 @@ function runPass(pass: Pass): Step {
   if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
+  // An earlier service of this name may have left volumes that are being restored.
+  if (!spec.stateful) stepMoves(pass, null);
   stopOtherBuilds(rollout);
   releaseUnused(pass, spec.stateful ? rollout.count : 0);
   const { deliveries, signalled } = stepSignals(rollout);

@@ -5,7 +5,7 @@ import { demandOf, requestOf } from '../launch/index.js';
 import { describeSplit, volumeOwners } from '../volumes/core/lookup.js';
 import { whyNotStop } from '../volumes/core/move-groups.js';
 import { isUnderWay, type Move } from '../volumes/core/move-records.js';
-import type { Mover } from '../volumes/core/moves.js';
+import type { Mover } from '../volumes/core/move-steps.js';
 import { reserveWant, type Needs } from '../volumes/core/reservations.js';
 import { slotFault } from '../volumes/core/slots.js';
 import { sharedVolume } from '../volumes/stored.js';

@@ -1,33 +1,23 @@
 // The leader's part of one move: it reads each volume from the old agent and writes it to the new one.
-import { TepuiError, type AgentId, type ErrorCode } from '../../base/index.js';
+import { TepuiError } from '../../base/index.js';
 import { asTepuiError } from '../../net/index.js';
-import { commit, currentState } from '../../replica/index.js';
+import { currentState } from '../../replica/index.js';
 import { agentName } from '../../state/index.js';
 import type { Given, api } from '../../wire/index.js';
-import { NAMESPACE, encodeRecord } from '../engine/records.js';
-import { moveKey, type Move } from './core/move-records.js';
-import { ServiceRecords, type Release } from '../services/records.js';
+import type { Move } from './core/move-records.js';
 import { callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
-import { limitMbOf, volumesOn, type KnownVolume } from './inventory.js';
+import { limitMbOf, type KnownVolume } from './inventory.js';
+import { LedMove, PASSING, volumeIn } from './led-move.js';
 import { volumesOf } from './stored.js';
 
 const LIMITS = { patienceMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;
-
-const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  'AGENT_UNREACHABLE',
-  'DEADLINE',
-  'OVERLOADED',
-  'NO_LEADER',
-  'OUTCOME_UNKNOWN',
-  'VOLUME_IN_USE',
-]);
 
 /** The agents keep the state of each volume's copy under the move's id, so the next leader goes on where this one stops. */
 export class MoveCopy {
   private readonly parts: VolumeParts;
   private readonly service: string;
   private readonly move: Move;
-  private readonly term: number;
+  private readonly record: LedMove;
   private readonly warnings: Set<string> = new Set();
   /** The names of the agents that were too old for extended attributes at some call. */
   private readonly oldAgents: Set<string> = new Set();
@@ -38,7 +28,7 @@ export class MoveCopy {
     this.parts = parts;
     this.service = service;
     this.move = move;
-    this.term = term;
+    this.record = new LedMove(parts, service, move, term, wantsCopy);
   }
 
   /** Rejects only if it cannot record the outcome. */
@@ -46,19 +36,22 @@ export class MoveCopy {
     const { adoption, from, target, volumes = [] } = this.move;
     try {
       for (const { path, directory } of volumes) {
-        if (adoption !== true) await this.copy(this.volumeAt(from, path), this.volumeAt(target!, path));
+        if (adoption !== true)
+          await this.copy(volumeIn(this.parts, from, path), volumeIn(this.parts, target!, path));
         else if (directory !== undefined)
-          await this.call(this.volumeAt(target!, path), { verb: 'ADOPT', directory });
+          await this.call(volumeIn(this.parts, target!, path), { verb: 'ADOPT', directory });
       }
     } catch (error) {
       const { code, message } = asTepuiError(error);
       // An adoption is tried again, since some of its volumes may be in their new place.
-      if (adoption === true) return this.record({ message });
+      if (adoption === true) return this.record.update({ message });
       const names = [...this.oldAgents].join(' and ');
       const advice = `; if the volume has extended attributes or ACLs, upgrade ${names} first`;
-      return this.record({ abort: code === 'COPY_FAILED' && names !== '' ? message + advice : message });
+      return this.record.update({
+        abort: code === 'COPY_FAILED' && names !== '' ? message + advice : message,
+      });
     }
-    await this.record({
+    await this.record.update({
       state: 'copied',
       message: [...this.warnings].join('; '),
       copiedBytes: this.bytes,
@@ -74,7 +67,7 @@ export class MoveCopy {
       } catch (error) {
         if (asTepuiError(error).code !== 'COPY_LOST' || attempt === LIMITS.attempts) throw error;
       } finally {
-        if (this.leads())
+        if (this.record.leads())
           await Promise.allSettled([source, target].map((one) => this.send(one, { verb: 'CLOSE' })));
       }
     }
@@ -147,7 +140,7 @@ export class MoveCopy {
   private async ask(volume: KnownVolume, call: Given<api.VolumeCall>): Promise<api.VolumeAnswer> {
     const { clock, timers } = this.parts;
     for (const sinceMs = clock.monotonicMs(); ;) {
-      if (this.current() === null) throw new TepuiError('COPY_FAILED', 'the move is over');
+      if (this.record.current() === null) throw new TepuiError('COPY_FAILED', 'the move is over');
       try {
         return await this.send(volume, call);
       } catch (cause) {
@@ -169,53 +162,14 @@ export class MoveCopy {
     });
   }
 
-  private volumeAt({ agentId, reservation }: Release, path: string): KnownVolume {
-    const agent = this.parts.replica.machine.agents.get(agentId as AgentId);
-    const found =
-      agent && volumesOn(agent).find((one) => one.reservation === reservation && one.path === path);
-    if (!found)
-      throw new TepuiError('UNKNOWN_VOLUME', `agent ${agentId} has no volume ${path} of the instance`);
-    return found;
-  }
-
   private report(copiedBytes: number): void {
     const nowMs = this.parts.clock.monotonicMs();
     if (nowMs - this.reportedMs < LIMITS.reportMs) return;
     this.reportedMs = nowMs;
-    this.record({ copiedBytes }).catch(() => {});
-  }
-
-  private async record(change: Partial<Move>): Promise<void> {
-    for (let record = this.current(); record !== null; record = this.current()) {
-      const { key, version: expectedVersion } = record;
-      const changed = { ...record.value, ...change };
-      if (JSON.stringify(changed) === JSON.stringify(record.value)) return;
-      const writes = [{ namespace: NAMESPACE, key, expectedVersion, value: encodeRecord(changed) }];
-      try {
-        return void (await commit(this.parts.replica, { kind: 'records-write', term: this.term, writes }));
-      } catch (error) {
-        if (asTepuiError(error).code !== 'BAD_VERSION') throw error;
-      }
-    }
-  }
-
-  /** The move's record, while this master leads and the copy is wanted. */
-  private current() {
-    const record = this.parts.view.world().record<Move>(moveKey(this.records(), this.move.ordinal));
-    const isSame = record?.value.target?.reservation === this.move.target!.reservation;
-    return this.leads() && record !== null && isSame && wantsCopy(record.value) ? record : null;
-  }
-
-  private leads(): boolean {
-    const { kind, term } = this.parts.replica.leadership();
-    return kind === 'leading' && term === this.term;
-  }
-
-  private records(): ServiceRecords {
-    return new ServiceRecords(this.parts.view.world(), this.service);
+    this.record.update({ copiedBytes }).catch(() => {});
   }
 }
 
-export function wantsCopy({ state, abort }: Move): boolean {
-  return state === 'copying' && abort === undefined;
+export function wantsCopy({ state, abort, restore }: Move): boolean {
+  return state === 'copying' && abort === undefined && restore === undefined;
 }

@@ -17,8 +17,9 @@ export function partsInMoves(world: World): Map<string | undefined, Part> {
     for (const { reservation, hold } of records.releases())
       if (hold !== undefined) parts.set(reservation, hold);
     for (const { from, target } of movesOf(world, records).filter(isUnderWay)) {
-      parts.set(from.reservation, 'source');
+      // The target of a restore in place is its source.
       if (target !== undefined) parts.set(target.reservation, 'target');
+      parts.set(from.reservation, 'source');
     }
   }
   return parts;

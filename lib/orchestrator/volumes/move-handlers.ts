@@ -10,7 +10,15 @@ import type { Situation } from '../api/apply.js';
 import { commitWrites } from '../api/commit.js';
 import { findService } from '../api/rights.js';
 import type { World } from '../engine/world.js';
-import { isPastReturn, isUnderWay, moveKey, movesOf, type Move } from './core/move-records.js';
+import {
+  isPastReturn,
+  isRestore,
+  isRestoring,
+  isUnderWay,
+  moveKey,
+  movesOf,
+  type Move,
+} from './core/move-records.js';
 import type { ServiceRecords, Slot } from '../services/records.js';
 import { fellowHolders, groupOf } from './core/move-groups.js';
 import { sharedVolume } from './stored.js';
@@ -117,6 +125,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         name === '' ? allServiceRecords(world) : [findService(world, access, 'service.read', name).records];
       const moves = all.flatMap((records) =>
         movesOf(world, records)
+          .filter((move) => !isRestore(move))
           .filter(({ from }) => access.allows('service.read', { role: from.role, name: records.name }))
           .map((move) => moveStatus(world, records.name, move)),
       );
@@ -129,8 +138,14 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
 export function checkNotMoving(world: World, { name, reservation }: KnownVolume): void {
   if (reservation === undefined) return;
   const moves = allServiceRecords(world).flatMap((records) => movesOf(world, records).filter(isUnderWay));
-  if (moves.some(({ from, target }) => [from.reservation, target?.reservation].includes(reservation)))
-    throw new TepuiError('VOLUME_IN_USE', `volume ${name.id} is being moved`);
+  const move = moves.find(({ from, target }) =>
+    [from.reservation, target?.reservation].includes(reservation),
+  );
+  if (move !== undefined)
+    throw new TepuiError(
+      'VOLUME_IN_USE',
+      `volume ${name.id} is being ${isRestore(move) ? 'restored' : 'moved'}`,
+    );
 }
 
 function invalid(message: string): never {
@@ -154,13 +169,17 @@ function findSubject(world: World, access: Access, { name, ordinal }: api.MoveIn
   const volume = sharedVolume(world, records.name);
   const title = volume === null ? `instance ${ordinal}` : `the volume ${volume.name}`;
   const volumeName = volume?.name ?? instanceVolumeName({ name: records.name, ordinal });
-  return {
-    records,
-    slot,
-    title,
-    volumeName,
-    last: movesOf(world, records).find((one) => one.ordinal === ordinal),
-  };
+  const last = movesOf(world, records).find((one) => one.ordinal === ordinal);
+  checkNotRestoring(volumeName, last);
+  return { records, slot, title, volumeName, last };
+}
+
+export function checkNotRestoring(volumeName: string, lastMove: Move | undefined): void {
+  if (isRestoring(lastMove))
+    throw new TepuiError(
+      'VOLUME_IN_USE',
+      `${volumeName} is being restored; wait for that, or run \`tepui backups restore ${volumeName} --cancel\``,
+    );
 }
 
 function findAdopter(world: World, access: Access, request: api.MoveInstanceRequest): Subject {

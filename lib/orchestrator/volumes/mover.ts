@@ -1,13 +1,14 @@
 import type { AgentId, Logger, TimerHandle } from '../../base/index.js';
 import { commit } from '../../replica/index.js';
 import { destroyVolumes, toMesos, unreserve } from '../../resources/index.js';
+import { RestoreRun, wantsRun, type RunParts } from '../backups/restore/run.js';
 import { NAMESPACE, encodeRecord, splitOwner, type Owner } from '../engine/records.js';
 import { takesTasks } from '../engine/world.js';
 import { PROTOCOL_OF_COPIES, movesOf } from './core/move-records.js';
 import { ServiceRecords, type Release } from '../services/records.js';
 import { holdingOf } from './core/reservations.js';
 import { borrowersIn } from './core/users.js';
-import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
+import { askEach, callVolumes } from './agent-calls.js';
 import { MoveCopy, wantsCopy } from './copy.js';
 import { volumesOn } from './inventory.js';
 
@@ -15,17 +16,19 @@ const RETRY_MS = 2_000;
 /** More wait their turn. Each holds one chunk, and they share the masters' connections with consensus. */
 const MOST_AT_ONCE = 8;
 
-/** The leader's work on volumes that takes no offers: the copies of moves, inspecting those that were given up, and deleting released volumes on drained agents. */
+/** The leader's work on volumes that takes no offers: restores, the copies of moves, inspecting those that were given up, and deleting released volumes on drained agents. */
 export class VolumeMover {
-  private readonly parts: VolumeParts;
+  private readonly parts: RunParts;
   private readonly logger: Logger;
   /** By reservation. */
   private readonly busy: Set<string> = new Set();
+  /** They have no limit here, since one may wait for the others. Each agent queues its downloads. */
+  private readonly restoring: Set<string> = new Set();
   private readonly again: Set<Owner> = new Set();
   private timer: TimerHandle | null = null;
   private stopped = false;
 
-  constructor(parts: VolumeParts, logger: Logger) {
+  constructor(parts: RunParts, logger: Logger) {
     this.parts = parts;
     this.logger = logger;
   }
@@ -55,6 +58,10 @@ export class VolumeMover {
       const records = new ServiceRecords(world, name);
       for (const move of movesOf(world, records).filter(wantsCopy))
         this.run(owner, move.target!, () => new MoveCopy(this.parts, name, move, term).run());
+      for (const move of movesOf(world, records).filter(wantsRun))
+        this.track(this.restoring, owner, move.target!, () =>
+          new RestoreRun(this.parts, name, move, term, () => this.stopped).run(),
+        );
       for (const release of records.releases()) {
         const agent = world.agent(release.agentId);
         const isHeld = [...records.instances(), ...borrowersIn(world)].some(
@@ -69,16 +76,25 @@ export class VolumeMover {
     }
   }
 
-  private run(owner: Owner, { reservation }: Release, work: () => Promise<unknown>): void {
-    if (this.busy.has(reservation)) return;
-    if (this.busy.size >= MOST_AT_ONCE) return this.later(owner);
-    this.busy.add(reservation);
+  private run(owner: Owner, place: Release, work: () => Promise<unknown>): void {
+    if (this.busy.size >= MOST_AT_ONCE) this.later(owner);
+    else this.track(this.busy, owner, place, work);
+  }
+
+  private track(
+    running: Set<string>,
+    owner: Owner,
+    { reservation }: Release,
+    work: () => Promise<unknown>,
+  ): void {
+    if (running.has(reservation)) return;
+    running.add(reservation);
     void work()
       .catch((error: unknown) =>
         this.logger.warn({ owner, why: String(error) }, 'work on a volume is tried again'),
       )
       .finally(() => {
-        this.busy.delete(reservation);
+        running.delete(reservation);
         this.later(owner);
       });
   }

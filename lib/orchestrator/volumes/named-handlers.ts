@@ -19,6 +19,7 @@ import { ServiceRecords, wantedInstances } from '../services/records.js';
 import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 import { isUnderWay } from './core/move-records.js';
 import { nameSome } from './core/users.js';
+import { checkNotRestoring } from './move-handlers.js';
 import { holderNames, sharedVolume, slotOf, volumesOf, volumesUnder } from './stored.js';
 import { VolumeUsers, volumeView } from './view.js';
 import { instanceVolumeName, parseVolumeName, type Volume } from './volume.js';
@@ -104,6 +105,7 @@ export function removeWrites(situation: Situation, name: string): Write[] {
   const [{ holder, role, place, isShared, lastMove }] = named;
   access.check('service.write', { role, name: holder.name });
   const inUse = (why: string): TepuiError => new TepuiError('VOLUME_IN_USE', `the volume ${name} ${why}`);
+  checkNotRestoring(name, lastMove);
   if (lastMove !== undefined && isUnderWay(lastMove))
     throw inUse(`is being moved; wait for that, or run \`tepui volumes move ${name} --cancel\``);
   if (isShared) return deleteWrites(situation, { name: holder.name, delete_volumes: true });

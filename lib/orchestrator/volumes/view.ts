@@ -7,7 +7,7 @@ import { splitOwner, type Owner } from '../engine/records.js';
 import { agentName } from '../services/problems.js';
 import type { Instance } from '../services/records.js';
 import { waitingOf } from '../services/view.js';
-import { isUnderWay } from './core/move-records.js';
+import { isRestoring, isUnderWay } from './core/move-records.js';
 import { standingSpec } from './core/users.js';
 import { awaitsImport, declarationOf, volumeOwner } from './stored.js';
 import { instanceVolumeName, type Holder, type Volume } from './volume.js';
@@ -103,6 +103,7 @@ export function volumeView(
 function stateOf(world: World, volume: Volume, users: readonly User[], silent: ReadonlySet<string>): string {
   const { place, lastMove } = volume;
   if (place === null) return 'unplaced';
+  if (isRestoring(lastMove)) return 'restoring';
   if (lastMove !== undefined && isUnderWay(lastMove)) return 'moving';
   if (place.id === null) return 'lost';
   if (world.agent(place.agentId)?.status !== 'connected' || silent.has(place.agentId)) return 'unreachable';

@@ -1,7 +1,7 @@
 // A volume, whether it belongs to a stateful instance or is shared, and its name.
 import type { BackupSpec } from '../../spec/index.js';
 import type { Release } from '../services/records.js';
-import type { Move } from './core/move-records.js';
+import { isRestoring, type Move } from './core/move-records.js';
 
 /** Volumes with the same holder have one reservation, so they are placed, moved and released together. */
 export interface Holder {
@@ -56,4 +56,8 @@ export function parseVolumeName(text: string): { name: string; ordinal?: number;
 /** Whether its users must stay away, because it is about to be copied. */
 export function isClosed({ lastMove }: Volume): boolean {
   return ['stopping', 'copying', 'copied'].includes(lastMove?.state ?? '');
+}
+
+export function isBeingRestored({ lastMove }: Volume): boolean {
+  return isRestoring(lastMove);
 }

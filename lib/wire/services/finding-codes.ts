@@ -18,6 +18,7 @@ export const FINDING_CODES = [
   'backup-overdue',
   'backup-inconsistent',
   'backup-repository',
+  'restore-failed',
   'no-auth',
   'agent-unreachable',
   'agent-ahead',

@@ -130,7 +130,8 @@ export class Masters {
     const directory = new ServiceDirectory(view);
     const names = new ClusterNames(replica, directory);
     const parts = { ...context, view, relay: agents.relay };
-    const mover = new VolumeMover(parts, context.logger);
+    const repositories = { access: () => Promise.reject(new Error('the simulator has no backups')) };
+    const mover = new VolumeMover({ ...parts, repositories }, context.logger);
     const contact = allowingForSlowHeartbeats(master.contact);
     const reach = new ReachLoop(context, { contact, relay: agents.relay, isNeeded: () => true });
     for (const part of [master, agents, reach, view, orchestrator, mover, names]) part.start();

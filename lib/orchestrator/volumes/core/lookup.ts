@@ -5,7 +5,7 @@ import type { Owner } from '../../engine/records.js';
 import { takesTasks, type World } from '../../engine/world.js';
 import { whyUnusable } from '../../services/absent.js';
 import { awaitsImport, sharedVolume, volumeOwner } from '../stored.js';
-import { isClosed, type Place, type Volume } from '../volume.js';
+import { isBeingRestored, isClosed, type Place, type Volume } from '../volume.js';
 import type { Share } from './share.js';
 
 export interface Located {
@@ -85,6 +85,8 @@ function locateOne(world: World, name: string, role: string): Ready | Unavailabl
   if (place === null)
     return { obstacle: `waiting for the volume ${name} to be placed; ${see}`, isBrief: true };
   if (awaitsImport(world, name)) return { obstacle: describeAwaitedImport(name), isBrief: true };
+  if (isBeingRestored(volume) && (isClosed(volume) || place.id === null))
+    return { obstacle: `waiting for the volume ${name} to be restored`, isBrief: true };
   if (isClosed(volume)) return { obstacle: `waiting for the volume ${name} to be moved`, isBrief: true };
   if (place.id === null) return { obstacle: `the volume ${name} is no longer on ${place.host}; ${see}` };
   return { volume, place, id: place.id };

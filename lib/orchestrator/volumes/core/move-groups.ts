@@ -30,7 +30,7 @@ export function fellowHolders(name: string, { ordinal, group = [], groupInstance
 }
 
 /** A move that is undefined was given up and forgotten. */
-function fellowsOf(pass: Pass, own: Move): [name: string, move: Move | undefined][] {
+export function fellowsOf(pass: Pass, own: Move): [name: string, move: Move | undefined][] {
   return fellowHolders(pass.records.name, own).map((holder) => {
     if (holder.name !== pass.records.name) pass.watches.push(volumeOwner(holder.name));
     const move = lastMoveOf(pass.world, holder);
@@ -59,7 +59,8 @@ export function followedMove(pass: Pass, move: Move): Move | undefined {
 
 /** Users run on for as long as the copy could not begin. */
 export function whyNotStop(pass: Pass, move: Move): string | null {
-  const ends = move.adoption === true ? [move.target!] : [move.from, move.target!];
+  const ends =
+    move.adoption === true || move.restore !== undefined ? [move.target!] : [move.from, move.target!];
   if (ends.some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected'))
     return 'waits for both agents to be connected';
   const [unplaced] = fellowsOf(pass, move).find(([, one]) => one?.state === 'placing') ?? [];

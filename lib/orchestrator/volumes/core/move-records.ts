@@ -1,3 +1,4 @@
+import type { StoredBackup } from '../../../restic/index.js';
 import { partKey } from '../../engine/records.js';
 import type { World } from '../../engine/world.js';
 import type { Release, ServiceRecords, Slot } from '../../services/records.js';
@@ -12,7 +13,8 @@ export const PROTOCOL_OF_COPIES = 2;
 export interface Move {
   readonly id: string;
   readonly ordinal: number;
-  readonly state: 'placing' | 'waiting' | 'stopping' | 'copying' | 'copied' | 'done' | 'failed';
+  /** Only a restore has `staging`. */
+  readonly state: 'placing' | 'staging' | 'waiting' | 'stopping' | 'copying' | 'copied' | 'done' | 'failed';
   /** What it waits for, why it failed, or what its copy has left out. */
   readonly message: string;
   readonly startedMs: number;
@@ -27,9 +29,11 @@ export interface Move {
   readonly volumes?: readonly MovedVolume[] | undefined;
   /** Nothing is copied: `to` has the directories as orphans. */
   readonly adoption?: true;
+  /** The files come from backups. Needs command level 14. */
+  readonly restore?: Restore;
   /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
   readonly group?: readonly string[];
-  /** The stateful instances that mount the volumes of `group`, and move with them. */
+  /** The stateful instances that mount the volumes of `group`, and move with them. For a restore: all other holders that it covers. */
   readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[];
   /** Why it is to be given up. */
   readonly abort?: string;
@@ -37,6 +41,34 @@ export interface Move {
   /** Both agents compared extended attributes and ACLs. Release 0.2.0 neither does that nor writes this. */
   readonly xattrsVerified?: boolean;
 }
+
+export interface Restore {
+  /** A volume that is not listed keeps its files in place, and is empty in a new reservation. */
+  readonly sources: readonly RestoreSource[];
+  readonly isShared: boolean;
+  /** `target` is the slot itself. */
+  readonly inPlace: boolean;
+  /** The files keep their set-id bits and capabilities. */
+  readonly privileged: boolean;
+  /** It is tried again after every failure, as when a cluster is rebuilt. */
+  readonly retries: boolean;
+  readonly totalBytes?: number;
+  /** Why the last attempt failed, while it is tried again. */
+  readonly failure?: string | undefined;
+  /** A user has cancelled it, or has dismissed its failure. */
+  readonly cancelled?: true;
+  readonly endedMs?: number;
+}
+
+export interface RestoreSource {
+  readonly path: string;
+  readonly backup: StoredBackup;
+}
+
+export type RestoreMove = Move & { readonly restore: Restore };
+
+/** The `agentId` of a slot that a restore has made for volumes that did not exist. It keeps users from getting empty ones. */
+export const NO_AGENT = '';
 
 export interface MovedVolume {
   readonly path: string;
@@ -66,4 +98,17 @@ export function isUnderWay({ state }: Move): boolean {
 /** From here on the new reservation may hold the only copy, so giving it up would delete the data. */
 export function isPastReturn({ adoption, state }: Move): boolean {
   return adoption === true && (state === 'copying' || state === 'copied');
+}
+
+export function isRestore(move: Move | undefined): move is RestoreMove {
+  return move?.restore !== undefined;
+}
+
+export function isRestoring(move: Move | undefined): boolean {
+  return isRestore(move) && isUnderWay(move);
+}
+
+/** Its users have stopped, so its files may be replaced, or have been. */
+export function hasReachedSwap(move: Move | undefined): boolean {
+  return ['copying', 'copied', 'done'].includes(move?.state ?? '');
 }

@@ -2,6 +2,9 @@
 import { takesTasks, type StoredRecord, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
+import { lastMoveOf } from '../stored.js';
+import { parseVolumeName } from '../volume.js';
+import { NO_AGENT, isRestoring } from './move-records.js';
 import { holdingOf, releaseWant, volumePath } from './reservations.js';
 import { borrowersIn } from './users.js';
 
@@ -10,8 +13,13 @@ export function placementRequests({ world, records }: Pass): StoredRecord<{ read
   return world.parts(records.key, 'place/');
 }
 
-export function isKept({ world }: Pass, slot: Slot): boolean {
-  return slot.target !== undefined || holdingOf(world, slot).all.length > 0;
+export function isKept(pass: Pass, slot: Slot): boolean {
+  if (slot.target !== undefined || holdingOf(pass.world, slot).all.length > 0) return true;
+  return slot.agentId === NO_AGENT || hasRestore(pass.world, pass.records.name, slot);
+}
+
+function hasRestore(world: World, name: string, { ordinal }: Pick<Slot, 'ordinal'>): boolean {
+  return isRestoring(lastMoveOf(world, { name, ordinal }));
 }
 
 /** Drops the slots whose reservation was never made. */
@@ -26,15 +34,20 @@ export function keptSlots(pass: Pass): Slot[] {
 /** Why the slot's volumes cannot be used in `role`. `name` is what commands call them. */
 export function slotFault(world: World, slot: Slot, role: string, name: string): string | null {
   const remedy = `start with empty volumes by \`tepui volumes replace ${name}\``;
-  if (world.agent(slot.agentId) === null)
-    return `was on ${slot.host}, whose agent was removed; when that agent is back, run \`tepui volumes adopt ${name}\` to get the data again, or ${remedy}`;
+  const restore = `run \`tepui backups restore ${name}\``;
+  if (world.agent(slot.agentId) === null) {
+    if (hasRestore(world, parseVolumeName(name).name, slot))
+      return 'waits for its restore; see `tepui backups restores`';
+    if (slot.agentId === NO_AGENT) return `was not restored; ${restore} again, or ${remedy}`;
+    return `was on ${slot.host}, whose agent was removed; ${restore}, or when that agent is back, run \`tepui volumes adopt ${name}\` to get the data again, or ${remedy}`;
+  }
   if (slot.role !== role)
     return `has its volumes in the role ${slot.role}; use that role, or save them with \`tepui volumes export\` and ${remedy}`;
   const { volumes } = holdingOf(world, slot);
   const lost = slot.volumes?.find((path) => !volumes.some((one) => volumePath(one) === path));
   return lost === undefined
     ? null
-    : `has lost its volume ${lost}; ${remedy}, which \`tepui volumes import\` can fill from a backup`;
+    : `has lost its volume ${lost}; ${restore}, or ${remedy}, which \`tepui volumes import\` can fill`;
 }
 
 /**
@@ -64,6 +77,7 @@ export function releaseUnused(pass: Pass, count: number): void {
   for (const { slot, key, all } of unused) {
     pass.uncounted.add(key);
     if (inUse.has(slot.reservation) || ('ordinal' in slot && awaitsAdoption(pass, slot))) continue;
+    if ('ordinal' in slot && hasRestore(world, records.name, slot)) continue;
     const want = releaseWant(world, slot, all);
     if (holdingOf(world, slot).all.length === 0) pass.write({ key, value: null });
     else if (want !== null && takesTasks(world.agent(slot.agentId))) pass.wants.push(want);

@@ -1,18 +1,17 @@
 // The core of shared volumes: it places, grows, moves and releases them. Their users only ask `lookup.ts` where they are.
 import { quantityOf } from '../../../resources/index.js';
-import { ownerOf, splitOwner } from '../../engine/records.js';
+import { ownerOf } from '../../engine/records.js';
 import { takesTasks } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
 import { declarationOf, readySlot, slotOf, volumeOwner, type Declaration } from '../stored.js';
 import { grow } from './growth.js';
-import { whyNotStop } from './move-groups.js';
-import type { Move } from './move-records.js';
-import { stepMoves, type Mover } from './moves.js';
+import { closeShared, type Mover } from './move-steps.js';
+import { stepMoves } from './moves.js';
 import { withRoomFor } from './placing.js';
 import { holdingOf, reserveWant, volumePath } from './reservations.js';
 import { keptSlots, releaseUnused, slotFault } from './slots.js';
-import { borrowersOf, companionsOf, instancesAmong, mounts, nameSome, sharersIn } from './users.js';
+import { borrowersOf, companionsOf, instancesAmong, mounts, sharersIn } from './users.js';
 
 /** `waits`: for something other than space on an agent. */
 type Progress = 'waits' | 'proceeds';
@@ -103,21 +102,6 @@ function moverOf(pass: Pass, { name, role, needs }: Declaration): Mover {
     subject: () => name,
     choose: (want) => withRoomFor(world, want, companionsOf(world, name, role)),
     isUsed: ({ from }) => borrowersOf(world, from.reservation).length > 0,
-    stopUsers: (move) => close(pass, move),
-  };
-}
-
-/** The users see `stopping` for a whole step before the copy begins, so none that was just being launched is missed. */
-function close(pass: Pass, move: Move): Move {
-  if (move.state === 'waiting') {
-    const obstacle = whyNotStop(pass, move);
-    return obstacle === null ? { ...move, state: 'stopping', message: '' } : { ...move, message: obstacle };
-  }
-  const owners = borrowersOf(pass.world, move.from.reservation).map(({ owner }) => owner);
-  pass.watches.push(...owners);
-  if (owners.length === 0) return { ...move, state: 'copying', message: '' };
-  return {
-    ...move,
-    message: `waits for the tasks of ${nameSome(owners.map((one) => splitOwner(one).name))} to end`,
+    stopUsers: (move) => closeShared(pass, move),
   };
 }

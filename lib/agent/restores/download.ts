@@ -1,0 +1,130 @@
+import { execFile } from 'node:child_process';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { TepuiError } from '../../base/index.js';
+import { Repository } from '../../restic/index.js';
+import { required, type api } from '../../wire/index.js';
+import { makeRoot, measureTrees, removeTree } from '../confined/index.js';
+import { copyFailure } from '../volumes/waiting.js';
+import { checkListing } from './listing.js';
+import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
+
+/** A measurement is followed by a pause of `restFactor` times its length. */
+const LIMITS = { atOnce: 2, measureMs: 500, restFactor: 10 } as const;
+
+export interface DownloadOptions {
+  readonly files: api.BackupFiles;
+  readonly resticDir: string;
+  readonly maxBytes: number;
+  readonly privileged: boolean;
+}
+
+/** The files of one backup, on their way into a directory beside their volume. */
+export class Download {
+  /** It gets the backup's owner and mode, so it lies inside a directory that only the agent can enter. */
+  readonly staging: string;
+  state: 'receiving' | 'staged' | 'committed' = 'receiving';
+  offset = 0;
+  private readonly enclosure: string;
+  private readonly options: DownloadOptions;
+  private readonly stopped: AbortController = new AbortController();
+  private work: Promise<void> | undefined;
+  private failure: TepuiError | null = null;
+  private totalBytes = 0;
+  private warnings: string[] = [];
+
+  constructor(enclosure: string, options: DownloadOptions) {
+    this.enclosure = path.resolve(enclosure);
+    this.staging = path.join(this.enclosure, 'files');
+    this.options = options;
+  }
+
+  /** Never rejects. */
+  run(): Promise<void> {
+    this.work = this.stage().catch(async (error: unknown) => {
+      // At once, since it may have filled the disk.
+      await removeTree(this.enclosure).catch(() => {});
+      this.failure = copyFailure(error);
+    });
+    return this.work;
+  }
+
+  progress(): Partial<api.TransferReply> {
+    if (this.failure !== null) throw this.failure;
+    const { offset, totalBytes, warnings } = this;
+    return { offset, total_bytes: totalBytes, done: this.state !== 'receiving', warnings };
+  }
+
+  /** Deletes the files, unless they were committed. */
+  async close(): Promise<void> {
+    this.stopped.abort();
+    await this.work;
+    await removeTree(this.enclosure);
+  }
+
+  private async stage(): Promise<void> {
+    const { files, resticDir, privileged } = this.options;
+    const { signal } = this.stopped;
+    const repository = new Repository(required(files.repository, 'repository'), resticDir, signal);
+    await repository.run(['ls', '--json', '--no-lock', '--', files.id], {
+      read: async (listing) => void (this.totalBytes = await checkListing(listing)),
+    });
+    makeRoot(this.staging);
+    const wrapper = await confinementTo(this.enclosure);
+    const restored = new AbortController();
+    const watching = this.watchSize(restored.signal);
+    await repository.restore(files.id, this.staging, { wrapper }).finally(() => restored.abort());
+    await watching;
+    await this.checkSize(signal);
+    this.warnings = await sanitizeTree(this.staging, privileged, signal);
+    setRoot(this.staging, files.root);
+    await promisify(execFile)('sync', process.platform === 'linux' ? ['-f', this.enclosure] : [], {
+      env: { PATH: '/usr/bin:/bin' },
+      signal,
+    });
+    this.offset = this.totalBytes;
+    this.state = 'staged';
+  }
+
+  /** The sizes in a listing may be false, and restic 0.14 reports no progress. */
+  private async watchSize(signal: AbortSignal): Promise<void> {
+    try {
+      for (let tookMs = 0; ;) {
+        await sleep(LIMITS.measureMs + LIMITS.restFactor * tookMs, undefined, { signal });
+        const startedMs = performance.now();
+        await this.checkSize(signal);
+        tookMs = performance.now() - startedMs;
+      }
+    } catch (error) {
+      if (!signal.aborted) this.stopped.abort(error);
+    }
+  }
+
+  private async checkSize(signal: AbortSignal): Promise<void> {
+    const { maxBytes } = this.options;
+    const bytes = (await measureTrees([this.staging], signal)).get(this.staging) ?? 0;
+    this.offset = Math.min(bytes, this.totalBytes);
+    if (bytes > maxBytes)
+      throw new Error(
+        `the files take more than the volume's size of ${maxBytes / 2 ** 20} MB; make it larger first`,
+      );
+  }
+}
+
+/** Each restic process needs 100 MB or more. */
+export class DownloadQueue {
+  private readonly waiting: Download[] = [];
+  private workers = 0;
+
+  add(download: Download): void {
+    this.waiting.push(download);
+    if (this.workers < LIMITS.atOnce) void this.work();
+  }
+
+  private async work(): Promise<void> {
+    this.workers++;
+    while (this.waiting.length > 0) await this.waiting.shift()!.run();
+    this.workers--;
+  }
+}

@@ -1,0 +1,131 @@
+// The calls that begin, cancel and list restores. They only write the records that the core and the leader then follow.
+import { randomUUID } from 'node:crypto';
+import type { Caller, Handlers } from '../../../net/index.js';
+import { currentState } from '../../../replica/index.js';
+import { required, type RestoresMethods, type api } from '../../../wire/index.js';
+import type { Situation } from '../../api/apply.js';
+import { commitWrites } from '../../api/commit.js';
+import { checkLevel } from '../../api/levels.js';
+import type { Write } from '../../engine/core.js';
+import { ServiceRecords } from '../../services/records.js';
+import { fellowHolders } from '../../volumes/core/move-groups.js';
+import { hasReachedSwap, isRestore, isUnderWay, moveKey } from '../../volumes/core/move-records.js';
+import { lastMoveOf } from '../../volumes/stored.js';
+import type { BackupParts } from '../parts.js';
+import { BACKUPS_LEVEL, readHistory, volumeKey } from '../records.js';
+import { DumpReaders } from './dumps.js';
+import { invalid, noBackup, select, type Selection } from './named.js';
+import { RestorePlanner } from './plan.js';
+import { findRestores, listRestores, restoreStatus } from './status.js';
+import { plannedMoves, restoreWrites, type RestoreUnit } from './writes.js';
+
+const LONGEST_ID = 64;
+
+export function restoresHandlers(parts: BackupParts): Handlers<RestoresMethods> {
+  const dumps = new DumpReaders(parts);
+  const list = async ({ name }: api.BackupsName, { access }: Caller): Promise<api.ListRestoresReply> => {
+    await currentState(parts.replica);
+    return { restores: listRestores(parts.view.world(), access, name) };
+  };
+  return {
+    restoreBackups: (request, caller) => begin(parts, caller, request),
+    listRestores: list,
+    async cancelRestores(request, caller) {
+      await commitWrites(parts, caller, (situation) => cancelWrites(situation, request.name));
+      return list(request, caller);
+    },
+    findDump: (choice, { access }) => dumps.find(access, choice),
+    readDump: (request, { access }) => dumps.read(access, request),
+  };
+}
+
+async function begin(
+  parts: BackupParts,
+  caller: Caller,
+  request: api.RestoreBackupsRequest,
+): Promise<api.RestoreBackupsReply> {
+  const id = request.id || randomUUID();
+  if (id.length > LONGEST_ID) invalid(`id must have at most ${LONGEST_ID} characters`);
+  const selections = await select(parts, caller.access, 'volume.import', required(request.choice, 'choice'));
+  let reply: api.RestoreBackupsReply | undefined;
+  const writesOf = (situation: Situation): Write[] => {
+    const { world, access, nowMs, mastersBelow } = situation;
+    checkLevel('restoring a backup', BACKUPS_LEVEL, mastersBelow, 'use restic and `tepui volumes import`');
+    reply = { restores: listRestores(world, access).filter((one) => one.id === id), warnings: [] };
+    if (reply.restores.length > 0) return [];
+    const { units, warnings } = plan(parts, situation, request, selections);
+    // Such a caller could make the same files with a task.
+    const privileged = units.every(({ role }) =>
+      access.allows('task.launch', { role, user: 'root', privileged: true }),
+    );
+    const options = { id, nowMs, privileged, retries: false };
+    reply = {
+      restores: plannedMoves(world, units, options).map((one) => restoreStatus(world, one)),
+      warnings,
+    };
+    return restoreWrites(world, units, options);
+  };
+  await commitWrites(parts, caller, writesOf, { dryRun: request.dry_run });
+  return reply!;
+}
+
+function plan(
+  { replica }: BackupParts,
+  { world, access }: Situation,
+  request: api.RestoreBackupsRequest,
+  selections: readonly Selection[],
+): { units: RestoreUnit[]; warnings: string[] } {
+  const choice = request.choice!;
+  const wish = {
+    name: choice.name,
+    newName: request.new_name || undefined,
+    to: request.to_agent_id || undefined,
+    allowEmpty: request.allow_empty,
+    isEmpty: (role: string, name: string) =>
+      readHistory(replica.machine, volumeKey({ role, name }))?.last?.empty === true,
+  };
+  const planners = selections.map((selection) => new RestorePlanner(world, selection, wish));
+  const units = planners.flatMap((planner) => planner.plan());
+  if (units.length === 0) throw noBackup(choice, 'backup of its files');
+  const roles = new Map<string, string>();
+  for (const { role, holders } of units) {
+    if (wish.newName !== undefined) access.check('volume.export', { role });
+    for (const { name } of holders.map(({ holder }) => holder)) {
+      access.check('service.write', { role, name });
+      if ((roles.get(name) ?? role) !== role)
+        invalid(`the roles ${roles.get(name)} and ${role} both have backups of ${name}; add --role`);
+      roles.set(name, role);
+    }
+  }
+  return { units, warnings: [...new Set(planners.flatMap(({ warnings }) => warnings))] };
+}
+
+/** One commit marks all that began together, so none of them swaps its files afterwards. */
+function cancelWrites({ world, access }: Situation, name: string): Write[] {
+  if (name === '') invalid('name a volume, a service or a group');
+  const named = findRestores(world, access, name).filter(({ move }) => move.state !== 'done');
+  if (named.length === 0) invalid(`${name} has no restore under way`);
+  const writes = new Map<string, object>();
+  for (const first of named) {
+    access.check('service.write', { role: first.move.from.role, name: first.holder.name });
+    const together = [first.holder, ...fellowHolders(first.holder.name, first.move)].flatMap((holder) => {
+      const move = lastMoveOf(world, holder);
+      return isRestore(move) && move.id === first.move.id ? { holder, move } : [];
+    });
+    const isSwapping = together.every(({ move }) => hasReachedSwap(move));
+    if (isSwapping && together.every(({ move }) => move.restore.failure === undefined))
+      invalid(
+        'the files are already being swapped, which cannot be cancelled; `tepui volumes restore` brings the old ones back afterwards',
+      );
+    const abort = isSwapping
+      ? 'it was cancelled during the swap, so each volume has all its old or all its restored files'
+      : 'it was cancelled';
+    for (const { holder, move } of together)
+      writes.set(moveKey(new ServiceRecords(world, holder.name), holder.ordinal), {
+        ...move,
+        ...(isUnderWay(move) && { abort }),
+        restore: { ...move.restore, cancelled: true },
+      });
+  }
+  return [...writes].map(([key, value]) => ({ key, value }));
+}

@@ -1,0 +1,94 @@
+// The volumes that a name stands for, and the backups of their roles, as far as the caller may see them.
+import type { Access } from '../../../auth/index.js';
+import { TepuiError } from '../../../base/index.js';
+import { currentState } from '../../../replica/index.js';
+import type { StoredBackup } from '../../../restic/index.js';
+import type { api } from '../../../wire/index.js';
+import type { World } from '../../engine/world.js';
+import { standingSpec } from '../../volumes/core/users.js';
+import { holderNames, volumeOwner, volumesUnder } from '../../volumes/stored.js';
+import { parseVolumeName, type Volume } from '../../volumes/volume.js';
+import { coversVolume } from '../names.js';
+import type { BackupParts } from '../parts.js';
+import { volumeHistories } from '../records.js';
+
+/** What a choice means in one role. */
+export interface Selection {
+  readonly role: string;
+  /** Of the volumes that exist or have backups. */
+  readonly names: readonly string[];
+  /** Of all volumes of the role, newest first, without those that the choice's time or id rules out. */
+  readonly backups: readonly StoredBackup[];
+}
+
+export function invalid(message: string): never {
+  throw new TepuiError('INVALID_ARGUMENT', message);
+}
+
+export function plainName(text: string): string {
+  return text.replaceAll(/^\/|\/$/g, '');
+}
+
+/** A service's name also stands for the shared volumes that it writes. */
+export function nameMatcher(world: World, given: string): (volumeName: string) => boolean {
+  const spec = given.includes('#') ? null : standingSpec(world, volumeOwner(plainName(given)));
+  const written = spec?.sharedVolumes.filter(({ readOnly }) => !readOnly) ?? [];
+  return (name) => coversVolume(given, name) || written.some(({ from }) => from === name);
+}
+
+export function seesVolume(access: Access, { role, name }: Pick<Volume, 'role' | 'name'>): boolean {
+  const target = { role, name: parseVolumeName(name).name };
+  return access.allows('service.read', target) || access.allows('service.write', target);
+}
+
+/** Throws UNKNOWN_VOLUME if the name means nothing to this caller. */
+export async function select(
+  parts: BackupParts,
+  access: Access,
+  action: 'volume.import' | 'volume.export',
+  choice: api.BackupChoice,
+): Promise<Selection[]> {
+  const { name, at_ms: atMs = Infinity, backup_id: id } = choice;
+  if (plainName(name) === '') invalid('name a volume, a service or a group');
+  if (name.startsWith('@')) invalid("the cluster's state is restored with `tepui init --from-backup`");
+  if (!/^(?:[\da-f]{8,64})?$/.test(id))
+    invalid("a backup's id has 8 to 64 hexadecimal digits; see `tepui backups list NAME`");
+  const histories = volumeHistories(await currentState(parts.replica));
+  const world = parts.view.world();
+  const matches = nameMatcher(world, name);
+  const isMeant = (one: Pick<Volume, 'role' | 'name'>): boolean =>
+    matches(one.name) && seesVolume(access, one);
+  const present = holderNames(world)
+    .filter((one) => matches(one) || one === parseVolumeName(name).name)
+    .flatMap((one) => volumesUnder(world, one))
+    .filter(isMeant);
+  const known = present.length > 0 ? present : histories.filter(isMeant);
+  const selections: Selection[] = [];
+  for (const role of new Set(choice.role === '' ? known.map((one) => one.role) : [choice.role])) {
+    access.check(action, { role });
+    const all = (await parts.repositories.list(role)).filter(({ timeMs }) => timeMs <= atMs);
+    const found = [
+      ...present.filter((one) => one.role === role),
+      ...all.filter((one) => isMeant({ role, name: one.name })),
+    ];
+    const distinct = [...new Set(found.map((one) => one.name))].sort();
+    const names = distinct.includes(plainName(name)) ? [plainName(name)] : distinct;
+    const run = all.find((one) => one.id.startsWith(id) && names.includes(one.name))?.run;
+    selections.push({ role, names, backups: id === '' ? all : all.filter((one) => one.run === run) });
+  }
+  if (selections.length === 0)
+    throw new TepuiError(
+      'UNKNOWN_VOLUME',
+      `${JSON.stringify(name.slice(0, 200))} has no volumes and no backups; \`tepui backups\` lists the names. If only the repository knows it, add --role`,
+    );
+  return selections;
+}
+
+/** `what`: such as "dump". */
+export function noBackup({ name, at_ms: atMs, backup_id: id }: api.BackupChoice, what: string): TepuiError {
+  const when = atMs === undefined ? '' : ' from that time or earlier';
+  return new TepuiError(
+    'BACKUP_FAILED',
+    `${name} has no ${what}${id === '' ? when : ` with the id ${id}`}; see \`tepui backups list ${name}\``,
+  );
+}

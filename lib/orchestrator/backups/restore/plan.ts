@@ -1,0 +1,182 @@
+// From a request to the volumes that get files, their backups and their agents. It checks no rights.
+import { TepuiError } from '../../../base/index.js';
+import type { StoredBackup } from '../../../restic/index.js';
+import { isHeard, isLost, takesTasks, type World } from '../../engine/world.js';
+import { whyUnusable } from '../../services/absent.js';
+import { agentName } from '../../services/problems.js';
+import { NO_AGENT } from '../../volumes/core/move-records.js';
+import { nameSome } from '../../volumes/core/users.js';
+import { slotOf } from '../../volumes/stored.js';
+import { instanceVolumeName, type Holder } from '../../volumes/volume.js';
+import { PROTOCOL_OF_BACKUPS } from '../records.js';
+import { chooseBackups } from './choose.js';
+import { invalid, type Selection } from './named.js';
+import { checkHolder, namedTargets, targetsOf, type Target } from './targets.js';
+import { companionHolders, isIntactOn, type RestoreUnit } from './writes.js';
+
+/** For a backup that does not say what its volume had reserved. */
+const DEFAULT_SIZE_MB = 100;
+
+export interface Wish {
+  readonly name: string;
+  readonly newName: string | undefined;
+  readonly to: string | undefined;
+  readonly allowEmpty: boolean;
+  /** Whether the volume had no files at its last backup. */
+  readonly isEmpty: (role: string, name: string) => boolean;
+}
+
+/** Plans the restore of one role's volumes. */
+export class RestorePlanner {
+  readonly warnings: string[] = [];
+  private readonly world: World;
+  private readonly selection: Selection;
+  private readonly wish: Wish;
+
+  constructor(world: World, selection: Selection, wish: Wish) {
+    this.world = world;
+    this.selection = { ...selection, backups: selection.backups.filter(({ kind }) => kind !== 'dump') };
+    this.wish = wish;
+  }
+
+  plan(): RestoreUnit[] {
+    const { targets, removed } = namedTargets(this.world, this.selection, this.wish);
+    if (removed.length > 0)
+      this.warnings.push(
+        `volumes that were removed are restored only by their own names: ${nameSome(removed)}`,
+      );
+    return this.partition(targets).flatMap((named) => this.planUnit(named) ?? []);
+  }
+
+  /** Those that are mounted together, or were when they were last saved. */
+  private partition(targets: readonly Target[]): Target[][] {
+    let sets: { readonly keys: string[]; readonly targets: Target[] }[] = [];
+    for (const target of targets) {
+      const run = target.volume?.isDeclared ? undefined : this.backupsOf([target])[0]?.run;
+      const keys = [
+        ...this.companions([target]).map((one) => instanceVolumeName(one)),
+        ...(run === undefined ? [] : [run]),
+      ];
+      const joined = [
+        ...sets.filter((one) => one.keys.some((key) => keys.includes(key))),
+        { keys, targets: [target] },
+      ];
+      sets = [
+        ...sets.filter((one) => !joined.includes(one)),
+        {
+          keys: [...new Set(joined.flatMap((one) => one.keys))],
+          targets: joined.flatMap((one) => one.targets),
+        },
+      ];
+    }
+    return sets.map((one) => one.targets);
+  }
+
+  private planUnit(named: readonly Target[]): RestoreUnit | null {
+    const { world, wish } = this;
+    const { role } = this.selection;
+    if (this.backupsOf(named).length === 0) {
+      this.warnings.push(
+        `not restored, for lack of a backup of the files: ${nameSome(named.map(({ name }) => name))}`,
+      );
+      return null;
+    }
+    const to = this.chooseAgent(named);
+    const others = this.companions(named)
+      .flatMap((holder) => targetsOf(world, holder))
+      .filter(({ name }) => !named.some((one) => one.name === name));
+    const carried = others.filter(({ holder }) => !isIntactOn(world, holder, to));
+    const { backups, warnings } = chooseBackups(this.backupsOf([...named, ...carried]), (name) =>
+      wish.isEmpty(role, name),
+    );
+    const all = [...named, ...others].map((one) => ({
+      ...one,
+      backup:
+        named.includes(one) || carried.includes(one)
+          ? backups.find(({ name }) => name === one.source)
+          : undefined,
+      inPlace: isIntactOn(world, one.holder, to),
+    }));
+    const unchanged = all.filter(({ backup, inPlace }) => backup === undefined && inPlace);
+    this.warnings.push(...warnings);
+    if (carried.length > 0)
+      this.warnings.push(
+        `these volumes must be on the same agent, so they are restored too: ${nameSome(carried.map(({ name }) => name))}`,
+      );
+    if (unchanged.length > 0)
+      this.warnings.push(
+        `these volumes are mounted with the restored ones, and keep their present files: ${nameSome(unchanged.map(({ name }) => name))}`,
+      );
+    for (const one of all) if (one.backup === undefined && !one.inPlace) this.checkMayBeEmpty(one);
+    const holders = distinct(all.filter((one) => !unchanged.includes(one)).map(({ holder }) => holder)).map(
+      (holder) => {
+        const own = all.filter((one) => instanceVolumeName(one.holder) === instanceVolumeName(holder));
+        for (const one of own) checkHolder(world, one, role);
+        const volumes = own.map(({ path, volume, backup }) => ({
+          path,
+          backup,
+          sizeMb: volume?.sizeMb || (backup?.sizeMb ?? DEFAULT_SIZE_MB),
+        }));
+        return { holder, isShared: own[0]!.isShared, volumes };
+      },
+    );
+    if (to !== undefined)
+      this.checkAgent(
+        to,
+        all.every(({ inPlace }) => inPlace),
+      );
+    return { role, to, holders };
+  }
+
+  /** Undefined leaves it to the placer. */
+  private chooseAgent(named: readonly Target[]): string | undefined {
+    const { world } = this;
+    const agentIds = [
+      ...new Set(this.companions(named).flatMap((holder) => slotOf(world, holder)?.agentId ?? [])),
+    ].filter((id) => id !== NO_AGENT);
+    for (const id of agentIds.filter((one) => world.agent(one) !== null && isLost(world.agent(one))))
+      this.warnings.push(
+        `agent ${agentName(world, id)} is unreachable. Its tasks may still run; when it returns, they are stopped and their newer files go to its trash`,
+      );
+    return this.wish.to ?? agentIds.find((id) => !isLost(world.agent(id)));
+  }
+
+  private checkAgent(id: string, inPlace: boolean): void {
+    const agent = this.world.agent(id);
+    if (agent === null)
+      throw new TepuiError('UNKNOWN_AGENT', `no agent has the id ${JSON.stringify(id.slice(0, 200))}`);
+    const name = agentName(this.world, id);
+    if (!(inPlace ? isHeard(agent) : takesTasks(agent)))
+      invalid(
+        `cannot restore on agent ${name}, ${whyUnusable(agent)}; wait for it, or name another agent with --to`,
+      );
+    if ((agent.protocol ?? 0) < PROTOCOL_OF_BACKUPS)
+      throw new TepuiError(
+        'UNSUPPORTED',
+        `upgrade agent ${name} to restore a backup on it, or name another with --to`,
+      );
+  }
+
+  private checkMayBeEmpty({ name, source, volume }: Target): void {
+    const { allowEmpty, isEmpty } = this.wish;
+    if (!allowEmpty && volume?.wasUsed === true && !isEmpty(this.selection.role, source))
+      invalid(
+        `${name} must be restored with the others, and has no such backup of its files; add --allow-empty to let it start empty`,
+      );
+    this.warnings.push(`${name} has no backup of its files, and starts empty`);
+  }
+
+  private companions(targets: readonly Target[]): Holder[] {
+    const holders = distinct(targets.map(({ holder }) => holder));
+    return distinct(holders.flatMap((holder) => companionHolders(this.world, holder, this.selection.role)));
+  }
+
+  private backupsOf(targets: readonly Target[]): StoredBackup[] {
+    const sources = new Set(targets.map(({ source }) => source));
+    return this.selection.backups.filter(({ name }) => sources.has(name));
+  }
+}
+
+function distinct(holders: readonly Holder[]): Holder[] {
+  return [...new Map(holders.map((one) => [instanceVolumeName(one), one])).values()];
+}
