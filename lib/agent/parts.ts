@@ -243,6 +243,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         .flatMap((one) => (one.sandbox === sandbox ? pods.linkedDirectoriesOf(one) : [])),
     ]);
     const backups: AgentBackups = new AgentBackups({
+      platform,
       folder,
       containers,
       locator,

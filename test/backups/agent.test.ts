@@ -18,6 +18,7 @@ import { installTools, laterResticDirectory } from './support/tools.js';
 
 /** At any moment, the log of `a` is as long as that of `b`, or one byte longer. */
 const IN_STEP = 'touch a/log b/log a/ready; while :; do echo >> a/log; echo >> b/log; done';
+const AS_DAEMON = `(env -i setsid /bin/sh -c '${IN_STEP}' &); exec sleep 600`;
 const SLEEP = 'echo $$ > a/pid; touch a/ready; exec sleep 600';
 const EVERY_KIND = String.raw`
   mkdir -p dir/empty; echo x > file; ln file dir/hard; ln -s /etc link; touch "$(printf 'caf\351')"
@@ -41,8 +42,12 @@ describe("an agent's backup", () => {
   const volume = (id: string, root = ''): VolumeName => ({ id, instance: 1, root });
   const a = volume('a');
 
-  async function startAgent(enforce = true, programs = '/usr/bin'): Promise<void> {
-    agent = new BackupAgent({ isolation: { enforce }, env: { PATH: `${programs}:${process.env['PATH']}` } });
+  async function startAgent(enforce = false, programs = '/usr/bin', wrapper: string[] = []): Promise<void> {
+    agent = new BackupAgent({
+      wrapper,
+      isolation: { enforce },
+      env: { PATH: `${programs}:${process.env['PATH']}` },
+    });
     fs.chmodSync(path.dirname(agent.folder), 0o755);
     await agent.start();
   }
@@ -116,7 +121,7 @@ describe("an agent's backup", () => {
   }
 
   async function assertOneMoment(...volumes: VolumeName[]): Promise<void> {
-    await agent.startWriter('db', IN_STEP, volumes);
+    await agent.startWriter('db', AS_DAEMON, volumes);
     const lengthIn = (directory: string): number => fs.statSync(`${directory}/log`).size;
     const live = (): number => lengthIn(agent.directoryOf(volumes[0]!));
     const before = await eventually(live, WAIT_MS);
@@ -128,7 +133,7 @@ describe("an agent's backup", () => {
 
   for (const release of ['0.14', '0.18'])
     it(`keeps owners, modes, links and attributes, with and without a writer, with restic ${release}`, async () => {
-      if (release === '0.18') await agent.stop().then(() => startAgent(true, laterResticDirectory()));
+      if (release === '0.18') await agent.stop().then(() => startAgent(false, laterResticDirectory()));
       fill(a, EVERY_KIND);
       for (const hasWriter of [false, true]) {
         if (hasWriter) await agent.startWriter('db', SLEEP, [a]);
@@ -160,20 +165,37 @@ describe("an agent's backup", () => {
     assert.equal(sh((await consistentCopies(callFor([onBtrfs])))[0]!, 'cat inner/file'), 'kept\n');
   });
 
-  it('is consistent without cgroups only on btrfs', async () => {
-    await agent.stop().then(() => startAgent(false));
+  it('shows one moment where limits are enforced', async () => {
+    await agent.stop().then(() => startAgent(true));
+    await assertOneMoment(a, volume('b'));
+  });
+
+  async function restartWithout(mountTypes: string): Promise<void> {
+    await agent.stop();
+    const script = `umount --all --lazy --types ${mountTypes}; exec "$@"`;
+    await startAgent(false, '/usr/bin', ['unshare', '--mount', 'sh', '-c', script, 'sh']);
+  }
+
+  it('shows one moment on a host that has only cgroups v2', async () => {
+    await restartWithout('cgroup');
+    await assertOneMoment(a, volume('b'));
+  });
+
+  it('is consistent on a host without cgroups only on btrfs', async () => {
     const onBtrfs = volume('b', mountDisk('btrfs'));
-    await agent.startWriter('db', IN_STEP, [a, onBtrfs]);
+    await restartWithout('cgroup,cgroup2');
+    await agent.startWriter('db', SLEEP, [a, onBtrfs]);
+    fill(onBtrfs, 'touch file');
     await consistentCopies(callFor([onBtrfs]));
     const call = callFor([a]);
-    assert.match((await agent.finish(call)).results[0]!.inconsistency, /has no cgroup.*backup\.dump/);
+    assert.match((await agent.finish(call)).results[0]!.inconsistency, /no cgroup freezer.*backup\.dump/);
     assert.equal((await storedOf(call))[0]!.kind, 'inconsistent');
   });
 
   it('is inconsistent only for the volume whose copy does not fit', async () => {
     const disk = mountDisk('ext4');
     const volumes = [volume('a', disk), volume('b', disk)];
-    await agent.startWriter('db', IN_STEP, volumes);
+    await agent.startWriter('db', `touch b/file; ${SLEEP}`, volumes);
     fill(volumes[0]!, 'fallocate -l 60M large');
     const [large, small] = (await agent.finish(callFor(volumes))).results;
     assert.match(large!.inconsistency, /no space for a staging copy of \d+ MB: .* Free some space/);
@@ -214,12 +236,16 @@ describe("an agent's backup", () => {
   });
 
   it('leaves no process, copy or frozen task once a killed agent is back', async () => {
+    await agent.stop().then(() => startAgent(true));
     await agent.startWriter('db', SLEEP, [a]);
     const restic = await holdUp(callFor([a]));
     await agent.signal('SIGKILL');
     const [hierarchy] = hierarchiesIn(fs.readFileSync('/proc/self/mountinfo', 'utf8'));
     const cgroup = directoryIn(hierarchy!, sh(agent.directoryOf(a), 'cat /proc/$(cat pid)/cgroup'))!;
-    const freezer = freezerOf(cgroup.replace(/\/leaf$/, ''))!;
+    const freezer = freezerOf({
+      id: /tepui-(\w{32})/.exec(cgroup)![1]!,
+      cgroup: cgroup.replace(/\/leaf$/, ''),
+    });
     try {
       freezer.freeze();
       await eventually(() => freezer.isFrozen(), WAIT_MS);

@@ -29,7 +29,7 @@ interface Work {
 
 /** Serves the leader's calls for backups: see `BackupCall` in backups.proto. */
 export class AgentBackups {
-  private readonly parts: BackupsParts & VolumeBackupParts;
+  private readonly parts: BackupsParts & { readonly writers: Writers };
   private readonly known: Map<string, Work> = new Map();
   private readonly running: Set<Work> = new Set();
   private recovered: Promise<unknown> = Promise.resolve();

@@ -12,13 +12,12 @@ const QUICK_PASS_MS = 2000;
 /** A task that restarts or a command of `tepui exec` can write during a pause. */
 const MOST_PAUSES = 3;
 
-const NO_CGROUPS =
-  'a task that writes to the volume has no cgroup, so it cannot be paused. Run the agent as root on Linux with `isolation.enforce` and restart the task, or set `backup.dump`';
+const NOT_LINUX = 'only an agent on Linux can pause the tasks that write to a volume. Set `backup.dump`';
 const TOO_SLOW =
   "the files that had changed could not be copied within a pause of 5 s. Choose a quieter time with `backup.schedule`, keep the agent's volumes on btrfs, or set `backup.dump`";
 
 export interface CaptureParts {
-  readonly writers: Writers;
+  readonly writers: Pick<Writers, 'whilePaused'>;
   readonly settings: SpaceSettings;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -87,7 +86,7 @@ export class Capture {
   }
 
   private async stage(directory: string): Promise<void> {
-    if (process.platform !== 'linux') return this.giveUp(directory, NO_CGROUPS);
+    if (process.platform !== 'linux') return this.giveUp(directory, NOT_LINUX);
     const reserve = reserveOf(directory, this.parts.settings);
     const shortage = spaceShortage(
       directory,
@@ -123,14 +122,14 @@ export class Capture {
   private async finalPass(pause: Pause): Promise<boolean> {
     for (const [subvolume, inside] of this.subvolumes) {
       await takeSnapshot(subvolume, workspaceOf(inside[0]!).snapshot);
-      for (const directory of inside) this.mark(directory, this.pauseFault(directory, pause) ?? '');
+      for (const directory of inside) this.mark(directory, pauseFault(pause) ?? '');
     }
     let isDisturbed = false;
     // A slow volume must not use up the time of the others.
     for (const [directory] of [...this.passMs].sort((a, b) => a[1] - b[1])) {
       const changed = await this.ask({ verb: 'pass', directory, quietSinceMs: pause.frozenAtWallMs });
       if (!this.passMs.has(directory)) continue;
-      const fault = this.pauseFault(directory, pause);
+      const fault = pauseFault(pause);
       isDisturbed ||= fault === null && changed !== null;
       this.mark(
         directory,
@@ -145,13 +144,6 @@ export class Capture {
       'made the final pass of a backup',
     );
     return isDisturbed;
-  }
-
-  private pauseFault(directory: string, pause: Pause): string | null {
-    if (!this.parts.writers.haveCgroups(directory)) return NO_CGROUPS;
-    if (pause.failure !== null)
-      return `the volume's tasks could not be paused: ${pause.failure}. Keep the agent's volumes on btrfs, or set \`backup.dump\``;
-    return pause.holds() ? null : TOO_SLOW;
   }
 
   private mark(directory: string, inconsistency: string): void {
@@ -173,4 +165,10 @@ export class Capture {
     this.results.set(directory, { copy: null, inconsistency });
     return removeWorkspace(directory);
   }
+}
+
+function pauseFault(pause: Pause): string | null {
+  if (pause.failure !== null)
+    return `the volume's tasks could not be paused (${pause.failure}). Run the agent as root on a host with cgroups, keep its volumes on btrfs, or set \`backup.dump\``;
+  return pause.holds() ? null : TOO_SLOW;
 }

@@ -267,7 +267,7 @@ export class Containers {
 }
 
 /** Far above any limit that somebody would set, and exact in a double. */
-function markOf({ id }: Container): number {
+export function markOf({ id }: Container): number {
   return 2 ** 52 + Number.parseInt(id.slice(0, 13), 16);
 }
 

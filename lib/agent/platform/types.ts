@@ -35,7 +35,7 @@ export interface TaskMark {
    */
   readonly leaderIsOurs: boolean;
   /** `NAME=value` of a variable that every process of the task was started with, and no other process. */
-  readonly variable: string;
+  readonly variable?: string;
   /** See `markProcess`. */
   readonly mark?: number | undefined;
 }

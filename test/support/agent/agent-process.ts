@@ -32,6 +32,8 @@ const MAIN = fileURLToPath(new URL('./agent-main.js', import.meta.url));
 export interface RigOptions {
   /** Environment of the agent process. */
   readonly env?: NodeJS.ProcessEnv;
+  /** A command that is given the agent's command line, and becomes the agent. */
+  readonly wrapper?: readonly string[];
   readonly holderMain?: string;
   readonly isolation?: Partial<IsolationSettings>;
   readonly options?: Pick<
@@ -69,10 +71,12 @@ export class AgentRig {
 
   launch(): ChildProcess {
     const output = fs.openSync(path.join(this.temporary.path, 'agent.out'), 'a');
-    const { env = {}, holderMain, isolation } = this.options;
+    const { env = {}, holderMain, isolation, wrapper = [] } = this.options;
+    const [execPath, ...execArgv] = [...wrapper, process.execPath];
     const agent = fork(MAIN, [this.folder, ...(holderMain === undefined ? [] : [holderMain])], {
       // A group of its own, as `tepui dev` gives each of its processes.
       detached: true,
+      ...(wrapper.length > 0 && { execPath, execArgv }),
       stdio: ['ignore', output, output, 'pipe', 'ipc'],
       env: {
         PATH: process.env['PATH'],

@@ -1,8 +1,9 @@
-// Freezes the cgroups in its arguments until its input ends, or the time is up. It prints one `PauseReport`.
+// Freezes the containers in its arguments until its input ends, or the time is up. It prints one `PauseReport`.
 import { setTimeout as delay } from 'node:timers/promises';
-import { freezerOf } from '../../isolation/cgroups/freezer.js';
+import { freezerOf, type Freezable } from '../../isolation/cgroups/freezer.js';
 import { protectFromOomKiller } from '../../platform/oom-score.js';
 import { PAUSE_MS, hostMonotonicMs, type PauseReport } from './pause.js';
+import { raisePriority } from './priority.js';
 
 const POLL_MS = 2;
 
@@ -10,9 +11,8 @@ function report(message: PauseReport): void {
   process.stdout.write(JSON.stringify(message));
 }
 
-async function freezeAll(cgroups: readonly string[]): Promise<void> {
-  const freezers = cgroups.map(freezerOf);
-  if (!freezers.every((one) => one !== null)) throw new Error('the kernel has no cgroup freezer');
+async function freezeAll(targets: readonly Freezable[]): Promise<void> {
+  const freezers = targets.map(freezerOf);
   process.on('exit', () => {
     for (const one of freezers) one.thaw();
   });
@@ -27,7 +27,10 @@ async function freezeAll(cgroups: readonly string[]): Promise<void> {
 }
 
 protectFromOomKiller();
+raisePriority();
 // The agent relies on the pause until the reported time, so these signals must neither end it early nor skip the thaw.
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => {});
 process.stdin.on('close', () => process.exit()).resume();
-await freezeAll(process.argv.slice(2)).catch((error: Error) => report({ failure: error.message }));
+await freezeAll(process.argv.slice(2).map((one) => JSON.parse(one) as Freezable)).catch((error: Error) =>
+  report({ failure: error.message }),
+);

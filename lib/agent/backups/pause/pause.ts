@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { freezerOf } from '../../isolation/cgroups/freezer.js';
+import { freezerOf, type Freezable } from '../../isolation/cgroups/freezer.js';
 
 /** This leaves time to thaw within the 5 s that the manual promises. */
 export const PAUSE_MS = 4700;
@@ -27,15 +27,15 @@ export function hostMonotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** Freezes cgroups through a process of its own, which thaws them in time even if this one hangs or dies. */
-export async function pauseCgroups(cgroups: readonly string[]): Promise<Pause> {
-  const child = spawn(process.execPath, [MAIN, ...cgroups], {
+/** Freezes containers through a process of its own, which thaws them in time even if this one hangs or dies. */
+export async function pauseContainers(targets: readonly Freezable[]): Promise<Pause> {
+  const child = spawn(process.execPath, [MAIN, ...targets.map((one) => JSON.stringify(one))], {
     env: {},
     stdio: ['pipe', 'pipe', 'ignore'],
     detached: true,
   });
   const ended = once(child, 'close').then(([code]) => {
-    if (code !== 0) for (const cgroup of cgroups) freezerOf(cgroup)?.thaw();
+    if (code !== 0) for (const target of targets) freezerOf(target).thaw();
   });
   const report = await Promise.race([
     once(child.stdout, 'data').then(([data]) => JSON.parse(String(data)) as PauseReport),

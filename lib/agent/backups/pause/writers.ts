@@ -1,14 +1,16 @@
 import type { Checks } from '../../checks/checks.js';
 import { Gate } from '../../holder/gate.js';
-import { freezerOf } from '../../isolation/cgroups/freezer.js';
-import type { Containers } from '../../isolation/containers.js';
+import { freezerOf, type Freezable } from '../../isolation/cgroups/freezer.js';
+import { markOf, type Containers } from '../../isolation/containers.js';
 import type { Container } from '../../isolation/types.js';
+import { identityOf, type Platform } from '../../platform/index.js';
 import { taskProcess } from '../../processes/names.js';
 import type { VolumeUsers } from '../../volumes/users.js';
-import { pauseCgroups, type Pause } from './pause.js';
+import { pauseContainers, type Pause } from './pause.js';
 
 export interface WriterParts {
   readonly containers: Containers;
+  readonly platform: Platform;
   readonly users: VolumeUsers;
   readonly checks: Pick<Checks, 'suspend'>;
   readonly podExecutorOf: (container: Container) => Container | undefined;
@@ -24,10 +26,6 @@ export class Writers {
     this.parts = parts;
   }
 
-  haveCgroups(directory: string): boolean {
-    return this.of([directory]).every((one) => this.parts.containers.cgroup(one) !== undefined);
-  }
-
   /** `work` may outlast the pause. Until the pause ends, checks are suspended and new writers wait. */
   whilePaused(directories: readonly string[], work: (pause: Pause) => Promise<void>): Promise<void> {
     const { containers, users, checks } = this.parts;
@@ -41,7 +39,7 @@ export class Writers {
         for (const one of releases.splice(0)) one();
       };
       try {
-        const pause = await pauseCgroups(this.cgroupsOf(writers));
+        const pause = await pauseContainers(this.processesOf(writers));
         pause.ended.then(release, release);
         await work(pause).finally(() => pause.end());
       } finally {
@@ -52,11 +50,17 @@ export class Writers {
 
   /** For a pause whose own process was killed together with the agent. */
   thaw(directories: readonly string[]): void {
-    for (const cgroup of this.cgroupsOf(this.of(directories))) freezerOf(cgroup)?.thaw();
+    for (const target of this.processesOf(this.of(directories))) freezerOf(target).thaw();
   }
 
-  private cgroupsOf(writers: readonly Container[]): string[] {
-    return writers.flatMap((one) => this.parts.containers.cgroup(one) ?? []);
+  private processesOf(writers: readonly Container[]): Freezable[] {
+    const { containers, platform } = this.parts;
+    return writers.map((one): Freezable => {
+      const cgroup = containers.cgroup(one);
+      if (cgroup !== undefined) return { id: one.id, cgroup };
+      const leader = identityOf(platform, one.pid!);
+      return { id: one.id, task: { ...(leader && { leader }), leaderIsOurs: false, mark: markOf(one) } };
+    });
   }
 
   /** The volumes of a pod belong to its executor. */

@@ -2,6 +2,7 @@
 import { constants } from 'node:os';
 import { TreeMirror, makeRoot } from '../../confined/index.js';
 import { libc } from '../../platform/libc.js';
+import { raisePriority } from '../pause/priority.js';
 import type { CopyReply, CopyRequest } from './copier.js';
 import { spaceShortage, type Reserve } from './space.js';
 
@@ -42,4 +43,8 @@ function serve(request: CopyRequest): CopyReply {
 }
 
 libc('prctl', PR_SET_PDEATHSIG, 'unsigned long', constants.signals.SIGKILL);
-process.on('message', (request: CopyRequest) => process.send!(serve(request)));
+process.on('message', (request: CopyRequest) => {
+  const undo = 'quietSinceMs' in request ? raisePriority() : undefined;
+  process.send!(serve(request));
+  undo?.();
+});

@@ -7,9 +7,16 @@ import {
   removeCgroup,
   writeControl,
 } from '../../platform/cgroup-files.js';
+import { thisPlatform, type TaskMark } from '../../platform/index.js';
 import { directoryIn, hierarchiesIn, type Hierarchy } from './hierarchies.js';
 
-/** Stops the processes of a container without their noticing. Any process can thaw what another has frozen. */
+/** The processes of a cgroup may fork or exit while they are moved out. */
+const DISSOLVE_ROUNDS = 1000;
+
+/** The processes of a container. It has cgroups only if its limits are enforced. */
+export type Freezable = { readonly id: string } & ({ readonly cgroup: string } | { readonly task: TaskMark });
+
+/** Stops processes without their noticing. Any process can thaw what another has frozen. */
 export interface Freezer {
   /** Call it until `isFrozen`. */
   freeze(): void;
@@ -17,32 +24,34 @@ export interface Freezer {
   thaw(): void;
 }
 
-/** `cgroup` is any one of the container's. Null if the host has no freezer, or the cgroup is gone. */
-export function freezerOf(cgroup: string): Freezer | null {
-  if (readControl(cgroup, 'cgroup.freeze') !== undefined)
+export function freezerOf(target: Freezable): Freezer {
+  if ('cgroup' in target && readControl(target.cgroup, 'cgroup.freeze') !== undefined)
     return {
-      freeze: () => writeUnlessGone(cgroup, 'cgroup.freeze', '1'),
-      isFrozen: () => readCounters(cgroup, 'cgroup.events')['frozen'] !== 0,
-      thaw: () => writeUnlessGone(cgroup, 'cgroup.freeze', '0'),
+      freeze: () => setFrozen(target.cgroup, true),
+      isFrozen: () => isFrozen(target.cgroup) || !fs.existsSync(target.cgroup),
+      thaw: () => setFrozen(target.cgroup, false),
     };
-  const [hierarchy] = hierarchiesIn(fs.readFileSync('/proc/self/mountinfo', 'utf8'), ['freezer']);
-  return hierarchy === undefined ? null : new V1Freezer(cgroup, hierarchy);
+  return new MovingFreezer(target);
 }
 
-/** Containers have no cgroup in the freezer's hierarchy. For the pause, each process moves to a child of the one that it is in. */
-class V1Freezer implements Freezer {
-  private readonly cgroup: string;
-  private readonly hierarchy: Hierarchy;
+/** For a container without a cgroup that can be frozen. For the pause, each process moves to a child of the cgroup that it is in. */
+class MovingFreezer implements Freezer {
+  private readonly target: Freezable;
+  private readonly hierarchy: Hierarchy | undefined;
   private readonly childName: string;
   private readonly children: Set<string> = new Set();
 
-  constructor(cgroup: string, hierarchy: Hierarchy) {
-    this.cgroup = cgroup;
-    this.hierarchy = hierarchy;
-    this.childName = `${path.basename(cgroup)}-paused`;
+  constructor(target: Freezable) {
+    this.target = target;
+    const mounts = readControl('/proc/self', 'mountinfo')?.split('\n') ?? [];
+    const all = mounts.flatMap((line) => hierarchiesIn(line, ['freezer']));
+    // The kernel of a hybrid host may be too old for the freezer of version 2.
+    this.hierarchy = all.find(({ version }) => version === 1) ?? all[0];
+    this.childName = `tepui-paused-${target.id}`;
   }
 
   freeze(): void {
+    if (this.hierarchy === undefined) throw new Error('the host has no cgroup freezer');
     for (const { pid, place } of this.members()) {
       const child = this.isChild(place) ? place : path.join(place, this.childName);
       this.children.add(child);
@@ -50,16 +59,17 @@ class V1Freezer implements Freezer {
       fs.mkdirSync(child, { recursive: true });
       writeUnlessGone(child, 'cgroup.procs', String(pid));
     }
-    for (const child of this.children) writeUnlessGone(child, 'freezer.state', 'FROZEN');
+    for (const child of this.children) setFrozen(child, true);
   }
 
   isFrozen(): boolean {
-    return this.members().every(({ place }) => readControl(place, 'freezer.state') === 'FROZEN');
+    return this.members().every(({ place }) => isFrozen(place));
   }
 
   thaw(): void {
-    for (const { place } of this.members()) if (this.isChild(place)) this.children.add(place);
-    for (const child of this.children) writeUnlessGone(child, 'freezer.state', 'THAWED');
+    if (this.children.size === 0)
+      for (const { place } of this.members()) if (this.isChild(place)) this.children.add(place);
+    for (const child of this.children) setFrozen(child, false);
     for (const child of this.children) dissolve(child);
   }
 
@@ -68,15 +78,34 @@ class V1Freezer implements Freezer {
   }
 
   private members(): { pid: number; place: string }[] {
-    return processesIn(this.cgroup).flatMap((pid) => {
-      const place = directoryIn(this.hierarchy, readControl(`/proc/${pid}`, 'cgroup') ?? '');
+    const { target, hierarchy } = this;
+    return ('cgroup' in target ? processesIn(target.cgroup) : familyOf(target.task)).flatMap((pid) => {
+      const place = hierarchy && directoryIn(hierarchy, readControl(`/proc/${pid}`, 'cgroup') ?? '');
       return place === undefined ? [] : { pid, place };
     });
   }
 }
 
-/** Its processes may fork or exit meanwhile. */
-const DISSOLVE_ROUNDS = 1000;
+/** The processes that a kill would reach. */
+function familyOf(task: TaskMark): number[] {
+  const platform = thisPlatform();
+  const family = new Set(platform.membersOf([task]));
+  const all = platform.liveProcesses();
+  for (const member of family) for (const { pid, parent } of all) if (parent === member) family.add(pid);
+  return [...family];
+}
+
+/** A cgroup has the file of one version only. */
+function setFrozen(cgroup: string, frozen: boolean): void {
+  writeUnlessGone(cgroup, 'freezer.state', frozen ? 'FROZEN' : 'THAWED');
+  writeUnlessGone(cgroup, 'cgroup.freeze', frozen ? '1' : '0');
+}
+
+function isFrozen(cgroup: string): boolean {
+  return (
+    readControl(cgroup, 'freezer.state') === 'FROZEN' || readCounters(cgroup, 'cgroup.events')['frozen'] === 1
+  );
+}
 
 function dissolve(cgroup: string): void {
   for (let round = 0; round < DISSOLVE_ROUNDS && !removeCgroup(cgroup); round++)

@@ -33,7 +33,9 @@ export function hierarchiesIn(mountinfo: string, wanted: readonly Controller[] =
     const [, , , root = '', mountPoint = ''] = head.split(' ');
     const [type, , options = ''] = tail.split(' ');
     if (type !== 'cgroup' && type !== 'cgroup2') continue;
-    const names = type === 'cgroup' ? options : (readControl(mountPoint, 'cgroup.controllers') ?? '');
+    // Version 2 has the freezer built in, from Linux 5.2 on.
+    const names =
+      type === 'cgroup' ? options : `freezer ${readControl(mountPoint, 'cgroup.controllers') ?? ''}`;
     const controllers = wanted.filter(
       (name) => names.split(/[ ,]/).includes(name) && !found.some((one) => one.controllers.includes(name)),
     );
