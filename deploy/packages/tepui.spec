@@ -13,7 +13,8 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= 2.28, libstdc++
 Requires(post): shadow-utils
-Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools, haproxy
+Recommends: restic
+Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools, haproxy, btrfs-progs, openssh-clients
 
 %description
 The master, the agent and the command line, with a Node.js of their own.
