@@ -1,9 +1,8 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';
-import { Socket, isIP } from 'node:net';
+import { connect, isIP } from 'node:net';
 import { unescape } from 'node:querystring';
-import { getSystemErrorName } from 'node:util';
 import { isLoopbackAddress } from '../net/index.js';
 import type { api } from '../wire/index.js';
 import type { Message } from './message.js';
@@ -51,11 +50,7 @@ export async function deliver(
 }
 
 function describeFailure(error: NodeJS.ErrnoException & { readonly responseCode?: number }): string {
-  // nodemailer replaces the code of a socket's error.
-  const code =
-    error.code === 'ESOCKET' && (error.errno ?? 0) < 0
-      ? getSystemErrorName(error.errno!)
-      : (error.code ?? error.name);
+  const code = error.code ?? error.name;
   const cause = CAUSES.find(([pattern]) => pattern.test(code))?.[1] ?? 'the connection failed';
   return `${cause} (${error.responseCode ?? code})`;
 }
@@ -94,16 +89,17 @@ async function sendMail(
   signal: AbortSignal,
 ): Promise<string | null> {
   const { createTransport } = await import('nodemailer');
-  signal.throwIfAborted();
   const host = url.hostname.replaceAll(/[[\]]/g, '');
   const secure = url.protocol === 'smtps:';
   // A relay on the master's own host usually has a self-signed certificate.
   const isLocal = ca === '' && (host === 'localhost' || (isIP(host) !== 0 && isLoopbackAddress(host)));
-  const socket = new Socket();
+  // nodemailer has no deadline for a whole delivery, so it gets a connection that ends with the signal.
+  const socket = connect({ host, port: Number(url.port || (secure ? 465 : 587)), signal });
+  const broken = new Promise<never>((_resolve, reject) => socket.on('error', reject));
+  await Promise.race([once(socket, 'connect'), broken]);
   const transport = createTransport({
     host,
-    port: url.port || (secure ? 465 : 587),
-    socket,
+    connection: socket,
     secure,
     ignoreTLS: isLocal,
     requireTLS: !isLocal && (url.password !== '' || ca !== ''),
@@ -119,6 +115,7 @@ async function sendMail(
         text,
         headers: { 'Auto-Submitted': 'auto-generated' },
       }),
+      broken,
       once(signal, 'abort').then(() => Promise.reject(signal.reason as Error)),
     ]);
     // Only a test fails for this, since each retry would reach the other recipients again.

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import https from 'node:https';
+import type { AddressInfo } from 'node:net';
 import path from 'node:path';
+import { SMTPServer } from 'smtp-server';
 import { main } from '../../lib/cli/index.js';
 import { systemPorts } from '../../lib/client/internal/index.js';
 import { Harness } from '../cli/harness.js';
@@ -88,6 +91,22 @@ describe('the notifications of a secure cluster', function () {
     const token = (await tepui('tokens create op --policy operator')).trim();
     for (const line of [`add x --webhook ${ops.url}`, 'test ops', 'remove ops'])
       await assert.rejects(tepui(`notifications ${line}`, { TEPUI_TOKEN: token }), /notification\.write/);
+  });
+
+  it('a master sends mail', async () => {
+    let mail = '';
+    const server = new SMTPServer({
+      authOptional: true,
+      disableReverseLookup: true,
+      onData: (stream, _session, done) =>
+        void stream.on('data', (chunk) => (mail += String(chunk))).on('end', () => done()),
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `smtp://127.0.0.1:${(server.server.address() as AddressInfo).port}`;
+    await tepui(`notifications add mail --smtp ${url} --from a@example.test --to b@example.test`);
+    await tepui('notifications remove mail');
+    await new Promise<void>((resolve) => server.close(() => resolve()));
+    assert.match(mail, /^Subject: \[Tepui\] Test/m);
   });
 
   it('a failed and a missed run, and a rollback, are findings, metrics and messages', async () => {
