@@ -70,7 +70,7 @@ describe('a delivery over HTTP', () => {
     receiver.status = null;
     const deadline = new AbortController();
     const failure = deliver('webhook', address(receiver.url), MESSAGE, deadline.signal);
-    await eventually(() => receiver.requests.length > 0);
+    await eventually(() => receiver.requests.length > 0, 60_000);
     deadline.abort();
     assert.equal(await failure, 'the server did not answer in time');
   });

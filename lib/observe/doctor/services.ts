@@ -53,7 +53,7 @@ export function hidesOtherDiagnoses({ subject_kind: kind, code, identity }: Find
 }
 
 export function isRecentRollback(
-  { deployment, state, version_ms: versionMs }: api.ServiceStatus,
+  { deployment, state, version_ms: versionMs }: ServiceView['status'],
   nowMs: number,
 ): boolean {
   return Boolean(deployment?.rollback_of) && state !== 'deleting' && nowMs - versionMs <= ROLLBACK_SHOWN_MS;

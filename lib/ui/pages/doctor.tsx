@@ -65,7 +65,9 @@ function Finding({ finding }: { finding: api.DoctorFinding }) {
       </ul>
       <p>
         <Prose text={finding.remedy} />{' '}
-        {subject !== '' && kind !== 'cluster' && <a href={subjectLink(kind, subject)}>Show the {kind}</a>}
+        {subject !== '' && !['cluster', 'receiver'].includes(kind) && (
+          <a href={subjectLink(kind, subject)}>Show the {kind}</a>
+        )}
       </p>
       {command !== '' && (
         <div class="code">
