@@ -27,6 +27,7 @@ export interface Registered {
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
   readonly servesImages?: boolean;
+  readonly servesCopies?: boolean;
   /** The address that the agent connected from; empty or absent from an older master. */
   readonly ip?: string;
 }

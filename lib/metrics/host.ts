@@ -7,7 +7,7 @@ import type { Histogram } from './histogram.js';
 
 export type HostFacts = Omit<
   api.HostReport,
-  'checked' | 'failing' | 'fault' | 'network' | 'images' | 'firewall'
+  'checked' | 'failing' | 'fault' | 'network' | 'images' | 'firewall' | 'copies'
 >;
 
 export interface HostSource {

@@ -184,6 +184,7 @@ export class MasterProcess {
             return { names: await names.answer(agentId, question) };
           if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
           if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
+          if (kind === 'copies') return {};
           return protection.answer(agentId, question);
         },
       },

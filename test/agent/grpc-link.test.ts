@@ -145,6 +145,7 @@ describe('stream of an agent over gRPC', () => {
       servesNetwork: false,
       servesRegistries: false,
       servesImages: false,
+      servesCopies: false,
       ip: '10.0.0.7',
     };
     assert.deepEqual(await tell(registered), registered);

@@ -255,6 +255,7 @@ describe('messages that carry Mesos', () => {
       servesNetwork: false,
       servesRegistries: false,
       servesImages: false,
+      servesCopies: false,
       ip: '10.0.0.7',
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);

@@ -12,6 +12,7 @@ export interface AgentAnswers {
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
   readonly servesImages?: boolean;
+  readonly servesCopies?: boolean;
   answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>>;
 }
 

@@ -309,6 +309,7 @@ export class AgentService {
       servesNetwork: this.answers.servesNetwork === true,
       servesRegistries: this.answers.servesRegistries === true,
       servesImages: this.answers.servesImages === true,
+      servesCopies: this.answers.servesCopies === true,
       ip: stream.sink.ip ?? '',
     });
     for (const update of committed)

@@ -43,6 +43,7 @@ export type Question =
   | NamesQuestion
   | { readonly kind: 'network'; readonly digest: string }
   | { readonly kind: 'images'; readonly digest: string }
+  | { readonly kind: 'copies'; readonly digest: string }
   | { readonly kind: 'registry'; readonly address: string }
   | { readonly kind: 'upload'; readonly id: string; readonly offset: number }
   | ({ readonly kind: 'secret' } & SecretQuestion)
@@ -62,6 +63,7 @@ export interface AgentAnswer {
   readonly names?: Uint8Array;
   readonly network?: Uint8Array;
   readonly images?: Uint8Array;
+  readonly copies?: Uint8Array;
   readonly upload?: Uint8Array;
 }
 
@@ -87,6 +89,7 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     catalogue: nested(struct<{ readonly digest: string }>({ digest: text })),
     network: nested(struct<{ readonly digest: string }>({ digest: text })),
     images: nested(struct<{ readonly digest: string }>({ digest: text })),
+    copies: nested(struct<{ readonly digest: string }>({ digest: text })),
     registry: nested(struct<{ readonly address: string }>({ address: text })),
     upload: nested(struct<{ readonly id: string; readonly offset: number }>({ id: text, offset: uint64 })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
@@ -103,4 +106,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   network: bytes,
   upload: bytes,
   images: bytes,
+  copies: bytes,
 });

@@ -165,6 +165,7 @@ export interface AgentRegistered {
   readonly servesNetwork?: boolean;
   readonly servesRegistries?: boolean;
   readonly servesImages?: boolean;
+  readonly servesCopies?: boolean;
   readonly ip?: string;
 }
 
@@ -332,6 +333,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       servesNetwork: bool,
       servesRegistries: bool,
       servesImages: bool,
+      servesCopies: bool,
       ip: text,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),
