@@ -14,7 +14,9 @@ export {
   utf8Length,
 } from './bytes.js';
 export { crc32c } from './crc32c.js';
-export { CATALOGUE, TepuiError, isErrorCode, newerFormat, type Certainty, type ErrorCode } from './errors.js';
+export { CATALOGUE, type Certainty } from './error-catalogue.js';
+export type { ErrorCode } from './error-codes.js';
+export { TepuiError, isErrorCode, newerFormat } from './errors.js';
 export { ARENA_PIECE_BYTES, Arena, ENTRY_ARENA, MESSAGE_ARENA } from './arena.js';
 export { FRONT_BYTES, copyWithFront, takeFront, withFront } from './front.js';
 export { hash64, type Hash64 } from './hash64.js';
