@@ -12,7 +12,9 @@ describe('a restore of volumes that are mounted together', function () {
 
   before(async () => {
     cluster = await RestoreCluster.start({ masters: 3, agents: 2, respawn: true });
-    await cluster.succeeds('volumes create shop/files --role db');
+    await cluster.operator.services.apply([
+      { name: 'shop/files', role: 'db', shared: true, volumes: [{ path: 'data', size: 100 }] },
+    ]);
     await cluster.deploy('shop/db', cluster.recorder('shop/db', ['data', 'files']), {
       sharedVolumes: [{ from: 'shop/files', path: 'files' }],
     });
@@ -45,9 +47,14 @@ describe('a restore of volumes that are mounted together', function () {
     await assertRestored();
   });
 
-  it('downloads again when the agent is killed, and leaves nothing behind', async () => {
+  it('waits for an agent that hangs, and downloads again when that is killed', async () => {
     await cluster.halfway('shop/db');
-    cluster.signal(await where(), 'SIGKILL');
+    const agent = await where();
+    cluster.signal(agent, 'SIGSTOP');
+    await eventually(
+      async () => (await findings()).includes('has failed, and is tried again'),
+      4 * PATIENCE_MS,
+    ).finally(() => cluster.signal(agent, 'SIGKILL'));
     cluster.proceed();
     await assertRestored();
     await eventually(() => cluster.directories('shop/db').length === 1, PATIENCE_MS);

@@ -144,6 +144,15 @@ describe('a restore from a backup', function () {
     assert.equal((await cluster.volumeOf('db')).agentId, agentId);
   });
 
+  it("does not give the service an empty volume meanwhile if the volume's directory is missing", async () => {
+    const directory = await cluster.file('db', '');
+    fs.rmSync(directory, { recursive: true });
+    await cluster.halfway('db');
+    assert.ok(!fs.existsSync(directory));
+    cluster.proceed();
+    await cluster.expectStarts('db', 'second');
+  });
+
   it('restores all instances of a service, and moves a running one to another agent', async () => {
     await cluster.deploy('pair', cluster.recorder('pair'), { instances: 2 });
     await cluster.expectStarts('pair', 'none', 'none');

@@ -106,7 +106,7 @@ export class VolumeIsolator implements Isolator {
     if (this.of(container).get(containerPath) === this.store.pathOf(volume)) return null;
     if (container.launch.used_volume_paths.includes(containerPath) && !this.store.exists(volume))
       throw new Error(
-        `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui volumes import\`, or start empty with \`tepui services replace\``,
+        `volume ${containerPath} has held data, but ${this.store.pathOf(volume)} is missing; if \`tepui volumes orphans\` lists it, run \`tepui volumes adopt\`; otherwise put it back with \`tepui backups restore\` or \`tepui volumes import\`, or start empty with \`tepui services replace\``,
       );
     const mounts = container.launch.filled_mounts;
     // The first user of a shared volume may be one that fills nothing.

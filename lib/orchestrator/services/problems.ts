@@ -160,10 +160,12 @@ function unreachable(world: World, { spec }: Evidence, instances: Instances): ap
   if (instances.length === 0) return [];
   const { replaceAfter, replaceWhenGone = false } = spec.unreachable;
   const sooner = replaceWhenGone === false ? '' : ', or within seconds if its host alone is gone';
+  const restore =
+    spec.sharedVolumes.length > 0 ? 'bring its volumes back with `tepui backups restore`, and ' : '';
   const remedy = spec.stateful
-    ? 'Start the agent again. If its host is gone for good, `tepui services replace` starts the instance elsewhere, with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
+    ? 'Start the agent again. If its host is gone for good, `tepui backups restore` starts the instance elsewhere from its backup, and `tepui services replace` with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
     : replaceAfter === 'never' || spec.sharedVolumes.length > 0 || spec.instances === 'per-agent'
-      ? 'Start the agent again. If its host is gone for good, remove it with `tepui agents remove`.'
+      ? `Start the agent again. If its host is gone for good, ${restore}remove it with \`tepui agents remove\`.`
       : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}${sooner}.`;
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
   return [problem('unreachable', message, remedy, 'tepui agents')];

@@ -32,9 +32,13 @@ describe('the backups of volumes that are mounted together', () => {
     assert.deepEqual(choose('a2 a1 b1', 'b'), { ids: 'a2', warnings: '' });
   });
 
+  it('do not come from an old common run if each has been saved by itself since', () => {
+    assert.equal(choose('a3 b2 a1 b1').ids, 'a3 b2');
+  });
+
   it('come from different runs, with a warning, if none has them all', () => {
     const { ids, warnings } = choose('a3 b2 a1');
     assert.equal(ids, 'a3 b2');
-    assert.match(warnings, /no run has saved a, b together/);
+    assert.match(warnings, /no recent run has saved a, b together/);
   });
 });

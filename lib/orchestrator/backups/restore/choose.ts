@@ -26,8 +26,13 @@ export function chooseBackups(
   const complete = [...byRun.values()]
     .map((run) => bestOfEach([...run]))
     .filter((run) => needed.every((name) => run.some((one) => one.name === name)));
-  const run = complete.find((one) => one.every(isConsistent)) ?? complete[0];
-  const backups = run ?? bestOfEach(candidates);
+  const best = bestOfEach(candidates);
+  // Volumes with different schedules may have had only their first run in common.
+  const isRecent = complete[0]?.some((one) =>
+    best.some(({ name, timeMs }) => name === one.name && timeMs <= one.timeMs),
+  );
+  const run = isRecent ? (complete.find((one) => one.every(isConsistent)) ?? complete[0]) : undefined;
+  const backups = run ?? best;
   const warnings = backups.flatMap((backup) => {
     const [newest] = byName.get(backup.name)!;
     const why = isConsistent(newest!)
@@ -47,7 +52,9 @@ export function chooseBackups(
     ];
   });
   if (run === undefined && backups.length > 1)
-    warnings.push(`no run has saved ${nameSome(needed)} together, so their files are from different times`);
+    warnings.push(
+      `no recent run has saved ${nameSome(needed)} together, so their files are from different times`,
+    );
   return { backups, warnings };
 }
 

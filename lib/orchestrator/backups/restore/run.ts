@@ -19,7 +19,7 @@ import { lastMoveOf, volumesOf } from '../../volumes/stored.js';
 import type { Repositories } from '../repositories.js';
 
 export interface RunParts extends VolumeParts {
- readonly repositories: Pick<Repositories, 'access'>;
+  readonly repositories: Pick<Repositories, 'access'>;
 }
 
 /** Polls slow down as a state lasts. `patienceMs`: how long a passing fault goes unreported. */
@@ -137,9 +137,10 @@ export class RestoreRun {
     const copiedBytes = replies.reduce((sum, { offset }) => sum + offset, 0);
     const totalBytes = replies.reduce((sum, one) => sum + (one.total_bytes ?? 0), 0);
     await this.record.update(({ state, restore }) => ({
-      ...((state === 'staging' || state === 'waiting') && { state: isStaged ? 'waiting' : 'staging' }),
+      ...((state === 'staging' || state === 'waiting') &&
+        (isStaged ? { state: 'waiting' } : { state: 'staging', message: '' })),
       copiedBytes,
-      restore: { ...restore!, totalBytes, ...(isStaged && { failure: undefined }) },
+      restore: { ...restore!, totalBytes, ...((isStaged || copiedBytes > 0) && { failure: undefined }) },
     }));
   }
 

@@ -2,7 +2,7 @@
 // during `copying`.
 import { SHARED_VOLUME_SUFFIX } from '../../../wire/index.js';
 import { PROTOCOL_OF_BACKUPS } from '../../backups/records.js';
-import { isLost } from '../../engine/world.js';
+import { isHeard, isLost, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
 import { declarationOf } from '../stored.js';
@@ -51,9 +51,8 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
     return "the cluster's state was restored or recovered meanwhile; check which files the volumes have";
   const fellows = fellowsOf(pass, move);
   const [name, failed] = fellows.find(([, one]) => one === undefined || one.state === 'failed') ?? [];
-  const hasSwapped = [move, ...fellows.map(([, one]) => one)].some(
-    (one) => one?.state === 'copied' || one?.state === 'done',
-  );
+  const all = [move, ...fellows.map(([, one]) => one)];
+  const hasSwapped = all.some((one) => one?.state === 'copied' || one?.state === 'done');
   if (name !== undefined && !hasSwapped)
     return `the restore of ${name} ended: ${failed?.message ?? 'it was deleted'}`;
   // Some volumes may have their new files, so the others must follow.
@@ -62,7 +61,9 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   const isShared = declarationOf(world, records.name) !== null;
   if (mover !== null && (mover.needs.role !== move.from.role || isShared !== restore.isShared))
     return `the name ${records.name} now belongs to something else; choose another with --as`;
-  if (agent?.status === 'unreachable' && !restore.retries)
+  // Until users are stopped, waiting for the agent harms nobody.
+  const hasStoppedUsers = all.some((one) => one?.state === 'stopping' || hasReachedSwap(one));
+  if (agent?.status === 'unreachable' && hasStoppedUsers && !restore.retries)
     return `the agent on ${agent.hostname} is unreachable; repeat the restore to use another agent`;
   return null;
 }
@@ -80,14 +81,20 @@ function advance(pass: Pass, mover: Mover, move: RestoreMove, slot: Slot, placin
     return { ...move, state: 'placing', target: undefined, agentId: undefined };
   if (state === 'staging' || state === 'copying') return move;
   if (state === 'copied') return awaitsFellowCopies(pass, move) ? move : finish(pass, move, slot);
-  const [behind] =
-    fellowsOf(pass, move).find(([, one]) => one?.state === 'placing' || one?.state === 'staging') ?? [];
+  const [behind] = fellowsOf(pass, move).find(([, one]) => one !== undefined && lacksFiles(world, one)) ?? [];
+  if (state === 'waiting' && lacksFiles(world, move)) return { ...move, message: 'waits for its agent' };
   if (state === 'waiting' && behind !== undefined)
     return { ...move, message: `waits for the files of ${behind}` };
   // Tasks on a lost host have only the old copy. They are killed when it returns.
   if (state === 'stopping' && !restore.inPlace && isLost(world.agent(slot.agentId)))
     return { ...move, state: 'copying', message: '' };
   return mover.stopUsers(move);
+}
+
+/** An agent that restarts loses its downloads. */
+function lacksFiles(world: World, { state, target }: Move): boolean {
+  if (state === 'waiting') return !isHeard(world.agent(target!.agentId));
+  return state === 'placing' || state === 'staging';
 }
 
 function wantPlace(pass: Pass, mover: Mover, move: Move, slot: Slot): void {
