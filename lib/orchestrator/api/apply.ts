@@ -12,6 +12,7 @@ import { faultLine, keyed, kindOf, type Problem, type Spec } from '../../spec/in
 import { admissionWarnings } from './admission-warnings.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
+import { checkDumpRights } from './dump-rights.js';
 import { faultsOf } from './faults.js';
 import { gangFaultFinder } from './gang-faults.js';
 import { hostAccessFaults } from './host-access-faults.js';
@@ -115,6 +116,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
   if (application.abandonVolumes !== true)
     faults.push(...abandonments(world, given, removed, application.undoTo));
   const proposal = { world, access, given, removed };
+  checkDumpRights(proposal);
   faults.push(
     // Chronos stores a job whatever its agents allow.
     ...(sent.manager === 'chronos' ? [] : hostAccessFaults(world, agents, grants)),

@@ -2,6 +2,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { AgentView } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
+import { mayDumpIn } from '../api/dump-rights.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
 import {
@@ -87,6 +88,11 @@ function plan(world: World, agent: AgentView, volume: Volume): Planned {
   const services = [...new Set(candidates.map((one) => one.service))];
   if (services.length > 1)
     return { source, dumpFault: `${nameSome(services)} could run the dump. Name one in \`backup.service\`` };
+  if (candidates[0]?.mayDump === false)
+    return {
+      source,
+      dumpFault: `the author of the dump command has fewer rights than the author of the running instance of ${services[0]}. Apply both as the same principal, and restart the service`,
+    };
   if (candidates[0] !== undefined)
     return {
       source: {
@@ -109,21 +115,24 @@ function plan(world: World, agent: AgentView, volume: Volume): Planned {
 function runningTasks(
   world: World,
   { name, holder, isShared, place }: Volume,
-): { service: string; taskId: string; writes: boolean }[] {
+): { service: string; taskId: string; writes: boolean; mayDump: boolean }[] {
   const services = isShared
     ? sharersIn(world).filter((spec) => spec.kind === 'service' && mounts(spec, name))
     : [holder];
   return services.flatMap(({ name: service }) =>
-    new ServiceRecords(world, service)
-      .instances()
-      .flatMap(({ taskIds: [taskId = ''], reservation, shares = [] }) => {
-        const use = [{ reservation, writes: true }, ...shares].find(
-          (one) => one.reservation === place!.reservation,
-        );
-        return use !== undefined && world.task(taskId)?.state === 'TASK_RUNNING'
-          ? { service, taskId, writes: use.writes }
-          : [];
-      }),
+    new ServiceRecords(world, service).instances().flatMap((instance) => {
+      const {
+        taskIds: [taskId = ''],
+        reservation,
+        shares = [],
+      } = instance;
+      const use = [{ reservation, writes: true }, ...shares].find(
+        (one) => one.reservation === place!.reservation,
+      );
+      return use !== undefined && world.task(taskId)?.state === 'TASK_RUNNING'
+        ? { service, taskId, writes: use.writes, mayDump: mayDumpIn(world, holder.name, service, instance) }
+        : [];
+    }),
   );
 }
 

@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import type { Finished } from '../cli/harness.js';
+import { BackupCluster } from './support/backup-cluster.js';
+
+const POLICY =
+  '{name: team, rules: [{actions: [service.*], roles: [db]}, {actions: [task.launch], roles: [db], users: [nobody]}]}';
+const USER = {
+  name: 'db',
+  role: 'db',
+  user: 'nobody',
+  command: 'exec sleep 600',
+  sharedVolumes: [{ from: 'rows', path: 'data' }],
+  update: { stableFor: 0.1 },
+};
+
+describe('the dump of a shared volume', () => {
+  let cluster: BackupCluster;
+
+  before(async () => {
+    cluster = await BackupCluster.start({ masters: 1, agents: 1, secure: true });
+    fs.chmodSync(cluster.dir, 0o755);
+    await cluster.configure();
+  });
+  after(() => cluster.stop());
+
+  it("runs in a team's own instance, and in none that has more rights than the team", async () => {
+    const file = path.join(cluster.dir, 'input.yaml');
+    fs.writeFileSync(file, POLICY);
+    await cluster.succeeds(`policies apply -f ${file}`);
+    const { token } = JSON.parse((await cluster.succeeds('tokens create team --policy team --json')).out) as {
+      token: string;
+    };
+    const applyAsTeam = (dump: string, ...more: object[]): Promise<Finished> => {
+      const volume = { kind: 'volume', name: 'rows', role: 'db', backup: { dump, files: false } };
+      fs.writeFileSync(file, [volume, ...more].map((one) => JSON.stringify(one)).join('\n---\n'));
+      return cluster.tepui(`apply -f ${file} --token ${token}`);
+    };
+    const { exitCode, err } = await applyAsTeam('id', USER);
+    assert.equal(exitCode, 0, err);
+    await cluster.succeeds('backups run rows');
+    assert.equal((await cluster.stored('rows'))[0]!.kind, 'dump');
+
+    fs.writeFileSync(file, JSON.stringify({ ...USER, user: 'root' }));
+    await cluster.succeeds(`apply -f ${file}`);
+    assert.match((await cluster.tepui('backups run rows')).out, /failed: .*fewer rights/);
+    assert.match((await applyAsTeam('id -u')).err, /task\.launch/);
+  });
+});
