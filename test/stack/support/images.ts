@@ -97,8 +97,9 @@ function build(dir: string): void {
   runTool('musl-gcc', ['-static', '-o', app.at('/bin/resolve-musl'), app.at('/resolve.c')]);
   app.pack(layout, ['/bin/httpd', '-f', '-p', '8080', '-h', '/www']);
 
-  for (const name of ['postgres', 'initdb', 'pg_isready']) postgres.addProgram(debian, `${PG}/bin/${name}`);
-  for (const name of ['plpgsql', 'dict_snowball']) postgres.copy(debian, `${PG}/lib/${name}.so`);
+  for (const name of ['postgres', 'initdb', 'pg_isready', 'psql', 'pgbench', 'pg_amcheck'])
+    postgres.addProgram(debian, `${PG}/bin/${name}`);
+  for (const name of ['plpgsql', 'dict_snowball', 'amcheck']) postgres.copy(debian, `${PG}/lib/${name}.so`);
   postgres.copy(debian, '/usr/share/postgresql');
   postgres.copy('/', '/usr/share/zoneinfo/UTC');
   postgres.write('/bin/start', START_POSTGRES);
