@@ -92,9 +92,11 @@ describe('PostgreSQL under pgbench', () => {
     });
     live = site.hosts[1]!.address;
     await site.until('PostgreSQL answers', () => isUp(live));
-    await inImage('pgbench', '-h', live, '--initialize');
+    await inImage('pgbench', '-h', live, '--initialize', '--scale=3');
     await query(live, 'alter table pgbench_history add id bigserial primary key; create extension amcheck');
     // Between checkpoints, replaying the log would repair even a copy that was made without a pause.
+    // Without fsync, checkpoints are quick enough to fall into the final pass.
+    for (const sql of ['alter system set fsync = off', 'select pg_reload_conf()']) await query(live, sql);
     fs.writeFileSync(file('image/checkpoint.sql'), 'checkpoint', { mode: 0o644 });
     load = inImage(
       'pgbench',
@@ -103,7 +105,7 @@ describe('PostgreSQL under pgbench', () => {
       '--client=4',
       '--rate=200',
       '--time=3600',
-      '--builtin=tpcb-like@20',
+      '--builtin=tpcb-like@4',
       '--file=/checkpoint.sql@1',
     );
     load.catch(() => {});
