@@ -12,7 +12,7 @@ describe('a suspended check', () => {
       time,
       { delay_seconds: 0, interval_seconds: 1 },
       () => new Promise((resolve) => probes.push(resolve)),
-      (result) => results.push(result),
+      (result: string) => results.push(result),
       () => false,
     );
     checker.start();
