@@ -45,7 +45,7 @@ export class Protection {
     this.audits = config.audit.enabled ?? config.auth !== undefined;
     this.audit = new AuditLog(context, { ...config.audit, enabled: this.audits });
     this.secrets = new SecretStore(context.replica, ring, context.clock);
-    this.registries = new RegistryStore(this.secrets);
+    this.registries = new RegistryStore(this.secrets, context.replica);
     this.uploads = new UploadStore(context);
   }
 
@@ -106,7 +106,7 @@ export class Protection {
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
-    if (question.kind === 'registry') return { secret: await this.registries.encodedLogin(question.address) };
+    if (question.kind === 'registry') return { secret: await this.registries.encodedLoginForPull(question.address) };
     if (question.kind === 'upload') return { upload: this.uploads.read(question.id, question.offset) };
     if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.machine, agentId, question);

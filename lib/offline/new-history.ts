@@ -42,6 +42,8 @@ export interface HistoryOptions {
   readonly leaseMs: number;
   /** Records that the new history changes. */
   readonly writes?: readonly RecordWrite[];
+  /** Further changes, which must not fail. */
+  readonly commands?: readonly Command[];
   readonly random: Random;
 }
 
@@ -78,6 +80,7 @@ export function beginHistory(origin: Origin, options: HistoryOptions): NewHistor
   const index = origin.index + 1;
   runAlone(machine, index, origin.term, voters[0]!, [
     ...endings(machine, options.knownRevision),
+    ...(options.commands ?? []),
     ...recordCommands(options.writes ?? []),
   ]);
   if (machine.cluster.clusterId !== null) machine.adopt(clusterId);

@@ -8,6 +8,7 @@ export {
   selfSignedServer,
 } from './certificates/authority.js';
 export { issueToFiles, publicKeyIn, writeCertificate } from './certificates/certificate-files.js';
+export { newRegistryCredentials } from './certificates/registry-credentials.js';
 export { renewalProof } from './certificates/renewal-proof.js';
 export { makePrivateDirectory, replaceFile } from './files.js';
 export { AgentGate } from './joining/agent-gate.js';
@@ -19,7 +20,7 @@ export {
   type JoinToken,
 } from './joining/join-token.js';
 export type { NewJoinToken } from './joining/join-tokens.js';
-export { hasJoinCredentials, keepAgentKeys, keepRevokedJoinTokens } from './joining/restored.js';
+export { hasJoinCredentials, keepAgentKeys, keepRevokedJoinTokens, lockOutHosts } from './joining/restored.js';
 export { KeyExchange } from './keys/key-exchange.js';
 export { KeyFile } from './keys/key-file.js';
 export { KeyRing } from './keys/key-ring.js';
@@ -27,9 +28,10 @@ export {
   currentKey,
   formatKeySet,
   importable,
+  liveKeys,
   newSecretsKey,
   parseKeySet,
   type KeySet,
 } from './keys/key-set.js';
-export { sealedKeyId } from './keys/sealing.js';
+export { openWith, sealWith, sealedKeyId } from './keys/sealing.js';
 export { keysHandlers } from './service.js';

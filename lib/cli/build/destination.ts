@@ -42,9 +42,12 @@ export async function findDestination(
   if (name === undefined) return null;
   checkRegistryName(name);
   const [address = ''] = name.split('/');
-  return addresses.includes(address)
-    ? ownRegistry(name, await operator.invoke(methods.getRegistryLogin, { address }))
-    : otherRegistry(name, context.io);
+  const own =
+    registries.find((one) => one.address === address) ??
+    registries.find((one) => one.former_addresses.includes(address));
+  if (own === undefined) return otherRegistry(name, context.io);
+  const login = await operator.invoke(methods.getRegistryLogin, { address: own.address });
+  return ownRegistry(own.address + name.slice(address.length), login);
 }
 
 /** Its password stays in this process. */

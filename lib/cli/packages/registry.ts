@@ -1,6 +1,4 @@
 /** The certificate and password of an installation that serves a registry, and the agents' trust in it. */
-import { randomBytes } from 'node:crypto';
-import { hash } from 'bcryptjs';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { parseAddress } from '../../net/index.js';
@@ -19,9 +17,6 @@ import { allServices, report } from './cluster.js';
 import { deleteSecrets, storeSecret, storedSecrets } from './credentials.js';
 
 const { methods } = registriesService;
-const USERNAME = 'tepui';
-/** The lowest. The server hashes at each request, and 256 random bits cannot be guessed at any cost. */
-const BCRYPT_COST = 4;
 
 async function trustedAddresses(operator: Operator, name: string): Promise<string[]> {
   const { registries } = await operator.invoke(methods.listRegistries, {});
@@ -40,14 +35,11 @@ export async function checkMayTrust(operator: Operator): Promise<void> {
 }
 
 async function issue(operator: Operator, name: string, host: string) {
-  const { selfSignedServer } = await import('../../pki/index.js');
-  const { cert, key } = await selfSignedServer(host, Date.now());
-  const password = randomBytes(32).toString('base64url');
-  const secrets = registrySecrets(name);
-  await storeSecret(operator, secrets.cert, cert);
-  await storeSecret(operator, secrets.key, key);
-  await storeSecret(operator, secrets.users, `${USERNAME}:${await hash(password, BCRYPT_COST)}\n`);
-  return { ca: cert, username: USERNAME, password };
+  const { newRegistryCredentials } = await import('../../pki/index.js');
+  const { server, login } = await newRegistryCredentials(host, Date.now());
+  for (const file of ['cert', 'key', 'users'] as const)
+    await storeSecret(operator, registrySecrets(name)[file], server[file]);
+  return login;
 }
 
 /** The server has an address only once it runs, so it starts with a certificate and a password that nobody is given. */

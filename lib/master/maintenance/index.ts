@@ -15,4 +15,4 @@ export {
   maintenanceStatus,
   scheduleWrite,
 } from './machines.js';
-export { scheduledMachine, unavailabilityOf } from './schedule.js';
+export { MAINTENANCE_NAMESPACE, scheduledMachine, unavailabilityOf } from './schedule.js';

@@ -2,6 +2,7 @@ export { NetworkFeed } from './feed.js';
 export { NetworkLoop } from './loop.js';
 export {
   changedMembership,
+  memberRecords,
   membershipOf,
   networkSettings,
   networkState,

@@ -1,7 +1,7 @@
 // An agent's master records what the agent reports. The leader records the settings, and each agent's subnet.
 import { isIPv4 } from 'node:net';
 import { numberToIpv4, parseSubnet, type AgentId } from '../../base/index.js';
-import type { Machine, RecordWrite, StateEvent } from '../../state/index.js';
+import type { Machine, RecordView, RecordWrite, StateEvent } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
 export const NETWORK_NAMESPACE = 'network';
@@ -47,6 +47,11 @@ export function networkState(machine: Machine): NetworkState {
     subnets: all(SUBNET, (bytes) => subnetRecord.decode(bytes)),
     reports: all(REPORT, (bytes) => reportRecord.decode(bytes)),
   };
+}
+
+/** The subnets and the reports of all agents. */
+export function memberRecords({ store }: Machine): RecordView[] {
+  return [SUBNET, REPORT].flatMap((prefix) => store.list(NETWORK_NAMESPACE, prefix));
 }
 
 /** Whether the agent can run instances in the cluster network, and if not, why. Null while the network is off. */

@@ -1,3 +1,4 @@
 export { checkSecretIsFor } from './delivery.js';
 export { NAMESPACE as SECRETS_NAMESPACE, SecretStore, hasSecret, secretVersion } from './store.js';
-export { RegistryStore } from './registries.js';
+export { secretWrite } from './offline.js';
+export { RegistryStore, retireLogins } from './registries.js';

@@ -1,26 +1,34 @@
 import { X509Certificate } from 'node:crypto';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, utf8Decode, utf8Encode } from '../../base/index.js';
+import type { KeySet } from '../../pki/index.js';
+import type { Replica } from '../../replica/index.js';
+import { ANY_VERSION, type Machine, type RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
-import type { SecretStore } from './store.js';
+import { openSecret } from './offline.js';
+import { NAMESPACE, type SecretStore } from './store.js';
 
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches these. */
 const REGISTRY_PREFIX = '@registries/';
 const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
 const ADDRESS = /^(?:[a-z\d][a-z\d.-]{0,252}|\[[\da-f:]{2,39}\])(?::\d{1,5})?$/;
 const MOST_REGISTRIES = 64;
+/** From an address that a registry had before a rebuild to its manager. The names of images still have that address. */
+const FORMER_ADDRESSES = 'former-registries';
 
 /** The registries that agents trust. Each is kept as a secret, and so is encrypted, backed up and resealed like one. */
 export class RegistryStore {
   private readonly secrets: SecretStore;
+  private readonly replica: Replica;
 
-  constructor(secrets: SecretStore) {
+  constructor(secrets: SecretStore, replica: Replica) {
+    this.replica = replica;
     this.secrets = secrets;
   }
 
   async list(): Promise<api.RegistryInfo[]> {
     const { secrets } = await this.secrets.list(REGISTRY_PREFIX);
     return Promise.all(
-      secrets.map(async (one) => registryInfo(LOGIN.decode(await this.secrets.valueOf(one.name)), one)),
+      secrets.map(async (one) => this.describe(LOGIN.decode(await this.secrets.valueOf(one.name)), one)),
     );
   }
 
@@ -31,11 +39,19 @@ export class RegistryStore {
     const { secrets } = await this.secrets.list(REGISTRY_PREFIX);
     if (secrets.filter((one) => one.name !== name).length >= MOST_REGISTRIES)
       throw new TepuiError('TOO_LARGE', `a cluster trusts at most ${MOST_REGISTRIES} registries; remove one`);
-    return registryInfo(login, await this.secrets.set(name, LOGIN.encode(login), principal));
+    return this.describe(login, await this.secrets.set(name, LOGIN.encode(login), principal));
+  }
+
+  /** Like `encodedLogin`, but a former address of a registry gives the login for its present address. */
+  async encodedLoginForPull(address: string): Promise<Uint8Array> {
+    const own = await this.encodedLogin(address);
+    if (own.length > 0 || this.replica.machine.store.get(FORMER_ADDRESSES, address) === null) return own;
+    const moved = (await this.list()).find(({ former_addresses }) => former_addresses.includes(address));
+    return moved === undefined ? own : this.encodedLogin(moved.address);
   }
 
   /** An encoded `RegistryLogin`, or no bytes. It has every change that was made before the call. */
-  async encodedLogin(address: string): Promise<Uint8Array> {
+  private async encodedLogin(address: string): Promise<Uint8Array> {
     const name = REGISTRY_PREFIX + address;
     const { secrets } = await this.secrets.list(name);
     return secrets.some((one) => one.name === name) ? this.secrets.valueOf(name) : new Uint8Array(0);
@@ -56,13 +72,40 @@ export class RegistryStore {
     await this.login(address);
     await this.secrets.delete(REGISTRY_PREFIX + address);
   }
+
+  private describe(
+    { address, manager }: api.RegistryLogin,
+    { updated_ms, updated_by }: api.SecretInfo,
+  ): api.RegistryInfo {
+    const former = formerAddresses(this.replica.machine, manager).filter((one) => one !== address);
+    return { address, manager, updated_ms, updated_by, former_addresses: former };
+  }
 }
 
-function registryInfo(
-  { address, manager }: api.RegistryLogin,
-  { updated_ms, updated_by }: api.SecretInfo,
-): api.RegistryInfo {
-  return { address, manager, updated_ms, updated_by };
+function formerAddresses({ store }: Machine, manager: string): string[] {
+  return store.list(FORMER_ADDRESSES).flatMap(({ key, value }) => (utf8Decode(value) === manager ? key : []));
+}
+
+/**
+ * For a rebuild: the writes that delete a manager's logins, which would reach the old cluster's registry, and keep their
+ * addresses as former ones. `addresses` is empty if agents have never trusted a registry of this manager.
+ */
+export function retireLogins(
+  machine: Machine,
+  keys: KeySet,
+  manager: string,
+): { addresses: string[]; writes: RecordWrite[] } {
+  const present = machine.store
+    .list(NAMESPACE, REGISTRY_PREFIX)
+    .map((record) => LOGIN.decode(openSecret(keys, record)))
+    .flatMap((login) => (login.manager === manager ? login.address : []));
+  return {
+    addresses: [...new Set([...present, ...formerAddresses(machine, manager)])],
+    writes: present.flatMap((address) => [
+      { namespace: NAMESPACE, key: REGISTRY_PREFIX + address, expectedVersion: ANY_VERSION, value: null },
+      { namespace: FORMER_ADDRESSES, key: address, expectedVersion: ANY_VERSION, value: utf8Encode(manager) },
+    ]),
+  };
 }
 
 function loginFault({ address, manager, ca, username, password }: api.RegistryLogin): string | null {

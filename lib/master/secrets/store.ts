@@ -8,7 +8,7 @@ import { ownCodec, type api } from '../../wire/index.js';
 export const NAMESPACE = 'secrets';
 const LARGEST_BYTES = 512 * 1024;
 const SHA256_BYTES = 32;
-const STORED = ownCodec<api.StoredSecret>('tepui.v1.StoredSecret');
+export const STORED = ownCodec<api.StoredSecret>('tepui.v1.StoredSecret');
 
 /** The cluster's secrets. A value is encrypted before it is proposed, so the log, the state and backups never have it. */
 export class SecretStore {
@@ -130,7 +130,7 @@ export function secretVersion({ store }: Machine, name: string): number | null {
 }
 
 /** Authenticated with the value, so that a ciphertext is worthless under another name. */
-function contextOf(name: string): string {
+export function contextOf(name: string): string {
   return `secret ${name}`;
 }
 

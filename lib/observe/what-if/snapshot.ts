@@ -37,8 +37,8 @@ export async function takeSnapshot(source: ObservedMaster, access: Access): Prom
     agents: agents.flat(),
     workloads: workloads.flat(),
     volumes: await mapInSlices(volumes, (volume) => JSON.stringify(volume)),
-    registries: registries.map(({ address, manager }) => ({ address, manager })),
     nowMs: source.clock.wallMs(),
+    registries: registries.flatMap((one) => [one.address, ...one.former_addresses].map((address) => ({ address, manager: one.manager }))),
     quotas: await inSlice(() => quotaSpace(replica.machine)),
   };
 }

@@ -35,6 +35,16 @@ export function keepAgentKeys(restored: Machine, later: readonly Machine[]): Kep
   return { writes, revoked };
 }
 
+/** For a rebuild: revokes every agent's key, which also frees its name, and deletes the join tokens. */
+export function lockOutHosts({ store }: Machine): RecordWrite[] {
+  const revoked = (value: Uint8Array): Uint8Array =>
+    STORED_AGENT_KEY.encode({ ...STORED_AGENT_KEY.decode(value), revoked: true });
+  return [
+    ...store.list(AGENT_KEYS).map((record) => ({ ...rewrite(record), value: revoked(record.value) })),
+    ...store.list(JOIN_TOKENS).map((record) => ({ ...rewrite(record), value: null })),
+  ];
+}
+
 export function hasJoinCredentials({ store }: Machine): boolean {
   return store.list(JOIN_TOKENS).length + store.list(AGENT_KEYS).length > 0;
 }

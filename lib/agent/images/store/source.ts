@@ -62,11 +62,13 @@ export function isConfigured({ registry }: ImageSource, { registries }: Containe
   return registries.some(({ host }) => canonical(host) === registry);
 }
 
+/** The login of a registry that has moved has its present address. The keys in the cache stay those of the image's name. */
 export function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;
-  const { ca, username, password } = login;
+  const { address, ca, username, password } = login;
   const auth = source.auth ?? Buffer.from(`${username}:${password}`).toString('base64');
-  return { ...source, auth, ...(ca !== '' && { ca }) };
+  const atAddress = (name: string): string => address + name.slice(source.registry.length);
+  return { ...source, registry: address, repository: atAddress(source.repository), name: atAddress(source.name), auth, ...(ca !== '' && { ca }) };
 }
 
 export function sha256(data: string | Buffer): string {
