@@ -28,11 +28,15 @@ export async function writeLayer(file: string): Promise<void> {
 }
 
 /** Pushes an image to the cluster's registry, and resolves with its reference. Each name gives another digest. */
-export async function pushImage({ dir, operator }: Site, name: string): Promise<string> {
+export async function pushImage(
+  { dir, operator }: Site,
+  name: string,
+  makeLayer: typeof writeLayer = writeLayer,
+): Promise<string> {
   const scratch = mkdtempSync(path.join(dir, 'image-'));
   const file = (base: string) => path.join(scratch, base);
   try {
-    await writeLayer(file('layer.tar'));
+    await makeLayer(file('layer.tar'));
     const hash = createHash('sha256');
     await pipeline(createReadStream(file('layer.tar')), hash);
     const config = {

@@ -31,6 +31,11 @@ const run = promisify(execFile);
 
 type Role = (typeof ROLES)[number];
 
+interface SiteNames {
+  readonly prefix?: string;
+  readonly firstNumber?: number;
+}
+
 interface Initialized {
   readonly ca: string;
   readonly token: string;
@@ -50,23 +55,33 @@ export class Site {
   private commandEnv: NodeJS.ProcessEnv = {};
   private readonly mounted: string[] = [];
 
-  constructor(dir: string, signal: AbortSignal) {
+  /** Sites in one box need different directories, and different last numbers in their hosts' addresses. */
+  constructor(dir: string, signal: AbortSignal, { prefix = 'host', firstNumber = 1 }: SiteNames = {}) {
     this.dir = dir;
     this.signal = signal;
-    this.hosts = [1, 2, 3].map((number) => new Server(`host${number}`, number, dir));
+    this.hosts = [0, 1, 2].map((i) => new Server(`${prefix}${i + 1}`, firstNumber + i, dir));
   }
 
   async start(): Promise<void> {
+    await this.boot();
+    await this.formCluster();
+  }
+
+  /** Leaves the hosts empty. */
+  async boot(): Promise<void> {
     this.clock.start();
     weighBox();
     // Tasks do not run as root, and must reach their sandboxes.
     chmodSync(this.dir, 0o711);
     for (const host of this.hosts) await this.mountDisk(host.dir);
     for (const host of this.hosts) await host.boot();
+  }
+
+  /** Resolves with the JSON of `tepui init`. */
+  async formCluster(...initFlags: readonly string[]): Promise<string> {
     const [first, ...others] = this.hosts;
-    const { ca, token, join } = JSON.parse(
-      await this.install(first!, 'master', 'tepui init --no-context'),
-    ) as Initialized;
+    const printed = await this.install(first!, 'master', 'tepui init --no-context', initFlags);
+    const { ca, token, join } = JSON.parse(printed) as Initialized;
     const addresses = this.hosts.map(({ address }) => `${address}:5060`);
     this.operator = new Operator({
       addresses,
@@ -85,6 +100,7 @@ export class Site {
     await Promise.all(others.map((host) => this.install(host, 'master', join.master.command)));
     await Promise.all(this.hosts.map((host) => this.install(host, 'agent', join.agent.command)));
     await this.untilWhole();
+    return printed;
   }
 
   /** Only the logs of the masters and agents outlast their disks. */
@@ -179,8 +195,13 @@ export class Site {
   }
 
   /** Runs a command that sets up a daemon, starts that daemon, and resolves with the command's JSON. */
-  private async install(host: Server, role: Role, command: string): Promise<string> {
-    const args = [...command.split(' ').slice(1), '--dir', host.dir, '--no-start', '--json'];
+  private async install(
+    host: Server,
+    role: Role,
+    command: string,
+    flags: readonly string[] = [],
+  ): Promise<string> {
+    const args = [...command.split(' ').slice(1), ...flags, '--dir', host.dir, '--no-start', '--json'];
     const printed = await host.sh(shellLine(['env', `HOME=${host.dir}`, process.execPath, TEPUI, ...args]));
     this.signal.throwIfAborted();
     this.startDaemon(host, role);

@@ -197,6 +197,7 @@ export const SERVICES: readonly ServiceRow[] = [
   row(backupsService, {
     configureBackups: 'backup.configure',
     disableBackups: 'backup.configure',
+    resumeCluster: 'backup.configure',
     getBackupStatus: 'state.read',
     listBackups: 'state.read',
     runBackups: 'volume.export',

@@ -23,8 +23,9 @@ export {
   type TlsFlags,
   wholeNumber,
 } from './context.js';
-export { lifetimeFlag } from './durations.js';
+export { lifetimeFlag, pastTimeFlag } from './durations.js';
 export { ProgressBar } from './progress.js';
 export { release } from './release.js';
 export { checkContextName, readContexts, type SavedContext, writeContexts } from './saved-contexts.js';
 export { printable } from './table.js';
+export { addStorageFlags, readStorageFlags, type StorageFlags } from './backups/storage-flags.js';

@@ -24,7 +24,7 @@ export function chooseNetwork(portOffset: number, taken: readonly string[] = hos
 }
 
 /** Without those of the cluster network, which an earlier run may have left. */
-function hostNetworks(): string[] {
+export function hostNetworks(): string[] {
   return Object.entries(networkInterfaces()).flatMap(([name, list = []]) =>
     list.flatMap(({ family, cidr }) => (family === 'IPv4' && cidr && !name.startsWith('tepui-') ? cidr : [])),
   );

@@ -1,6 +1,8 @@
 /** What the commands that set up, start or repair a process share with it. */
 export { checkReachable, isLoopback } from './addresses.js';
 export { renewAgentCertificate } from './agent-certificate.js';
+export { CLUSTER_FILES } from './backups/cluster-files.js';
+export type { PortableSettings } from './backups/portable-settings.js';
 export { readFirstTokens, writeFirstTokens } from './first-tokens.js';
 export { issueMasterCertificate } from './master-certificate.js';
 export { keysDirOf } from './master-keys.js';

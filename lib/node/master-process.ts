@@ -25,6 +25,7 @@ import {
   storedWarnings,
   visibleVolumes,
 } from '../orchestrator/index.js';
+import { RebuildLoop, rebuildWarnings } from '../orchestrator/rebuild/index.js';
 import { BackupSource, Member, REPLICA_LIMITS } from '../replica/index.js';
 import { COMMAND_LEVEL, DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
 import { FolderSource, openDataFolder, refuseRetired, type DataFolder } from '../storage/index.js';
@@ -234,6 +235,8 @@ export class MasterProcess {
     this.stops.push(() => agents.stop());
     this.stops.push(orchestrator.start(), this.repositoryBackups.start());
     this.stops.push(this.observer.notifier(protection.secrets).start());
+    const { secrets, registries } = protection;
+    this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
     await door.start();
     this.stops.push(() => door.stop());
     const zookeeper = this.makeZooKeeperDoor(replica, disk);
@@ -383,6 +386,7 @@ export class MasterProcess {
       backups: notingSaves(backups, this.config.dataDir),
       requiredCommandLevel: () => disk.identity.commandLevel ?? 0,
       warnings: () => [
+        ...rebuildWarnings(orchestrator),
         ...space.warnings(),
         ...this.renewal.warnings(),
         ...master.authority.warnings(),

@@ -106,7 +106,8 @@ export class Protection {
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
-    if (question.kind === 'registry') return { secret: await this.registries.encodedLoginForPull(question.address) };
+    if (question.kind === 'registry')
+      return { secret: await this.registries.encodedLoginForPull(question.address) };
     if (question.kind === 'upload') return { upload: this.uploads.read(question.id, question.offset) };
     if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.machine, agentId, question);

@@ -29,6 +29,7 @@ import type { CutMeta } from '../storage/index.js';
 import type { NewOwner } from '../storage/offline/index.js';
 
 const WRITES_PER_COMMAND = 1_000;
+const BYTES_PER_COMMAND = 2 ** 20;
 
 export interface HistoryOptions {
   /** Who votes from the beginning. */
@@ -113,13 +114,18 @@ function endings(machine: Machine, knownRevision: number): Command[] {
 }
 
 export function recordCommands(writes: readonly RecordWrite[]): Command[] {
-  return Array.from({ length: Math.ceil(writes.length / WRITES_PER_COMMAND) }, (_, i) => {
-    return {
-      kind: 'records-write',
-      term: 0,
-      writes: writes.slice(i * WRITES_PER_COMMAND, (i + 1) * WRITES_PER_COMMAND),
-    };
-  });
+  const batches: RecordWrite[][] = [];
+  let batchBytes = Infinity;
+  for (const write of writes) {
+    const bytes = write.key.length + (write.value?.length ?? 0);
+    if (batchBytes + bytes > BYTES_PER_COMMAND || batches.at(-1)!.length === WRITES_PER_COMMAND) {
+      batches.push([]);
+      batchBytes = 0;
+    }
+    batches.at(-1)!.push(write);
+    batchBytes += bytes;
+  }
+  return batches.map((batch) => ({ kind: 'records-write', term: 0, writes: batch }));
 }
 
 /** Applies one more entry to a state that no cluster holds. */

@@ -5,9 +5,9 @@ import { readArchive } from '../storage/archive/index.js';
 import { readFolder, type FolderReading } from '../storage/offline/index.js';
 import { livingPid, completeExchange, dataIn, freeStamp } from '../node/index.js';
 import { buildFolder, type BuiltFolder } from './build.js';
-import { loadArchive } from './load-archive.js';
+import { loadArchive, type LoadedArchive } from './load-archive.js';
 import { stateIn, type LoadedFolder } from './load-folder.js';
-import { beginHistory, nextGeneration } from './new-history.js';
+import { beginHistory, nextGeneration, type HistoryOptions } from './new-history.js';
 import { revocationsFor, type RevocationsJson } from './revocations.js';
 
 export interface RestoreTarget {
@@ -91,12 +91,8 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
         random,
       },
     );
-    for (const [i, { folder }] of targets.entries()) {
-      const copy = async (put: Parameters<Parameters<typeof buildFolder>[4]>[0]): Promise<void> => {
-        await readArchive(file, { begin: () => undefined, records: put });
-      };
-      built.push(await buildFolder(folder, history.owners[i]!, history, stamp, copy));
-    }
+    for (const [i, { folder }] of targets.entries())
+      built.push(await buildFolder(folder, history.owners[i]!, history, stamp, copierOf(file)));
     placing = true;
     for (const one of built) await one.place();
     const { configuration, index, revision } = history.meta;
@@ -119,6 +115,33 @@ export async function restore(file: string, options: RestoreOptions): Promise<Re
   } finally {
     for (const reading of held) await reading.close();
   }
+}
+
+/** Fills an empty data directory for the only master of a new cluster, which begins with a changed snapshot. */
+export async function restoreAsNewCluster(
+  file: string,
+  { contents: { header }, machine }: LoadedArchive,
+  { memberId, folder }: RestoreTarget,
+  options: Pick<HistoryOptions, 'commands' | 'writes' | 'random'> & { readonly wallMs: number },
+): Promise<void> {
+  const history = beginHistory(
+    { machine, index: header.index, term: header.term },
+    {
+      ...options,
+      members: [memberId],
+      former: [],
+      clusterId: randomHex(options.random, 16) as ClusterId,
+      generation: nextGeneration(header.generation, options.wallMs),
+      knownRevision: 0,
+      leaseMs: header.leaseMs,
+    },
+  );
+  const stamp = freeStamp([folder], options.wallMs);
+  await (await buildFolder(folder, history.owners[0]!, history, stamp, copierOf(file))).place();
+}
+
+function copierOf(file: string): Parameters<typeof buildFolder>[4] {
+  return async (put) => void (await readArchive(file, { begin: () => undefined, records: put }));
 }
 
 /** Whether the data in a folder may make way; a reading of it holds its lock until the exchange. */

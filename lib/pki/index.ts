@@ -20,7 +20,12 @@ export {
   type JoinToken,
 } from './joining/join-token.js';
 export type { NewJoinToken } from './joining/join-tokens.js';
-export { hasJoinCredentials, keepAgentKeys, keepRevokedJoinTokens, lockOutHosts } from './joining/restored.js';
+export {
+  hasJoinCredentials,
+  keepAgentKeys,
+  keepRevokedJoinTokens,
+  lockOutHosts,
+} from './joining/restored.js';
 export { KeyExchange } from './keys/key-exchange.js';
 export { KeyFile } from './keys/key-file.js';
 export { KeyRing } from './keys/key-ring.js';

@@ -14,6 +14,7 @@ import type { JoinAgentFlags } from './join-agent.js';
 import type { JoinFlags } from './join-call.js';
 import type { TransferFlags } from './key-transfer.js';
 import type { MasterSetupFlags } from './master-settings.js';
+import { addRebuildFlags } from './rebuild/flags.js';
 
 type Run = (flags: JsonFlag, action: () => Promise<void>) => Promise<void>;
 
@@ -45,8 +46,10 @@ function addInit(program: Command, io: CliIo, run: Run): void {
       (text) => lifetimeFlag('--token-ttl', text),
     )
     .option('--context <name>', 'the name of the CLI context to save (default: default)')
-    .option('--no-context', 'save no CLI context')
-    .action((flags: InitFlags) => run(flags, async () => (await import('./init.js')).init(flags, io)));
+    .option('--no-context', 'save no CLI context');
+  addRebuildFlags(command).action((flags: InitFlags) =>
+    run(flags, async () => (await import('./init.js')).init(flags, io)),
+  );
 }
 
 function addJoin(program: Command, io: CliIo, run: Run): void {

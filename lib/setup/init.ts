@@ -39,14 +39,18 @@ import {
   earlierConfig,
   layoutOf,
   withAssignments,
+  withSections,
   writeConfig,
   type Layout,
   type Settings,
 } from './layout.js';
 import { masterSettings, type MasterSetupFlags } from './master-settings.js';
+import { checkRebuildFlags, type RebuildFlags } from './rebuild/flags.js';
+import type { Inheritance } from './rebuild/from-backup.js';
+import { readReport, reportText, type RebuildReport } from './rebuild/report.js';
 import { start, startHint, type SetUp } from './start.js';
 
-export interface InitFlags extends MasterSetupFlags {
+export interface InitFlags extends MasterSetupFlags, RebuildFlags {
   readonly keys?: string;
   readonly context?: string | false;
   readonly tokenTtl?: number;
@@ -55,9 +59,12 @@ export interface InitFlags extends MasterSetupFlags {
 /** `tepui init`. A second run changes nothing and prints the same. */
 export async function init(flags: InitFlags, io: CliIo): Promise<void> {
   if (typeof flags.context === 'string') checkContextName(flags.context);
+  checkRebuildFlags(flags);
   const layout = layoutOf('master', flags, io.env);
   const earlier = earlierConfig(masterSchema, layout, io);
-  const config = earlier ?? (await create(flags, layout, io));
+  const config =
+    earlier ?? (await (flags.fromBackup === undefined ? create : createFromBackup)(flags, layout, io));
+  const rebuild = flags.fromBackup === undefined ? undefined : rebuildReport(flags, layout, config);
   const setUp: SetUp = { role: 'master', configFile: layout.configFile, dataDir: config.dataDir };
   const authority = new Authority(new KeyFile(keysDirOf(config)).read());
   const tokens = readFirstTokens(keysDirOf(config));
@@ -89,6 +96,7 @@ export async function init(flags: InitFlags, io: CliIo): Promise<void> {
     token: tokens?.admin ?? null,
     context,
     join: { master: joining('master'), agent: joining('agent') },
+    ...(rebuild && { rebuild }),
   };
   print(flags, io, result, () => {
     const joins = (['master', 'agent'] as const).map((role) => {
@@ -98,37 +106,68 @@ export async function init(flags: InitFlags, io: CliIo): Promise<void> {
     });
     const facts = [
       result.changed
-        ? `Created a cluster, and wrote ${result.config}.\n`
+        ? `Created a cluster${rebuild ? ' from the backup' : ''}, and wrote ${result.config}.\n`
         : `${result.config} exists already, and was left as it is.\n`,
       `  CA fingerprint: ${result.fingerprint}`,
       ...(result.token === null ? [] : [`  Admin token:    ${result.token}`]),
       ...(context === null ? [] : [`  CLI context:    ${context}`]),
       '',
     ];
-    return [facts.join('\n'), ...joins, startHint(setUp, flags.start)].join('\n');
+    return [
+      facts.join('\n'),
+      ...(rebuild ? [reportText(rebuild)] : []),
+      ...joins,
+      startHint(setUp, flags.start),
+    ].join('\n');
   });
   if (flags.start) await start(setUp, io);
 }
 
-async function create(flags: InitFlags, layout: Layout, io: CliIo): Promise<MasterConfig> {
+async function createFromBackup(flags: InitFlags, layout: Layout, io: CliIo): Promise<MasterConfig> {
+  const { withBackup } = await import('./rebuild/from-backup.js');
+  return withBackup(flags, io, (inheritance) => create(flags, layout, io, inheritance));
+}
+
+/** Throws CONFIG if an earlier run has made something else than these flags ask for. */
+function rebuildReport({ takeOver }: InitFlags, { configFile }: Layout, config: MasterConfig): RebuildReport {
+  const report = readReport(keysDirOf(config));
+  if (report?.rehearsal === (takeOver !== true)) return report;
+  throw new TepuiError(
+    'CONFIG',
+    report?.rehearsal === true
+      ? `${configFile} is that of a rehearsal: start its master, and take over with \`tepui backups resume\``
+      : `${configFile} belongs to a cluster already: rebuild on an empty host, or choose another --dir`,
+  );
+}
+
+async function create(
+  flags: InitFlags,
+  layout: Layout,
+  io: CliIo,
+  backup?: Inheritance,
+): Promise<MasterConfig> {
   const admin = newToken();
   const base = masterSettings(flags, layout);
-  const given = withAssignments(
-    {
-      ...base,
-      network: chooseNetwork(flags.portOffset),
-      auth: { mode: 'enforce', bootstrapToken: admin.digest },
-    },
-    flags.set,
-  );
+  const own = {
+    ...base,
+    network: chooseNetwork(flags.portOffset),
+    auth: { mode: 'enforce', bootstrapToken: admin.digest },
+  };
+  const given = withAssignments(withSections(own, backup?.settings ?? {}), flags.set);
   const settings = { members: { [base.id]: (given['advertise'] as Settings)['peer'] }, ...given };
   const config = checked(masterSchema, settings, io);
   const file = new KeyFile(keysDirOf(config));
-  const exported = flags.keys === undefined ? [] : parseKeySet(read('--keys', flags.keys), flags.keys);
+  const exported =
+    flags.keys === undefined ? (backup?.keys ?? []) : parseKeySet(read('--keys', flags.keys), flags.keys);
   if (flags.keys === undefined && (await dataIn(config.dataDir)).length > 0) {
-    const remedy = "give that cluster's keys with --keys, or choose another --dir";
+    const remedy = `${backup ? 'move it away' : "give that cluster's keys with --keys"}, or choose another --dir`;
     throw new TepuiError('CONFIG', `${config.dataDir} holds the data of a cluster already: ${remedy}`);
   }
+  if (backup && file.read().length > 0 && importable(file.read(), exported).length > 0)
+    throw new TepuiError(
+      'CONFIG',
+      `${file.path} has the keys of another cluster: move it away, or choose another --dir`,
+    );
   keepDirectoriesSearchable();
   const keys = await completed(file, file.add(importable(file.read(), exported)));
   await issueMasterCertificate(config, keys);
@@ -138,6 +177,7 @@ async function create(flags: InitFlags, layout: Layout, io: CliIo): Promise<Mast
     expiresMs: Date.now() + (flags.tokenTtl ?? JOIN_TTL_MS[role]),
   });
   writeFirstTokens(keysDirOf(config), { admin: admin.token, master: first('master'), agent: first('agent') });
+  await backup?.writeState(config);
   writeConfig(layout, { ...given, members: settings.members });
   return config;
 }

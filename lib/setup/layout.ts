@@ -64,6 +64,14 @@ export function baseSettings(
   };
 }
 
+/** Lays `more` over `settings`. A section that both have gets the keys of both. */
+export function withSections(settings: Settings, more: Settings): Settings {
+  const result = { ...settings };
+  for (const [key, value] of Object.entries(more))
+    result[key] = isRecord(value) && isRecord(settings[key]) ? { ...settings[key], ...value } : value;
+  return result;
+}
+
 /** Applies each `--set KEY=VALUE`. Throws USAGE. */
 export function withAssignments(settings: Settings, assignments: readonly string[] = []): Settings {
   const result = structuredClone(settings);

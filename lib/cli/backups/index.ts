@@ -3,6 +3,7 @@ import type { Run } from '../context.js';
 import { addConfigure } from './configure.js';
 import { addBackupList } from './list.js';
 import { addRestores } from './restore.js';
+import { addResume } from './resume.js';
 import { addRuns } from './runs.js';
 
 export function addBackups(program: Command, run: Run): void {
@@ -11,6 +12,7 @@ export function addBackups(program: Command, run: Run): void {
     .description("Show the last backup of each volume and of the cluster's state");
   addBackupList(noun, run);
   addConfigure(noun, run);
+  addResume(noun, run);
   addRuns(noun, run);
   addRestores(noun, run);
 }

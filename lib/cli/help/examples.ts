@@ -135,6 +135,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui backups run shop',
   'tepui backups check',
   'tepui backups prune',
+  'tepui backups resume',
   'tepui backups restore db --at 2h',
   'tepui backups restores',
   'tepui backups dump db',

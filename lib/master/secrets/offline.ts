@@ -10,7 +10,10 @@ export function openSecret(keys: KeySet, { key: name, value }: RecordView): Buff
   const id = sealedKeyId(sealed);
   const key = liveKeys(keys, 'secrets').find((one) => one.id === id);
   if (key !== undefined) return openWith(key, sealed, contextOf(name));
-  throw new TepuiError('KEY_MISSING', `secret ${name} needs the key ${id}; give an export that has it with --keys`);
+  throw new TepuiError(
+    'KEY_MISSING',
+    `secret ${name} needs the key ${id}, which the backup lacks; choose another backup with --at`,
+  );
 }
 
 /** `keys` must have a secrets key. */

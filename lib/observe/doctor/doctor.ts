@@ -26,6 +26,7 @@ import {
 } from './masters.js';
 import { networkFindings } from './network.js';
 import { receiverFindings } from './receivers.js';
+import { rebuildFindings } from './rebuild.js';
 import { missingKeyFindings } from './restores.js';
 import { restoreFindings } from './volume-restores.js';
 import type { ObservedMaster } from '../source.js';
@@ -114,6 +115,7 @@ async function examineFully(
     ...authFindings(masters),
     ...stateFindings(machine),
     ...missingKeyFindings(missingKeys),
+    ...rebuildFindings(machine, source.orchestrator.world(), access),
     ...agentFindings(machine, events, nowMs),
     ...ofNetwork,
     ...restoreFindings(source.orchestrator.world(), access),

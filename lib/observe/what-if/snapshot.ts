@@ -38,7 +38,9 @@ export async function takeSnapshot(source: ObservedMaster, access: Access): Prom
     workloads: workloads.flat(),
     volumes: await mapInSlices(volumes, (volume) => JSON.stringify(volume)),
     nowMs: source.clock.wallMs(),
-    registries: registries.flatMap((one) => [one.address, ...one.former_addresses].map((address) => ({ address, manager: one.manager }))),
+    registries: registries.flatMap((one) =>
+      [one.address, ...one.former_addresses].map((address) => ({ address, manager: one.manager })),
+    ),
     quotas: await inSlice(() => quotaSpace(replica.machine)),
   };
 }

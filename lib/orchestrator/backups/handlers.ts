@@ -7,7 +7,7 @@ import { nameSome } from '../volumes/core/users.js';
 import { BackupConfigurer } from './configure.js';
 import { newHistory, updateHistories } from './history.js';
 import type { BackupParts } from './parts.js';
-import { SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } from './records.js';
+import { REHEARSAL_KEY, SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } from './records.js';
 import { notConfigured } from './repositories.js';
 import { backupStatus, findSubjects } from './status.js';
 import type { CheckParts } from './storage-check.js';
@@ -18,6 +18,14 @@ export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
   const configurer = new BackupConfigurer(parts);
   return {
     configureBackups: (wanted, { access }) => configurer.configure(wanted, access.principal.name),
+    async resumeCluster() {
+      let changed = false;
+      const index = await updateRecords(replica, (machine) => {
+        changed = isRehearsal(machine);
+        return changed ? [backupsWrite(machine, REHEARSAL_KEY, null)] : [];
+      });
+      return { index, changed };
+    },
     async disableBackups() {
       const index = await updateRecords(replica, (machine) => {
         const settings = readSettings(machine);

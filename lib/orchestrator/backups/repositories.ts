@@ -1,6 +1,8 @@
 import { TepuiError } from '../../base/index.js';
-import type { SecretStore } from '../../master/secrets/index.js';
+import { secretWrite, type SecretStore } from '../../master/secrets/index.js';
+import type { KeySet } from '../../pki/index.js';
 import { Repository, resticCause, roleAccess, type StoredBackup } from '../../restic/index.js';
+import type { RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches it. */
@@ -12,6 +14,11 @@ export function notConfigured(): TepuiError {
     'BACKUP_FAILED',
     'backups are off; an admin turns them on with `tepui backups configure`',
   );
+}
+
+/** `Repositories.store` for a state that no master runs. */
+export function accessWrite(keys: KeySet, cluster: api.RepositoryAccess, nowMs: number): RecordWrite {
+  return secretWrite(keys, ACCESS_SECRET, ACCESS.encode(cluster), nowMs);
 }
 
 /** A master's access to the repositories. The role '' stands for the repository of the state and the keys. */

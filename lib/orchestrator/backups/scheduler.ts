@@ -1,6 +1,7 @@
 import { randomHex, type Logger, type Random, type TimerHandle } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import { isRestoring, isUnderWay } from '../volumes/core/move-records.js';
+import { awaitsRebuild, isRebuilding } from '../rebuild/records.js';
 import { begun, ended, newHistory, updateHistories, type Outcome } from './history.js';
 import { check, prune, saveState } from './master-runs.js';
 import type { BackupParts } from './parts.js';
@@ -121,6 +122,9 @@ export class BackupScheduler {
     // A restore takes no lock, so a prune could delete what it reads.
     if (kind === 'prune' && all.some((one) => one.role === role && isRestoring(one.volume?.lastMove)))
       return Infinity;
+    if (kind === 'prune' && isRebuilding(this.parts.replica.machine)) return Infinity;
+    // A request fails instead, so that nobody waits for ever.
+    if (volume && !history?.requested && awaitsRebuild(this.parts.replica.machine, volume.holder)) return Infinity;
     // An older backup may be all that is whole.
     if (kind === 'prune' && atMs > 0 && readHistory(this.parts.replica.machine, `check/${role}`)?.failure)
       return Infinity;

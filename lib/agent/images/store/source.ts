@@ -68,7 +68,14 @@ export function withLogin(source: ImageSource, login: api.RegistryLogin | undefi
   const { address, ca, username, password } = login;
   const auth = source.auth ?? Buffer.from(`${username}:${password}`).toString('base64');
   const atAddress = (name: string): string => address + name.slice(source.registry.length);
-  return { ...source, registry: address, repository: atAddress(source.repository), name: atAddress(source.name), auth, ...(ca !== '' && { ca }) };
+  return {
+    ...source,
+    registry: address,
+    repository: atAddress(source.repository),
+    name: atAddress(source.name),
+    auth,
+    ...(ca !== '' && { ca }),
+  };
 }
 
 export function sha256(data: string | Buffer): string {

@@ -1,0 +1,80 @@
+import { TepuiError, repeat, type Logger, type TimerHandle } from '../../base/index.js';
+import { commit, listenersOf } from '../../replica/index.js';
+import { changeWrites, isRebuilding, readRebuild, type PackagedRegistry } from './records.js';
+import { relocateRegistry, type RegistryParts } from './registries.js';
+import { stepRebuild } from './step.js';
+
+const STEP_MS = 1_000;
+const CHANGES_PER_STEP = 100;
+
+/** Carries out a rebuild on the leader. Without one, it has no timer. */
+export class RebuildLoop {
+  private readonly parts: RegistryParts;
+  private readonly logger: Logger;
+  private timer: TimerHandle | null = null;
+  private isBusy = false;
+  private lastJoin = { agents: 0, atMs: 0 };
+
+  constructor(parts: RegistryParts, logger: Logger) {
+    this.parts = parts;
+    this.logger = logger;
+  }
+
+  /** Returns its stop. */
+  start(): () => void {
+    const review = (): void => this.review();
+    const forget = this.parts.replica.listen({ leadership: review, reset: review });
+    review();
+    return () => {
+      forget();
+      this.timer?.cancel();
+    };
+  }
+
+  private review(): void {
+    const { replica, timers } = this.parts;
+    if (replica.leadership().kind === 'leading' && isRebuilding(replica.machine)) {
+      this.timer ??= repeat(timers, STEP_MS, () => void this.tick());
+      return;
+    }
+    this.timer?.cancel();
+    this.timer = null;
+  }
+
+  private async tick(): Promise<void> {
+    this.review();
+    if (this.isBusy || this.timer === null) return;
+    this.isBusy = true;
+    try {
+      await this.step();
+    } catch (error) {
+      if (!(error instanceof TepuiError && error.code === 'BAD_VERSION'))
+        this.logger.warn({ err: error }, 'a step of the rebuild is tried again');
+    } finally {
+      this.isBusy = false;
+    }
+  }
+
+  private async step(): Promise<void> {
+    const { replica, view, clock } = this.parts;
+    const { term } = replica.leadership();
+    const awaitedRegistries: PackagedRegistry[] = [];
+    for (const registry of readRebuild(replica.machine)?.registries ?? [])
+      if (!(await relocateRegistry(this.parts, registry))) awaitedRegistries.push(registry);
+    const [state, world, status] = [readRebuild(replica.machine), view.world(), replica.status()];
+    if (state === null) return;
+    const agents = world.agents().length;
+    if (agents !== this.lastJoin.agents) this.lastJoin = { agents, atMs: clock.monotonicMs() };
+    const commits = stepRebuild(state, world, {
+      awaitedRegistries,
+      masters: { grpc: listenersOf(status, 'grpc').join(), zk: listenersOf(status, 'zk').join() },
+      nowMs: clock.wallMs(),
+      sinceLastJoinMs: clock.monotonicMs() - this.lastJoin.atMs,
+    })
+      .slice(0, CHANGES_PER_STEP)
+      .map((change) =>
+        commit(replica, { kind: 'records-write', term, writes: changeWrites(replica.machine, change) }),
+      );
+    await Promise.all(commits);
+  }
+}

@@ -1,0 +1,58 @@
+// What `tepui status` and the doctor show of a rebuild.
+import type { ApiParts } from '../api/commit.js';
+import { takesTasks, type World } from '../engine/world.js';
+import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
+import { ownerOf, partKey } from '../engine/records.js';
+import { isUnderWay } from '../volumes/core/move-records.js';
+import { lastMoveOf } from '../volumes/stored.js';
+import { JOIN_PATIENCE_MS } from './agents.js';
+import { isRestorable, readRebuild, type Lost, type RebuildState } from './records.js';
+
+/** What the rebuild waits for. It has no names, since every caller may read it. */
+export function describeProgress(state: RebuildState, world: World): string {
+  const { oldAgents, successors, lost, held } = state;
+  if (successors === undefined) {
+    const joined = `${world.agents().filter(takesTasks).length} of ${oldAgents.length} agents have joined`;
+    return `${joined}; with fewer, the rebuild goes on ${JOIN_PATIENCE_MS / 60_000} minutes after the last join`;
+  }
+  if (lost.length > 0)
+    return `volumes that are not restored yet: ${lost.flatMap(({ volumes }) => volumes).length}`;
+  if (state.isRehearsal) return 'all volumes are restored';
+  return `services and jobs that wait for the registry or a dependency: ${held.length}`;
+}
+
+/** Only the leader has one, so that `tepui status` shows it once. */
+export function rebuildWarnings({ replica, view }: ApiParts): string[] {
+  const state = replica.leadership().kind === 'leading' ? readRebuild(replica.machine) : null;
+  if (state === null) return [];
+  const progress = describeProgress(state, view.world());
+  return [
+    state.isRehearsal
+      ? `this cluster is a rehearsal: services, jobs, backups and notifications stay stopped until \`tepui backups resume\` (${progress})`
+      : `this cluster is being rebuilt from a backup (${progress}); see \`tepui doctor\``,
+  ];
+}
+
+/** Why the holder's volumes do not come back by themselves. Null while all goes well. */
+export function restoreObstacle(lost: Lost, world: World): { cause: string; remedy: string } | null {
+  const move = lastMoveOf(world, lost.holder);
+  const waiting = world.record<WaitingRecord>(partKey(ownerOf('service', lost.holder.name), WAITING_PART));
+  const replace = `\`tepui volumes replace ${lost.name}\``;
+  if (move?.state === 'placing' && move.to === undefined && waiting !== null)
+    return {
+      cause: 'no agent can take it',
+      remedy: `Join an agent that has enough resources, or change the constraints. \`tepui explain ${lost.holder.name}\` gives the reason.`,
+    };
+  if (move?.state === 'failed')
+    return {
+      cause: `its restore has ended: ${move.message}`,
+      remedy: `Run \`tepui backups restore ${lost.name}\`, or start empty with ${replace}.`,
+    };
+  if (isRestorable(lost) || (move !== undefined && isUnderWay(move))) return null;
+  return lost.volumes.some(({ source }) => source === 'dump-only')
+    ? {
+        cause: 'only dumps of it were saved',
+        remedy: `Start empty with ${replace}, and load the output of \`tepui backups dump\`.`,
+      }
+    : { cause: 'it has no backup', remedy: `Start empty with ${replace}.` };
+}

@@ -1,0 +1,89 @@
+// Reads a cluster's backups. It writes nothing to the repositories, and takes no lock.
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { TepuiError } from '../../base/index.js';
+import { CLUSTER_FILES, type PortableSettings } from '../../node/index.js';
+import { parseKeySet, type KeySet } from '../../pki/index.js';
+import {
+  CLUSTER_SUBJECT,
+  Repository,
+  resticCause,
+  roleAccess,
+  type StoredBackup,
+} from '../../restic/index.js';
+import type { api } from '../../wire/index.js';
+
+export interface Download {
+  readonly access: api.RepositoryAccess;
+  /** Later backups do not count. */
+  readonly untilMs: number;
+  /** A private directory. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+export interface ClusterBackup extends PortableSettings {
+  readonly timeMs: number;
+  readonly snapshotFile: string;
+  readonly keys: KeySet;
+}
+
+/** Throws BACKUP_FAILED. */
+export async function downloadCluster({
+  access,
+  untilMs,
+  scratch,
+  signal,
+}: Download): Promise<ClusterBackup> {
+  const repository = new Repository(access, scratch, signal);
+  const { location } = access.storage!;
+  const listed = await repository.list().catch((cause: unknown) => {
+    if (resticCause(cause) === 'missing') return [];
+    if (resticCause(cause) !== 'password') throw cause;
+    throw new TepuiError(
+      'BACKUP_FAILED',
+      `the password does not open ${location}; give the one that \`tepui backups configure\` was given`,
+      { cause },
+    );
+  });
+  const all = listed.filter(({ name }) => name === CLUSTER_SUBJECT);
+  const backup = all.find(({ timeMs }) => timeMs <= untilMs);
+  if (backup === undefined)
+    throw new TepuiError(
+      'BACKUP_FAILED',
+      all.length === 0
+        ? `${location} has no backup of a cluster; give the address that \`tepui backups configure\` was given`
+        : `the oldest backup of the cluster is from ${new Date(all.at(-1)!.timeMs).toISOString()}; give a later time with --at`,
+    );
+  const dir = path.join(scratch, 'files');
+  await repository.restore(backup.id, dir);
+  const textOf = (name: string): string => readFileSync(path.join(dir, name), 'utf8');
+  return {
+    ...(JSON.parse(textOf(CLUSTER_FILES.settings)) as PortableSettings),
+    timeMs: backup.timeMs,
+    snapshotFile: path.join(dir, CLUSTER_FILES.state),
+    keys: parseKeySet(textOf(CLUSTER_FILES.keys), "the backup's keys"),
+  };
+}
+
+/** By role, newest first. */
+export async function listVolumeBackups(
+  { access, untilMs, scratch, signal }: Download,
+  roles: readonly string[],
+): Promise<Map<string, StoredBackup[]>> {
+  const byRole = new Map<string, StoredBackup[]>();
+  for (const role of roles) {
+    const all = await new Repository(await roleAccess(access, role), scratch, signal)
+      .list()
+      .catch((error: unknown) => {
+        // A role gets its repository with its first backup.
+        if (resticCause(error) === 'missing') return [];
+        throw error;
+      });
+    byRole.set(
+      role,
+      all.filter(({ timeMs }) => timeMs <= untilMs),
+    );
+  }
+  return byRole;
+}
