@@ -23,6 +23,7 @@ const EMPTY: Omit<AgentAnswer, 'id'> = {
   names: new Uint8Array(0),
   network: new Uint8Array(0),
   images: new Uint8Array(0),
+  copies: new Uint8Array(0),
   upload: new Uint8Array(0),
 };
 
