@@ -111,7 +111,8 @@ describe('the backups of a cluster', () => {
     assert.doesNotMatch((await cluster.succeeds(`backups --token ${token}`)).out, /db:0|s3:/);
     assert.match((await cluster.tepui(`backups disable --token ${token}`)).err, /backup\.configure/);
     const other = await BackupCluster.start({ masters: 1, agents: 0 });
-    const { err } = await other.tepui(other.configureLine(cluster.s3.location)).finally(() => other.stop());
+    const { err } = await other.tepui(other.configureLine(cluster.s3.location));
+    await other.stop();
     assert.match(err, /backups of another cluster/);
   });
 
@@ -145,9 +146,10 @@ describe('the backups of a cluster', () => {
     // It locks the repository, and waits for the new password.
     const holder = spawn('restic', ['--no-cache', '-r', inRepository(''), 'key', 'passwd'], { env });
     await until(() => fs.readdirSync(inRepository('locks')).length > 0);
-    await assertReported(/another process has locked the repository/, () =>
-      Promise.all([once(holder, 'exit'), holder.kill('SIGKILL')]),
-    );
+    await assertReported(/another process has locked the repository/, () => {
+      holder.kill('SIGKILL');
+      return once(holder, 'exit');
+    });
   });
 
   it('report a repository that is unreachable, and are tried again', async () => {
