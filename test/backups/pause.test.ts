@@ -49,7 +49,11 @@ for (const [, mountPoint] of MOUNTS)
       const whilePaused = async (_: unknown, work: (pause: Pause) => Promise<void>): Promise<void> => {
         const pause = await pauseContainers([target]);
         await beforeFinalPass(pause);
-        await work(pause).finally(() => pause.end());
+        try {
+          await work(pause);
+        } finally {
+          await pause.end();
+        }
       };
       const parts = {
         writers: { whilePaused },

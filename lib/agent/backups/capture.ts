@@ -104,8 +104,8 @@ export class Capture {
   private async synchronize(): Promise<void> {
     if ([...this.passMs.values()].reduce((sum, ms) => sum + ms, 0) > QUICK_PASS_MS)
       for (const directory of this.passMs.keys()) await this.ask({ verb: 'pass', directory });
-    let isDisturbed = true;
-    for (let count = 0; count < MOST_PAUSES && isDisturbed; count++) {
+    for (let count = 0; count < MOST_PAUSES; count++) {
+      let isDisturbed = false;
       for (const [first] of this.subvolumes.values()) {
         await removeWorkspace(first!);
         makeRoot(workspaceOf(first!).top);
@@ -115,6 +115,7 @@ export class Capture {
       await this.parts.writers.whilePaused(directories, async (pause) => {
         isDisturbed = await this.finalPass(pause);
       });
+      if (!isDisturbed) return;
     }
   }
 

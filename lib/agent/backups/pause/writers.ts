@@ -41,7 +41,11 @@ export class Writers {
       try {
         const pause = await pauseContainers(this.processesOf(writers));
         pause.ended.then(release, release);
-        await work(pause).finally(() => pause.end());
+        try {
+          await work(pause);
+        } finally {
+          await pause.end();
+        }
       } finally {
         release();
       }

@@ -1,14 +1,18 @@
 // How much of a disk a staging copy must leave free.
 import fs from 'node:fs';
-import { defaultMinFreeDiskMb, defaultMinFreeInodes } from '../../eviction/settings.js';
-import type { AgentOptions } from '../../options.js';
-import { TRASH_MIN_FREE } from '../../volumes/settings.js';
+import { defaultMinFreeDiskMb, defaultMinFreeInodes, type EvictionSettings } from '../../eviction/settings.js';
+import type { DiskPressureSettings } from '../../host/settings.js';
+import { TRASH_MIN_FREE, type VolumeSettings } from '../../volumes/settings.js';
 
 const MEGABYTE = 2 ** 20;
 /** For what tasks write between two looks at the disk. */
 const MARGIN = { mb: 512, inodes: 5000, largestShare: 0.05 } as const;
 
-export type SpaceSettings = Pick<AgentOptions, 'eviction' | 'diskPressure' | 'volumes'>;
+export interface SpaceSettings {
+  readonly eviction?: EvictionSettings;
+  readonly diskPressure?: DiskPressureSettings;
+  readonly volumes?: Partial<VolumeSettings> | undefined;
+}
 
 export interface Reserve {
   readonly bytes: number;
