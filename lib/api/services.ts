@@ -190,6 +190,7 @@ export const SERVICES: readonly ServiceRow[] = [
     purgeVolume: 'volume.delete',
     listOrphans: 'state.read',
     moveInstance: 'service.write',
+    failOverVolume: 'service.write',
     adoptVolumes: 'service.write',
     cancelMove: 'service.write',
     listMoves: 'service.read',

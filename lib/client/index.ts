@@ -121,4 +121,11 @@ export type {
 } from './placement/types.js';
 export type { AccessQuestion, Authenticated, Authenticator, Authorizer, Credentials } from '../auth/index.js';
 export type { NamedVolume, NamedVolumes } from './named-volumes.js';
-export type { Move, OrphanedVolume, StoredVolume, VolumeAddress, VolumeData } from './volume-data.js';
+export type {
+  FailoverPlan,
+  Move,
+  OrphanedVolume,
+  StoredVolume,
+  VolumeAddress,
+  VolumeData,
+} from './volume-data.js';

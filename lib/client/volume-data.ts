@@ -6,6 +6,7 @@ import type { Invoke } from './services.js';
 /** protos/tepui/v1/volumes.proto describes the fields. */
 export type StoredVolume = Camel<api.VolumeStatus>;
 export type OrphanedVolume = Camel<api.OrphanStatus>;
+export type FailoverPlan = Camel<api.FailoverPlan>;
 export type Move = Camel<api.MoveStatus>;
 export type VolumeAddress = Pick<StoredVolume, 'agentId' | 'id' | 'role'>;
 
@@ -22,6 +23,8 @@ type Step = (
 ) => Promise<api.TransferReply>;
 
 const { methods } = volumesService;
+/** The master waits this long for the agents of the copies. */
+const REPORTS_MS = 2_000;
 /** A copy outlasts an election, and an agent's change to another master. */
 const PATIENCE_MS = 30_000;
 const RETRY_MS = 250;
@@ -115,6 +118,29 @@ export class VolumeData {
   async move(name: string, ordinal: number, toAgentId?: string): Promise<Move> {
     const request = { name, ordinal, to_agent_id: toAgentId, id: this.newId() };
     return camel(await this.invoke(methods.moveInstance, request));
+  }
+
+  /** What a failover of the named volume would do, and how old its copy is. */
+  async planFailover(name: string, toAgentId?: string): Promise<FailoverPlan> {
+    const request = { name, to_agent_id: toAgentId, dry_run: true };
+    return camel((await this.invoke(methods.failOverVolume, request, REPORTS_MS)).plan!);
+  }
+
+  /** Begins the failover, which is followed like a move. A plan that `isSilent` needs `hostIsOff`. */
+  async failOver(
+    name: string,
+    { toAgentId, snapshot }: FailoverPlan,
+    { hostIsOff = false }: { readonly hostIsOff?: boolean } = {},
+  ): Promise<Move> {
+    const { epoch = 0, sequence = 0 } = snapshot ?? {};
+    const request = {
+      name,
+      to_agent_id: toAgentId,
+      host_is_off: hostIsOff,
+      id: this.newId(),
+      snapshot: { epoch, sequence },
+    };
+    return camel((await this.invoke(methods.failOverVolume, request, REPORTS_MS)).move!);
   }
 
   /** Gives an instance its orphaned volumes back, and is followed like a move. `replace` deletes those that it has now. */

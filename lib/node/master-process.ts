@@ -18,6 +18,7 @@ import { createMaster, encodeReport, type Master, type VerdictListener } from '.
 import { AgentGate } from '../pki/index.js';
 import { MasterTimings, type Observer } from '../observe/index.js';
 import {
+  CopyPlanFeed,
   Repositories,
   StandbyImageFeed,
   checkMayDestroy,
@@ -179,13 +180,14 @@ export class MasterProcess {
         servesNetwork: true,
         servesRegistries: true,
         servesImages: true,
+        servesCopies: true,
         answer: async (agentId, question) => {
           const { kind } = question;
           if (kind === 'catalogue' || kind === 'name')
             return { names: await names.answer(agentId, question) };
           if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
           if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
-          if (kind === 'copies') return {};
+          if (kind === 'copies') return { copies: await copies.planAfter(agentId, question.digest) };
           return protection.answer(agentId, question);
         },
       },
@@ -193,6 +195,7 @@ export class MasterProcess {
     const repositories = new Repositories(protection.secrets, path.join(config.dataDir, 'restic'));
     const orchestrator = makeOrchestrator(replica, master, agents, repositories, logger);
     const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
+    const copies: CopyPlanFeed = new CopyPlanFeed(orchestrator);
     const names: NameService = new NameService(replica, orchestrator.directory);
     this.stops.push(() => names.stop());
     this.observer = masterObserver(config, logger, {

@@ -2,6 +2,7 @@ import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
 import { ServiceDirectory } from '../discovery/index.js';
 import {
+  CopyDriver,
   OrchestratorHost,
   OrchestratorView,
   VolumeMover,
@@ -57,6 +58,7 @@ export function makeOrchestrator(
         view.start(),
         host.start(),
         mover.start(),
+        new CopyDriver({ replica, view, clock, timers, relay: agents.relay }, logger).start(),
         numberStoredApps({ replica, view, clock, timers }, logger),
       ];
       return () => stops.forEach((stop) => stop());

@@ -33,3 +33,5 @@ export { visibleVolumes, volumesHandlers } from './volumes/handlers.js';
 export { checkMayDestroy } from './volumes/in-move.js';
 export { VolumeMover } from './volumes/mover.js';
 export { instancesInTraffic } from './services/traffic.js';
+export { CopyDriver } from './copies/driver.js';
+export { CopyPlanFeed } from './copies/plan.js';

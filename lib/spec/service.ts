@@ -27,6 +27,7 @@ import {
 import { backup } from './backup.js';
 import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
+import { copyFields } from './copies.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;
@@ -150,6 +151,7 @@ const volume = z.strictObject({
   size: megabytes.min(1).describe('The disk space that is reserved.'),
   unlimited: z.boolean().default(false).describe('With `shared`: the volume may hold more than its size.'),
   backup,
+  ...copyFields,
   ...importFields,
 });
 

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { backup } from './backup.js';
 import { megabytes, serviceName } from './fields.js';
 import { defaultRole, refusing, workloadFields } from './workload.js';
+import { copyFields } from './copies.js';
 
 /** Only this much is reserved for a volume without a size, which may then hold any amount. */
 const RESERVED_MB = 100;
@@ -34,6 +35,7 @@ export const volumeSchema = z
       .describe('The volume may hold more than its size. Default: true without `size`.'),
     constraints: workloadFields.constraints,
     backup,
+    ...copyFields,
     ...importFields,
   })
   .transform(({ role = defaultRole(true), size, unlimited = size === undefined, ...rest }, context) => {

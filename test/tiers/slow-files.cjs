@@ -10,6 +10,7 @@ const SAMPLE = [
   'contracts/storage-state',
   'discovery/without-masters',
   'offline/recover',
+  'orchestrator/copy-sets',
   'orchestrator/claims/claims.property',
   'orchestrator/failover',
   'processes/agent-restarts',

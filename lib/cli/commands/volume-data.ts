@@ -9,6 +9,7 @@ import { NAME_HELP } from '../volumes/named.js';
 import { addAdoptVerb, addVolumeMoveVerb } from './services-move.js';
 import { addTrashVerbs } from './trash.js';
 import { withOperator } from './with-operator.js';
+import { addFailoverVerb } from '../volumes/failover.js';
 
 export function addVolumeDataVerbs(volumes: Command, run: Run): void {
   const copyVerb = (name: string, description: string, file: string): Command =>
@@ -45,6 +46,7 @@ export function addVolumeDataVerbs(volumes: Command, run: Run): void {
       run(verb.optsWithGlobals<CopyFlags>(), (context) => copy(context, owner, which)),
     );
   addVolumeMoveVerb(volumes, run);
+  addFailoverVerb(volumes, run);
   const orphans = volumes
     .command('orphans')
     .description('List the volumes that agents have on disk and the masters do not know');

@@ -143,6 +143,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui volumes export db:0/data -f db.tar',
   'tepui volumes import shop/uploads -f ./uploads',
   'tepui volumes move shop/uploads --to a2',
+  'tepui volumes failover shop/db --host-is-off',
   'tepui volumes orphans',
   'tepui volumes adopt db:0 --on a2',
   'tepui volumes trash',

@@ -26,7 +26,7 @@ export async function volumesWithData(operator: Operator, filter: Filter): Promi
     if (error instanceof TepuiError && error.code === 'UNSUPPORTED') return listAtOldMaster(operator, filter);
     throw error;
   });
-  return all.filter(({ empty, released }) => !empty && !released);
+  return all.filter(({ empty, released, move }) => !empty && !released && move !== 'copy');
 }
 
 /** It knows neither which volumes are empty nor whose they are, but a service's volume has its name and ordinal in its id. */

@@ -7,7 +7,7 @@ import { EXIT } from '../exit.js';
 import { agentNames } from '../names.js';
 import { fieldLines } from '../nouns.js';
 import { count, table, type Column } from '../table.js';
-import { backupText, usedText } from './named.js';
+import { backupText, copiesText, usedText } from './named.js';
 
 type ListContext = Context<ClientFlags & { readonly role?: string }>;
 
@@ -28,6 +28,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'USERS', optional: true },
   { title: 'DISK', optional: true },
   { title: 'BACKUP', optional: true },
+  { title: 'COPIES', optional: true },
 ];
 
 export function listVolumes(context: ListContext): Promise<number> {
@@ -37,7 +38,10 @@ export function listVolumes(context: ListContext): Promise<number> {
       operator.namedVolumes.list({ measure: true }).catch(noneIfUnavailable),
     ]);
     const names = new Set<string | undefined>(named.map(({ name }) => name));
-    const rows = [...named.map(namedRow), ...items.filter(({ name }) => !names.has(name)).map(volumeRow)];
+    const rows = [
+      ...named.map(namedRow),
+      ...items.filter(({ name, move }) => !names.has(name) && move !== 'copy').map(volumeRow),
+    ];
     context.print({ items, ...(named.length > 0 && { named }) }, () => table(COLUMNS, rows));
     return EXIT.done;
   });
@@ -96,7 +100,7 @@ function volumeRow(volume: Item): string[] {
   const { id, agentName, role, sizeMb, path, shared, inUse, disk, unreachable, move = '' } = volume;
   const use = unreachable ? 'unreachable' : (MOVE_STATES[move] ?? (inUse ? 'in use' : 'free'));
   const state = use + (shared ? ', shared' : '');
-  return [id, agentName, role, `${count(sizeMb)} MB`, '', path, state, '', disk ?? '', ''];
+  return [id, agentName, role, `${count(sizeMb)} MB`, '', path, state, '', disk ?? '', '', ''];
 }
 
 function namedRow({
@@ -109,6 +113,7 @@ function namedRow({
   state,
   users,
   backup,
+  copies,
 }: NamedVolume): string[] {
   const size = unlimited ? 'no limit' : `${count(sizeMb)} MB`;
   const shown =
@@ -127,5 +132,6 @@ function namedRow({
     shown,
     '',
     backupText(backup),
+    copiesText(copies),
   ];
 }

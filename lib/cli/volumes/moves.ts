@@ -26,6 +26,8 @@ export function describeMove(move: Move, names: ReadonlyMap<string, string>, wai
     done: adoption ? `has its ${data} back on ${to}` : `is on ${to} now, with its ${data}`,
     failed: adoption ? `did not get its ${data} back` : `stays on ${from} with its ${data}`,
   };
+  if (move.switchKind !== undefined) texts['copying'] = `sending the last writes from ${from} to ${to}`;
+  if (move.switchKind === 'failover') texts['stopping'] = texts['copying'] = `leaving ${from}`;
   const why = message || (state === 'placing' ? waiting : '');
   return printable(`${subject}: ${texts[state] ?? state}${why === '' ? '' : `: ${why}`}`);
 }

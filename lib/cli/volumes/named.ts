@@ -1,5 +1,5 @@
 // The verbs of `tepui volumes` for a volume that is given by its name.
-import { TepuiError, UNITS, describeBackup } from '../../base/index.js';
+import { describeCopy, TepuiError, UNITS, describeBackup } from '../../base/index.js';
 import type { NamedVolume, Operator } from '../../client/index.js';
 import { positive, type Context } from '../context.js';
 import { fieldLines } from '../nouns.js';
@@ -45,8 +45,9 @@ export async function awaitPlace(context: Context, operator: Operator, name: str
   const { timers } = context.io.ports(context.connection).world;
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     const [volume] = await operator.namedVolumes.find(name);
-    if (volume.state !== 'unplaced') return volume;
-    if (waitedMs >= Math.max(PLACEMENT_MS, context.timeoutMs))
+    const isLate = waitedMs >= Math.max(PLACEMENT_MS, context.timeoutMs);
+    if (volume.state !== 'unplaced' && (volume.state !== 'converting' || isLate)) return volume;
+    if (isLate)
       throw new TepuiError(
         'USAGE',
         `no agent has taken the volume ${name} yet: ${volume.waiting[0] ?? 'it waits for its turn'}. It is created as soon as one can, unless you run \`tepui volumes remove ${name}\``,
@@ -109,6 +110,7 @@ function details({
   waiting,
   awaitsImport,
   backup,
+  copies,
 }: NamedVolume): string {
   const described = users.map(
     (one) => `${one.kind} ${one.name} (${one.running} running${one.readOnly ? ', read-only' : ''})`,
@@ -122,9 +124,24 @@ function details({
     used: usedText(usedMb),
     users: described.length === 0 ? 'none' : described,
     backup: backupText(backup),
+    copies: copies === undefined ? '' : copyLines(copies),
     id,
     note: [...waiting, ...(awaitsImport ? ['its users wait for an import'] : [])].join('; '),
   });
+}
+
+function copyLines({ wanted, copies, problem }: NonNullable<NamedVolume['copies']>): string {
+  const each = copies.map(
+    (one) => describeCopy(one.agentName, one.state, one.ageMs) + (one.fault && `: ${one.fault}`),
+  );
+  return [`${wanted} wanted, with the original`, ...each, problem].filter(Boolean).join('; ');
+}
+
+export function copiesText(copies: NamedVolume['copies']): string {
+  if (copies === undefined) return '';
+  const each = copies.copies.map(({ agentName, state, ageMs }) => describeCopy(agentName, state, ageMs));
+  const missing = copies.wanted - 1 - each.length;
+  return [...each, ...(missing > 0 ? [`${missing} missing`] : [])].join(', ');
 }
 
 export function backupText(backup: NamedVolume['backup']): string {

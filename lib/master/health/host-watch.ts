@@ -5,6 +5,8 @@ import { hostReport, type api } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import { reportWrites } from '../network/records.js';
 import {
+  COPY_HOST,
+  copyHostRecord,
   FAILING,
   FAULT,
   HEALTH_NAMESPACE,
@@ -17,6 +19,7 @@ import {
 
 const OFFSETS_KEPT = 5;
 const FAULT_LENGTH = 500;
+const KEY_LENGTH = 64;
 
 /** What the heartbeats on one agent's stream say about its host. */
 export class HostWatch {
@@ -59,7 +62,10 @@ export class HostWatch {
     const { replica } = context;
     // In a command of their own, so that their refusal cannot hold up the record of a fault.
     if (writes.length === 0 && replica.machine.alarm === null)
-      writes.push(...imageWrites(context, agentId, report.images));
+      writes.push(
+        ...imageWrites(context, agentId, report.images),
+        ...copyHostWrites(context, agentId, report.copies),
+      );
     if (writes.length === 0 || !replica.allKnow(LEVEL_OF_ACCEPT) || replica.machine.alarm !== null) return;
     this.writing = true;
     proposeCommand(context, essentialWrite(replica, writes), () => (this.writing = false));
@@ -92,6 +98,24 @@ function imageWrites(
   const isSame =
     stored === null || value === null ? stored === value : Buffer.compare(stored.value, value) === 0;
   return isSame ? [] : [{ namespace: HEALTH_NAMESPACE, key, expectedVersion: stored?.version ?? 0, value }];
+}
+
+/** An agent that has just started reports nothing yet, and its peers still need its key. */
+function copyHostWrites(
+  { replica }: MasterContext,
+  agentId: AgentId,
+  host: api.CopyHost | undefined,
+): RecordWrite[] {
+  if (host === undefined) return [];
+  const key = COPY_HOST + agentId;
+  const stored = replica.machine.store.get(HEALTH_NAMESPACE, key);
+  const value = copyHostRecord.encode({
+    ...host,
+    fault: host.fault.slice(0, FAULT_LENGTH),
+    key: host.key.slice(0, KEY_LENGTH),
+  });
+  if (stored !== null && Buffer.compare(stored.value, value) === 0) return [];
+  return [{ namespace: HEALTH_NAMESPACE, key, expectedVersion: stored?.version ?? 0, value }];
 }
 
 function faultWrites({ replica, clock }: MasterContext, agentId: AgentId, message: string): RecordWrite[] {

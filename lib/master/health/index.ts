@@ -1,6 +1,7 @@
 export { HostWatch } from './host-watch.js';
 export { DEFAULT_MAX_SHARE_OUT, HealthLoop } from './loop.js';
 export {
+  COPY_HOST,
   FAILING,
   FAULT,
   OUT,
@@ -10,6 +11,7 @@ export {
   whyUnhealthy,
   agentsIn,
   changedAgent,
+  copyHostOf,
   describeFailure,
   failureOf,
   healthWarnings,

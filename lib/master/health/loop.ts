@@ -4,6 +4,7 @@ import { proposeCommand, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { WRITES_PER_COMMAND } from '../maintenance/inverse-offers.js';
 import {
+  COPY_HOST,
   FAILING,
   FAULT,
   HEALTH_NAMESPACE,
@@ -94,7 +95,7 @@ function healthWrites(machine: Machine, maxShareOut: number): RecordWrite[] {
   });
   return [
     ...[...out].filter((agentId) => !wanted.has(agentId)).map((agentId) => write(OUT + agentId, null)),
-    ...([FAILING, FAULT, IMAGES] as const).flatMap((prefix) =>
+    ...([FAILING, FAULT, IMAGES, COPY_HOST] as const).flatMap((prefix) =>
       agentsIn(machine, prefix)
         .filter((agentId) => statusOf(agentId) === 'removed')
         .map((agentId) => write(prefix + agentId, null)),

@@ -9,11 +9,19 @@ export const FAILING = 'failing/';
 export const OUT = 'out/';
 export const FAULT = 'fault/';
 export const IMAGES = 'images/';
-type Prefix = typeof IMAGES | typeof FAILING | typeof OUT | typeof FAULT;
+export const COPY_HOST = 'copies/';
+type Prefix = typeof COPY_HOST | typeof IMAGES | typeof FAILING | typeof OUT | typeof FAULT;
 
 export const healthRecord = ownCodec<api.HostHealthRecord>('tepui.v1.HostHealthRecord');
 export const faultRecord = ownCodec<api.AgentFaultRecord>('tepui.v1.AgentFaultRecord');
 export const imagesRecord = ownCodec<api.StoredImages>('tepui.v1.StoredImages');
+export const copyHostRecord = ownCodec<api.CopyHost>('tepui.v1.CopyHost');
+
+/** Null until the agent has said whether it can hold copies of volumes. */
+export function copyHostOf({ store }: Machine, agentId: string): api.CopyHost | null {
+  const record = store.get(HEALTH_NAMESPACE, COPY_HOST + agentId);
+  return record && copyHostRecord.decode(record.value);
+}
 
 /** The `imageKey` of each image that the agent keeps as a standby. */
 export function storedImageKeys({ store }: Machine, agentId: string): readonly string[] {

@@ -63,6 +63,8 @@ export interface Want {
   readonly request: Omit<PlacementRequest, 'id' | 'group' | 'role'> & {
     readonly role: string;
     readonly clusterNetwork?: true;
+    /** The agent must be able to hold volumes with copies. */
+    readonly holdsCopies?: true;
     readonly prefer?: NonNullable<LeaningRequest['prefer']>;
     /** What the agent's configuration must allow. */
     readonly hostAccess?: HostAccess;

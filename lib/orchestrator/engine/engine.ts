@@ -77,10 +77,15 @@ export class Engine {
   changed(changes: Changes): void {
     // The times in these changes may be from after a step of the clock.
     if (this.isConnected) this.world.stopwatch.read(this.ports.clock);
-    // The allocator does not know who is in the cluster network, or who is silent.
+    // The allocator does not know who is in the cluster network, who is silent, or who can hold copies.
     for (const [id, agent] of changes.agents) {
       const before = this.world.agent(id);
-      if (!isDeepStrictEqual([agent?.network, agent?.silence], [before?.network, before?.silence]))
+      if (
+        !isDeepStrictEqual(
+          [agent?.network, agent?.silence, agent?.copyHost],
+          [before?.network, before?.silence, before?.copyHost],
+        )
+      )
         this.planner.agentChanged(id);
     }
     this.planner.networkStart.note(changes.agents);

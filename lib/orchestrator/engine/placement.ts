@@ -380,9 +380,9 @@ export class Placement {
 /** Equal for requests that fail alike. */
 function failureKey(request: Request): string {
   const { reserved, queuedMs } = request.want;
-  const { needs, clusterNetwork, hostAccess, directPorts } = request.want.request;
-  if (reserved?.length) return request.id;
-  const ofHost = JSON.stringify([hostAccess, directPorts]);
+  const { needs, clusterNetwork, hostAccess, directPorts, holdsCopies } = request.want.request;
+  if (reserved?.length || request.want.optionalOn !== undefined) return request.id;
+  const ofHost = JSON.stringify([hostAccess, directPorts, holdsCopies]);
   return `${reserved === undefined}${ofHost}${needs?.key}${clusterNetwork}${queuedMs}${shapeOf(request)}`;
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../resources/index.js';
 import type { Want } from './core.js';
 import type { EnginePorts } from './ports.js';
-import type { AgentFacts } from './world.js';
+import { whyNoCopies, type AgentFacts } from './world.js';
 
 /** The key of the label on each reservation of a stateful instance. No other task may use those resources. */
 export const RESERVATION_LABEL = 'tepui.instance';
@@ -118,7 +118,7 @@ export function unsuitable(request: Want['request'], facts: AgentFacts): string 
     return 'needs an upgrade for a hostPort outside its ports';
   const missing = hostAccess && facts.hostAccess && missingAccess(hostAccess, facts.hostAccess);
   if (missing !== undefined && !isEmptyAccess(missing)) return `does not allow ${describeAccess(missing)}`;
-  return null;
+  return request.holdsCopies ? whyNoCopies(facts) : null;
 }
 
 function isOrdinary({ traits }: Resource): boolean {

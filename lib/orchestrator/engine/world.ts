@@ -79,6 +79,8 @@ export interface AgentFacts {
   readonly network?: { readonly joined: boolean; readonly fault: string; readonly gateway?: string };
   /** Absent while the masters hear it. It comes some seconds before `status` is `unreachable`. */
   readonly silence?: Silence;
+  /** Absent until it has said whether it can hold copies of volumes. */
+  readonly copyHost?: api.CopyHost;
 }
 
 /** Neither the masters nor other hosts reach its host. */
@@ -97,6 +99,12 @@ export function isHeard(agent: AgentFacts | null): boolean {
 
 export function takesTasks(agent: AgentFacts | null): boolean {
   return isHeard(agent) && agent?.mode === 'active' && agent.fault === undefined;
+}
+
+/** What follows the agent's name in a sentence. Null if it can hold volumes with copies. */
+export function whyNoCopies(agent: AgentFacts | null): string | null {
+  if (agent?.copyHost === undefined) return 'has not said that it can hold copies, and may need an upgrade';
+  return agent.copyHost.fault === '' ? null : `cannot hold copies: ${agent.copyHost.fault}`;
 }
 
 /** What a command task or a pod used between the last two samples. */

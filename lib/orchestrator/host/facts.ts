@@ -1,6 +1,6 @@
 import { TepuiError, replacedVariablesNote, type AgentId, type TaskId } from '../../base/index.js';
 import { agentAddressOf } from '../../master/agents/index.js';
-import { whyUnhealthy } from '../../master/health/index.js';
+import { copyHostOf, whyUnhealthy } from '../../master/health/index.js';
 import { agentInfoOf, reasonName, taskStateName } from '../../master/mesos/index.js';
 import { membershipOf } from '../../master/network/index.js';
 import { recordedSilence } from '../../master/reach/index.js';
@@ -73,6 +73,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
   const { hostAccess } = agentInfoExtension.decode(agent.spec);
   const fault = whyUnhealthy(machine, id);
   const network = membershipOf(machine, id);
+  const copyHost = copyHostOf(machine, id);
   const silence = recordedSilence(machine, id);
   return {
     id,
@@ -88,6 +89,7 @@ export function agentFacts(machine: Machine, id: string): AgentFacts | null {
     ...(fault === null ? {} : { fault }),
     ...(network && { network }),
     ...(hostAccess && { hostAccess }),
+    ...(copyHost && { copyHost }),
     ...(silence && { silence }),
   };
 }

@@ -1,4 +1,4 @@
-import { changedHealth } from '../../master/health/index.js';
+import { COPY_HOST, changedAgent, changedHealth } from '../../master/health/index.js';
 import { changedMembership } from '../../master/network/index.js';
 import { changedSilence } from '../../master/reach/index.js';
 import { SECRETS_NAMESPACE, secretVersion } from '../../master/secrets/index.js';
@@ -39,7 +39,11 @@ export class Feed {
       switch (event.kind) {
         case 'record-changed': {
           if (event.namespace === NAMESPACE) this.records.add(event.key);
-          const agentId = changedHealth(event) ?? changedMembership(event) ?? changedSilence(event);
+          const agentId =
+            changedHealth(event) ??
+            changedMembership(event) ??
+            changedSilence(event) ??
+            changedAgent(event, COPY_HOST);
           if (agentId === 'all') for (const id of this.allAgents()) this.agents.add(id);
           else if (agentId !== null) this.agents.add(agentId);
           if (event.namespace === SECRETS_NAMESPACE) this.secrets.add(event.key);

@@ -121,6 +121,7 @@ export class Launcher {
       mayGainPrivileges: job.mayGainPrivileges,
       borrowed: borrowed?.ids,
       shared: located?.shared,
+      copySets: located?.copySets,
       used: located?.used,
     });
   }

@@ -52,9 +52,15 @@ export function requestOf(
     strategy: spec.packing,
     ...agentNeeds(spec, allowed),
     ...networkNeeds(spec),
+    ...(copiesIn(spec) > 1 && { holdsCopies: true }),
     ...(hostAccess && { hostAccess }),
     ...(directPorts.length > 0 && { directPorts }),
   };
+}
+
+/** The most copies that a volume of the spec asks for. */
+export function copiesIn(spec: Spec | null): number {
+  return Math.max(1, ...(spec?.kind === 'service' ? spec.volumes : []).map(({ copies = 1 }) => copies));
 }
 
 export function networkNeeds({ network }: Spec): Pick<Want['request'], 'clusterNetwork'> {

@@ -1,7 +1,7 @@
 /** From a spec to what the placer and the masters take. Services and jobs share it. */
 export { isInClusterNetwork, reachablePeer, reachablePorts } from './network.js';
 export { agentNeeds } from './task-launch.js';
-export { demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
+export { copiesIn, demandOf, hostPortsOf, networkNeeds, portResources, requestOf } from './demand.js';
 export { releaseTask, type Release } from './release.js';
 export { launchOperation, renderFor, taskIdsOf, type Identity, type Peer } from './operation.js';
 export { findDirectPorts, neededHostAccess } from './host-access.js';

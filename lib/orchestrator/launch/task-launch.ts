@@ -35,6 +35,7 @@ export interface LaunchFacts {
   /** The ids of volumes that it reads without holding them. */
   readonly borrowed?: readonly string[] | undefined;
   readonly shared?: readonly api.TaskLaunchSharedVolume[] | undefined;
+  readonly copySets?: readonly api.TaskLaunchCopySetEpoch[] | undefined;
   /** Its agent prepares it, and then waits for `releaseTask`. Needs `PROTOCOL_OF_BARRIERS`. */
   readonly held?: boolean | undefined;
   /** Of a rank of an MPI job. Its task holds it. */
@@ -62,6 +63,7 @@ export function taskLaunch(
     used = [],
     borrowed = [],
     shared = [],
+    copySets = [],
     held,
     launcherPort,
     directPorts = [],
@@ -87,6 +89,7 @@ export function taskLaunch(
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
     shared_volumes: isPod ? [] : shared,
+    copy_sets: isPod ? [] : copySets,
     direct_ports: isPod ? [] : directPorts,
     ...(allowed === undefined && usesHost(container) && { by_admin: true }),
     ...(container.image !== undefined &&
@@ -112,7 +115,7 @@ function imageLaunch(
 /** For a pod's executor, which holds the pod's network and volumes. */
 export function podLaunch(
   spec: Spec,
-  { used = [], shared = [], directPorts = [] }: LaunchFacts,
+  { used = [], shared = [], copySets = [], directPorts = [] }: LaunchFacts,
   agent: Grant['agent'],
 ): api.TaskLaunch {
   return {
@@ -122,6 +125,7 @@ export function podLaunch(
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),
     used_volume_paths: used,
     shared_volumes: shared,
+    copy_sets: copySets,
     direct_ports: directPorts,
   };
 }

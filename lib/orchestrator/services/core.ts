@@ -29,6 +29,7 @@ import { stepSignals } from './signals.js';
 import { chooseStandbys } from './standbys.js';
 import { stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
+import { isLeftBehind } from '../copies/core/members.js';
 
 const NOTES_KEPT = 20;
 
@@ -49,7 +50,8 @@ function runPass(pass: Pass): Step {
     const awaited =
       (ordinal !== undefined && desired?.deleted !== true) || mayStillWrite(world, member.instance);
     pass.watches.push(...volumeOwners(member.instance.shares ?? []));
-    if (member.phase === 'unreachable' && killAtMs !== undefined && !awaited && !pass.isFull)
+    const isGivenUp = member.phase === 'unreachable' && killAtMs !== undefined && !awaited;
+    if ((isGivenUp || isLeftBehind(world, pass.records.name, member.instance)) && !pass.isFull)
       pass.forget(member);
   }
   const awaited = desired && awaitedTurn(pass, desired);

@@ -42,6 +42,7 @@ export function instanceWant(
         {
           id: `${flatName(spec.name)}.${grant.unique}`,
           shared: located?.shared,
+          copySets: located?.copySets,
           used: located?.used,
           directPorts,
         },

@@ -156,6 +156,8 @@ export interface Slot {
   readonly volumes?: readonly string[];
   /** Those that an instance has run with, so that their directories must exist. */
   readonly used?: readonly string[] | undefined;
+  /** The key of the copy set that it last joined. Read it with `copySetOf`. */
+  readonly copySet?: string;
   /** Present once the slot has a shared volume. Only `volumes/stored.ts` reads it. */
   readonly shared?: { readonly limitMb?: number | undefined } | undefined;
 }

@@ -24,6 +24,7 @@ import { flatName, isHeld, type Instance, type Slot, type Version } from './reco
 import { holdingOf, portsOf, reserved, unreserve, volumePath } from '../volumes/core/reservations.js';
 import type { Rollout } from './rollout.js';
 import { updateInOrder, type Seat } from './ordered-update.js';
+import { awaitsSet, launchEpochs, sharedSlots } from '../copies/core/members.js';
 
 export function stepStateful(rollout: Rollout): void {
   const { pass, count } = rollout;
@@ -149,6 +150,8 @@ function start(rollout: Rollout, slot: Slot): void {
   if (rollout.obstacleTo(version) !== null || awaitsLeavers(pass, version.spec)) return;
   if (!takesTasks(agent)) {
     pass.notes.push(awaitedAgent(slot, agent));
+  } else if (awaitsSet(pass.world, pass.records.name, slot)) {
+    pass.notes.push(`instance ${slot.ordinal} waits for its volumes to be prepared for copies`);
   } else {
     const missing = reservationWant(pass, version.spec, slot.ordinal, slot);
     const launch = (more: Partial<Instance>): Want => launchWant(rollout, version, slot, more);
@@ -210,7 +213,8 @@ function launchWant(rollout: Rollout, version: Version, slot: Slot, more: Partia
       const id = `${flatName(records.name)}-${ordinal}.${grant.unique}`;
       const used = [...(slot.used ?? []), ...(located?.used ?? [])];
       const env = peerVariables(spec, self, peers);
-      const identity = { id, self, peers, volumes, shared: located?.shared, used, env };
+      const copySets = launchEpochs(world, [slot, ...sharedSlots(world, spec.sharedVolumes)]);
+      const identity = { id, self, peers, volumes, copySets, shared: located?.shared, used, env };
       const own = { ...grant, take: taker(reserved(plain, slot)) };
       const { writes, operations } = launchInstance(rollout, version, own, identity, {
         ordinal,

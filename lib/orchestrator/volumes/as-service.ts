@@ -9,9 +9,14 @@ import { Pass } from '../services/pass.js';
 import { ServiceRecords, type Deployment } from '../services/records.js';
 import { stepVolume } from './core/step.js';
 import { declarationOf, sharedVolume } from './stored.js';
+import { withCopySets } from '../copies/core/step.js';
 
 /** The core of the owners `service/NAME`. The core of services also deletes the records of a volume. */
 export function stepServiceOrVolume(name: string, world: World, nowMs: number): Step {
+  return withCopySets(name, world, nowMs, stepOwner(name, world, nowMs));
+}
+
+function stepOwner(name: string, world: World, nowMs: number): Step {
   const declared = declarationOf(world, name);
   if (declared === null) return stepService(name, world, nowMs);
   const pass = new Pass(name, world, nowMs);

@@ -170,6 +170,6 @@ export class MoveCopy {
   }
 }
 
-export function wantsCopy({ state, abort, restore }: Move): boolean {
-  return state === 'copying' && abort === undefined && restore === undefined;
+export function wantsCopy({ state, abort, restore, copies }: Move): boolean {
+  return state === 'copying' && abort === undefined && restore === undefined && copies === undefined;
 }

@@ -10,13 +10,14 @@ import type { World } from '../engine/world.js';
 import { borrowersIn } from './core/users.js';
 import { askEach, callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
 import { listImageVolumes } from './image-volumes.js';
-import { checkMayExport, partsInMoves } from './in-move.js';
+import { checkNotCopy, checkMayExport, partsInMoves } from './in-move.js';
 import { limitMbOf, tenantsIn, volumeAt, volumeTarget, volumesOn, type KnownVolume } from './inventory.js';
 import { checkNotMoving, moveHandlers } from './move-handlers.js';
 import { namedHandlers } from './named-handlers.js';
 import { listOrphans } from './orphans.js';
 import { awaitsImport } from './stored.js';
 import { trashHandlers } from './trash/handlers.js';
+import { failOverVolume } from '../copies/failover.js';
 
 const LONGEST_TRANSFER_ID = 64;
 
@@ -35,6 +36,7 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       const first = action === 'volume.import' ? firstImportTarget(parts.view.world(), access, volume) : null;
       if (first === null) access.check(action, volumeTarget(volume));
       else access.check('service.write', first);
+      checkNotCopy(parts.view.world(), volume);
       if (action === 'volume.import') checkNotMoving(parts.view.world(), volume);
       else checkMayExport(parts.view.world(), volume);
       const world = parts.view.world();
@@ -75,6 +77,7 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
     ...trashHandlers(parts),
     listOrphans: (request, { access }) => listOrphans(parts, access, request),
     ...moveHandlers(parts),
+    failOverVolume: (request, caller) => failOverVolume(parts, request, caller),
   };
 }
 
@@ -170,7 +173,7 @@ async function listVolumes(
     status: { ...status, ...backupOf(parts, named) },
   }));
   const volumes = await askEach(found, async ({ volume, status }) => {
-    if (!request.inspect || status.in_use) return status;
+    if (!request.inspect || status.in_use || status.move === 'copy') return status;
     const answer = await callVolumes(parts, volume.agent, { verb: 'INSPECT', volume: volume.name }).catch(
       () => null,
     );

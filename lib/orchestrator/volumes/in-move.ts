@@ -6,9 +6,10 @@ import { isUnderWay, movesOf } from './core/move-records.js';
 import { reservationLabel } from './core/reservations.js';
 import { borrowersIn } from './core/users.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
+import { setsUnder } from '../copies/core/records.js';
 
 /** `VolumeStatus.move` describes them. */
-type Part = 'source' | 'target' | 'abandoned' | 'kept';
+type Part = 'source' | 'target' | 'abandoned' | 'kept' | 'copy';
 
 /** By the label of the reservation. */
 export function partsInMoves(world: World): Map<string | undefined, Part> {
@@ -21,6 +22,8 @@ export function partsInMoves(world: World): Map<string | undefined, Part> {
       if (target !== undefined) parts.set(target.reservation, 'target');
       parts.set(from.reservation, 'source');
     }
+    for (const { copies } of setsUnder(world, records.key))
+      for (const { reservation } of copies.flatMap(({ places }) => places)) parts.set(reservation, 'copy');
   }
   return parts;
 }
@@ -36,12 +39,24 @@ export function checkMayDestroy(world: World, volumes: Resources): void {
         `tasks share the volume ${volumeId(volume)}; stop their services first`,
       );
     const part = parts.get(reservationLabel(volume));
+    if (part === 'copy') throw onlyCopy(volumeId(volume)!);
     if (part === 'source' || part === 'target')
       throw new TepuiError(
         'VOLUME_IN_USE',
         `volume ${volumeId(volume)} is being moved; wait for that, or stop it with \`tepui volumes move --cancel\``,
       );
   }
+}
+
+function onlyCopy(id: string): TepuiError {
+  return new TepuiError(
+    'VOLUME_IN_USE',
+    `volume ${id} reserves the disk of a copy; use the original, or lower its \`copies\``,
+  );
+}
+
+export function checkNotCopy(world: World, { name, reservation }: KnownVolume): void {
+  if (partsInMoves(world).get(reservation) === 'copy') throw onlyCopy(name.id);
 }
 
 /** Throws VOLUME_IN_USE for the target of a move, which is empty until its copy is whole. */

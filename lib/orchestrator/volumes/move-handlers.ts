@@ -11,6 +11,7 @@ import { commitWrites } from '../api/commit.js';
 import { findService } from '../api/rights.js';
 import type { World } from '../engine/world.js';
 import {
+  isConverting,
   isPastReturn,
   isRestore,
   isRestoring,
@@ -21,11 +22,13 @@ import {
 } from './core/move-records.js';
 import type { ServiceRecords, Slot } from '../services/records.js';
 import { fellowHolders, groupOf } from './core/move-groups.js';
-import { sharedVolume } from './stored.js';
+import { slotOf, sharedVolume } from './stored.js';
 import { instanceVolumeName } from './volume.js';
 import { checkCopies, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { findOrphans } from './orphans.js';
+import { copySetOf, type CopySet } from '../copies/core/records.js';
+import { plannedMoveWrites } from '../copies/planned-move.js';
 
 /** An older leader would start the instance in the middle of its copy. */
 const LEVEL_OF_MOVES = 13;
@@ -56,6 +59,10 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       const move = last?.id === request.id ? last : next(subject, situation);
       status = moveStatus(situation.world, records.name, move);
       if (move === last) return [];
+      const set =
+        move.id === last?.id || move.adoption ? null : setToMove(situation.world, records.name, move);
+      if (set !== null)
+        return plannedMoveWrites(situation, set, { id: move.id, to: move.to, nowMs: situation.nowMs });
       const isNewGroup = move.group !== undefined && move.id !== last?.id;
       const fellows = isNewGroup ? fellowHolders(records.name, move) : [];
       return [
@@ -113,6 +120,8 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
     cancelMove: (request, caller) =>
       change(caller, { ...request, id: '' }, ({ volumeName, last }) => {
         if (last === undefined || last.state === 'done') invalid(`${volumeName} has no move under way`);
+        if (last.copies !== undefined && last.state === 'copied')
+          invalid(`${volumeName} has switched to its copy already`);
         if (isPastReturn(last))
           invalid('the agent is already giving the volumes back, which cannot be cancelled');
         return isUnderWay(last) && last.abort === undefined ? { ...last, abort: 'it was cancelled' } : last;
@@ -125,7 +134,7 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         name === '' ? allServiceRecords(world) : [findService(world, access, 'service.read', name).records];
       const moves = all.flatMap((records) =>
         movesOf(world, records)
-          .filter((move) => !isRestore(move))
+          .filter((move) => !isRestore(move) && move.copies?.kind !== 'conversion')
           .filter(({ from }) => access.allows('service.read', { role: from.role, name: records.name }))
           .map((move) => moveStatus(world, records.name, move)),
       );
@@ -146,6 +155,19 @@ export function checkNotMoving(world: World, { name, reservation }: KnownVolume)
       'VOLUME_IN_USE',
       `volume ${name.id} is being ${isRestore(move) ? 'restored' : 'moved'}`,
     );
+}
+
+/** The copy set of the volumes, or of those that move with them. */
+function setToMove(world: World, name: string, move: Move): CopySet | null {
+  const sets = [{ name, ordinal: move.ordinal }, ...fellowHolders(name, move)].map((holder) =>
+    copySetOf(world, slotOf(world, holder)),
+  );
+  if (new Set(sets).size > 1)
+    throw new TepuiError(
+      'VOLUME_IN_USE',
+      `the volumes that are mounted with ${name} do not have the same copies yet; see \`tepui volumes\``,
+    );
+  return sets[0]!;
 }
 
 function invalid(message: string): never {
@@ -171,6 +193,8 @@ function findSubject(world: World, access: Access, { name, ordinal }: api.MoveIn
   const volumeName = volume?.name ?? instanceVolumeName({ name: records.name, ordinal });
   const last = movesOf(world, records).find((one) => one.ordinal === ordinal);
   checkNotRestoring(volumeName, last);
+  if (isConverting(last))
+    throw new TepuiError('VOLUME_IN_USE', `${volumeName} is getting or losing its copies; wait for that`);
   return { records, slot, title, volumeName, last };
 }
 
@@ -237,7 +261,7 @@ function begin(
   return { id: id || randomUUID(), ordinal, state: 'placing', message: '', startedMs: nowMs, from };
 }
 
-function moveStatus(world: World, name: string, move: Move): api.MoveStatus {
+export function moveStatus(world: World, name: string, move: Move): api.MoveStatus {
   const { ordinal, id, state, message, from, to = '', copiedBytes = 0, startedMs, adoption = false } = move;
   return {
     name,
@@ -250,6 +274,7 @@ function moveStatus(world: World, name: string, move: Move): api.MoveStatus {
     copied_bytes: copiedBytes,
     started_ms: startedMs,
     adoption,
+    ...(move.copies && { switch_kind: move.copies.kind }),
     ...(sharedVolume(world, name) && { volume: name }),
   };
 }

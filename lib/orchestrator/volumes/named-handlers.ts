@@ -23,6 +23,7 @@ import { checkNotRestoring } from './move-handlers.js';
 import { holderNames, sharedVolume, slotOf, volumesOf, volumesUnder } from './stored.js';
 import { VolumeUsers, volumeView } from './view.js';
 import { instanceVolumeName, parseVolumeName, type Volume } from './volume.js';
+import { readCopies } from '../copies/view.js';
 
 const PROTOCOL_OF_MEASURING = 3;
 /** A list does not wait longer for its agents. They go on measuring, so a later list has their figures. */
@@ -45,9 +46,11 @@ export function namedHandlers(parts: VolumeParts): Handlers<NamedMethods> {
           : findVolumes(world, access, name);
       const users = new VolumeUsers(world);
       await mapInSlices(found.length === 0 ? [] : world.owners().sort(), (owner) => users.add(owner));
+      const copiesOf = await readCopies(parts, found);
       const volumes = await mapInSlices(found, (one) => ({
         ...volumeView(world, access, one, users.of(one), silent),
         ...backupOf(parts, one),
+        ...copiesOf(one),
       }));
       return { volumes: measure ? await withUse(parts, volumes) : volumes };
     },

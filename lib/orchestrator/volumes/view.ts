@@ -7,10 +7,11 @@ import { splitOwner, type Owner } from '../engine/records.js';
 import { agentName } from '../services/problems.js';
 import type { Instance } from '../services/records.js';
 import { waitingOf } from '../services/view.js';
-import { isRestoring, isUnderWay } from './core/move-records.js';
+import { isConverting, isRestoring, isUnderWay } from './core/move-records.js';
 import { standingSpec } from './core/users.js';
-import { awaitsImport, declarationOf, volumeOwner } from './stored.js';
+import { slotOf, awaitsImport, declarationOf, volumeOwner } from './stored.js';
 import { instanceVolumeName, type Holder, type Volume } from './volume.js';
+import { awaitsSet } from '../copies/core/members.js';
 
 interface User extends api.VolumeUser {
   readonly role: string;
@@ -101,12 +102,16 @@ export function volumeView(
 }
 
 function stateOf(world: World, volume: Volume, users: readonly User[], silent: ReadonlySet<string>): string {
-  const { place, lastMove } = volume;
+  const { place, lastMove, holder } = volume;
   if (place === null) return 'unplaced';
   if (isRestoring(lastMove)) return 'restoring';
+  if (isConverting(lastMove)) return 'converting';
   if (lastMove !== undefined && isUnderWay(lastMove)) return 'moving';
   if (place.id === null) return 'lost';
   if (world.agent(place.agentId)?.status !== 'connected' || silent.has(place.agentId)) return 'unreachable';
+  const slot = slotOf(world, holder);
+  if (slot !== null && awaitsSet(world, holder.name, slot) && !awaitsImport(world, holder.name))
+    return 'converting';
   if (users.some(({ running }) => running > 0)) return 'in-use';
   return volume.isDeclared ? 'idle' : 'kept';
 }

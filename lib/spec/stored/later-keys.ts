@@ -130,4 +130,5 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['volumes', '*', 'backup', 'dump'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'backup', 'service'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'backup', 'files'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'copies'], level: 14 },
 ];

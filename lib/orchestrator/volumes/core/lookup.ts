@@ -4,9 +4,11 @@ import type { api } from '../../../wire/index.js';
 import type { Owner } from '../../engine/records.js';
 import { takesTasks, type World } from '../../engine/world.js';
 import { whyUnusable } from '../../services/absent.js';
-import { awaitsImport, sharedVolume, volumeOwner } from '../stored.js';
+import { slotOf, awaitsImport, sharedVolume, volumeOwner } from '../stored.js';
 import { isBeingRestored, isClosed, type Place, type Volume } from '../volume.js';
 import type { Share } from './share.js';
+import { awaitsSet, launchEpochs, sharedSlots } from '../../copies/core/members.js';
+import { isConverting } from './move-records.js';
 
 export interface Located {
   readonly agentId: string;
@@ -15,6 +17,7 @@ export interface Located {
   /** For the task's `Identity`. */
   readonly shared: readonly api.TaskLaunchSharedVolume[];
   readonly used: readonly string[];
+  readonly copySets: readonly api.TaskLaunchCopySetEpoch[];
 }
 
 export interface Unavailable {
@@ -63,6 +66,7 @@ export function locateShared(world: World, spec: Spec): Located | Unavailable | 
       read_only: readOnly,
       ...(limitMb !== undefined && { limit_mb: limitMb }),
     })),
+    copySets: launchEpochs(world, sharedSlots(world, found)),
     used: found.flatMap(({ path, volume }) => (volume.wasUsed ? path : [])),
   };
 }
@@ -87,6 +91,8 @@ function locateOne(world: World, name: string, role: string): Ready | Unavailabl
   if (awaitsImport(world, name)) return { obstacle: describeAwaitedImport(name), isBrief: true };
   if (isBeingRestored(volume) && (isClosed(volume) || place.id === null))
     return { obstacle: `waiting for the volume ${name} to be restored`, isBrief: true };
+  if (isConverting(volume.lastMove) || awaitsSet(world, name, slotOf(world, volume.holder)!))
+    return { obstacle: `waiting for the copies of the volume ${name} to be changed`, isBrief: true };
   if (isClosed(volume)) return { obstacle: `waiting for the volume ${name} to be moved`, isBrief: true };
   if (place.id === null) return { obstacle: `the volume ${name} is no longer on ${place.host}; ${see}` };
   return { volume, place, id: place.id };

@@ -31,6 +31,8 @@ export interface Move {
   readonly adoption?: true;
   /** The files come from backups. Needs command level 14. */
   readonly restore?: Restore;
+  /** It is part of a change of the copy set with this key, which also ends it. Needs command level 14. */
+  readonly copies?: { readonly set: string; readonly kind: 'conversion' | 'move' | 'failover' };
   /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
   readonly group?: readonly string[];
   /** The stateful instances that mount the volumes of `group`, and move with them. For a restore: all other holders that it covers. */
@@ -106,6 +108,11 @@ export function isRestore(move: Move | undefined): move is RestoreMove {
 
 export function isRestoring(move: Move | undefined): boolean {
   return isRestore(move) && isUnderWay(move);
+}
+
+/** Its volumes are joining or leaving a copy set. */
+export function isConverting(move: Move | undefined): boolean {
+  return move?.copies?.kind === 'conversion' && isUnderWay(move);
 }
 
 /** Its users have stopped, so its files may be replaced, or have been. */

@@ -16,6 +16,7 @@ import type { Slot } from '../../services/records.js';
 import { giveUp, over, release, volumesOf, wantTarget, type Mover } from './move-steps.js';
 import { holdingOf } from './reservations.js';
 import { isResultKept, stepRestore } from './restores.js';
+import { stepMemberMove } from '../../copies/core/member-moves.js';
 
 export interface Moves {
   /** The ordinals that have a move under way. A drain leaves their instances to it. */
@@ -42,7 +43,8 @@ export function stepMoves(pass: Pass, mover: Mover | null): Moves {
       ? stepRestore(pass, mover, before, slot, placing)
       : stepMove(pass, mover, before, slot, placing);
     // One at a time, so that constraints count every other instance where it is and where it is going.
-    if (before.state === 'placing' && move.state === 'placing') placing ??= before;
+    if (before.copies === undefined && before.state === 'placing' && move.state === 'placing')
+      placing ??= before;
     if (move.state === 'done') moves.switched = true;
     if (JSON.stringify(move) !== JSON.stringify(before)) pass.write({ key, value: move });
     moves.moving.add(move.ordinal);
@@ -60,6 +62,7 @@ function stepMove(
   slot: Slot | undefined,
   placing: Move | undefined,
 ): Move {
+  if (move.copies !== undefined) return stepMemberMove(pass, mover, move);
   if (slot === undefined) return giveUp(pass, move, 'the instance was replaced');
   const fault = faultOf(pass, move, slot, mover);
   if (fault !== null) return giveUp(pass, move, fault);
@@ -78,7 +81,8 @@ function mayBeStale(world: World, key: string, { state, adoption }: Move): boole
   return state === 'copied' && adoption !== true && world.record(key)!.version < world.historyStart;
 }
 
-function describe({ adoption, restore, state, message, target }: Move): string {
+function describe({ adoption, restore, copies, state, message, target }: Move): string {
+  if (copies?.kind === 'conversion') return `is getting or losing its copies: ${message || state}`;
   if (restore !== undefined)
     return `is being restored from a backup: ${restore.failure ?? (message || state)}`;
   const what = adoption === true ? 'is getting its volumes back' : 'is being moved';

@@ -6,7 +6,7 @@ import type { Desired, Want } from '../../engine/core.js';
 import { footprintOf } from '../../engine/amounts.js';
 import { ownerOf } from '../../engine/records.js';
 import type { World } from '../../engine/world.js';
-import { agentNeeds, demandOf, neededHostAccess, networkNeeds } from '../../launch/index.js';
+import { copiesIn, agentNeeds, demandOf, neededHostAccess, networkNeeds } from '../../launch/index.js';
 import { declarationOf } from '../stored.js';
 
 /** The other operators compare an instance with its siblings. */
@@ -35,6 +35,7 @@ export function withRoomFor(
   const [needs] = [want.request, ...users.map((spec) => agentNeeds(spec))]
     .flatMap((one) => one.needs ?? [])
     .sort((a, b) => b.protocol - a.protocol);
+  const hasCopies = kept.some(({ copies = 1 }) => copies > 1) || users.some((spec) => copiesIn(spec) > 1);
   const access = users.flatMap((spec) => {
     const grant = world.record<Desired<Spec>>(ownerOf(spec.kind, spec.name))?.value.grant;
     return neededHostAccess(spec, grant) ?? [];
@@ -47,6 +48,7 @@ export function withRoomFor(
       scalars: { ...room.scalars, disk },
       constraints,
       ...network,
+      ...(hasCopies && { holdsCopies: true }),
       ...(access.length > 0 && { hostAccess: mergeAccess(access) }),
       ...(needs && { needs }),
     },

@@ -33,10 +33,11 @@ export function stepRestore(
     : { ...next, restore: { ...move.restore, failure: undefined, endedMs: pass.nowMs } };
 }
 
-/** Clients and the doctor must be able to read how the restore of a volume without a spec has ended. */
-export function isResultKept(pass: Pass, { restore }: Move): boolean {
-  if (restore?.endedMs === undefined || pass.records.desired()?.deleted === true) return false;
-  return !pass.hasAged(restore.endedMs, RESULT_KEPT_MS);
+/** Clients and the doctor must be able to read how the restore or failover of a volume without a spec has ended. */
+export function isResultKept(pass: Pass, { restore, copies, startedMs }: Move): boolean {
+  const sinceMs = copies !== undefined && pass.records.slots().length > 0 ? startedMs : restore?.endedMs;
+  if (sinceMs === undefined || pass.records.desired()?.deleted === true) return false;
+  return !pass.hasAged(sinceMs, RESULT_KEPT_MS);
 }
 
 function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string | null {

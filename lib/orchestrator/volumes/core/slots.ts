@@ -7,6 +7,7 @@ import { parseVolumeName } from '../volume.js';
 import { NO_AGENT, isRestoring } from './move-records.js';
 import { holdingOf, releaseWant, volumePath } from './reservations.js';
 import { borrowersIn } from './users.js';
+import { copySetOf, liveCopies } from '../../copies/core/records.js';
 
 /** `#place/ORDINAL`: the volumes of this ordinal are to be created, although its instance does not start yet. */
 export function placementRequests({ world, records }: Pass): StoredRecord<{ readonly ordinal: number }>[] {
@@ -15,7 +16,16 @@ export function placementRequests({ world, records }: Pass): StoredRecord<{ read
 
 export function isKept(pass: Pass, slot: Slot): boolean {
   if (slot.target !== undefined || holdingOf(pass.world, slot).all.length > 0) return true;
-  return slot.agentId === NO_AGENT || hasRestore(pass.world, pass.records.name, slot);
+  return (
+    slot.agentId === NO_AGENT ||
+    hasCopies(pass.world, slot) ||
+    hasRestore(pass.world, pass.records.name, slot)
+  );
+}
+
+function hasCopies(world: World, slot: Slot): boolean {
+  const set = copySetOf(world, slot);
+  return set !== null && liveCopies(set).length > 0;
 }
 
 function hasRestore(world: World, name: string, { ordinal }: Pick<Slot, 'ordinal'>): boolean {
@@ -38,6 +48,8 @@ export function slotFault(world: World, slot: Slot, role: string, name: string):
   if (world.agent(slot.agentId) === null) {
     if (hasRestore(world, parseVolumeName(name).name, slot))
       return 'waits for its restore; see `tepui backups restores`';
+    if (hasCopies(world, slot))
+      return `was on ${slot.host}, whose agent was removed; run \`tepui volumes failover ${name} --host-is-off\` to go on with a copy`;
     if (slot.agentId === NO_AGENT) return `was not restored; ${restore} again, or ${remedy}`;
     return `was on ${slot.host}, whose agent was removed; ${restore}, or when that agent is back, run \`tepui volumes adopt ${name}\` to get the data again, or ${remedy}`;
   }
@@ -78,6 +90,7 @@ export function releaseUnused(pass: Pass, count: number): void {
     pass.uncounted.add(key);
     if (inUse.has(slot.reservation) || ('ordinal' in slot && awaitsAdoption(pass, slot))) continue;
     if ('ordinal' in slot && hasRestore(world, records.name, slot)) continue;
+    if ('ordinal' in slot && world.agent(slot.agentId) === null && hasCopies(world, slot)) continue;
     const want = releaseWant(world, slot, all);
     if (holdingOf(world, slot).all.length === 0) pass.write({ key, value: null });
     else if (want !== null && takesTasks(world.agent(slot.agentId))) pass.wants.push(want);

@@ -1,0 +1,16 @@
+// How the CLI, the web UI and the doctor word the copies of a volume.
+
+/** Rounded up, since it bounds a loss. */
+export function describeCopyAge(ageMs: number): string {
+  const seconds = Math.max(1, Math.ceil(ageMs / 1000));
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.ceil(seconds / 60)} min` : `${Math.ceil(seconds / 3600)} h`;
+}
+
+export function describeCopy(agentName: string, state: string, ageMs: number | undefined): string {
+  const facts = [
+    state === 'current' ? [] : state,
+    ageMs === undefined ? [] : `${describeCopyAge(ageMs)} old`,
+  ].flat();
+  return `${agentName} (${facts.join(', ')})`;
+}

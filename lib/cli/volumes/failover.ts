@@ -1,0 +1,70 @@
+import type { Command } from 'commander';
+import { describeCopyAge } from '../../base/index.js';
+import type { FailoverPlan, Operator } from '../../client/index.js';
+import { withOperator } from '../commands/with-operator.js';
+import { addClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { agentId } from '../names.js';
+import { printable } from '../table.js';
+import { YES_HELP, askOnTerminal, type ConfirmFlags } from './confirm.js';
+import { followMoves } from './moves.js';
+import { NAME_HELP } from './named.js';
+
+interface FailoverFlags extends ConfirmFlags {
+  readonly to?: string;
+  readonly hostIsOff?: boolean;
+  readonly dryRun?: boolean;
+}
+
+export function addFailoverVerb(volumes: Command, run: Run): void {
+  const verb = volumes
+    .command('failover')
+    .description('Restart the users of a volume on one of its copies, after showing what that loses')
+    .argument('<volume>', NAME_HELP)
+    .option('--to <agent>', 'the agent of the copy (default: the newest copy)')
+    .option(
+      '--host-is-off',
+      'confirm that a silent host no longer runs, and accept the loss of the last writes',
+    )
+    .option('--dry-run', 'only show what would be lost')
+    .option('--yes', YES_HELP);
+  addClientFlags(verb).action((name: string) =>
+    run(verb.optsWithGlobals<FailoverFlags>(), (context) =>
+      withOperator(context, (operator) => failOver(context, operator, name)),
+    ),
+  );
+}
+
+async function failOver(context: Context<FailoverFlags>, operator: Operator, name: string): Promise<number> {
+  const { to, hostIsOff = false, dryRun = false } = context.flags;
+  const plan = await operator.volumeData.planFailover(
+    name,
+    to === undefined ? undefined : await agentId(operator, to),
+  );
+  const text = describePlan(plan, hostIsOff);
+  const wasAsked = hostIsOff && !dryRun && (await askOnTerminal(context, text));
+  if (!wasAsked) context.print(plan, () => text);
+  if (dryRun) return EXIT.done;
+  return followMoves(context, operator, [await operator.volumeData.failOver(name, plan, { hostIsOff })]);
+}
+
+function describePlan(
+  { volumes, fromAgentName, toAgentName, isSilent, snapshot }: FailoverPlan,
+  hostIsOff: boolean,
+): string {
+  const age = `${snapshot!.ageIsEstimate ? 'about ' : ''}${describeCopyAge(snapshot!.ageMs)}`;
+  const lines = [
+    `This switches ${volumes.join(', ')} from agent ${fromAgentName} to the copy on agent ${toAgentName}, which is ${age} old.`,
+  ];
+  if (isSilent)
+    lines.push(
+      `Agent ${fromAgentName} does not answer. What was written there since that copy is lost to the users.`,
+      'If the host returns, it keeps those writes in its trash; see `tepui volumes trash`.',
+    );
+  else if (hostIsOff)
+    lines.push(
+      `Agent ${fromAgentName} still answers. If it cannot send what was written since that copy, those writes are lost to the users.`,
+    );
+  else lines.push('The users stop, and their last writes are copied first, so nothing is lost.');
+  return lines.map((line) => `${printable(line)}\n`).join('');
+}

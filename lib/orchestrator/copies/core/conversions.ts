@@ -1,0 +1,115 @@
+// Volumes join and leave a set while their users are stopped.
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { Write } from '../../engine/core.js';
+import { isHeard, type World } from '../../engine/world.js';
+import type { Pass } from '../../services/pass.js';
+import type { Slot } from '../../services/records.js';
+import { awaitsImport, slotOf, volumeOwner } from '../../volumes/stored.js';
+import { beginMoves, haveUsersStopped, isMoving, moveWrite, movesIn, slotWrite } from './member-moves.js';
+import { mountGroup, presentMembers, wantedMembers } from './members.js';
+import {
+  claimedMembers,
+  claimingSet,
+  setKey,
+  setWrite,
+  type Conversion,
+  type CopySet,
+  type SetMember,
+} from './records.js';
+
+/** Each attempt restarts the users. */
+const RETRY_MS = 3_600_000;
+
+/** Nothing if a volume that is mounted with the slot's has a set, which then takes the slot in. */
+export function createSet(pass: Pass, slot: Slot): Write[] {
+  const { world, records, nowMs } = pass;
+  const { role, ordinal, reservation, agentId: primary } = slot;
+  const holder = { name: records.name, ordinal };
+  const { holders } = mountGroup(world, holder, role);
+  pass.watches.push(...holders.map(({ name }) => volumeOwner(name)));
+  if (holders.some((one) => claimingSet(world, slotOf(world, one))?.primary === primary)) return [];
+  const { version } = world.record(records.keyOf('slot', ordinal))!;
+  const id = createHash('sha256').update(`${reservation} ${version}`).digest('hex').slice(0, 16);
+  const set: CopySet = {
+    id,
+    home: records.name,
+    role,
+    count: 1,
+    epoch: 1,
+    primary,
+    members: [],
+    copies: [],
+    history: world.historyStart,
+  };
+  const { members, count } = wantedMembers(world, set, [holder]);
+  return members.length === 0 ? [] : beginConversion(world, { ...set, count }, members, nowMs);
+}
+
+/** Brings a set that has no change under way in line with the specs. */
+export function followSpecs(pass: Pass, set: CopySet): Write[] {
+  const { world, nowMs } = pass;
+  const { failure } = set;
+  if (world.agent(set.primary) === null) {
+    const isGivenUp = presentMembers(world, set.members).length === 0 && claimedMembers(set).length > 0;
+    return isGivenUp ? [setWrite({ ...set, members: [], failure: undefined })] : [];
+  }
+  const { members, count } = wantedMembers(world, set);
+  if (failure?.members !== undefined) {
+    const waits = isDeepStrictEqual(members, failure.members) && !pass.hasAged(failure.atMs, RETRY_MS);
+    return waits ? [] : [setWrite({ ...set, failure: undefined })];
+  }
+  if (count > 1 && count !== set.count) return [setWrite({ ...set, count })];
+  return isDeepStrictEqual(members, set.members) ? [] : beginConversion(world, set, members, nowMs);
+}
+
+function beginConversion(
+  world: World,
+  before: CopySet,
+  members: readonly SetMember[],
+  nowMs: number,
+): Write[] {
+  const id = `${before.id}-${world.record(setKey(before))?.version ?? 0}`;
+  const set: CopySet = {
+    ...before,
+    failure: undefined,
+    change: { kind: 'conversion', id, phase: 'stopping', members },
+  };
+  const all = presentMembers(world, claimedMembers(set));
+  const isBusy = all.some((one) => isMoving(world, one) || awaitsImport(world, one.name));
+  if (isBusy || !isHeard(world.agent(set.primary))) return [];
+  const changed = all.filter(
+    (one) => !isDeepStrictEqual(volumesIn(members, one), volumesIn(set.members, one)),
+  );
+  return [
+    setWrite(set),
+    ...all.map((one) => slotWrite(world, one, { ...slotOf(world, one)!, copySet: setKey(set) })),
+    ...beginMoves(world, set, changed, (one) => ({
+      state: 'waiting',
+      startedMs: nowMs,
+      to: set.primary,
+      target: slotOf(world, one)!,
+    })),
+  ];
+}
+
+function volumesIn(members: readonly SetMember[], { reservation }: SetMember): SetMember['volumes'] {
+  return members.find((one) => one.reservation === reservation)?.volumes ?? [];
+}
+
+export function stepConversion({ world }: Pass, set: CopySet, change: Conversion): Write[] {
+  const end = (next: CopySet): Write[] => [
+    setWrite({ ...next, change: undefined }),
+    ...movesIn(world, set).map(({ member }) => moveWrite(world, member, null)),
+  ];
+  if (change.phase === 'done')
+    return end({
+      ...set,
+      members: change.members,
+      copies: set.copies.map((one) => ({ ...one, isCurrent: false })),
+    });
+  const primary = world.agent(set.primary);
+  if (primary === null || (change.phase === 'stopping' && !isHeard(primary))) return end(set);
+  if (change.phase === 'converting' || !haveUsersStopped(world, set)) return [];
+  return [setWrite({ ...set, change: { ...change, phase: 'converting' } })];
+}

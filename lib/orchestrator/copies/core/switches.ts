@@ -1,0 +1,231 @@
+// A planned move and a failover: stop the users, send the last increment, fence the copy, switch in one commit, and promote.
+// A failover leaves out the first two while the primary is silent.
+import type { Write } from '../../engine/core.js';
+import { isHeard, isLost, takesTasks, type World } from '../../engine/world.js';
+import { whyUnusable } from '../../services/absent.js';
+import type { Pass } from '../../services/pass.js';
+import { agentName } from '../../services/problems.js';
+import { over } from '../../volumes/core/move-steps.js';
+import { lastMoveOf, slotOf } from '../../volumes/stored.js';
+import { beginMoves, haveUsersStopped, isMoving, moveWrite, movesIn, slotWrite } from './member-moves.js';
+import { memberAt, presentMembers } from './members.js';
+import { agentTest, hasPlaces, releasePlace, toPlace } from './places.js';
+import {
+  copyOn,
+  isConfirmed,
+  liveCopies,
+  placeOf,
+  setWrite,
+  switchOf,
+  type CopySet,
+  type SnapshotId,
+  type Switch,
+} from './records.js';
+
+const PLACING_MS = 60_000;
+const FLUSH_MS = 120_000;
+const DRAIN_RETRY_MS = 120_000;
+/** Beyond every epoch that a restore of the masters' state may have erased. */
+const EPOCH_LEAP = 1_000_000;
+
+export interface SwitchOrder {
+  readonly id: string;
+  readonly to?: string | undefined;
+  readonly nowMs: number;
+  /** For a failover: the snapshot whose loss was accepted. */
+  readonly snapshot?: SnapshotId | undefined;
+}
+
+/** The set must have no change, and its members no move. If `to` has no copy, it gets one first. */
+export function beginMove(world: World, before: CopySet, { id, to, nowMs }: SwitchOrder): Write[] {
+  const change: Switch = { kind: 'move', id, phase: 'filling', sinceMs: nowMs, to, epoch: before.epoch + 1 };
+  const set = { ...before, change };
+  return [
+    setWrite(set),
+    ...beginMoves(world, set, presentMembers(world, set.members), () => ({
+      state: 'placing',
+      startedMs: nowMs,
+      to,
+    })),
+  ];
+}
+
+/** It replaces any other change. `to` must have a copy, and the caller answers for it that a silent primary no longer writes. */
+export function beginFailover(
+  world: World,
+  before: CopySet,
+  { id, to, nowMs, snapshot }: SwitchOrder,
+): Write[] {
+  const highest = Math.max(before.epoch, switchOf(before)?.epoch ?? 0, snapshot?.epoch ?? 0);
+  const epoch = highest + (isConfirmed(world, before) ? 1 : EPOCH_LEAP);
+  const change: Switch = { kind: 'failover', id, phase: 'stopping', sinceMs: nowMs, to, epoch, snapshot };
+  const set = { ...before, change, history: world.historyStart };
+  return [
+    setWrite(set),
+    ...beginMoves(world, set, presentMembers(world, set.members), (member) => ({
+      state: 'stopping',
+      startedMs: nowMs,
+      to,
+      target: placeOf(copyOn(set, to), member),
+    })),
+  ];
+}
+
+export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
+  const { world, nowMs } = pass;
+  const primary = world.agent(set.primary);
+  if (primary?.mode !== 'draining' || !isHeard(primary) || chooseCopy(world, set) === undefined) return [];
+  if (set.members.some((one) => isMoving(world, one))) return [];
+  if (set.failure !== undefined && !pass.hasAged(set.failure.atMs, DRAIN_RETRY_MS)) return [];
+  return beginMove(world, set, { id: `drain-${set.id}-${nowMs}`, nowMs });
+}
+
+export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
+  const { world, nowMs } = pass;
+  const moves = movesIn(world, set);
+  if (change.phase === 'done')
+    return [
+      setWrite({ ...set, change: undefined, failure: undefined }),
+      ...moves.map(({ member, move }) => moveWrite(world, member, over(move, 'done', ''))),
+    ];
+  if (change.phase === 'promoting')
+    return world.agent(set.primary) === null
+      ? callOff(pass, set, change, 'the new agent was removed')
+      : noteInMoves(world, set, change.fault ?? '');
+  const fault = findFault(pass, set, change);
+  if (fault !== null) return callOff(pass, set, change, fault);
+  const enter = (phase: Switch['phase']): Write[] => [
+    setWrite({ ...set, change: { ...change, phase, sinceMs: nowMs } }),
+  ];
+  const skipsPrimary = change.kind === 'failover' && !isHeard(world.agent(set.primary));
+  switch (change.phase) {
+    case 'filling':
+      return awaitCopy(pass, set, change);
+    case 'stopping':
+      if (skipsPrimary) return enter('fencing');
+      return haveUsersStopped(world, set) ? enter('flushing') : [];
+    case 'flushing':
+      if (!skipsPrimary && !pass.hasLasted(change.sinceMs, FLUSH_MS)) return [];
+      return change.kind === 'failover'
+        ? enter('fencing')
+        : callOff(pass, set, change, `the last writes were not copied within ${FLUSH_MS / 1000} s`);
+    case 'fencing':
+      return [];
+    case 'fenced':
+      return commitSwitch(world, set, change);
+  }
+}
+
+function findFault(pass: Pass, set: CopySet, { kind, phase, to, abort, sinceMs }: Switch): string | null {
+  const { world } = pass;
+  if (!isConfirmed(world, set)) return "the cluster's state was restored or recovered meanwhile";
+  const moves = movesIn(world, set).map(({ move }) => move);
+  const given = abort ?? moves.find((move) => move.abort !== undefined)?.abort;
+  if (given !== undefined) return given;
+  const present = presentMembers(world, set.members).length;
+  if (present === 0 || present < moves.length) return 'a volume was replaced or removed';
+  if (kind === 'move' && !mayBeFenced(phase) && isLost(world.agent(set.primary)))
+    return `agent ${agentName(world, set.primary)} is unreachable`;
+  if (to === undefined) {
+    const suits = agentTest(world, set);
+    const isFilling = liveCopies(set).some(
+      ({ agentId }) => takesTasks(world.agent(agentId)) && suits(agentId) === null,
+    );
+    return !isFilling && pass.hasLasted(sinceMs, PLACING_MS)
+      ? 'no active agent has a copy; name one with --to'
+      : null;
+  }
+  const target = world.agent(to);
+  if (target === null) return 'the new agent was removed';
+  const name = agentName(world, to);
+  if (isLost(target) || (kind === 'move' && target.mode !== 'active'))
+    return `it cannot go to agent ${name}, ${whyUnusable(target)}`;
+  if (!hasPlaces(world, set, copyOn(set, to)) && (phase !== 'filling' || pass.hasLasted(sinceMs, PLACING_MS)))
+    return `agent ${name} lacks the disk space for a copy`;
+  const lacksRoom = phase === 'stopping' && moves.some(({ state }) => state === 'placing');
+  return lacksRoom && pass.hasLasted(sinceMs, PLACING_MS) ? `its users do not fit on agent ${name}` : null;
+}
+
+function mayBeFenced(phase: Switch['phase']): boolean {
+  return phase === 'fencing' || phase === 'fenced';
+}
+
+/** A copy that was fenced accepts the primary again only in the new epoch. A failover may have replaced a switch that had fenced. */
+function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: string): Write[] {
+  const takesEpoch = isConfirmed(world, set) && (mayBeFenced(change.phase) || change.epoch > set.epoch + 1);
+  const failure = { message, atMs: nowMs, to: change.to };
+  // A failover after a restore has taken the primary on trust.
+  const doubt = change.epoch - set.epoch >= EPOCH_LEAP && { epoch: set.epoch, history: -1 };
+  return [
+    setWrite({ ...set, epoch: takesEpoch ? change.epoch : set.epoch, ...doubt, change: undefined, failure }),
+    ...movesIn(world, set).map(({ member, move }) => moveWrite(world, member, over(move, 'failed', message))),
+  ];
+}
+
+/** Not the one that has just failed, if there is another. */
+function chooseCopy(world: World, set: CopySet): string | undefined {
+  const suits = agentTest(world, set);
+  const ready = liveCopies(set)
+    .filter((one) => one.isCurrent === true && hasPlaces(world, set, one))
+    .map(({ agentId }) => agentId)
+    .filter((id) => takesTasks(world.agent(id)) && suits(id) === null);
+  return ready.find((id) => id !== set.failure?.to) ?? ready[0];
+}
+
+function awaitCopy({ world, nowMs }: Pass, set: CopySet, change: Switch): Write[] {
+  const to = change.to ?? chooseCopy(world, set);
+  const copy = copyOn(set, to);
+  if (copy?.isCurrent !== true || !hasPlaces(world, set, copy))
+    return noteInMoves(world, set, 'waits for a current copy, while its users run');
+  return [
+    setWrite({ ...set, change: { ...change, to, phase: 'stopping', sinceMs: nowMs } }),
+    ...movesIn(world, set).map(({ member, move }) =>
+      moveWrite(world, member, { ...move, to, message: '', target: placeOf(copy, member) }),
+    ),
+  ];
+}
+
+function noteInMoves(world: World, set: CopySet, message: string): Write[] {
+  return movesIn(world, set).flatMap(({ member, move }) =>
+    move.message === message ? [] : moveWrite(world, member, { ...move, message }),
+  );
+}
+
+/** The copy's reservations become the slots, and the slots' become a copy. So no disk is reserved twice. */
+export function commitSwitch(world: World, set: CopySet, change: Switch): Write[] {
+  const copy = copyOn(set, change.to)!;
+  const exchanges = presentMembers(world, set.members).map((member) => {
+    const [before, move] = [slotOf(world, member)!, lastMoveOf(world, member)];
+    const { reservation, agentId, host, ip, ports } =
+      (move?.id === change.id ? move.target : undefined) ?? placeOf(copy, member)!;
+    return { member, before, after: { ...before, reservation, agentId, host, ip, ports } };
+  });
+  const former = {
+    agentId: set.primary,
+    places: exchanges.map(({ member, before }) => toPlace(member, before)),
+  };
+  const unused = copy.places.filter(
+    (place) => !exchanges.some(({ after }) => after.reservation === place.reservation),
+  );
+  return [
+    setWrite({
+      ...set,
+      epoch: change.epoch,
+      primary: copy.agentId,
+      members: exchanges.map(({ member, after }) => {
+        const moved = memberAt(world, member, after);
+        return {
+          ...moved,
+          volumes: moved.volumes.filter(({ path }) => member.volumes.some((one) => one.path === path)),
+        };
+      }),
+      copies: set.copies.map((one) => (one === copy ? former : { ...one, isCurrent: false })),
+      change: { ...change, phase: 'promoting' },
+    }),
+    ...exchanges.map(({ member, after }) => slotWrite(world, member, after)),
+    ...movesIn(world, set).map(({ member, move }) =>
+      moveWrite(world, member, { ...move, state: 'copied', message: '' }),
+    ),
+    ...unused.map((place) => releasePlace(world, place)),
+  ];
+}

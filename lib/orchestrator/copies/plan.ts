@@ -1,0 +1,100 @@
+// What agents learn of their sets.
+import { createHash } from 'node:crypto';
+import { TepuiError, type AgentId } from '../../base/index.js';
+import type { Machine, StateEvent } from '../../state/index.js';
+import { COPY_PLAN, type api } from '../../wire/index.js';
+import type { ApiParts } from '../api/commit.js';
+import type { World } from '../engine/world.js';
+import { slotOf, volumesOf } from '../volumes/stored.js';
+import { instanceVolumeName } from '../volumes/volume.js';
+import { liveCopies, type CopySet } from './core/records.js';
+import { setIndexOf } from './set-index.js';
+import { COPY_HOST, changedAgent } from '../../master/health/index.js';
+
+export function setPlan(machine: Machine, world: World, set: CopySet): api.CopySetPlan {
+  const stored = machine.agents.get(set.primary as AgentId)?.volumes ?? [];
+  const members = set.members.flatMap((member) =>
+    member.volumes.map(({ path, id }): api.CopyMember => {
+      const known = stored.find((one) => one.id === id && one.role === set.role);
+      const volume = volumesOf(world, member).find((one) => one.path === path);
+      return {
+        name: instanceVolumeName(member, path),
+        volume: { id, instance: known?.instance ?? 0, root: known?.root ?? '' },
+        size_mb: volume?.sizeMb ?? 0,
+        unlimited: volume?.limitMb === undefined,
+        used: slotOf(world, member)?.used?.includes(path) === true,
+      };
+    }),
+  );
+  return {
+    id: set.id,
+    epoch: set.epoch,
+    primary: peerOf(world, set.primary),
+    copies: liveCopies(set).map(({ agentId }) => peerOf(world, agentId)),
+    members,
+    interval_ms: 0,
+  };
+}
+
+function peerOf(world: World, agentId: string): api.CopyPeer {
+  const { ip = '', copyHost } = world.agent(agentId) ?? {};
+  return { agent_id: agentId, address: ip, port: copyHost?.port ?? 0, key: copyHost?.key ?? '' };
+}
+
+/** Answers the agents' question `copies`. */
+export class CopyPlanFeed {
+  private readonly parts: ApiParts;
+  private readonly waiting: Map<string, (isChanged: boolean) => void> = new Map();
+  /** The agents whose last plan had a set. */
+  private readonly holders: Set<string> = new Set();
+  private isFollowing = false;
+
+  constructor(parts: ApiParts) {
+    this.parts = parts;
+  }
+
+  /** Resolves with the agent's `CopyPlan` once it has another digest. Each agent can wait with one call. */
+  async planAfter(agentId: string, known: string): Promise<Uint8Array> {
+    const { replica, view } = this.parts;
+    if (!this.isFollowing) this.follow();
+    for (;;) {
+      const own = setIndexOf(view)
+        .sets()
+        .filter((set) => plannedAgents(set).includes(agentId));
+      const sets = own.map((set) => setPlan(replica.machine, view.world(), set));
+      if (sets.length > 0) this.holders.add(agentId);
+      else this.holders.delete(agentId);
+      const digest = sets.length === 0 ? '' : createHash('sha256').update(JSON.stringify(sets)).digest('hex');
+      if (digest !== known) return COPY_PLAN.encode({ digest, sets });
+      this.waiting.get(agentId)?.(false);
+      if (!(await new Promise<boolean>((resolve) => this.waiting.set(agentId, resolve))))
+        throw new TepuiError('INVALID_ARGUMENT', 'the agent has asked for its copies again');
+    }
+  }
+
+  private follow(): void {
+    const { replica, view, timers } = this.parts;
+    this.isFollowing = true;
+    setIndexOf(view).listen(() => this.wake());
+    replica.listen({
+      applied: (events) => {
+        if (this.holders.size > 0 && events.some(mayChangePeer)) timers.soon(() => this.wake());
+      },
+    });
+  }
+
+  private wake(): void {
+    for (const agentId of [...this.holders, ...setIndexOf(this.parts.view).sets().flatMap(plannedAgents)]) {
+      this.waiting.get(agentId)?.(true);
+      this.waiting.delete(agentId);
+    }
+  }
+}
+
+function plannedAgents(set: CopySet): string[] {
+  return set.members.length === 0 ? [] : [set.primary, ...liveCopies(set).map(({ agentId }) => agentId)];
+}
+
+function mayChangePeer(event: StateEvent): boolean {
+  return event.kind === 'agent-registered' || changedAgent(event, COPY_HOST) !== null;
+}

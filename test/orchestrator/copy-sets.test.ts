@@ -1,0 +1,312 @@
+import assert from 'node:assert/strict';
+import { deleteWrites, releaseWrites } from '../../lib/orchestrator/api/changes.js';
+import { moveWrite } from '../../lib/orchestrator/copies/core/member-moves.js';
+import { directoryNames } from '../../lib/orchestrator/copies/core/members.js';
+import { allSets, type CopySet } from '../../lib/orchestrator/copies/core/records.js';
+import { failoverWrites, planFailover } from '../../lib/orchestrator/copies/failover.js';
+import { plannedMoveWrites } from '../../lib/orchestrator/copies/planned-move.js';
+import { copiesView } from '../../lib/orchestrator/copies/view.js';
+import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
+import { reservationLabel } from '../../lib/orchestrator/volumes/core/reservations.js';
+import { allVolumes, lastMoveOf, slotOf } from '../../lib/orchestrator/volumes/stored.js';
+import { quantityOf } from '../../lib/resources/index.js';
+import type { ServiceInput } from '../../lib/spec/index.js';
+import { ModelCluster } from './support/model-cluster.js';
+import { ModelCopies } from './support/model-copies.js';
+
+/** `SEEDS=FIRST-LAST` replays or widens the search. */
+const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1-2').split('-').map(Number);
+const HOST = { fault: '', port: 1, key: 'key' };
+const DB = { name: 'db', ordinal: 0 };
+
+const volume = (name: string, copies?: number, size = 10): ServiceInput => ({
+  name,
+  shared: true,
+  volumes: [{ path: 'data', size, copies }],
+});
+const user = (name: string, volumes: string[], more: Partial<ServiceInput> = {}): ServiceInput => ({
+  name,
+  command: name,
+  cpus: 1,
+  update: { stableFor: 0.1 },
+  sharedVolumes: volumes.map((from) => ({ from, path: from })),
+  ...more,
+});
+const db = (copies?: number, more: Partial<ServiceInput> = {}): ServiceInput =>
+  user('db', [], { volumes: [{ path: 'data', size: 20, copies }], ports: [{ name: 'sql' }], ...more });
+
+/** Each has one task and 20 MB. */
+const SHAPES: Record<string, (copies?: number) => ServiceInput[]> = {
+  'a stateful instance': (copies) => [db(copies)],
+  'two shared volumes': (copies) => [volume('v1', copies), volume('v2', copies), user('db', ['v1', 'v2'])],
+  'an instance with a shared volume': (copies) => [
+    volume('v1', copies),
+    user('db', ['v1'], { volumes: [{ path: 'data', size: 10, copies }] }),
+  ],
+};
+
+describe('copy sets', () => {
+  let cluster: ModelCluster;
+  let agents: ModelCopies;
+
+  const set = (): CopySet => allSets(cluster.truth)[0]!;
+  const copyIds = (): string[] => set().copies.map(({ agentId }) => agentId);
+  const spareId = (): string =>
+    [...cluster.agents.keys()].find((id) => id !== set().primary && !copyIds().includes(id))!;
+  const runningOn = (): string[] =>
+    cluster.live().flatMap(({ facts }) => (facts.killRequested ? [] : facts.agentId));
+  const reserved = (name: string): number[] =>
+    [...cluster.agents.values()]
+      .map(({ resources }) => quantityOf(resources.filter(reservationLabel), name) / 1000)
+      .filter(Boolean);
+  const problem = (): string =>
+    copiesView(cluster.truth, allVolumes(cluster.truth)[0]!, (one) => agents.reports(one))!.problem;
+  const settle = (): Promise<void> => cluster.run(20_000);
+  const writesOn = (agentId: string): number => agents.held.get(`${agentId} ${set().id}`)!.snapshot!.sequence;
+  const move = (to?: string): void =>
+    cluster.call((situation) =>
+      plannedMoveWrites(situation, set(), { id: `move-${situation.nowMs}`, to, nowMs: situation.nowMs }),
+    );
+
+  function start(seed: number): void {
+    cluster = new ModelCluster(seed, 3);
+    for (const id of cluster.agents.keys()) cluster.changeAgent(id, { protocol: 3, copyHost: HOST });
+    agents = new ModelCopies(cluster);
+    agents.start();
+    const seen = new Set<string>();
+    cluster.observers.push(() => {
+      for (const { info, facts } of cluster.live().filter((one) => !seen.has(one.facts.id))) {
+        seen.add(facts.id);
+        for (const { id, epoch } of info.launch!.copy_sets) {
+          const held = agents.held.get(`${facts.agentId} ${id}`);
+          assert.ok(held?.primary && held.epoch <= epoch, `${facts.id} is launched on a copy`);
+        }
+      }
+    });
+  }
+
+  async function deploy(...specs: ServiceInput[]): Promise<void> {
+    cluster.apply(...specs);
+    await settle();
+  }
+
+  function failOver(hostIsOff: boolean): void {
+    const request = {
+      name: 'db:0',
+      to_agent_id: '',
+      host_is_off: hostIsOff,
+      dry_run: false,
+      id: `failover-${cluster.time.wallMs()}`,
+    };
+    const plan = planFailover(cluster.truth, set(), agents.reports(set()), request);
+    cluster.call((situation) => failoverWrites(situation, set(), plan, request));
+  }
+
+  beforeEach(() => start(1));
+
+  for (const [shape, specs] of Object.entries(SHAPES))
+    describe(`of ${shape}`, () => {
+      it('exist before the first start, and reserve the disk of each copy', async () => {
+        await deploy(...specs(3));
+        const launches = [...cluster.tasks.values()].map(({ info }) => info.launch!.copy_sets);
+        assert.deepEqual(launches, [[{ id: set().id, epoch: 1 }]]);
+        assert.deepEqual(reserved('disk'), [20, 20, 20]);
+      });
+
+      it('come and go with one restart each, and change their number with none', async () => {
+        for (const [copies, starts] of [
+          [1, 1],
+          [2, 2],
+          [3, 2],
+          [2, 2],
+          [1, 3],
+        ] as const) {
+          await deploy(...specs(copies));
+          assert.deepEqual(
+            [cluster.tasks.size, reserved('disk').length, agents.held.size],
+            [starts, copies, copies > 1 ? copies : 0],
+          );
+        }
+        assert.deepEqual(allSets(cluster.truth), []);
+      });
+
+      it('fail over from a silent host only on confirmation, and take it back as a copy', async () => {
+        await deploy(...specs(2));
+        const [from, to] = [set().primary, copyIds()[0]!];
+        cluster.setReachable(from, false);
+        assert.throws(() => failOver(false), /add --host-is-off/);
+        failOver(true);
+        await cluster.run(3_000);
+        assert.deepEqual([runningOn(), set().epoch], [[to], 2]);
+        cluster.setReachable(from, true);
+        await settle();
+        assert.deepEqual([copyIds(), set().copies[0]!.isCurrent, reserved('disk')], [[from], true, [20, 20]]);
+        assert.ok(reserved('cpus').length <= 1);
+      });
+
+      it('leave a drained agent with every write', async () => {
+        await deploy(...specs(2));
+        const [from, to] = [set().primary, copyIds()[0]!];
+        agents.streams = false;
+        cluster.changeAgent(from, { mode: 'draining' });
+        await cluster.until(() => set().primary === to, 5_000);
+        assert.equal(writesOn(to), writesOn(from));
+        await settle();
+        assert.deepEqual(runningOn(), [to]);
+      });
+
+      it('do not stop users that would not fit beside the copy', async () => {
+        await deploy(...specs(2));
+        await deploy({
+          name: 'hog',
+          command: 'hog',
+          cpus: 8,
+          constraints: [`hostname IS ${copyIds()[0]}.test`],
+        });
+        move();
+        await cluster.run(70_000);
+        assert.match(set().failure!.message, /users do not fit/);
+        assert.deepEqual([cluster.tasks.size, cluster.live().length], [2, 2]);
+      });
+
+      it('outlive their specs, and go with their volumes', async () => {
+        await deploy(...specs(2));
+        for (const deletesVolumes of [false, true]) {
+          assert.deepEqual(reserved('disk'), [20, 20]);
+          for (const { name, volumes } of specs().reverse())
+            if (volumes !== undefined || !deletesVolumes)
+              cluster.call((situation) => deleteWrites(situation, { name, delete_volumes: deletesVolumes }));
+          await settle();
+        }
+        assert.deepEqual([reserved('disk'), [...cluster.records.keys()], agents.held.size], [[], [], 0]);
+      });
+
+      for (let seed = FIRST; seed <= LAST; seed++)
+        it(`move to an agent without a copy while leaders change (seed ${seed})`, async () => {
+          start(seed);
+          const changeLeaders = (): void => {
+            for (let i = 0; i < 8; i++) cluster.later(0, 4_000, () => cluster.failOver());
+          };
+          changeLeaders();
+          await deploy(...specs(2));
+          const to = spareId();
+          move(to);
+          changeLeaders();
+          await settle();
+          assert.deepEqual([runningOn(), reserved('disk'), agents.held.size], [[to], [20, 20], 2]);
+        });
+    });
+
+  it('prefer another zone, and say why no agent takes a copy', async () => {
+    cluster.changeAgent('a2', { zone: 'b' });
+    await deploy(db(2));
+    assert.deepEqual([set().primary, copyIds()], ['a0', ['a2']]);
+    cluster.addAgent('a3');
+    cluster.changeAgent('a3', { copyHost: { ...HOST, fault: 'no btrfs' } });
+    await deploy(db(3, { constraints: ['hostname UNLIKE a1.test'] }));
+    assert.match(
+      problem(),
+      /a1.test: the constraints of db rule it out; a3.test: cannot hold copies: no btrfs/,
+    );
+    assert.equal(cluster.service('db').state, 'healthy');
+  });
+
+  it('replace a lost copy, and delete it when its agent returns', async () => {
+    await deploy(db(2));
+    const [lost, spare] = [copyIds()[0]!, spareId()];
+    cluster.setReachable(lost, false);
+    await cluster.run(320_000);
+    cluster.setReachable(lost, true);
+    await settle();
+    assert.deepEqual(
+      [copyIds(), reserved('disk'), agents.held.size, cluster.tasks.size],
+      [[spare], [20, 20], 2, 1],
+    );
+  });
+
+  it('grow with their volumes', async () => {
+    await deploy(volume('v1', 3));
+    await deploy(volume('v1', 3, 50));
+    assert.deepEqual(reserved('disk'), [50, 50, 50]);
+  });
+
+  it('merge when their volumes are mounted together, and take in a volume without the key', async () => {
+    const constraints = ['hostname LIKE a[01].test'];
+    cluster.changeAgent('a1', { mode: 'deactivated' });
+    await deploy(...[volume('v1', 2), volume('v2', 2), volume('v3')].map((one) => ({ ...one, constraints })));
+    cluster.changeAgent('a1', { mode: 'active' });
+    await deploy(user('db', ['v1', 'v2', 'v3']));
+    assert.deepEqual(
+      allSets(cluster.truth).map(({ members }) => directoryNames(members)),
+      [['v1:0/data', 'v2:0/data', 'v3:0/data']],
+    );
+    assert.deepEqual([reserved('disk'), runningOn()], [[30, 30], ['a0']]);
+  });
+
+  it('restart the instances of a service within its disruption budget', async () => {
+    await deploy(db(1, { instances: 3 }));
+    cluster.observers.push(() => assert.ok(runningOn().length >= 2));
+    await deploy(db(2, { instances: 3 }));
+    assert.deepEqual(
+      [allSets(cluster.truth).map(({ copies }) => copies.length), cluster.tasks.size],
+      [[1, 1, 1], 6],
+    );
+  });
+
+  it('let the users run on when the conversion fails', async () => {
+    await deploy(db());
+    agents.refuse = ({ members }) => members.length > 0 && 'the disk is full';
+    await deploy(db(2));
+    assert.match(problem(), /the disk is full/);
+    assert.deepEqual([cluster.service('db').state, cluster.tasks.size], ['healthy', 2]);
+  });
+
+  it('never promote a copy that is incomplete', async () => {
+    agents.streams = false;
+    await deploy(db(2));
+    assert.throws(() => failOver(true), /no usable copy: the copy on a1.test is filling/);
+    agents.streams = true;
+    await settle();
+    cluster.setReachable('a0', false);
+    failOver(true);
+    agents.held.delete(`a1 ${set().id}`);
+    await settle();
+    assert.deepEqual(
+      [set().primary, lastMoveOf(cluster.truth, DB)!.message],
+      ['a0', 'the copy on agent a1.test is incomplete'],
+    );
+  });
+
+  it('give the primary the new epoch when a move is cancelled during the fence', async () => {
+    await deploy(db(2));
+    agents.loses = ({ verb }) => verb === 'FENCE';
+    move();
+    await settle();
+    cluster.call(({ world }) => [
+      moveWrite(world, DB, { ...lastMoveOf(world, DB)!, abort: 'it was cancelled' }),
+    ]);
+    await settle();
+    assert.deepEqual([runningOn(), set().epoch, reserved('cpus')], [['a0'], 2, [1]]);
+  });
+
+  it('begin anew for a volume that is replaced', async () => {
+    await deploy(db(2));
+    const { id } = set();
+    cluster.call(({ world }) => releaseWrites(new ServiceRecords(world, 'db'), slotOf(world, DB)!));
+    await settle();
+    assert.notEqual(set().id, id);
+    assert.deepEqual([reserved('disk'), agents.held.size, runningOn()], [[20, 20], 2, [set().primary]]);
+  });
+
+  it('follow the agents after a restore of the state from before a switch', async () => {
+    await deploy(db(2));
+    const saved = [...cluster.records].map(([key, { value }]) => ({ key, value }));
+    move();
+    await settle();
+    cluster.commit([...[...cluster.records.keys()].map((key) => ({ key, value: null })), ...saved]);
+    cluster.restore();
+    assert.deepEqual([set().primary, set().epoch], ['a0', 1]);
+    await settle();
+    assert.deepEqual([runningOn(), set().epoch, copyIds()], [['a1'], 2, ['a0']]);
+  });
+});
