@@ -4,7 +4,7 @@ import { mapInSlices } from '../../offload/index.js';
 import type { api } from '../../wire/index.js';
 import type { ApiParts } from '../api/commit.js';
 import { parseVolumeName } from '../volumes/volume.js';
-import { coversVolume } from './names.js';
+import { nameMatcher } from './names.js';
 import { CLUSTER_KEY, readHistory, readSettings } from './records.js';
 import { activeSettings, isMaintenance, listSubjects, subjectStatus, type Subject } from './subjects.js';
 
@@ -14,7 +14,8 @@ type Parts = Pick<ApiParts, 'replica' | 'view' | 'clock'>;
 export async function findSubjects(parts: Parts, access: Access, name: string): Promise<Subject[]> {
   const visible = (await listSubjects(parts)).filter((one) => sees(access, one));
   if (name === '') return visible;
-  const named = visible.filter((one) => !isMaintenance(one) && coversVolume(name, one.name));
+  const matches = nameMatcher(parts.view.world(), name);
+  const named = visible.filter((one) => !isMaintenance(one) && matches(one.name));
   if (named.length > 0) return named;
   throw new TepuiError(
     'UNKNOWN_VOLUME',

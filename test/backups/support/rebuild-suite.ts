@@ -144,7 +144,7 @@ describe('a Compose application whose three hosts are destroyed', () => {
     await site.tepui('backups', 'configure', '--repository', s3.location, ...credentials());
     await site.tepui('backups', 'run');
     await write('shop/db', '/data/orders', 'second');
-    await site.tepui('backups', 'run', 'shop/volumes/data');
+    await site.tepui('backups', 'run', 'shop/db');
     oldLayout = await layout();
     fs.cpSync(path.join(site.hosts[0]!.dir, 'agent-keys'), file('old-agent'), { recursive: true });
     await replaceHosts('host', 11);

@@ -4,11 +4,9 @@ import { TepuiError } from '../../../base/index.js';
 import { currentState } from '../../../replica/index.js';
 import type { StoredBackup } from '../../../restic/index.js';
 import type { api } from '../../../wire/index.js';
-import type { World } from '../../engine/world.js';
-import { standingSpec } from '../../volumes/core/users.js';
-import { holderNames, volumeOwner, volumesUnder } from '../../volumes/stored.js';
+import { holderNames, volumesUnder } from '../../volumes/stored.js';
 import { parseVolumeName, type Volume } from '../../volumes/volume.js';
-import { coversVolume } from '../names.js';
+import { nameMatcher, plainName } from '../names.js';
 import type { BackupParts } from '../parts.js';
 import { volumeHistories } from '../records.js';
 
@@ -23,17 +21,6 @@ export interface Selection {
 
 export function invalid(message: string): never {
   throw new TepuiError('INVALID_ARGUMENT', message);
-}
-
-export function plainName(text: string): string {
-  return text.replaceAll(/^\/|\/$/g, '');
-}
-
-/** A service's name also stands for the shared volumes that it writes. */
-export function nameMatcher(world: World, given: string): (volumeName: string) => boolean {
-  const spec = given.includes('#') ? null : standingSpec(world, volumeOwner(plainName(given)));
-  const written = spec?.sharedVolumes.filter(({ readOnly }) => !readOnly) ?? [];
-  return (name) => coversVolume(given, name) || written.some(({ from }) => from === name);
 }
 
 export function seesVolume(access: Access, { role, name }: Pick<Volume, 'role' | 'name'>): boolean {

@@ -10,8 +10,8 @@ import { standingSpec } from '../../volumes/core/users.js';
 import { allServiceRecords } from '../../volumes/inventory.js';
 import { volumeOwner } from '../../volumes/stored.js';
 import { instanceVolumeName, type Holder } from '../../volumes/volume.js';
-import { coversVolume } from '../names.js';
-import { nameMatcher, plainName, seesVolume } from './named.js';
+import { coversVolume, nameMatcher, plainName } from '../names.js';
+import { seesVolume } from './named.js';
 
 const STATES: Partial<Record<RestoreMove['state'], string>> = {
   staging: 'downloading',

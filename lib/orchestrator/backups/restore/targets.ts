@@ -7,8 +7,8 @@ import { isUnderWay } from '../../volumes/core/move-records.js';
 import { checkNotRestoring } from '../../volumes/move-handlers.js';
 import { lastMoveOf, sharedVolume, volumesOf } from '../../volumes/stored.js';
 import { instanceVolumeName, parseVolumeName, type Holder, type Volume } from '../../volumes/volume.js';
-import { coversVolume } from '../names.js';
-import { invalid, plainName, type Selection } from './named.js';
+import { coversVolume, plainName } from '../names.js';
+import { invalid, type Selection } from './named.js';
 
 /** The record of each names all the others. */
 const MOST_VOLUMES = 64;
