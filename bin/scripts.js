@@ -45,6 +45,7 @@ const SCRIPTS = {
     ...Object.fromEntries(TIERS.map((tier) => [tier, [mocha(tier)]])),
     root: [[...OWN_MOUNTS, ...mocha('root')]],
     backups: [[...OWN_MOUNTS, ...mocha('backups')]],
+    copies: [[...OWN_MOUNTS, ...mocha('copies')]],
     outages: [built('test/root/images/box-main', ...mocha('outages'))],
     stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],

@@ -105,7 +105,7 @@ Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: libc6 (>= 2.28), libstdc++6, passwd
-Recommends: restic
+Recommends: restic, btrfs-progs
 Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute2, nftables, conntrack, haproxy, btrfs-progs, openssh-client
 Description: $summary
  The master, the agent and the command line, with a Node.js of their own.

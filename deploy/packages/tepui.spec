@@ -14,6 +14,7 @@ AutoReqProv: no
 Requires: glibc >= 2.28, libstdc++
 Requires(post): shadow-utils
 Recommends: restic
+Recommends: btrfs-progs
 Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools, haproxy, btrfs-progs, openssh-clients
 
 %description

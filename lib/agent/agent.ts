@@ -139,6 +139,7 @@ export class Agent {
   private async listen(parts: AgentParts): Promise<void> {
     const { http, dns, containers, clock } = this.options;
     const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
+    if (parts.copySets.all().length > 0) await parts.copySets.mount();
     // An earlier configuration may have had the listener.
     if (dns === undefined) void parts.dns.stop();
     else await parts.dns.serve({ ...dns, kind: 'host', bridgeSubnet });
@@ -170,6 +171,7 @@ export class Agent {
       locator: parts.locator,
       transfers: parts.transfers,
       backups: parts.backups,
+      copies: parts.copyCalls,
       declaredVolumes: parts.images.declaredVolumes,
       tunnels: parts.tunnels,
       network: parts.network,
@@ -210,6 +212,7 @@ export class Agent {
     this.recoveryMs = this.options.clock.wallMs() - this.startedAtMs;
     warnOfShortage(this.options, state.parts.containers.running());
     void state.parts.network.start();
+    state.parts.copySets.start();
     state.parts.fitness.start();
     state.parts.oversubscription.start();
     state.session.start();
@@ -242,6 +245,7 @@ export class Agent {
           parts.network.connected(registered.clusterId, registered.servesNetwork === true);
           parts.images.logins.connected(registered.servesRegistries === true);
           parts.images.prefetcher.connected(registered.servesImages === true);
+          parts.copySets.connected(registered.servesCopies === true);
           parts.catalogue.connected(registered.servesNames === true);
         },
         onDisconnected: () => {
@@ -249,6 +253,7 @@ export class Agent {
           parts.volumes.disconnected();
           parts.questions.disconnected();
           parts.images.prefetcher.disconnected();
+          parts.copySets.disconnected();
           parts.catalogue.disconnected();
           parts.network.disconnected();
           parts.oversubscription.disconnected();
@@ -360,6 +365,7 @@ function letGo(
     holder,
     fitness,
     transfers,
+    copySets,
     backups,
     tunnels,
     images,
@@ -376,6 +382,7 @@ function letGo(
   holder.close();
   transfers.close();
   backups.close();
+  void copySets.close();
   tunnels.close();
   images.prefetcher.close();
 }

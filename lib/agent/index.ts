@@ -13,4 +13,5 @@ export { rememberedAddress } from './api/address.js';
 export { FolderLock, acquireLock, lockOwner } from './lock.js';
 export { FORMER_SUPERVISOR, agentFolder } from './names.js';
 export { removeTree } from './confined/index.js';
+export { removeCopySetsOf } from './copies/store/disk.js';
 export { removeNetworkOf } from './network/driver.js';

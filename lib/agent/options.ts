@@ -114,6 +114,8 @@ export interface AgentOptions {
   readonly volumes?: Partial<VolumeSettings>;
   /** For the name server of the cluster network. */
   readonly resolver?: ResolverSettings;
+  /** host:port for the snapshots of other agents. Undefined: port 5056 of every address. */
+  readonly copiesListen?: string | undefined;
   /** Absent: no DNS listener. */
   readonly dns?: AgentDnsOptions | undefined;
   /** Absent: no HTTP listener, and so no executors. */

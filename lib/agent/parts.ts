@@ -6,6 +6,9 @@ import { AdvertisedNames } from './api/advertised.js';
 import { AgentListener } from './api/listener.js';
 import { AgentBackups } from './backups/backups.js';
 import { Checkpoint } from './checkpoint/checkpoint.js';
+import { CopyCalls } from './copies/calls.js';
+import { CopySets } from './copies/copy-sets.js';
+import { CopiedVolumes } from './copies/volumes.js';
 import { disksOf, loadSandboxes, privateDirectories } from './directories.js';
 import { AgentCatalogue } from './dns/catalogue.js';
 import { Resolver } from './dns/resolver/resolver.js';
@@ -73,6 +76,8 @@ export interface AgentParts {
   readonly volumeUsers: VolumeUsers;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;
+  readonly copySets: CopySets;
+  readonly copyCalls: CopyCalls;
   readonly tunnels: Tunnels;
   readonly probes: RequestedProbes;
   readonly rewrites: Rewrites;
@@ -140,6 +145,27 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       ({ volume }) => volumes.pathOf(volume),
     );
     const enforcesSize = options.isolation?.enforce === true;
+    const copySets: CopySets = new CopySets({
+      dataDir: folder.root,
+      listen: options.copiesListen,
+      agentId: () => checkpoint.model.agentId,
+      bootId: platform.bootId,
+      store: volumes,
+      users: volumeUsers,
+      mayBeUsed: (volume): boolean => table.volumeGuard.mayBeUsed(volume),
+      kill: ({ name }, limitation) => supervisor.kill(name, 0, limitation),
+      onReport: (host) => options.monitor?.setCopies(host),
+      settings: options,
+      clock: options.clock,
+      enforcesSize,
+      questions,
+      timers,
+      logger,
+    });
+    const copiedVolumes = new CopiedVolumes(copySets, (one) =>
+      records.volumesOf(one).map(({ volume }) => volumes.plainPathOf(volume)),
+    );
+    volumes.use(copiedVolumes);
     const pods: PodIsolator = new PodIsolator({
       podOf: (container) => records.podOf(container),
       executorOf: ({ run }) => containers.get(executorProcess(run)),
@@ -200,7 +226,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         ...isolatorChain(
           options,
           folder,
-          [volumeUsers, volumeIsolator, pods],
+          [copiedVolumes, volumeUsers, volumeIsolator, pods],
           secrets,
           {
             ...privateDirectories(options, folder, volumes),
@@ -260,6 +286,8 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     return {
       folder,
       backups,
+      copySets,
+      copyCalls: new CopyCalls(copySets, options.clock),
       sandboxes,
       nested,
       locator,

@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
-import { acquireLock, removeTree, type FolderLock } from '../agent/index.js';
+import { acquireLock, removeCopySetsOf, removeTree, type FolderLock } from '../agent/index.js';
 import { thisPlatform } from '../agent/platform/index.js';
 import { TepuiError } from '../base/index.js';
 import { dataIn, keepDirectoriesSearchable, openProcessFolder, withdraw } from '../node/index.js';
@@ -60,6 +60,7 @@ async function clear(dir: string): Promise<void> {
     if (!madeByDev(folder)) throw foreign(folder);
     await checkVacant(folder, true);
   }
+  for (const folder of former) await removeCopySetsOf(folder);
   for (const folder of former) await removeTree(folder);
 }
 

@@ -216,7 +216,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       dataDir: literalPath(folder),
       masters,
       hostname: agentHostname(i),
-      listen,
+      listen: { ...listen, copies: `${HOST}:0` },
       ...(security === undefined ? { http: { open: true } } : { tls: tls(folder) }),
       resources,
       ...limits,

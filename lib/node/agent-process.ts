@@ -72,6 +72,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     eviction: config.eviction,
     startTimeoutMs: config.startTimeoutMs,
     volumes: config.volumes,
+    copiesListen: config.listen.copies,
     isolation: config.isolation,
     containers: config.containers,
     network: config.network,

@@ -3,6 +3,7 @@ export {
   DAY_MS,
   fingerprintOf,
   newAuthority,
+  newKeyPair,
   renewalIntervalMs,
   selfSignedPeer,
   selfSignedServer,

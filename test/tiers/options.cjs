@@ -8,6 +8,7 @@ const under = (directory) => built(`${directory}/**/*`);
 /** Tests that need root, third-party software or the git history. Each has a tier of its own. */
 const SEPARATE = [
   under('backups'),
+  under('copies'),
   under('browser'),
   under('catalog'),
   under('deploy'),

@@ -44,6 +44,7 @@ describe('the test tiers', () => {
       'deploy',
       'docker',
       'backups',
+      'copies',
       'outages',
       'stack',
       'upgrade',

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { repeat, type Timers } from '../../base/index.js';
 import { resticCause, type Repository } from '../../restic/index.js';
 import type { api } from '../../wire/index.js';
+import { findMemberPlaces } from '../copies/store/layout.js';
 import type { VolumeGuard } from '../volumes/guard.js';
 import { hasEntries } from '../volumes/first-content.js';
 import type { VolumeStore } from '../volumes/store.js';
@@ -116,6 +117,8 @@ export class FilesBackup {
 
   private isIdle({ source, directory }: Subject): boolean {
     const { users, guard } = this.parts;
+    // A snapshot of a copy set costs nothing, and lets a writer start meanwhile.
+    if (findMemberPlaces(directory) !== undefined) return false;
     return this.unconfined === null && !users.isWritten(directory) && !guard.mayBeUsed(source.volume!);
   }
 
@@ -128,11 +131,13 @@ export class FilesBackup {
   }
 
   private watchSpace(subject: Subject, interruption: AbortController): () => void {
-    const reserve = reserveOf(subject.directory, this.parts.settings);
+    // A copy set grows at the cost of the host's disk.
+    const disk = findMemberPlaces(subject.directory)?.host ?? subject.directory;
+    const reserve = reserveOf(disk, this.parts.settings);
     const timer = repeat(this.parts.timers, SPACE_LOOK_MS, () => {
       // Without the first copy, there may be space for the others.
       if (interruption.signal.aborted || !fs.existsSync(subject.directory)) return;
-      const obstacle = spaceShortage(subject.directory, reserve);
+      const obstacle = spaceShortage(disk, reserve);
       if (obstacle === null) return;
       subject.plan = { obstacle };
       interruption.abort();

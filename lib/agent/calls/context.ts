@@ -14,6 +14,7 @@ import type { RequestedProbes } from '../network/requested-probes.js';
 import type { Rewrites } from '../tasks/rewrites.js';
 import type { Tunnels } from '../tunnels/tunnels.js';
 import type { DeclaredVolumes } from '../images/declared-volumes.js';
+import type { CopyCalls } from '../copies/calls.js';
 import type { VolumeTransfers } from '../volumes/transfers.js';
 
 /** What the calls of the agent API work with. */
@@ -26,6 +27,7 @@ export interface CallContext {
   readonly declaredVolumes: DeclaredVolumes;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;
+  readonly copies: CopyCalls;
   readonly tunnels: Tunnels;
   readonly network?: ClusterNetwork;
   readonly probes: RequestedProbes;

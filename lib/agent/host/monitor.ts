@@ -36,6 +36,7 @@ export class HostMonitor {
   /** Null until it is known, so that an agent at fault does not start as a sound one. */
   private fault: string | null = null;
   private images: Pick<api.HostReport, 'images'> = {};
+  private copies: Pick<api.HostReport, 'copies'> = {};
   private network: Pick<api.HostReport, 'network'> = {};
   private firewall: Pick<api.HostReport, 'firewall'> = {};
 
@@ -67,6 +68,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setCopies(copies: api.CopyHost): void {
+    this.copies = { copies };
+    this.encode();
+  }
+
   setImages(keys: string[]): void {
     this.images = { images: { keys } };
     this.encode();
@@ -91,6 +97,7 @@ export class HostMonitor {
       ...this.network,
       ...this.firewall,
       ...this.images,
+      ...this.copies,
       fault: this.fault,
     });
     if (this.report === undefined || Buffer.compare(report, this.report) !== 0) this.report = report;

@@ -101,7 +101,7 @@ export function syncDirectory(directory: string): void {
   }
 }
 
-async function* untilAborted(
+export async function* untilAborted(
   entries: AsyncIterable<TreeEntry>,
   signal: AbortSignal,
 ): AsyncGenerator<TreeEntry> {

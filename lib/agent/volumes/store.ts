@@ -16,6 +16,7 @@ import {
   syncDirectory,
 } from './first-content.js';
 import { behindGate, findGate, isGate, withoutGate } from './gates.js';
+import type { SetMember, SetMembers } from './set-members.js';
 import type { VolumeSettings } from './settings.js';
 import { VolumeTrash, type TrashCause, type TrashPorts } from './trash.js';
 
@@ -26,7 +27,8 @@ const STAGING = /\.import-[0-9a-f]+$/;
 /** The directories of persistent volumes. One is made at its first use, and removed only when the masters ask for that. */
 export class VolumeStore {
   readonly trash: VolumeTrash;
-  private readonly descriptions: VolumeDescriptions;
+  readonly descriptions: VolumeDescriptions;
+  private members: SetMembers | undefined;
   private readonly dataDir: string;
   private readonly agentId: () => AgentId | null;
   private readonly settings: VolumeSettings;
@@ -43,6 +45,10 @@ export class VolumeStore {
     this.descriptions = new VolumeDescriptions(path.join(agentFolder(dataDir).meta, 'volumes'));
   }
 
+  use(members: SetMembers): void {
+    this.members = members;
+  }
+
   connected(send: (message: AgentMessage) => void): void {
     this.send = send;
   }
@@ -53,14 +59,24 @@ export class VolumeStore {
 
   describe(volume: VolumeName, resource: mesos.Resource): void {
     try {
-      this.descriptions.set(this.pathOf(volume), resource);
+      this.descriptions.set(this.plainPathOf(volume), resource);
     } catch (error) {
       this.logger.warn({ volume: volume.id, error: String(error) }, 'cannot record the owner of a volume');
     }
   }
 
-  /** Agents may share a disk, and an instance is unique only under one agent id. */
-  pathOf({ id, instance, root }: VolumeName): string {
+  pathOf(volume: VolumeName): string {
+    const plain = this.plainPathOf(volume);
+    return this.members?.find(plain)?.directory ?? plain;
+  }
+
+  /** Undefined unless the volume is in a copy set. */
+  findMember(volume: VolumeName): SetMember | undefined {
+    return this.members?.find(this.plainPathOf(volume));
+  }
+
+  /** Its directory outside a copy set. Agents may share a disk, and an instance is unique only under one agent id. */
+  plainPathOf({ id, instance, root }: VolumeName): string {
     const agentId = must(this.agentId(), 'only a registered agent has volumes');
     const plain = path.join(
       root || this.dataDir,
@@ -78,7 +94,7 @@ export class VolumeStore {
 
   /** Volumes, and what lies beside them. */
   directories(disks: readonly string[]): string[] {
-    return this.tops(disks).flatMap((one) => (isGate(one) ? foldersIn(one) : one));
+    return this.tops(disks).flatMap(passGate);
   }
 
   private tops(disks: readonly string[]): string[] {
@@ -95,7 +111,11 @@ export class VolumeStore {
   /** Undoes the imports that the previous agent process did not finish, and completes its fills. */
   recover(disks: readonly string[]): void {
     this.trash.load(this.parents(disks, this.descriptions.agentIds()));
-    for (const left of this.directories(disks)) {
+    for (const parent of this.parents(disks)) this.recoverIn(parent);
+  }
+
+  recoverIn(parent: string): void {
+    for (const left of foldersIn(parent).flatMap(passGate)) {
       if (left.endsWith(REPLACED)) this.endSwap(left.slice(0, -REPLACED.length));
       if (left.endsWith(COPIED))
         finishFill(left.slice(0, -COPIED.length)).catch((error: unknown) =>
@@ -137,6 +157,10 @@ export class VolumeStore {
 
   /** Makes `staging` the volume's directory, and puts the former one in the trash. After a crash the volume has all of the one or all of the other. */
   swap(volume: VolumeName, staging: string, cause: TrashCause = 'import'): void {
+    const member = this.findMember(volume);
+    member?.check();
+    member?.beforeWrite();
+    if (member !== undefined && !this.exists(volume)) makeRoot(member.directory);
     const directory = this.open(volume);
     if (findGate(directory) === undefined) this.setPrivacy(staging);
     this.endSwap(directory);
@@ -168,7 +192,15 @@ export class VolumeStore {
   }
 
   private keepInTrash(directory: string, files: string, cause?: TrashCause): void {
-    if (mayHaveEntries(files)) this.trash.put(directory, files, this.descriptions.get(directory), cause);
+    if (!mayHaveEntries(files)) return;
+    const member = this.findMemberAt(directory);
+    if (member !== undefined) member.discard(files, cause);
+    else this.trash.put(directory, files, this.descriptions.get(directory), cause);
+  }
+
+  private findMemberAt(directory: string): SetMember | undefined {
+    const members = this.members?.plainPaths().map((plain) => this.members?.find(plain));
+    return members?.find((one) => one?.directory === directory);
   }
 
   /** As for any volume, a directory that all may write is its owner's choice. */
@@ -180,9 +212,10 @@ export class VolumeStore {
   /** The volumes in the data directory, newest first. Of those under the present agent id, only the masters can tell which are orphans. */
   possibleOrphans(): api.VolumeAnswerOrphan[] {
     const own = fileName(this.agentId() ?? '');
-    return this.directories([])
-      .flatMap((directory) => {
-        const plain = withoutGate(directory);
+    return [...new Set([...this.directories([]), ...(this.members?.plainPaths() ?? [])])]
+      .flatMap((found) => {
+        const directory = this.members?.find(found)?.directory ?? found;
+        const plain = withoutGate(found);
         const formerId = path.basename(path.dirname(plain));
         const [, id, instance] = /^(.+)@(\d+)$/.exec(path.basename(plain)) ?? [];
         if (id === undefined || this.deleting.has(directory)) return [];
@@ -199,6 +232,16 @@ export class VolumeStore {
     if (orphan === undefined && this.exists(volume)) return;
     if (orphan === undefined) throw new Error(`the agent has no orphaned volume ${directory}`);
     const gate = findGate(orphan.directory);
+    const member = this.findMemberAt(directory);
+    if (this.findMember(volume) !== undefined)
+      throw new Error(
+        `volume ${volume.id} has copies; remove \`copies\` from its spec until it has adopted the orphan`,
+      );
+    if (member !== undefined && (gate !== undefined) !== isSharedVolumeId(volume.id))
+      throw new Error(
+        `${directory} had copies, so only a volume of the same kind, shared or not, can adopt it`,
+      );
+    if (member !== undefined) return member.reassign(volume, this.plainPathOf(volume));
     if (gate !== undefined && !isSharedVolumeId(volume.id)) this.setPrivacy(orphan.directory);
     fs.renameSync(orphan.directory, this.open(volume));
     for (const one of [this.pathOf(volume), orphan.directory]) endFreshness(one);
@@ -212,6 +255,10 @@ export class VolumeStore {
     const directory = this.pathOf(volume);
     if (this.exists(volume)) return directory;
     this.checkRoot(volume);
+    if (this.findMember(volume) !== undefined)
+      throw new Error(
+        `${directory} of volume ${volume.id} is missing; fail over to a copy, or restore a backup`,
+      );
     const top = findGate(directory) ?? directory;
     if (top !== directory) makeRoot(top);
     if (mayBeFilled) markFresh(directory);
@@ -227,10 +274,12 @@ export class VolumeStore {
 
   /** Never rejects. It answers only if the directory is gone, and the masters ask again until they hear that. */
   async delete(volume: VolumeName): Promise<void> {
-    const directory = this.pathOf(volume);
+    const directory = this.plainPathOf(volume);
     if (this.deleting.has(directory)) return;
     this.deleting.add(directory);
     try {
+      const member = this.findMember(volume);
+      if (member !== undefined && !(await member.remove())) return;
       this.checkRoot(volume);
       endFreshness(directory);
       await finishFill(directory);
@@ -246,7 +295,9 @@ export class VolumeStore {
     }
   }
 
-  private checkRoot({ id, root }: VolumeName): void {
+  checkRoot(volume: VolumeName): void {
+    const { id, root } = volume;
+    this.findMember(volume)?.check();
     if (root !== '' && !fs.existsSync(root)) throw new Error(`the disk ${root} of volume ${id} is missing`);
   }
 }
@@ -260,7 +311,11 @@ function mayHaveEntries(directory: string): boolean {
   }
 }
 
-function undoSwap(directory: string): void {
+function passGate(directory: string): string[] {
+  return isGate(directory) ? foldersIn(directory) : [directory];
+}
+
+export function undoSwap(directory: string): void {
   if (!fs.existsSync(directory) && fs.existsSync(directory + REPLACED))
     fs.renameSync(directory + REPLACED, directory);
 }

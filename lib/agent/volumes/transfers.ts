@@ -139,8 +139,9 @@ export class VolumeTransfers {
     if ([...this.open.values()].filter(({ work }) => !(work instanceof Download)).length >= LIMITS.transfers)
       throw new TepuiError('OVERLOADED', `the agent is copying ${LIMITS.transfers} volumes`);
     if (call.verb === 'START_RESTORE') {
+      // A copy set is another file system than the trash. The master copies the files of a restore that is not done at once.
       const work =
-        call.trash_entry === ''
+        call.trash_entry === '' || store.findMember(volume) !== undefined
           ? this.startImport(call, volume)
           : new TrashSource(store.trash, call.trash_entry);
       return { work, release: users.hold(directory, 'read'), isRestore: true };

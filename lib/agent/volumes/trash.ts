@@ -29,7 +29,8 @@ export interface TrashPorts {
   readonly logger: Logger;
 }
 
-export type TrashCause = 'removal' | 'import' | 'restore';
+/** `failover`: the volume of a former primary. Only a purge or a restore deletes it. */
+export type TrashCause = 'removal' | 'import' | 'restore' | 'failover';
 
 interface EntryRecord {
   /** Absent if the agent crashed in the middle of a swap. */
@@ -84,7 +85,7 @@ export class VolumeTrash {
 
   /** Moves `files`, the content of the directory `volume`, into the trash. They stay if it is turned off or the disk is full. */
   put(volume: string, files: string, resource: mesos.Resource | undefined, cause?: TrashCause): void {
-    if (this.keepMs === 0) return;
+    if (this.keepMs === 0 && cause !== 'failover') return;
     const { dir: parent, base } = path.parse(withoutGate(volume));
     const trash = path.join(parent, TRASH);
     const directory = path.join(trash, randomBytes(6).toString('hex'));
@@ -101,7 +102,8 @@ export class VolumeTrash {
       moveRoot(files, path.join(directory, FILES));
     } catch (error) {
       this.erase(directory).catch((failure: unknown) => this.warn(failure));
-      if (!['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+      if (cause === 'failover' || !['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? ''))
+        throw error;
       return this.ports.logger.warn({ volume }, 'the disk is too full to keep a volume in the trash');
     }
     this.add(directory, record);
@@ -156,7 +158,7 @@ export class VolumeTrash {
       return true;
     }
     const device = deviceOf(directory);
-    const oldest = this.entries.find((one) => one.readers === 0 && deviceOf(one.directory) === device);
+    const oldest = this.entries.find((one) => isDisposable(one) && deviceOf(one.directory) === device);
     if (oldest !== undefined) await this.delete(oldest, 'the disk needs the space');
     return oldest !== undefined;
   }
@@ -184,7 +186,7 @@ export class VolumeTrash {
   /** One entry at a time, since each may free enough. */
   private async trim(): Promise<void> {
     while (this.deletions.size === 0 && !this.closed.signal.aborted) {
-      const unused = this.entries.filter(({ readers }) => readers === 0);
+      const unused = this.entries.filter(isDisposable);
       const nowMs = this.ports.clock.wallMs();
       const expired = unused.find(({ trashedMs }) => nowMs - trashedMs >= this.keepMs);
       const places = new Set(unused.map(({ directory }) => path.dirname(directory)));
@@ -230,6 +232,10 @@ function readRecord(directory: string): EntryRecord {
   } catch {
     return { volumeId: path.basename(directory), trashedMs: Math.floor(fs.statSync(directory).mtimeMs) };
   }
+}
+
+function isDisposable({ readers, cause }: Entry): boolean {
+  return readers === 0 && cause !== 'failover';
 }
 
 function deviceOf(directory: string): number | undefined {

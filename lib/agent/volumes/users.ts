@@ -1,4 +1,5 @@
 import { EventEmitter, once } from 'node:events';
+import { isPathWithin } from '../../base/index.js';
 import type { VolumeUse } from '../../wire/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
@@ -74,6 +75,19 @@ export class VolumeUsers implements Isolator {
 
   isUsed(directory: string): boolean {
     return this.of(directory).length > 0;
+  }
+
+  containersWithin(parent: string): Container[] {
+    return [...this.containers]
+      .filter(([, uses]) => uses.some(({ directory }) => isPathWithin(parent, directory)))
+      .map(([container]) => container);
+  }
+
+  isUsedWithin(parent: string): boolean {
+    return (
+      this.containersWithin(parent).length > 0 ||
+      [...this.copies].some(({ directory }) => isPathWithin(parent, directory))
+    );
   }
 
   isWritten(directory: string): boolean {

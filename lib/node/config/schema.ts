@@ -129,7 +129,11 @@ export interface AgentConfig {
   readonly modules?: AgentModulesConfig | undefined;
   readonly attributes: AttributesConfig;
   readonly domain?: DomainConfig | undefined;
-  readonly listen: { readonly http?: string | undefined; readonly dns?: string | undefined };
+  readonly listen: {
+    readonly http?: string | undefined;
+    readonly dns?: string | undefined;
+    readonly copies?: string | undefined;
+  };
   readonly dns: AgentDnsSettings;
   readonly http: Omit<HttpConfig, 'jsonp'>;
   readonly logs: LogSettings;
@@ -415,6 +419,11 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
         .optional()
         .describe(
           'The HTTP listener, which executors need, or `off`. Port 0 picks a free port and keeps it across restarts. Default: 127.0.0.1:5051, or a free port if that is taken.',
+        ),
+      copies: address
+        .optional()
+        .describe(
+          'Where other agents send the snapshots of volumes with copies. It is open only while the agent has such a volume or a copy. Port 0 picks a free port and keeps it across restarts. Default: port 5056 of every address.',
         ),
       dns: agentDnsAddress
         .optional()

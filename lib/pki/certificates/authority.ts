@@ -53,14 +53,13 @@ export async function selfSignedServer(host: string, nowMs: number): Promise<{ c
 }
 
 /** Like `selfSignedServer`, for both sides of a connection and for any host. */
-export async function selfSignedPeer(nowMs: number): Promise<{ cert: string; key: string }> {
+export async function selfSignedPeer(nowMs: number, pair?: KeyPair): Promise<{ cert: string; key: string }> {
   const { signPeer } = await import('./x509.js');
-  const signing = selfSigning(nowMs);
+  const signing = selfSigning(nowMs, pair);
   return { cert: await signPeer(signing), key: signing.signingKey };
 }
 
-function selfSigning(nowMs: number) {
-  const { publicKey, privateKey: signingKey } = newKeyPair();
+function selfSigning(nowMs: number, { publicKey, privateKey: signingKey }: KeyPair = newKeyPair()) {
   return { publicKey, signingKey, issuer: null, fromMs: nowMs - DAY_MS, untilMs: nowMs + AUTHORITY_MS };
 }
 

@@ -2,12 +2,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { removeTree } from '../../confined/index.js';
+import { findMemberPlaces } from '../../copies/store/layout.js';
 import { deleteSnapshot } from './btrfs.js';
 
 const SUFFIX = '.backup';
 
 export function workspaceOf(volume: string): Record<'top' | 'pool' | 'files' | 'snapshot', string> {
-  const top = volume + SUFFIX;
+  const top = (findMemberPlaces(volume)?.work ?? volume) + SUFFIX;
   return {
     top,
     pool: path.join(top, 'pool'),

@@ -1,0 +1,35 @@
+import type { CopyPorts } from './types.js';
+
+/** Background work that runs once at a time, and waits after a failure. */
+export class Chore {
+  /** Empty unless its last run failed. */
+  fault: string = '';
+  private readonly ports: Pick<CopyPorts, 'clock' | 'logger'>;
+  private readonly retryMs: number;
+  private readonly work: () => Promise<void>;
+  private dueMs: number = -Infinity;
+  private running: Promise<void> | undefined;
+
+  constructor(ports: Pick<CopyPorts, 'clock' | 'logger'>, retryMs: number, work: () => Promise<void>) {
+    this.ports = ports;
+    this.retryMs = retryMs;
+    this.work = work;
+  }
+
+  /** Never rejects. */
+  async run(): Promise<void> {
+    if (this.ports.clock.monotonicMs() < this.dueMs) return;
+    await (this.running ??= this.attempt().finally(() => (this.running = undefined)));
+  }
+
+  private async attempt(): Promise<void> {
+    try {
+      await this.work();
+      this.fault = '';
+    } catch (error) {
+      if (this.fault === '') this.ports.logger.warn({ error: String(error) }, 'cannot maintain a copy set');
+      this.fault = (error as Error).message;
+      this.dueMs = this.ports.clock.monotonicMs() + this.retryMs;
+    }
+  }
+}

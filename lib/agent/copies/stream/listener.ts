@@ -1,0 +1,119 @@
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import https from 'node:https';
+import net from 'node:net';
+import path from 'node:path';
+import type { TLSSocket } from 'node:tls';
+import { repeat, type Clock, type Timers } from '../../../base/index.js';
+import { parseAddress } from '../../../net/index.js';
+import { readJson, writeHint } from '../store/state.js';
+import { peerFingerprint, type Identity } from './identity.js';
+import { HEARTBEAT_MS, OFFER_HEADER, SILENCE_MS, STATUS, TransferError, parseOffer } from './protocol.js';
+import type { Receiver } from './receiver.js';
+
+const DEFAULT_PORT = 5056;
+const MOST_CONNECTIONS = 1024;
+
+export interface ListenerOptions {
+  /** host:port. Undefined: the default port on every address. */
+  readonly listen: string | undefined;
+  readonly directory: string;
+  readonly identity: Identity;
+  /** Undefined unless the plan of that set names this key as its primary's. */
+  readonly findReceiver: (id: string, key: string) => Receiver | undefined;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+/** Where an agent takes snapshots from primaries: see protocol.ts. */
+export class CopyListener {
+  /** 0 until `choosePort`, if any free port will do. */
+  port: number;
+  private readonly host: string | undefined;
+  private readonly isPortFixed: boolean;
+  private readonly options: ListenerOptions;
+  private server: https.Server | undefined;
+
+  constructor(options: ListenerOptions) {
+    const address = options.listen === undefined ? undefined : parseAddress(options.listen);
+    this.options = options;
+    this.host = address?.host;
+    this.port = address?.port ?? DEFAULT_PORT;
+    this.isPortFixed = this.port !== 0;
+  }
+
+  async choosePort(): Promise<void> {
+    this.port ||= Number(readJson(this.portFile) ?? 0);
+    if (this.port === 0) await this.findFreePort();
+  }
+
+  async start(): Promise<void> {
+    if (this.server !== undefined) return;
+    const server = https.createServer(
+      {
+        ...(await this.options.identity.credentials(this.options.clock.wallMs())),
+        minVersion: 'TLSv1.3',
+        requestCert: true,
+        rejectUnauthorized: false,
+        handshakeTimeout: SILENCE_MS,
+        headersTimeout: SILENCE_MS,
+        requestTimeout: 0,
+        keepAliveTimeout: 4 * SILENCE_MS,
+        maxHeaderSize: 64 << 10,
+      },
+      (request, response) => void this.serve(request, response),
+    );
+    server.maxConnections = MOST_CONNECTIONS;
+    server.setTimeout(4 * SILENCE_MS).on('error', () => {});
+    try {
+      await once(server.listen(this.port, this.host), 'listening');
+      this.server = server;
+    } catch (cause) {
+      const message = `it cannot listen on port ${this.port} (${(cause as NodeJS.ErrnoException).code}). Set \`listen.copies\` in its configuration`;
+      if (!this.isPortFixed) await this.findFreePort();
+      throw new Error(message, { cause });
+    }
+  }
+
+  stop(): void {
+    this.server?.close().closeAllConnections();
+    this.server = undefined;
+  }
+
+  private get portFile(): string {
+    return path.join(this.options.directory, 'port');
+  }
+
+  private async findFreePort(): Promise<void> {
+    const probe = net.createServer((socket) => socket.destroy()).listen(0, this.host);
+    await once(probe, 'listening');
+    this.port = (probe.address() as net.AddressInfo).port;
+    probe.close();
+    await writeHint(this.portFile, this.port);
+  }
+
+  private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [, id = '', epoch] = /^\/sets\/([\w-]+)\/(\d+)$/.exec(request.url ?? '') ?? [];
+    const key = peerFingerprint(request.socket as TLSSocket);
+    const receiver = key === null ? undefined : this.options.findReceiver(id, key);
+    if (receiver === undefined)
+      return void response
+        .writeHead(STATUS.refused, { connection: 'close' })
+        .end("the copy's agent does not know this agent as the primary");
+    const heartbeat = repeat(this.options.timers, HEARTBEAT_MS, () => response.writeProcessing());
+    try {
+      if (request.method !== 'PUT')
+        return void response.end(JSON.stringify(await receiver.inventory(Number(epoch))));
+      await receiver.accept(Number(epoch), parseOffer(String(request.headers[OFFER_HEADER])), request);
+      response.end();
+    } catch (error) {
+      // Closing with unread data would reset the connection before the primary has the reason.
+      request.unpipe().resume();
+      response
+        .writeHead(error instanceof TransferError ? error.status : STATUS.failed)
+        .end((error as Error).message);
+    } finally {
+      heartbeat.cancel();
+    }
+  }
+}
