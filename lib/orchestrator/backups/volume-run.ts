@@ -5,19 +5,13 @@ import type { api } from '../../wire/index.js';
 import { mayDumpIn } from '../api/dump-rights.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
-import {
-  companionsOf,
-  instancesAmong,
-  mounts,
-  nameSome,
-  sharersIn,
-  standingSpec,
-} from '../volumes/core/users.js';
-import { volumeOwner, volumesOf } from '../volumes/stored.js';
+import { mounts, nameSome, sharersIn } from '../volumes/core/users.js';
+import { volumesOf } from '../volumes/stored.js';
 import type { Volume } from '../volumes/volume.js';
 import { awaitAgentWork, workingAgent } from './agent-work.js';
 import type { Outcome } from './history.js';
 import type { BackupParts } from './parts.js';
+import { companionHolders } from './restore/writes.js';
 
 export interface Run {
   readonly id: string;
@@ -32,12 +26,12 @@ interface Planned {
 }
 
 /** The names of the volume and of all that are mounted together with it. */
-export function mountedTogether(world: World, { name, role, holder, isShared }: Volume): Set<string> {
-  const shared = isShared ? name : standingSpec(world, volumeOwner(holder.name))?.sharedVolumes[0]?.from;
-  const { volumes, users } =
-    shared === undefined ? { volumes: [], users: [] } : companionsOf(world, shared, role);
-  const holders = [holder, ...instancesAmong(world, users).map((one) => one.holder)];
-  return new Set([...volumes, ...holders.flatMap((one) => volumesOf(world, one)).map((one) => one.name)]);
+export function mountedTogether(world: World, { role, holder }: Volume): Set<string> {
+  return new Set(
+    companionHolders(world, holder, role)
+      .flatMap((one) => volumesOf(world, one))
+      .map(({ name }) => name),
+  );
 }
 
 /** The volumes have one agent and one role. Returns an outcome for each. */
