@@ -4,6 +4,7 @@ description: A registry for the images of `tepui apply --build`, with TLS and a 
 
 parameters:
   disk: { type: size, default: 5G, min: 50, change: never, description: The volume for the images. }
+  copies: { type: integer, default: 1, min: 1, max: 3, description: How many agents have the images. }
   image:
     default: ''
     description: An image such as `registry:2`, to run in place of the agents' program `docker-registry`.
@@ -35,7 +36,10 @@ services:
     ports:
       - name: https
         hostPort: ${% if params.port > 0 %}${{ params.port }}${% endif %}
-    volumes: [{ path: data, size: '${{ params.disk }}' }]
+    volumes:
+      - path: data
+        size: ${{ params.disk }}
+        copies: ${% if params.copies > 1 %}${{ params.copies }}${% endif %}
     files:
       - { path: config.yml, from: config.yml.liquid }
     command: >-

@@ -93,4 +93,4 @@ export { findTrailer, withTrailer } from './trailer.js';
 export { Shares } from './shares.js';
 export { remembered } from './remembered.js';
 export { usualOwnerOf } from './usual-ports.js';
-export { describeCopy, describeCopyAge } from './copy-text.js';
+export { describeCopy, describeCopyAge } from './text/copies.js';

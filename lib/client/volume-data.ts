@@ -8,7 +8,10 @@ export type StoredVolume = Camel<api.VolumeStatus>;
 export type OrphanedVolume = Camel<api.OrphanStatus>;
 export type FailoverPlan = Camel<api.FailoverPlan>;
 export type Move = Camel<api.MoveStatus>;
-export type VolumeAddress = Pick<StoredVolume, 'agentId' | 'id' | 'role'>;
+export type VolumeAddress = Pick<StoredVolume, 'agentId' | 'id' | 'role'> & {
+  /** For an export: `id` is that of an entry in the agent's trash. */
+  readonly fromTrash?: boolean;
+};
 
 export interface CopyResult {
   /** Of the tar file. */
@@ -163,13 +166,13 @@ export class VolumeData {
   }
 
   private async copy(
-    { agentId, id, role }: VolumeAddress,
+    { agentId, id, role, fromTrash }: VolumeAddress,
     start: Unary<api.TransferRequest, api.TransferReply>,
     replace: boolean,
     signal: AbortSignal | undefined,
     run: (step: Step, started: api.TransferReply) => Promise<CopyResult>,
   ): Promise<CopyResult> {
-    const named = { agent_id: agentId, id, role, transfer: this.newId() };
+    const named = { agent_id: agentId, id, role, from_trash: fromTrash, transfer: this.newId() };
     const step: Step = async (method, more) => {
       for (let waitedMs = 0; ; waitedMs += RETRY_MS) {
         if (method !== methods.commitImport) signal?.throwIfAborted();

@@ -2,7 +2,7 @@ import type { Access } from '../auth/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import type { Master, MasterContext } from '../master/index.js';
 import type { HostSource } from '../metrics/index.js';
-import type { OrchestratorView } from '../orchestrator/index.js';
+import type { OrchestratorView, VolumeParts } from '../orchestrator/index.js';
 import type { Duplicate } from '../replica/index.js';
 import type { api } from '../wire/index.js';
 import type { MasterTimings } from './metrics/timings.js';
@@ -40,4 +40,8 @@ export interface ObservedMaster extends MasterContext {
   /** Of the stored services and jobs that the caller may read. */
   readonly specWarnings: (access: Access) => Promise<readonly api.SpecWarning[]>;
   readonly claimConflicts: (access: Access) => Promise<readonly api.SpecWarning[]>;
+}
+
+export function volumeParts({ replica, clock, timers, orchestrator, agents }: ObservedMaster): VolumeParts {
+  return { replica, clock, timers, view: orchestrator, relay: agents.relay };
 }

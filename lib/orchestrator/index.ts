@@ -35,3 +35,5 @@ export { VolumeMover } from './volumes/mover.js';
 export { instancesInTraffic } from './services/traffic.js';
 export { CopyDriver } from './copies/driver.js';
 export { CopyPlanFeed } from './copies/plan.js';
+export { copiedVolumes, keptWrites, type CopiedVolume } from './copies/status.js';
+export type { VolumeParts } from './volumes/agent-calls.js';

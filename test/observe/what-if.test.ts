@@ -70,6 +70,38 @@ describe('the forecast of the loss of a host', () => {
     await assertComesTrue();
   });
 
+  it('gives the age of a copy on another host, and names the failover', async () => {
+    await deploy('db', { volumes: [{ path: 'data', size: 10 }] });
+    const textWithCopyOn = (agent: string): string => {
+      const copy = { agent_id: agent, agent_name: agent, state: 'current', age_ms: 2_100, fault: '' };
+      const copies = {
+        wanted: 2,
+        set_id: 's',
+        epoch: 1,
+        copies: [copy],
+        problem: '',
+        failover_agent_id: agent,
+      };
+      const names = {
+        agent_id: 'a0',
+        agent_name: 'a0',
+        id: 'id',
+        name: 'db:0/data',
+        service: 'db',
+        role: 'services',
+        path: 'data',
+      };
+      const volumes = [
+        { ...names, size_mb: 10, in_use: true, released: false, empty: false, move: '', copies },
+      ];
+      return loss({ volumes })
+        .effects.map(({ summary }) => summary)
+        .join();
+    };
+    assert.match(textWithCopyOn('a1'), /wait for a failover.*since its copy on a1 \(3 s old\)/);
+    assert.match(textWithCopyOn('a0'), /waits for its host.*is only on this host/);
+  });
+
   it('does not count on an instance that is not ready', async () => {
     cluster.addAgent('a1');
     await deploy('web', { instances: 2, ports: ['http'], health: '/' });

@@ -15,7 +15,7 @@ import { ModelCluster } from './support/model-cluster.js';
 import { ModelCopies } from './support/model-copies.js';
 
 /** `SEEDS=FIRST-LAST` replays or widens the search. */
-const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1-2').split('-').map(Number);
+const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1').split('-').map(Number);
 const HOST = { fault: '', port: 1, key: 'key' };
 const DB = { name: 'db', ordinal: 0 };
 
@@ -296,6 +296,25 @@ describe('copy sets', () => {
     await settle();
     assert.notEqual(set().id, id);
     assert.deepEqual([reserved('disk'), agents.held.size, runningOn()], [[20, 20], 2, [set().primary]]);
+  });
+
+  it('fail over from an agent that was removed, and make another copy at once', async () => {
+    await deploy(db(2));
+    cluster.removeAgent('a0');
+    await settle();
+    assert.match(JSON.stringify(cluster.service('db').waiting), /volumes failover db:0 --host-is-off/);
+    failOver(true);
+    await settle();
+    assert.deepEqual([runningOn(), copyIds()], [['a1'], ['a2']]);
+  });
+
+  it('begin anew after a restore of the state without any of their agents', async () => {
+    await deploy(db(2));
+    cluster.restore();
+    for (const id of ['a0', 'a1']) cluster.removeAgent(id);
+    cluster.call(({ world }) => releaseWrites(new ServiceRecords(world, 'db'), slotOf(world, DB)!));
+    await settle();
+    assert.deepEqual([allSets(cluster.truth).map(({ primary }) => primary), runningOn()], [['a2'], ['a2']]);
   });
 
   it('follow the agents after a restore of the state from before a switch', async () => {

@@ -6,3 +6,4 @@ export { EARLY_RELEASE, formatAgentRelease, formatMasterRelease } from './releas
 export { downloadRemedy, replacedVariablesNote, shownServiceState } from './services.js';
 export { shellLine, shellQuote, shellWord } from './shell.js';
 export { UNITS, formatAge, formatDuration, formatSize, parseQuantity, type Unit } from './units.js';
+export { describeCopy } from './copies.js';

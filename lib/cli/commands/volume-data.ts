@@ -30,7 +30,7 @@ export function addVolumeDataVerbs(volumes: Command, run: Run): void {
         'export',
         'Save the files of a volume as a tar file',
         'where to write (default: standard output)',
-      ),
+      ).option('--from-trash', 'save an entry of the trash, given by its id or by the name of its volume'),
       exportVolume,
     ],
     [

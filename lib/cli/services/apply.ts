@@ -25,6 +25,7 @@ import { checkInitSupport } from './init-support.js';
 import { confirmPrune } from './prune.js';
 import { describeSchedules, runningIntervals } from './schedules.js';
 import { Warnings, warningLines, type Warning } from './warnings.js';
+import { copyHints } from './copy-hints.js';
 
 export async function apply(context: Context<ApplyFlags>): Promise<number> {
   const { validate, dryRun = false, detach } = context.flags;
@@ -69,6 +70,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
         (dryRun ? 'Dry run: nothing was changed.\n' : ''),
     );
     if (files.compose !== undefined) sayHints(context, upgradeHints(changes));
+    sayHints(context, copyHints(changes));
     if (dryRun) return EXIT.done;
     // It loads the packages, which other files have no use for.
     const ports = files.compose && (await import('../compose/balancer.js'));
@@ -105,6 +107,7 @@ export function diff(context: Context<ApplyFlags>): Promise<number> {
       () => describeSteps(steps) + describeChanges(changes),
     );
     if (files.compose !== undefined) sayHints(context, upgradeHints(changes));
+    sayHints(context, copyHints(changes));
     return differs ? EXIT.endedBadly : EXIT.done;
   });
 }

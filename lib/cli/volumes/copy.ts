@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { addAbortSignal, Readable } from 'node:stream';
 import { TepuiError } from '../../base/index.js';
-import type { Operator, StoredVolume } from '../../client/index.js';
+import type { Operator, StoredVolume, VolumeAddress } from '../../client/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -14,16 +14,21 @@ import { confirmLoss, describeVolume, type ConfirmFlags } from './confirm.js';
 import { recordImport } from './first-import.js';
 import { summarizeTree } from './local-tree.js';
 import { awaitPlace, checkReachable, findOne } from './named.js';
+import { findTrashEntry } from './trash.js';
 
 export interface CopyFlags extends ConfirmFlags {
   readonly file?: string;
   readonly path?: string;
   readonly role?: string;
+  readonly fromTrash?: boolean;
 }
 
-type Copy = (
+/** `title` is what the last line calls it. */
+type Subject = VolumeAddress & { readonly name?: string; readonly title: string };
+
+type Copy<T> = (
   operator: Operator,
-  volume: StoredVolume,
+  volume: T,
   signal: AbortSignal,
   moved: (bytes: number) => void,
 ) => Promise<{ readonly bytes: number; readonly warnings: readonly string[] }>;
@@ -33,10 +38,17 @@ const READ_BYTES = 128 << 10;
 
 export function exportVolume(context: Context<CopyFlags>, owner: string, which?: string): Promise<number> {
   const { io } = context;
-  const { file = '-' } = context.flags;
+  const { file = '-', fromTrash = false } = context.flags;
   if (file === '-' && (io.terminals?.out === true || context.json))
     throw new TepuiError('USAGE', 'the tar file would go to a terminal, or mix with JSON; add --file');
-  return copying(context, owner, which, 'exported', async (operator, volume, signal, moved) => {
+  if (fromTrash && which !== undefined)
+    throw new TepuiError('USAGE', "--from-trash takes one argument: an entry's id, or its volume's name");
+  const find = async (operator: Operator): Promise<Subject> => {
+    if (!fromTrash) return findSubject(context, operator, owner, which, false);
+    const entry = await findTrashEntry(context, operator, owner);
+    return { ...entry, fromTrash, title: printable(`${entry.name} from the trash`) };
+  };
+  return copying(context, find, 'exported', async (operator, volume, signal, moved) => {
     const onInUse = (): void =>
       io.err(
         `warning: volume ${printable(volume.name ?? volume.id)} is in use, so the export may mix files of different moments; stop its task for a consistent copy\n`,
@@ -91,7 +103,9 @@ async function intoFile<T>(
 
 export function importVolume(context: Context<CopyFlags>, owner: string, which?: string): Promise<number> {
   const { file = '-' } = context.flags;
-  return copying(context, owner, which, 'imported', async (operator, volume, signal, moved) => {
+  const find = (operator: Operator): Promise<StoredVolume & Subject> =>
+    findSubject(context, operator, owner, which, true);
+  return copying(context, find, 'imported', async (operator, volume, signal, moved) => {
     if (volume.inUse) throw new TepuiError('VOLUME_IN_USE', `a task uses volume ${describeVolume(volume)}`);
     const input = file === '-' ? context.io.openInput({ raw: false, onResize: () => {} }) : openFile(file);
     try {
@@ -145,19 +159,15 @@ function openFile(file: string): { readonly data: Readable; close(): void } {
   }
 }
 
-function copying(
+function copying<T extends Subject>(
   context: Context<CopyFlags>,
-  owner: string,
-  which: string | undefined,
+  find: (operator: Operator) => Promise<T>,
   done: 'exported' | 'imported',
-  copy: Copy,
+  copy: Copy<T>,
 ): Promise<number> {
   const { io } = context;
   return withOperator(context, async (operator) => {
-    const volume =
-      which === undefined
-        ? await findByName(context, operator, owner, done === 'imported')
-        : await findVolume(operator, owner, which, context.flags);
+    const volume = await find(operator);
     const interruption = new AbortController();
     const bar = new ProgressBar(context);
     let [total, release] = [0, (): void => {}];
@@ -170,10 +180,7 @@ function copying(
       bar.clear();
       for (const warning of warnings) io.err(`warning: ${printable(warning)}\n`);
       if (context.json) context.print({ agentId: volume.agentId, id: volume.id, bytes, warnings }, () => '');
-      else
-        io.err(
-          `volume ${which === undefined ? printable(volume.name ?? owner) : describeVolume(volume)} is ${done}: ${count(bytes)} bytes\n`,
-        );
+      else io.err(`volume ${volume.title} is ${done}: ${count(bytes)} bytes\n`);
       return EXIT.done;
     } catch (error) {
       bar.clear();
@@ -186,6 +193,20 @@ function copying(
       release();
     }
   });
+}
+
+async function findSubject(
+  context: Context<CopyFlags>,
+  operator: Operator,
+  owner: string,
+  which: string | undefined,
+  isImport: boolean,
+): Promise<StoredVolume & Subject> {
+  const volume =
+    which === undefined
+      ? await findByName(context, operator, owner, isImport)
+      : await findVolume(operator, owner, which, context.flags);
+  return { ...volume, title: which === undefined ? printable(volume.name ?? owner) : describeVolume(volume) };
 }
 
 async function findByName(

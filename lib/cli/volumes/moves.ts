@@ -123,7 +123,8 @@ export async function warnOfVolumes(
   moves: readonly Move[],
 ): Promise<void> {
   const left = (await volumesWithData(operator, { agentId }).catch(() => [])).filter(
-    ({ service, ordinal }) => !moves.some((move) => move.name === service && move.ordinal === ordinal),
+    ({ service, ordinal, copies }) =>
+      !copies?.failoverAgentId && !moves.some((move) => move.name === service && move.ordinal === ordinal),
   );
   for (const volume of left) io.err(`warning: volume ${describeVolume(volume)} stays on the agent\n`);
   if (left.some(({ ordinal, inUse }) => ordinal !== undefined && inUse))

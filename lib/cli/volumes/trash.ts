@@ -45,7 +45,7 @@ export function listTrash(context: Context<TrashFlags>): Promise<number> {
       role,
       bytes === undefined ? '' : formatSize(bytes),
       formatAge(nowMs - trashedMs),
-      formatAge(expiresMs - nowMs),
+      expiresMs === 0 ? 'never' : formatAge(expiresMs - nowMs),
       cause ?? '',
     ]);
     context.print(listing, () => table(COLUMNS, rows));
@@ -88,6 +88,20 @@ export function restoreVolumes(context: Context<TrashFlags>, names: readonly str
     );
     return EXIT.done;
   });
+}
+
+/** The entry with this id, or the only one of this volume. */
+export async function findTrashEntry(
+  context: Context<TrashFlags>,
+  operator: Operator,
+  name: string,
+): Promise<TrashEntry> {
+  const found = entriesNamed((await readTrash(context, operator, ARRIVAL.changeMs)).items, name);
+  if (found.length === 1) return found[0]!;
+  throw new TepuiError(
+    'USAGE',
+    `${lines([`the trash has several entries of ${name}:`, ...describe(context, found)])}Name one by its id`,
+  );
 }
 
 /** A name stands for its newest entry only where that is surely what is meant. */

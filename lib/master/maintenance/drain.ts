@@ -10,6 +10,7 @@ import {
   type TaskView,
 } from '../../state/index.js';
 import { decodeTaskSpec, readTaskLaunch, type master, type mesos } from '../../wire/index.js';
+import { hasDrainHold } from './drain-holds.js';
 
 type Drain = Extract<AgentMode, { readonly kind: 'draining' }>;
 
@@ -41,7 +42,7 @@ export function reactivateCommand(machine: Machine, id: mesos.AgentID): PlainCom
   if (
     mode.kind === 'draining' &&
     isDue(mode, machine.clockMs) &&
-    !isDrained(machine, agentId) &&
+    !isIdle(machine, agentId) &&
     !waitsForService(machine, agentId, mode)
   ) {
     const [tasks, executors] = [machine.tasks.countOfAgent(agentId), machine.executors.ofAgent(agentId)];
@@ -53,8 +54,12 @@ export function reactivateCommand(machine: Machine, id: mesos.AgentID): PlainCom
 }
 
 /** As in Mesos, a task counts until its framework has acknowledged its terminal update. */
-export function isDrained(machine: Machine, agentId: AgentId): boolean {
+function isIdle(machine: Machine, agentId: AgentId): boolean {
   return machine.tasks.countOfAgent(agentId) === 0 && machine.executors.ofAgent(agentId).length === 0;
+}
+
+export function isDrained(machine: Machine, agentId: AgentId): boolean {
+  return isIdle(machine, agentId) && !hasDrainHold(machine, agentId);
 }
 
 /** What the drain of an agent has yet to propose. */

@@ -16,3 +16,4 @@ export {
   scheduleWrite,
 } from './machines.js';
 export { MAINTENANCE_NAMESPACE, scheduledMachine, unavailabilityOf } from './schedule.js';
+export { drainHoldWrites } from './drain-holds.js';

@@ -1,7 +1,7 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { askSilentAgents } from '../../master/index.js';
 import type { Observation } from '../../notify/index.js';
-import { backupStatus, readLastRuns } from '../../orchestrator/index.js';
+import { copiedVolumes, keptWrites, backupStatus, readLastRuns } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Peers } from '../peers.js';
@@ -29,11 +29,12 @@ import { receiverFindings } from './receivers.js';
 import { rebuildFindings } from './rebuild.js';
 import { missingKeyFindings } from './restores.js';
 import { restoreFindings } from './volume-restores.js';
-import type { ObservedMaster } from '../source.js';
+import { volumeParts, type ObservedMaster } from '../source.js';
 import { observedServices } from '../services.js';
 import { hidesOtherDiagnoses, serviceFindings } from './services.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
+import { copyFindings, keptWritesFindings } from './copies.js';
 
 /** The newest events in which loops and flapping are looked for. */
 const EVENTS = 2000;
@@ -85,10 +86,12 @@ async function examineFully(
   access: Access,
 ): Promise<{ findings: Finding[]; measurements: api.DoctorMeasurement[]; masters: Surveyed[] }> {
   const { replica, clock, timing } = source;
-  const [masters, ofNetwork, missingKeys] = await Promise.all([
+  const [masters, ofNetwork, missingKeys, copied, kept] = await Promise.all([
     survey(source, peers),
     networkFindings(replica.machine, source.agents.relay),
     source.missingKeys(),
+    copiedVolumes(volumeParts(source), access),
+    keptWrites(volumeParts(source), access),
   ]);
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
@@ -119,6 +122,8 @@ async function examineFully(
     ...agentFindings(machine, events, nowMs),
     ...ofNetwork,
     ...restoreFindings(source.orchestrator.world(), access),
+    ...copyFindings(copied),
+    ...keptWritesFindings(kept),
     ...drainFindings(machine, services, nowMs),
     ...ofServices,
     ...crashLoopFindings(machine, events, nowMs).filter(

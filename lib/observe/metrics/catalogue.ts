@@ -120,4 +120,14 @@ export const MASTER_METRICS = {
     labels: ['volume'],
     help: `When the last consistent backup began, for the ${MOST.volumes} volumes with the oldest; 0 if never`,
   },
+  tepui_volume_copies_by_state: {
+    type: 'gauge',
+    labels: ['state'],
+    help: 'Copies of volumes that are current, filling, lagging, unreachable or missing',
+  },
+  tepui_volume_copy_age_seconds: {
+    type: 'gauge',
+    labels: ['volume', 'agent'],
+    help: `What a failover to the copy would lose, for the ${MOST.volumes} oldest copies`,
+  },
 } as const satisfies Record<string, MetricRow>;

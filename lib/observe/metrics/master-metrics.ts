@@ -11,7 +11,7 @@ import {
   type Family,
   type Sample,
 } from '../../metrics/index.js';
-import { backupStatus, readLastRuns } from '../../orchestrator/index.js';
+import { copiedVolumes, backupStatus, readLastRuns } from '../../orchestrator/index.js';
 import { countOf, isRevocable, type Resources } from '../../resources/index.js';
 import {
   NO_REASON,
@@ -24,12 +24,13 @@ import {
 import { receiverFindings } from '../doctor/receivers.js';
 import { isRecentRollback } from '../doctor/services.js';
 import { observedServices } from '../services.js';
-import type { ObservedMaster } from '../source.js';
+import { volumeParts, type ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
 import { restartReport, stateWord } from '../timeline/task-events.js';
 import { backupValues } from './backups.js';
 import { CallMetrics } from './calls.js';
 import { MASTER_METRICS, MOST } from './catalogue.js';
+import { copyValues } from './copies.js';
 
 const STATES: readonly TaskState[] = Object.values(TASK_STATE).filter(
   (state) => state !== TASK_STATE.UNKNOWN,
@@ -69,6 +70,7 @@ export class MasterMetrics {
     const { replica, master, timings, host, backups } = this.source;
     const [facts, { newestMs }] = await Promise.all([hostFacts(host), backups()]);
     const services = (await observedServices(this.source, FULL_ACCESS)).map(({ status }) => status);
+    const copied = await copiedVolumes(volumeParts(this.source), FULL_ACCESS);
     const saved = await backupStatus({ ...this.source, view: this.source.orchestrator }, FULL_ACCESS);
     const nowMs = this.source.clock.wallMs();
     const lastRuns = await readLastRuns(this.source.orchestrator, FULL_ACCESS, nowMs);
@@ -120,6 +122,7 @@ export class MasterMetrics {
       ...resourceValues(machine),
       ...roleValues(roles),
       ...backupValues(saved),
+      ...copyValues(copied),
       tepui_backup_timestamp_seconds: (newestMs ?? 0) / 1000,
     });
     return [...hostFamilies('master', facts, this.loopDelay), ...own];

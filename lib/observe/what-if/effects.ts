@@ -1,5 +1,5 @@
 // The words for what a host's loss does to the masters, volumes, registries and frameworks.
-import { formatAge, formatSize, shellLine } from '../../base/index.js';
+import { describeCopy, formatAge, formatSize, shellLine } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 import { argument, counted, listed } from '../words.js';
 import type { Host, HostMaster } from './hosts.js';
@@ -67,6 +67,33 @@ export function quorumEffects(masters: readonly HostMaster[], host: Host): Effec
           : 'Run three or five masters, each on a host of its own. `tepui members add` prints the command for a new one.',
     },
   ];
+}
+
+export function survivingCopies(
+  { copies }: api.VolumeStatus,
+  lostAgentIds: ReadonlySet<string>,
+): api.VolumeCopy[] {
+  return (copies?.copies ?? []).filter(
+    ({ agent_id: id, state }) => !lostAgentIds.has(id) && (state === 'current' || state === 'lagging'),
+  );
+}
+
+/** Null unless another host has a complete copy. */
+export function copiedVolumeEffect(
+  volume: api.VolumeStatus,
+  lostAgentIds: ReadonlySet<string>,
+): Effect | null {
+  const { name = volume.id } = volume;
+  const copies = survivingCopies(volume, lostAgentIds);
+  if (copies.length === 0) return null;
+  return {
+    code: 'volume',
+    severity: copies.some(({ state }) => state === 'current') ? 'warning' : 'critical',
+    subject_kind: 'volume',
+    subject: name,
+    summary: `Volume ${name} would lose the writes since its copy on ${copies.map((one) => describeCopy(one.agent_name, one.state, one.age_ms)).join(' or ')}.`,
+    remedy: `After a loss, \`tepui volumes failover ${argument(name)} --host-is-off\` switches to the copy.`,
+  };
 }
 
 export function volumeEffect(

@@ -1,13 +1,22 @@
 // What the loss of each host would do: a pure function of a snapshot.
 import type { Task } from '../../offload/index.js';
 import {
+  type Outcome,
   forecastReplacements,
   type AgentSpace,
   type QuotaSpace,
   type Workload,
 } from '../../orchestrator/forecast/index.js';
 import type { api } from '../../wire/index.js';
-import { quorumEffects, registryEffect, unreachableEffect, volumeEffect, withEffects } from './effects.js';
+import {
+  copiedVolumeEffect,
+  survivingCopies,
+  quorumEffects,
+  registryEffect,
+  unreachableEffect,
+  volumeEffect,
+  withEffects,
+} from './effects.js';
 import { addressesOf, findHost, groupHosts, type Host, type HostMaster } from './hosts.js';
 import { workloadEffects } from './workload-effects.js';
 
@@ -77,6 +86,20 @@ export function forecastHosts({ host, offset }: api.WhatIfRequest, snapshot: Sna
   return { hosts: chosen.map((one) => forecastHost(snapshot, one)), total: all.length };
 }
 
+/** Names the failover as the way out, if all of a service's volumes on the host have a copy elsewhere. */
+function withCopies(outcome: Outcome, { volumes }: Snapshot, lostAgentIds: ReadonlySet<string>): Outcome {
+  const { workload } = outcome;
+  if (workload.volumeHolders === undefined) return outcome;
+  const lost = volumes.filter(
+    (one) =>
+      one.name !== undefined &&
+      lostAgentIds.has(one.agent_id) &&
+      workload.volumeHolders!.includes(one.service),
+  );
+  const isCopied = lost.length > 0 && lost.every((one) => survivingCopies(one, lostAgentIds).length > 0);
+  return isCopied ? { ...outcome, workload: { ...workload, tie: 'copies' } } : outcome;
+}
+
 function forecastHost(snapshot: Snapshot, host: Host): HostForecast {
   const lostAgentIds = new Set(host.agents.map(({ id }) => id));
   const visible = new Set<Workload>(snapshot.workloads.filter(({ hidden }) => !hidden));
@@ -90,10 +113,15 @@ function forecastHost(snapshot: Snapshot, host: Host): HostForecast {
     ...snapshot.agents
       .filter(({ facts }) => lostAgentIds.has(facts.id) && facts.status === 'unreachable')
       .map(({ facts, name }) => unreachableEffect(facts.id, name)),
-    ...outcomes.flatMap((outcome) => workloadEffects(outcome, lostAgentIds)),
+    ...outcomes.flatMap((outcome) =>
+      workloadEffects(withCopies(outcome, snapshot, lostAgentIds), lostAgentIds),
+    ),
     ...snapshot.volumes
-      .filter((volume) => lostAgentIds.has(volume.agent_id) && !volume.released && volume.move !== 'target')
-      .map((one) => volumeEffect(one, snapshot.nowMs)),
+      .filter(
+        (volume) =>
+          lostAgentIds.has(volume.agent_id) && !volume.released && !['target', 'copy'].includes(volume.move),
+      )
+      .map((one) => copiedVolumeEffect(one, lostAgentIds) ?? volumeEffect(one, snapshot.nowMs)),
     ...[...registries].flatMap(([address, users]) => {
       const names = users.filter((one) => visible.has(one)).map(({ name }) => name);
       return names.length === 0 ? [] : registryEffect(address, names);

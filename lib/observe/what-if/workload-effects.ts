@@ -18,6 +18,10 @@ const TIES: Readonly<
     why: 'it mounts a volume of this host',
     remedy: 'Keep a backup of the volume, or keep the data in a replicated store.',
   },
+  copies: {
+    why: 'its volumes wait for a failover',
+    remedy: 'After a loss, `tepui volumes failover` starts it on a copy.',
+  },
   'per-agent': { why: 'it runs one instance per agent', remedy: 'Add an agent that meets its constraints.' },
   'never-replaced': {
     why: '`unreachable.replaceAfter` is `never`',

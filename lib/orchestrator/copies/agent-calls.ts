@@ -29,7 +29,9 @@ export async function askReports(
   const agentIds = [...new Set(sets.flatMap((set) => reportingAgents(world, set)))].filter((id) =>
     isHeard(world.agent(id)),
   );
-  const answers = await askEach(agentIds, (agentId) => askStatus(parts, agentId));
+  const answers = await askEach(agentIds, (agentId) =>
+    unlessLate(parts, callCopies(parts, agentId, { verb: 'STATUS' })),
+  );
   return ({ id }) =>
     new Map(
       answers.flatMap((answer, i) =>
@@ -38,11 +40,10 @@ export async function askReports(
     );
 }
 
-function askStatus(parts: VolumeParts, agentId: string): Promise<api.CopyAnswer | null> {
+/** Null if the agent refuses, or is slow to answer. */
+export function unlessLate<T>({ timers }: VolumeParts, answer: Promise<T>): Promise<T | null> {
   return new Promise((resolve) => {
-    const timer = parts.timers.after(REPORT_MS, () => resolve(null));
-    void callCopies(parts, agentId, { verb: 'STATUS' })
-      .then(resolve, () => resolve(null))
-      .finally(() => timer.cancel());
+    const timer = timers.after(REPORT_MS, () => resolve(null));
+    void answer.then(resolve, () => resolve(null)).finally(() => timer.cancel());
   });
 }

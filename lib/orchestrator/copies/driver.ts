@@ -13,6 +13,8 @@ import { setKey, setWrite, type CopySet } from './core/records.js';
 import { afterReports } from './core/reports.js';
 import { setPlan } from './plan.js';
 import { setIndexOf } from './set-index.js';
+import { drainHoldWrites } from '../../master/maintenance/index.js';
+import { holdsDrain } from './core/switches.js';
 
 const POLL_MS = 2_000;
 const REPEAT_MS = 100;
@@ -26,6 +28,7 @@ export class CopyDriver {
   private readonly calling: Set<string> = new Set();
   /** It stays set during the poll. */
   private timer: TimerHandle | null = null;
+  private isWritingHolds = false;
   private stopped = false;
 
   constructor(parts: VolumeParts, logger: Logger) {
@@ -55,6 +58,7 @@ export class CopyDriver {
 
   private review(): void {
     const { view, timers } = this.parts;
+    this.holdDrains();
     for (const set of this.ledSets()) {
       this.timer ??= timers.after(POLL_MS, () => void this.poll());
       for (const call of dueCalls(view.world(), set)) {
@@ -66,6 +70,20 @@ export class CopyDriver {
           .finally(() => this.calling.delete(key));
       }
     }
+  }
+
+  private holdDrains(): void {
+    const { replica, view, timers } = this.parts;
+    if (this.stopped || this.isWritingHolds || replica.leadership().kind !== 'leading') return;
+    const held = this.ledSets().flatMap((set) => (holdsDrain(view.world(), set) ? set.primary : []));
+    const writes = drainHoldWrites(replica.machine, new Set(held));
+    if (writes.length === 0) return;
+    this.isWritingHolds = true;
+    // The poll compares them again.
+    this.timer ??= timers.after(POLL_MS, () => void this.poll());
+    void commit(replica, essentialWrite(replica, writes))
+      .catch(() => {})
+      .finally(() => (this.isWritingHolds = false));
   }
 
   private async poll(): Promise<void> {

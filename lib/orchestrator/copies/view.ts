@@ -106,7 +106,7 @@ function findProblem(world: World, set: CopySet, reports: Reports): string {
   if (own !== undefined && own?.primary !== true && set.change === undefined)
     return `${primary} no longer has the data; run \`tepui volumes failover\` with --host-is-off`;
   if (own?.fault) return `${primary}: ${own.fault}`;
-  const isDrained = world.agent(set.primary)?.mode === 'draining' && set.failure !== undefined;
+  const isDrained = world.agent(set.primary)?.mode === 'draining' && set.failure?.inDrain === true;
   const failure =
     switchOf(set)?.fault ??
     (isDrained ? `it could not leave its drained agent: ${set.failure.message}` : describeFailure(set));

@@ -18,7 +18,10 @@ export interface Workload {
   /** Without those that are unreachable or stopping. */
   readonly instances: readonly { readonly agentId: string; readonly ready: boolean }[];
   /** Why a lost instance does not start on another agent; null if it does. */
-  readonly tie: 'volumes' | 'shared-volumes' | 'per-agent' | 'never-replaced' | 'no-retries' | null;
+  readonly tie:
+    'volumes' | 'shared-volumes' | 'copies' | 'per-agent' | 'never-replaced' | 'no-retries' | null;
+  /** For a service with volumes: its own name, and those of its shared volumes. */
+  readonly volumeHolders?: readonly string[];
   readonly images: readonly string[];
   /** The ids of the agents that can start it without a registry. */
   readonly imageHolders: readonly string[];
@@ -42,6 +45,10 @@ export function runningWorkload(world: World, owner: Owner): Workload | null {
     images: containersOf(spec).flatMap(({ image }) => image ?? []),
     imageHolders: running.instances.map(({ agentId }) => agentId),
     ...running,
+    ...(spec.kind === 'service' &&
+      spec.volumes.length + spec.sharedVolumes.length > 0 && {
+        volumeHolders: [name, ...spec.sharedVolumes.map(({ from }) => from)],
+      }),
   };
 }
 

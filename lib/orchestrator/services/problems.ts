@@ -4,6 +4,7 @@ import type { ServiceSpec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
 import type { Retry } from './records.js';
+import { copiedVolumeOf } from '../copies/core/members.js';
 
 /** So many failures in a row are a crash loop. */
 const CRASH_LOOP_STREAK = 3;
@@ -168,6 +169,12 @@ function unreachable(world: World, { spec }: Evidence, instances: Instances): ap
       ? `Start the agent again. If its host is gone for good, ${restore}remove it with \`tepui agents remove\`.`
       : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}${sooner}.`;
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
+  const copied = copiedVolumeOf(world, spec, instances[0]!.agent_id);
+  if (copied !== null) {
+    const failover = `tepui volumes failover ${shellWord(copied)}`;
+    const advice = `Start the agent again. Or make sure that its host is off, and go on with a copy: \`${failover} --host-is-off\`.`;
+    return [problem('unreachable', message, advice, `${failover} --dry-run`)];
+  }
   return [problem('unreachable', message, remedy, 'tepui agents')];
 }
 
@@ -253,7 +260,14 @@ function drains(world: World, evidence: Evidence, staying: Instances): api.Servi
   }
   // A per-agent instance only waits for the other services, which report their own obstacles.
   if (held.size === 0 || evidence.spec.instances === 'per-agent') return [];
-  const [cause, remedy] = drainObstacle(evidence);
+  const copied = copiedVolumeOf(world, evidence.spec, [...held.keys()][0]!);
+  const [cause, remedy] =
+    copied === null
+      ? drainObstacle(evidence)
+      : [
+          'its volumes have yet to switch to a copy',
+          `If this lasts, see \`tepui volumes show ${shellWord(copied)}\`.`,
+        ];
   return [...held].slice(0, DRAINS_SHOWN).map(([agentId, instances]) => ({
     ...problem(
       'drain',

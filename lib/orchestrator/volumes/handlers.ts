@@ -18,6 +18,8 @@ import { listOrphans } from './orphans.js';
 import { awaitsImport } from './stored.js';
 import { trashHandlers } from './trash/handlers.js';
 import { failOverVolume } from '../copies/failover.js';
+import { readCopies } from '../copies/view.js';
+import { exportEntry } from './trash/export.js';
 
 const LONGEST_TRANSFER_ID = 64;
 
@@ -32,6 +34,8 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
   const audited =
     (action: CopyAction, verb: api.VolumeCallVerb) =>
     async (request: api.TransferRequest, { access }: Caller): Promise<api.TransferReply> => {
+      checkTransfer(request);
+      if (request.from_trash === true) return exportEntry(parts, access, verb, request);
       const volume = findVolume(await currentState(parts.replica), access, action, request);
       const first = action === 'volume.import' ? firstImportTarget(parts.view.world(), access, volume) : null;
       if (first === null) access.check(action, volumeTarget(volume));
@@ -50,6 +54,8 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
   const part =
     (verb: api.VolumeCallVerb, ...actions: [CopyAction, ...CopyAction[]]) =>
     async (request: api.TransferRequest, { access }: Caller): Promise<api.TransferReply> => {
+      checkTransfer(request);
+      if (request.from_trash === true) return exportEntry(parts, access, verb, request);
       const action = actions.find((one) => access.allows(one)) ?? actions[0];
       const volume = findVolume(await currentState(parts.replica), access, action, request);
       const target = volumeTarget(volume);
@@ -103,16 +109,19 @@ function mayImportPrivileges(access: Access, { role }: KnownVolume): boolean {
   return access.allows('task.launch', { role, user: 'root', privileged: true });
 }
 
-function findVolume(
-  machine: Machine,
-  access: Access,
-  action: CopyAction,
-  { agent_id: agentId, id, role, transfer, data }: api.TransferRequest,
-): KnownVolume {
+function checkTransfer({ transfer, data }: api.TransferRequest): void {
   if (transfer === '' || transfer.length > LONGEST_TRANSFER_ID)
     throw new TepuiError('INVALID_ARGUMENT', `transfer must have 1 to ${LONGEST_TRANSFER_ID} characters`);
   if (data.length > RELAY_CHUNK_BYTES)
     throw new TepuiError('TOO_LARGE', `data has ${data.length} bytes; send at most ${RELAY_CHUNK_BYTES}`);
+}
+
+function findVolume(
+  machine: Machine,
+  access: Access,
+  action: CopyAction,
+  { agent_id: agentId, id, role }: api.TransferRequest,
+): KnownVolume {
   const agent = machine.agents.get(agentId as AgentId);
   const found = (agent === null ? [] : volumesOn(agent)).find(
     (one) => one.name.id === id && one.role === role,
@@ -168,9 +177,13 @@ async function listVolumes(
       };
       return { volume, status, named };
     });
+  const copiesOf = await readCopies(
+    parts,
+    listed.flatMap(({ named }) => named ?? []),
+  );
   const found = await mapInSlices(listed, ({ volume, status, named }) => ({
     volume,
-    status: { ...status, ...backupOf(parts, named) },
+    status: { ...status, ...backupOf(parts, named), ...(named && copiesOf(named)) },
   }));
   const volumes = await askEach(found, async ({ volume, status }) => {
     if (!request.inspect || status.in_use || status.move === 'copy') return status;

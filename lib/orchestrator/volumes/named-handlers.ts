@@ -39,7 +39,7 @@ export function namedHandlers(parts: VolumeParts): Handlers<NamedMethods> {
       const silent = await askSilentAgents(replica);
       const world = view.world();
       const visible = (holder: string): Volume[] =>
-        volumesUnder(world, holder).filter((one) => sees(access, one));
+        volumesUnder(world, holder).filter((one) => seesVolume(access, one));
       const found =
         name === ''
           ? (await mapInSlices(holderNames(world), visible)).flat()
@@ -67,7 +67,7 @@ export function namedHandlers(parts: VolumeParts): Handlers<NamedMethods> {
   };
 }
 
-function sees(access: Access, { role, holder: { name } }: Volume): boolean {
+export function seesVolume(access: Access, { role, holder: { name } }: Volume): boolean {
   return (
     (['service.read', 'service.write'] as const).some((one) => access.allows(one, { role, name })) ||
     (['role.read', 'volume.export', 'volume.import'] as const).some((one) => access.allows(one, { role }))
@@ -79,10 +79,10 @@ export function findVolumes(world: World, access: Access, text: string): [Volume
   const { name, ordinal, path } = parseVolumeName(text);
   const all =
     ordinal === undefined ? [sharedVolume(world, name) ?? []].flat() : volumesOf(world, { name, ordinal });
-  const [first, ...rest] = all.filter((one) => (path ?? one.path) === one.path && sees(access, one));
+  const [first, ...rest] = all.filter((one) => (path ?? one.path) === one.path && seesVolume(access, one));
   if (first !== undefined) return [first, ...rest];
   const similar = [...volumesOf(world, { name, ordinal: ordinal ?? 0 }), ...volumesUnder(world, name)]
-    .filter((one) => sees(access, one))
+    .filter((one) => seesVolume(access, one))
     .map((one) => one.name);
   const hint = similar.length === 0 ? '' : `; ${name} has ${nameSome(similar)}`;
   throw new TepuiError('UNKNOWN_VOLUME', `there is no volume ${JSON.stringify(text.slice(0, 200))}${hint}`);

@@ -8,6 +8,7 @@ import { megabytes } from '../data/format.js';
 import type { api } from '../data/http.js';
 import { useQuery } from '../data/query.js';
 import { links } from '../shell/links.js';
+import { describeCopy } from '../../base/text/index.js';
 
 function stateOf({ move, released, in_use: inUse }: api.VolumeStatus): string {
   if (move !== '') return move === 'source' || move === 'target' ? `move-${move}` : move;
@@ -56,6 +57,7 @@ const OTHER_COLUMNS: readonly Column<api.VolumeStatus>[] = [
 const TONES: Readonly<Record<string, 'good' | 'warn' | 'bad'>> = {
   'in-use': 'good',
   moving: 'warn',
+  converting: 'warn',
   unplaced: 'warn',
   unreachable: 'bad',
   lost: 'bad',
@@ -102,11 +104,28 @@ function LastBackup({ backup }: { backup: api.BackupSubject | undefined }) {
   );
 }
 
+function Agents({ volume: { agent_id: id, agent_name: name, copies } }: { volume: api.NamedVolume }) {
+  if (id === '') return <None />;
+  return (
+    <span class="named">
+      <a href={links.agent(id)}>{name || id}</a>
+      {copies?.copies.map((copy) => {
+        const text = describeCopy(copy.agent_name, copy.state, copy.age_ms);
+        return (
+          <small key={copy.agent_id} title={`Copy on ${text} ${copy.fault}`}>
+            + {text}
+          </small>
+        );
+      })}
+    </span>
+  );
+}
+
 function namedColumns(usedMb: ReadonlyMap<string, number | undefined>): Column<api.NamedVolume>[] {
   return [
     {
       title: 'Volume',
-      cell: ({ name, waiting: [note] }) => (
+      cell: ({ name, copies, waiting: [note = copies?.problem || undefined] }) => (
         <span class="named">
           <span title={name}>{name}</span>
           {note !== undefined && <small title={note}>{note}</small>}
@@ -118,9 +137,8 @@ function namedColumns(usedMb: ReadonlyMap<string, number | undefined>): Column<a
     {
       title: 'Agent',
       from: 'medium',
-      width: 120,
-      cell: ({ agent_id: id, agent_name: name }) =>
-        id === '' ? <None /> : <a href={links.agent(id)}>{name || id}</a>,
+      width: 140,
+      cell: (volume) => <Agents volume={volume} />,
     },
     { title: 'Role', from: 'wide', width: 116, cell: ({ role }) => <RoleLink role={role} /> },
     {
@@ -139,7 +157,9 @@ export function VolumesPage() {
   const onAgents = useQuery('Volumes/ListVolumes', {});
   const filter = useFilter();
   const usedMb = new Map(measured.data?.volumes.map((one) => [one.name, one.used_mb]));
-  const others = (onAgents.data?.volumes ?? []).filter(({ name }) => name === undefined);
+  const others = (onAgents.data?.volumes ?? []).filter(
+    ({ name, move }) => name === undefined && move !== 'copy',
+  );
   const empty = (
     <Empty title="No volumes yet" hint="Give a service `volumes`, or run `tepui volumes create NAME`." />
   );

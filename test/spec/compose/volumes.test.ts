@@ -71,6 +71,30 @@ describe("a Compose file's volumes and local files", () => {
     );
   });
 
+  it("take their copies from the project's x-tepui, unless they have their own", () => {
+    const applied = (copies: unknown): unknown[] => {
+      const { specs } = read({
+        'x-tepui': { copies },
+        services: {
+          db: { image, volumes: ['data:/data', '/logs'] },
+          web: { image, volumes: ['cache:/cache'] },
+        },
+        volumes: { data: {}, cache: { 'x-tepui': { copies: 1 } } },
+      });
+      return ['data', 'db-logs', 'cache'].map((name) => specs[`volumes/${name}`]!.volumes[0]!.copies);
+    };
+    assert.deepEqual(applied('2'), [2, 2, 1]);
+    assert.throws(() => applied(4), /copies.*3/);
+  });
+
+  it('have no copies if that would take a service away from the data in a path of its host', () => {
+    const services = { db: { image, volumes: ['data:/data', '/srv/db:/db'] } };
+    assert.throws(
+      () => read({ 'x-tepui': { copies: 2 }, services, volumes: { data: {} } }),
+      /cannot have copies/,
+    );
+  });
+
   it('give each volume a name that no service decides, and no limit without a size', () => {
     const { specs } = read({
       services: {

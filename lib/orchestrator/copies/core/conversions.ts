@@ -17,6 +17,8 @@ import {
   type CopySet,
   type SetMember,
 } from './records.js';
+import { borrowersIn } from '../../volumes/core/users.js';
+import { splitOwner } from '../../engine/records.js';
 
 /** Each attempt restarts the users. */
 const RETRY_MS = 3_600_000;
@@ -81,6 +83,9 @@ function beginConversion(
   const changed = all.filter(
     (one) => !isDeepStrictEqual(volumesIn(members, one), volumesIn(set.members, one)),
   );
+  // Jobs are not stopped, and the services would be down until they end.
+  const jobs = borrowersIn(world).filter(({ owner }) => splitOwner(owner).kind === 'job');
+  if (jobs.some(({ reservation }) => changed.some((one) => one.reservation === reservation))) return [];
   return [
     setWrite(set),
     ...all.map((one) => slotWrite(world, one, { ...slotOf(world, one)!, copySet: setKey(set) })),

@@ -6,9 +6,10 @@ import { whyNoCopies, type World } from '../../engine/world.js';
 import type { Instance, Slot } from '../../services/records.js';
 import { holdingOf, volumePath } from '../../volumes/core/reservations.js';
 import { companionsOf, instancesAmong, standingSpec } from '../../volumes/core/users.js';
-import { sharedVolume, slotOf, volumeOwner } from '../../volumes/stored.js';
+import { volumesUnder, sharedVolume, slotOf, volumeOwner } from '../../volumes/stored.js';
 import { instanceVolumeName, type Holder } from '../../volumes/volume.js';
 import {
+  liveCopies,
   claimedMembers,
   claimingSet,
   copySetOf,
@@ -126,4 +127,13 @@ export function isLeftBehind(
     const set = copySetOf(world, slot);
     return set !== null && set.epoch > 1 && set.primary !== agentId;
   });
+}
+
+/** The name of a volume that the spec uses on the agent, and that has a copy. */
+export function copiedVolumeOf(world: World, { name, sharedVolumes }: Spec, agentId: string): string | null {
+  const found = volumesUnder(world, sharedVolumes[0]?.from ?? name).find(({ holder }) => {
+    const set = copySetOf(world, slotOf(world, holder));
+    return set?.primary === agentId && liveCopies(set).length > 0;
+  });
+  return found?.name ?? null;
 }

@@ -22,6 +22,8 @@ export interface CopySet {
   readonly change?: Conversion | Switch | undefined;
   /** The last change, if it was given up. */
   readonly failure?: Failure | undefined;
+  /** The agents that the last failovers have left. Their trash may have newer writes. */
+  readonly failedPrimaries?: readonly string[];
   /** The `World.historyStart` in which the agents have confirmed `primary` and `epoch`. */
   readonly history: number;
 }
@@ -89,6 +91,8 @@ export interface Failure {
   readonly atMs: number;
   /** What a conversion was to reach. */
   readonly members?: readonly SetMember[];
+  /** The primary was being drained. */
+  readonly inDrain?: boolean;
   /** Where a switch was to go. */
   readonly to?: string | undefined;
 }

@@ -22,6 +22,7 @@ import {
   type Switch,
 } from './records.js';
 
+const PRIMARIES_KEPT = 8;
 const PLACING_MS = 60_000;
 const FLUSH_MS = 120_000;
 const DRAIN_RETRY_MS = 120_000;
@@ -74,10 +75,21 @@ export function beginFailover(
 export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   const primary = world.agent(set.primary);
+  if (set.failure?.members !== undefined) return [];
   if (primary?.mode !== 'draining' || !isHeard(primary) || chooseCopy(world, set) === undefined) return [];
   if (set.members.some((one) => isMoving(world, one))) return [];
-  if (set.failure !== undefined && !pass.hasAged(set.failure.atMs, DRAIN_RETRY_MS)) return [];
+  if (set.failure?.inDrain === true && !pass.hasAged(set.failure.atMs, DRAIN_RETRY_MS)) return [];
   return beginMove(world, set, { id: `drain-${set.id}-${nowMs}`, nowMs });
+}
+
+/** Whether a drain of the primary must wait for the set to leave. It is known in advance, since a drain may end at once. */
+export function holdsDrain(world: World, set: CopySet): boolean {
+  const primary = world.agent(set.primary);
+  if (isLost(primary) || !isConfirmed(world, set)) return false;
+  if (set.change !== undefined) return true;
+  const hasFailed =
+    set.failure?.members !== undefined || (set.failure?.inDrain === true && primary?.mode === 'draining');
+  return !hasFailed && chooseCopy(world, set) !== undefined;
 }
 
 export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
@@ -153,7 +165,12 @@ function mayBeFenced(phase: Switch['phase']): boolean {
 /** A copy that was fenced accepts the primary again only in the new epoch. A failover may have replaced a switch that had fenced. */
 function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: string): Write[] {
   const takesEpoch = isConfirmed(world, set) && (mayBeFenced(change.phase) || change.epoch > set.epoch + 1);
-  const failure = { message, atMs: nowMs, to: change.to };
+  const failure = {
+    message,
+    atMs: nowMs,
+    to: change.to,
+    inDrain: world.agent(set.primary)?.mode === 'draining',
+  };
   // A failover after a restore has taken the primary on trust.
   const doubt = change.epoch - set.epoch >= EPOCH_LEAP && { epoch: set.epoch, history: -1 };
   return [
@@ -212,6 +229,9 @@ export function commitSwitch(world: World, set: CopySet, change: Switch): Write[
       ...set,
       epoch: change.epoch,
       primary: copy.agentId,
+      ...(change.kind === 'failover' && {
+        failedPrimaries: [...(set.failedPrimaries ?? []), set.primary].slice(-PRIMARIES_KEPT),
+      }),
       members: exchanges.map(({ member, after }) => {
         const moved = memberAt(world, member, after);
         return {

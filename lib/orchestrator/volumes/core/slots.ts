@@ -25,7 +25,7 @@ export function isKept(pass: Pass, slot: Slot): boolean {
 
 function hasCopies(world: World, slot: Slot): boolean {
   const set = copySetOf(world, slot);
-  return set !== null && liveCopies(set).length > 0;
+  return set !== null && liveCopies(set).some(({ agentId }) => world.agent(agentId) !== null);
 }
 
 function hasRestore(world: World, name: string, { ordinal }: Pick<Slot, 'ordinal'>): boolean {

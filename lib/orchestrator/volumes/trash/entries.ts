@@ -74,7 +74,7 @@ export async function readTrash(
       role: (resource && reservedRole(resource)) ?? '',
       home: resource && homeOf(resource),
       trashedMs: one.trashed_ms,
-      expiresMs: one.trashed_ms + answer.trash_ms,
+      expiresMs: one.cause === 'failover' ? 0 : one.trashed_ms + answer.trash_ms,
       bytes: one.bytes,
       cause: one.cause,
       isRestored: one.restored,

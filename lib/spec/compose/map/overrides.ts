@@ -3,8 +3,11 @@ import { coerce, definedKeys, isBlank, isRecord, type KeyPath } from '../../../d
 import { shapeOfKind } from '../../parse.js';
 import type { Extensions } from '../load/index.js';
 import type { Frame, Workload } from './frame.js';
+import { copyFields } from '../../copies.js';
 
 export const OVERRIDES = 'x-tepui';
+/** At the top of the file, these are for all volumes. */
+export const COPY_KEYS: readonly string[] = Object.keys(copyFields);
 
 type Section = Readonly<Record<string, unknown>>;
 
@@ -76,7 +79,7 @@ export function overridesFor(project: Extensions, service: Extensions, kind: Wor
   const own = definedKeys(shapeOfKind(kind));
   const other = definedKeys(shapeOfKind(kind === 'job' ? 'service' : 'job'));
   const shared = Object.entries(overridesIn(project)).filter(
-    ([key]) => own.includes(key) || !other.includes(key),
+    ([key]) => own.includes(key) || !(other.includes(key) || COPY_KEYS.includes(key)),
   );
   return overlaid(Object.fromEntries(shared), overridesIn(service));
 }
@@ -85,6 +88,17 @@ export function overridesFor(project: Extensions, service: Extensions, kind: Wor
 export function overrideValue(overrides: Section, kind: Workload['kind'], key: string): unknown {
   if (!Object.hasOwn(overrides, key)) return undefined;
   return (coerce({ [key]: overrides[key] }, shapeOfKind(kind)).value as Section)[key];
+}
+
+/** Not a number if the key is absent or wrong. */
+export function copiesKey({ copies }: Section): number {
+  return Number((coerce({ copies }, shapeOfKind('volume')).value as Section)['copies']);
+}
+
+/** The keys of copies for a volume with these overrides. One with `copies: 1` takes none of the project's. */
+export function copyOverrides(project: Extensions, own: Section): Section {
+  const all = copiesKey(own) === 1 ? own : { ...overridesIn(project), ...own };
+  return withoutRemoved(Object.fromEntries(Object.entries(all).filter(([key]) => COPY_KEYS.includes(key))));
 }
 
 export function checkOverrides(frame: Frame): void {

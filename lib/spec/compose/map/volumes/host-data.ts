@@ -7,6 +7,7 @@ import { isCommonHostPath, isPathWithin } from '../../../../base/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { isRemoval, overrideValue } from '../overrides.js';
 import { allowsVolumes } from './keepers.js';
+import { refuseAnchoredCopies } from './anchored-copies.js';
 
 /** Where the anchor appears in the sandbox. */
 export const ANCHOR_PATH = 'host-paths';
@@ -41,6 +42,7 @@ export function mapHostData(frame: Frame): void {
     if (!anchors.has(from)) frame.extras.push({ at, content: { kind: 'volume', name: from, role } });
     anchors.add(from);
   }
+  refuseAnchoredCopies(frame, anchors);
 }
 
 function dataMounts({ draft }: Workload): HostMount[] {

@@ -2,9 +2,9 @@
 import { isRecord, type KeyPath } from '../../../../documents/index.js';
 import type { Frame, VolumeNeed, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
-import { OVERRIDES, overrideValue, overridesIn } from '../overrides.js';
+import { COPY_KEYS, copyOverrides, OVERRIDES, overrideValue, overridesIn } from '../overrides.js';
 
-const KEYS = ['size', 'constraints', 'name', 'backup'];
+const KEYS = ['size', 'constraints', 'name', 'backup', ...COPY_KEYS];
 
 interface Keeper {
   /** What the volume is in the project. Two of these must not get one name. */
@@ -122,7 +122,7 @@ export class Keepers {
   private emit(
     name: string,
     at: KeyPath,
-    { size, constraints, backup }: Readonly<Record<string, unknown>>,
+    { size, constraints, backup, ...others }: Readonly<Record<string, unknown>>,
     awaitImport = false,
   ): void {
     const content = {
@@ -132,6 +132,7 @@ export class Keepers {
       ...(size !== undefined && { size }),
       ...(constraints !== undefined && { constraints }),
       ...(backup !== undefined && { backup: this.withClusterName(backup, at) }),
+      ...copyOverrides(this.frame.project, others),
       ...(this.frame.answers.importKeys?.[name] ?? (awaitImport && { awaitImport })),
     };
     this.frame.extras.push({ at, content });
