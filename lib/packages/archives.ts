@@ -22,7 +22,7 @@ export interface ArchiveOptions {
 }
 
 export function softwareId(software: Software): string {
-  const additions = [software.javaDriver, software.files, software.python].flatMap(
+  const additions = [software.javaDriver, software.files, software.python, software.prefix].flatMap(
     (one) => JSON.stringify(one) ?? [],
   );
   return createHash('sha256')

@@ -61,7 +61,8 @@ export async function download(
     const flags = ['--quiet', '--no-deps', '--no-compile', ...wheels];
     await run('pip', ['install', ...flags, '--target', target, ...coordinates]);
   } else {
-    const flags = ['--quiet', '--yes', '--no-deps', '--always-copy', '--channel', 'conda-forge'];
+    const flags = ['--quiet', '--yes', '--no-deps', '--always-copy', '--no-pyc', '--channel', 'conda-forge'];
+    if (software.prefix !== undefined) flags.push('--relocate-prefix', software.prefix);
     await run('micromamba', ['create', ...flags, '--prefix', target, ...coordinates]);
     // It records the time and the directory of the download.
     await rm(path.join(target, 'conda-meta'), { recursive: true, force: true });

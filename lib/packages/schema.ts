@@ -52,12 +52,17 @@ const software = z
     javaDriver: inside.optional(),
     files: z.record(inside, z.string()).optional(),
     conda: pinned(/^\w[\w.-]*=\d[\w.]*$/, 'opensearch=2.19.1'),
+    prefix: z
+      .string()
+      .regex(/^(\/[\w.-]+)+$/, 'must be an absolute path, such as /usr')
+      .optional(),
   })
   .refine(
     ({ maven, pip, conda }) => [maven, pip, conda].filter(Boolean).length === 1,
     'needs exactly one of maven, pip and conda',
   )
-  .refine(({ pip, python }) => python === undefined || pip !== undefined, 'python goes with pip');
+  .refine(({ pip, python }) => python === undefined || pip !== undefined, 'python goes with pip')
+  .refine(({ conda, prefix }) => prefix === undefined || conda !== undefined, 'prefix goes with conda');
 
 /** What must be in place before a service starts. */
 export const needsSchema = z.strictObject({
