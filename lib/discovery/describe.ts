@@ -73,6 +73,7 @@ function networkOf(
   const last =
     (isLeaving && records.versions().find((one) => one.spec.network === CLUSTER_NETWORK)?.spec) || spec;
   const { roles = [], anyRole = false, services, networks } = last.allowFrom ?? {};
+  const subsetNumbers = new Map(records.desired()?.subsetNumbers);
   return {
     virtual_number: number,
     aliases: last.aliases ?? [],
@@ -81,6 +82,12 @@ function networkOf(
     only_clients: (services ?? networks) !== undefined,
     clients: services ?? [],
     networks: networks ?? [],
+    subsets: (last.subsets ?? []).flatMap(({ interval, ...subset }) => {
+      const own = subsetNumbers.get(subset.name);
+      return own === undefined
+        ? []
+        : { ...subset, virtual_number: own, interval_ms: Math.round(interval * 1000) };
+    }),
     ...(last.earlyTraffic === true && { early_traffic: true }),
   };
 }

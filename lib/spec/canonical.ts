@@ -21,6 +21,7 @@ const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'keepHostname',
   'earlyTraffic',
   'aliases',
+  'subsets',
   'allowFrom',
   'update',
   'restart',

@@ -1,7 +1,7 @@
 /** What a service in the cluster network is called, and who may connect to it. */
 import { z } from 'zod';
 import { roleFault } from '../resources/index.js';
-import { dependency, line } from './fields.js';
+import { dependency, label, line, seconds } from './fields.js';
 import { defaultRole, refuseRepeats, type Refuse } from './workload.js';
 
 /** As in lib/wire, which this module cannot import. */
@@ -13,6 +13,15 @@ export const ALIAS = /^[a-z\d][\w-]{0,62}(?:\.[a-z\d][\w-]{0,62})*$/;
 const role = line.superRefine((name, context) => {
   const message = roleFault(name);
   if (message !== null) context.addIssue({ code: 'custom', message });
+});
+
+const subset = z.strictObject({
+  name: label.describe("The subset's host name within the service's group."),
+  port: label.describe('The name of the port to check.'),
+  path: line
+    .regex(/^\/\S*$/, 'must be a URL path without spaces, such as /primary')
+    .describe('The path that is requested over HTTP. A status from 200 to 299 passes.'),
+  interval: seconds.min(0.5).max(3600).default(1).describe("The time between each agent's checks."),
 });
 
 export const nameFields = {
@@ -27,6 +36,13 @@ export const nameFields = {
     .max(32)
     .optional()
     .describe('More names for the service within its group. Needs `network: cluster`.'),
+  subsets: z
+    .array(subset)
+    .max(4)
+    .optional()
+    .describe(
+      'Names that lead only to the instances that pass a check, such as a primary. Needs `network: cluster`.',
+    ),
   earlyTraffic: z
     .boolean()
     .optional()
@@ -63,13 +79,24 @@ export const nameFields = {
 };
 
 export function checkNameFields(
-  spec: z.output<z.ZodObject<typeof nameFields>>,
+  spec: z.output<z.ZodObject<typeof nameFields>> & {
+    readonly name: string;
+    readonly ports: readonly { readonly name: string; readonly protocol: string }[];
+  },
   network: string,
   refuse: Refuse,
 ): void {
-  for (const key of ['aliases', 'earlyTraffic', 'allowFrom'] as const)
+  for (const key of ['aliases', 'subsets', 'earlyTraffic', 'allowFrom'] as const)
     if (spec[key] !== undefined && network !== CLUSTER_NETWORK) refuse([key], 'needs `network: cluster`');
   refuseRepeats(spec.aliases ?? [], (i) => ['aliases', i], refuse);
+  const taken = new Set([spec.name.split('/').at(-1), ...(spec.aliases ?? [])]);
+  for (const [i, { name, port }] of (spec.subsets ?? []).entries()) {
+    if (taken.has(name))
+      refuse(['subsets', i, 'name'], `${name} is already a name of this service: choose another`);
+    taken.add(name);
+    if (!spec.ports.some((one) => one.name === port && one.protocol === 'tcp'))
+      refuse(['subsets', i, 'port'], `the service has no TCP port named ${port}: add it to ports`);
+  }
   if (spec.allowFrom?.anyRole === true && spec.allowFrom.roles !== undefined)
     refuse(['allowFrom', 'roles'], 'does not go with anyRole: remove one');
 }

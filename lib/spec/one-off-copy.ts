@@ -10,6 +10,7 @@ export const ENTRYPOINT_WORDS = 'compose.entrypoint-words';
 /** What would take the service's traffic, names or place, wait for something, or end the copy early. */
 const LEFT_OUT: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'aliases',
+  'subsets',
   'annotations',
   'labels',
   'autoscale',

@@ -30,6 +30,15 @@ describe('the numbers of virtual addresses', () => {
     assert.deepEqual(assign(['a'], 9, [9], { virtualNumber: 9 }), [5]);
   });
 
+  it("go to new subsets, past those of other services' subsets", () => {
+    const other = { virtualNumber: 1, subsetNumbers: [['first', 2]] };
+    const world = { owners: () => ['service/other'], record: (_: string) => ({ value: other }) } as World;
+    const spec = { name: 'db', network: 'cluster', subsets: [{ name: 'new' }, { name: 'old' }] };
+    const value = { spec, virtualNumber: 4, subsetNumbers: [['old', 5]] };
+    const [write] = assignNumbers(world, [{ key: 'service/db', value }], 5, 5).writes;
+    assert.deepEqual(write!.value, { ...value, subsetNumbers: [...value.subsetNumbers, ['new', 3]] });
+  });
+
   it('run out with an error', () => {
     assert.throws(() => assign(['a', 'b'], 1, [1, 2, 3, 4]), /service b: network: all 5 virtual addresses/);
   });

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { faultsOf } from '../../lib/orchestrator/api/faults.js';
 import { instanceHash, keyed, parseSpec, specWarnings, type ServiceSpec } from '../../lib/spec/index.js';
+import { ModelCluster } from '../orchestrator/support/model-cluster.js';
 
 const service = (more: object): ServiceSpec =>
   parseSpec({ name: 'shop/db', command: 'db', network: 'cluster', ...more }) as ServiceSpec;
@@ -22,6 +24,33 @@ describe('aliases and allowFrom', () => {
     assert.equal(warnings({ aliases: ['pg'] }), '');
     assert.match(warnings({ aliases: ['github.com'] }), /github.com looks like a name outside/);
     assert.match(warnings({ name: 'io/docker' }), /must write docker.io.virtual.tepui/);
+  });
+});
+
+describe('subsets', () => {
+  const ports = [{ name: 'api', containerPort: 8008 }];
+  const subsets = [{ name: 'primary', port: 'api', path: '/primary' }];
+
+  it('change without a restart', () => {
+    assert.equal(instanceHash(service({ ports, subsets })), instanceHash(service({ ports })));
+  });
+
+  it('need the cluster network, their port and a name of their own', () => {
+    assert.throws(() => service({ ports, subsets, network: 'bridge' }), /subsets: needs `network: cluster`/);
+    assert.throws(() => service({ subsets }), /no TCP port named api/);
+    assert.throws(() => service({ ports, subsets, aliases: ['primary'] }), /already a name of this service/);
+  });
+
+  it('are refused while an agent of the last release is connected', () => {
+    const agents = new ModelCluster(1, 1).truth.agents();
+    const faults = (protocol: number) =>
+      faultsOf(
+        service({ ports, subsets }),
+        null,
+        agents.map((one) => ({ ...one, protocol })),
+      ).join();
+    assert.match(faults(2), /subsets: .* upgrade all agents/);
+    assert.equal(faults(3), '');
   });
 });
 

@@ -19,7 +19,15 @@ export function inNetwork(
   instances: readonly Instance[] = [],
   more: Partial<api.DiscoveredServiceNetwork> = {},
 ): api.DiscoveredService {
-  const closed = { aliases: [], roles: [], any_role: false, only_clients: false, clients: [], networks: [] };
+  const closed = {
+    aliases: [],
+    roles: [],
+    any_role: false,
+    only_clients: false,
+    clients: [],
+    networks: [],
+    subsets: [],
+  };
   return service(name, { role: 'shop', instances, network: { virtual_number: number, ...closed, ...more } });
 }
 

@@ -108,6 +108,8 @@ function statusLines(service: Service, nowMs: number): string[] {
   const lines = manager === '' ? [] : [`Manager: ${manager}`];
   if (service.network !== undefined)
     lines.push(`Network: ${service.network.names.join(', ')} at ${service.network.virtualAddress}`);
+  for (const { name, virtualAddress } of service.network?.subsets ?? [])
+    lines.push(`Subset: ${name} at ${virtualAddress}`);
   for (const image of service.pinnedImages) lines.push(`Image: ${image}`);
   if (service.stop !== undefined)
     lines.push(`Stopped ${formatAge(nowMs - service.stop.sinceMs)} ago; ${startHint(service)}`);

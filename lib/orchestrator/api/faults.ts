@@ -14,6 +14,7 @@ import {
   type ServiceSpec,
   type Spec,
 } from '../../spec/index.js';
+import { PROTOCOL_OF_SUBSETS } from '../../wire/index.js';
 
 /** No more are shown, and each costs a look at every agent. */
 const MOST_EXCESSES = 20;
@@ -33,7 +34,23 @@ const SAMPLE_AGENT: AgentFacts = {
 /** Each reads `KEY: cause`, as those of `launchFaults` do. */
 export function faultsOf(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
   const changes = spec.kind === 'service' && before?.kind === 'service' ? changeFaults(spec, before) : [];
-  return [...changes, ...(waitsForAgent(spec) ? [] : sizeProblems(spec, before, agents).map(keyed))];
+  return [
+    ...changes,
+    ...subsetFaults(spec, before, agents),
+    ...(waitsForAgent(spec) ? [] : sizeProblems(spec, before, agents).map(keyed)),
+  ];
+}
+
+/** Each agent resolves a subset's name for its own clients. */
+function subsetFaults(spec: Spec, before: Spec | null, agents: readonly AgentFacts[]): string[] {
+  const hasSubsets = (one: Spec | null): boolean => one?.kind === 'service' && (one.subsets ?? []).length > 0;
+  if (!hasSubsets(spec) || hasSubsets(before)) return [];
+  const old = agents.find(
+    ({ status, protocol = 0 }) => status === 'connected' && protocol < PROTOCOL_OF_SUBSETS,
+  );
+  return old === undefined
+    ? []
+    : [`subsets: the agent on ${old.hostname} is too old to resolve them; upgrade all agents`];
 }
 
 function changeFaults(spec: ServiceSpec, before: ServiceSpec): string[] {

@@ -39,18 +39,29 @@ export function assignNumbers(
 ): { writes: Write[]; last: number | null } {
   let taken: Set<number | undefined> | undefined;
   let last: number | null = null;
-  const numbered = writes.map((write) => {
-    const desired = clusterServiceIn(write);
-    if (desired === null || (desired.virtualNumber ?? Infinity) <= highest) return write;
-    taken ??= new Set(world.owners().map((one) => world.record<DesiredService>(one)?.value.virtualNumber));
-    const virtualNumber = nextFree(taken, last ?? after, highest);
-    if (virtualNumber === null)
+  const isUsable = (number: number | undefined): boolean => number !== undefined && number <= highest;
+  const takeNumber = (service: string): number => {
+    taken ??= new Set(world.owners().flatMap((one) => numbersOf(world.record<DesiredService>(one)?.value)));
+    const number = nextFree(taken, last ?? after, highest);
+    if (number === null)
       throw new TepuiError(
         'INVALID_ARGUMENT',
-        `service ${desired.spec.name}: network: all ${highest} virtual addresses are in use; delete a service that has one`,
+        `service ${service}: network: all ${highest} virtual addresses are in use; delete a service that has one`,
       );
-    taken.add((last = virtualNumber));
-    return { key: write.key, value: { ...desired, virtualNumber } };
+    taken.add((last = number));
+    return number;
+  };
+  const numbered = writes.map((write) => {
+    const desired = clusterServiceIn(write);
+    if (desired === null) return write;
+    const { name, subsets = [] } = desired.spec;
+    const numbers = new Map(desired.subsetNumbers);
+    const lacking = subsets.filter((one) => !isUsable(numbers.get(one.name)));
+    if (isUsable(desired.virtualNumber) && lacking.length === 0) return write;
+    const virtualNumber = isUsable(desired.virtualNumber) ? desired.virtualNumber : takeNumber(name);
+    for (const one of lacking) numbers.set(one.name, takeNumber(name));
+    const value = { ...desired, virtualNumber, ...(numbers.size > 0 && { subsetNumbers: [...numbers] }) };
+    return { key: write.key, value };
   });
   return { writes: numbered, last };
 }
@@ -58,7 +69,7 @@ export function assignNumbers(
 /** Null unless the service is in the cluster network, and that is on. */
 export function serviceNetwork(
   machine: Machine,
-  { spec, virtualNumber }: DesiredService,
+  { spec, virtualNumber, subsetNumbers = [] }: DesiredService,
 ): api.ServiceNetwork | null {
   const range = networkSettings(machine)?.virtual_range;
   if (spec.network !== CLUSTER_NETWORK || range === undefined || virtualNumber === undefined) return null;
@@ -66,7 +77,17 @@ export function serviceNetwork(
   return {
     names: [...new Set([serviceLabels(spec.name), ...aliases])],
     virtual_address: numberToIpv4(parseSubnet(range).first + virtualNumber),
+    subsets: subsetNumbers
+      .filter(([name]) => spec.subsets?.some((one) => one.name === name))
+      .map(([name, number]) => ({
+        name: inGroup(name, groupOf(spec.name)),
+        virtual_address: numberToIpv4(parseSubnet(range).first + number),
+      })),
   };
+}
+
+function numbersOf(desired: DesiredService | undefined): (number | undefined)[] {
+  return [desired?.virtualNumber, ...(desired?.subsetNumbers ?? []).map(([, number]) => number)];
 }
 
 function nextFree(taken: ReadonlySet<number | undefined>, after: number, highest: number): number | null {

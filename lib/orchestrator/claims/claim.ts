@@ -63,13 +63,15 @@ function* nameClaims(spec: ServiceSpec): Generator<Claim> {
   yield { kind: 'virtual', id: CLAIM_IDS.virtual, at, name };
   for (const pattern of spec.stateful ? [serviceLabels(`${spec.name}-#`), `#.${name}`] : [])
     yield { kind: 'instances', id: CLAIM_IDS.instances, at, name: pattern };
-  for (const [i, alias] of (spec.aliases ?? []).entries())
-    yield {
-      kind: 'alias',
-      id: CLAIM_IDS.alias(alias),
-      at: ['aliases', i],
-      name: inGroup(alias, groupOf(spec.name)),
-    };
+  const moreNames = { aliases: spec.aliases ?? [], subsets: (spec.subsets ?? []).map((one) => one.name) };
+  for (const [key, aliases] of Object.entries(moreNames))
+    for (const [i, alias] of aliases.entries())
+      yield {
+        kind: 'alias',
+        id: CLAIM_IDS.alias(alias),
+        at: [key, i],
+        name: inGroup(alias, groupOf(spec.name)),
+      };
 }
 
 function* routeClaims(

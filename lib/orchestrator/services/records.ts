@@ -29,6 +29,8 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly mayRebalance?: true;
   /** Its virtual address is this far into the virtual range. It keeps the number until its records are deleted. */
   readonly virtualNumber?: number;
+  /** The same for each subset by its name. A removed subset keeps its number, since a rollback may bring it back. */
+  readonly subsetNumbers?: readonly (readonly [string, number])[];
   /** The service ports that the masters assigned, also to the ports of earlier versions. */
   readonly servicePorts?: AssignedPorts | undefined;
   readonly claimOrder?: ClaimOrder | undefined;

@@ -40,6 +40,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     ...((cause === 'apply' || before?.mayRebalance) && { mayRebalance: true }),
     ...(before?.stopped && before.deleted !== true && { stopped: before.stopped }),
     ...(before?.virtualNumber !== undefined && { virtualNumber: before.virtualNumber }),
+    ...(before?.subsetNumbers && { subsetNumbers: before.subsetNumbers }),
     ...(before?.servicePorts && before.deleted !== true && { servicePorts: before.servicePorts }),
     ...(before?.claimOrder && { claimOrder: before.claimOrder }),
     ...(rollback && { rollback }),

@@ -6,6 +6,7 @@ export const PROTOCOL_OF_WORKING_DIRS = 2;
 export const PROTOCOL_OF_ROOT_IN_IMAGES = 3;
 export const PROTOCOL_OF_SHARING_PODS = 3;
 export const PROTOCOL_OF_IDLE_CONTAINERS = 3;
+export const PROTOCOL_OF_SUBSETS = 3;
 export const PROTOCOL_OF_TYPED_LAUNCHES = 3;
 
 /** Masters below this command level read only the formats of `release-0-2.ts`. */

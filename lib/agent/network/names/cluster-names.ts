@@ -1,5 +1,7 @@
 import { once } from 'node:events';
 import type { Logger } from '../../../base/index.js';
+import { SYSTEM } from '../../../client/internal/index.js';
+import { probeHttp } from '../../checks/probes.js';
 import type { AgentCatalogue } from '../../dns/catalogue.js';
 import type { Resolver } from '../../dns/resolver/resolver.js';
 import type { ResolverSettings } from '../../dns/settings.js';
@@ -10,6 +12,7 @@ import { HostTasks, type HostTasksOptions } from './host-tasks.js';
 import { localTask } from './local-task.js';
 import { PeerHosts } from './peer-hosts.js';
 import { resetConnections } from './resets.js';
+import { SubsetChecks } from './subset-checks.js';
 import { NamesTable, type TableInput } from './table.js';
 import { clusterServices, isOfService, otherGroups, type LocalTask } from './view.js';
 
@@ -68,13 +71,21 @@ export class ClusterNames implements NetworkUser {
       { onChange: () => this.changed(), onLost: (subnet) => this.reset(subnet) },
       this.logger,
     );
-    const steered = (view: TableInput): TableInput => ({ ...view, services: peers.steer(view.services) });
+    const subsets = new SubsetChecks(SYSTEM.timers, probeHttp, () => this.changed());
+    // The rules of the agent's last run stay until the checks have results.
+    await subsets.follow(this.viewFor(router).services);
+    this.view = null;
+    const steered = (view: TableInput): TableInput => {
+      void subsets.follow(view.services);
+      return { ...view, services: subsets.steer(peers.steer(view.services)) };
+    };
     const table = new NamesTable(router, () => steered(this.viewFor(router)), this.logger);
     peers.follow(this.catalogue);
     const stops = [
       this.catalogue.watch(() => this.changed()),
       this.catalogue.watch(() => peers.follow(this.catalogue)),
       () => peers.close(),
+      () => subsets.close(),
     ];
     const hostTable = new HostTable(
       router,

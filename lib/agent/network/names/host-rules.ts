@@ -57,6 +57,7 @@ export function hostRuleset(
 
 /** The host sees a connection before the router translates it. */
 function withVirtualAddress(service: Service): Group {
-  const { name, role, instances, virtualAddress } = service;
-  return { ...service, instances: [...instances, { id: '', name, role, address: virtualAddress }] };
+  const { name, role, instances, subsets } = service;
+  const virtual = [service, ...subsets].map((one) => ({ id: '', name, role, address: one.virtualAddress }));
+  return { ...service, instances: [...instances, ...virtual] };
 }

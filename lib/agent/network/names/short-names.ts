@@ -106,7 +106,17 @@ function ownEntries(service: Service): Entry[] {
 
 function aliasEntries(service: Service): Entry[] {
   const group = groupOf(service.name);
-  return service.aliases.map((alias) => entryOf(service, CLAIM_IDS.alias(alias), inGroup(alias, group)));
+  return bareAliasEntries(service).map((entry) => ({ ...entry, name: inGroup(entry.name, group) }));
+}
+
+/** Aliases and subsets, as they are written within the group. */
+function bareAliasEntries(service: Service): Entry[] {
+  return [
+    ...service.aliases.map((name) => entryOf(service, CLAIM_IDS.alias(name), name)),
+    ...service.subsets.map(({ name, virtualAddress }) =>
+      entryOf(service, CLAIM_IDS.alias(name), name, virtualAddress),
+    ),
+  ];
 }
 
 /** Peers need each other's addresses before they are ready. Between two runs the name exists, and has no address. */
@@ -123,6 +133,6 @@ function neighbourEntries(service: Service): Entry[] {
   if (service.networks.size === 0) return [];
   return [
     entryOf(service, CLAIM_IDS.virtual, service.name.slice(service.name.lastIndexOf('/') + 1)),
-    ...service.aliases.map((alias) => entryOf(service, CLAIM_IDS.alias(alias), alias)),
+    ...bareAliasEntries(service),
   ];
 }

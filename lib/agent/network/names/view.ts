@@ -40,11 +40,21 @@ export interface Group {
   readonly instances: readonly (Identity & Pick<Instance, 'id' | 'address'>)[];
 }
 
+/** A name and a virtual address for the instances that pass a check. */
+export interface Subset {
+  readonly name: string;
+  readonly virtualAddress: string;
+  readonly intervalMs: number;
+  /** One for each instance that has an address. It is `ready` once `SubsetChecks` has chosen it. */
+  readonly instances: readonly (Pick<Instance, 'id' | 'address' | 'ready'> & { readonly url: string })[];
+}
+
 export interface Service extends Identity, Group {
   readonly createdMs: number;
   readonly claimOrder: ClaimOrder;
   readonly virtualAddress: string;
   readonly aliases: readonly string[];
+  readonly subsets: readonly Subset[];
   readonly earlyTraffic: boolean;
   readonly instances: readonly Instance[];
   /** Ordinals without an instance. */
@@ -88,6 +98,14 @@ export function clusterServices(
           };
         },
       );
+    const subsets = network.subsets
+      .filter((one) => one.virtual_number < virtual.size)
+      .map((one) => ({
+        name: one.name,
+        virtualAddress: numberToIpv4(virtual.first + one.virtual_number),
+        intervalMs: one.interval_ms,
+        instances: subsetCandidates(one, members, instances),
+      }));
     return {
       name,
       role,
@@ -95,6 +113,7 @@ export function clusterServices(
       claimOrder: declared.claims?.order ?? {},
       virtualAddress: numberToIpv4(virtual.first + network.virtual_number),
       aliases: network.aliases,
+      subsets,
       earlyTraffic,
       roles: network.any_role
         ? null
@@ -104,6 +123,19 @@ export function clusterServices(
       instances: members,
       vacancies: vacancies.map(({ ordinal }) => ordinal),
     };
+  });
+}
+
+function subsetCandidates(
+  subset: api.DiscoveredServiceSubset,
+  members: readonly Instance[],
+  listed: readonly api.DiscoveredServiceInstance[],
+): Subset['instances'] {
+  const ports = new Map(listed.map((one) => [one.id, one.ports[subset.port]]));
+  return members.flatMap(({ id, address }) => {
+    const port = ports.get(id);
+    if (!isIPv4(address) || typeof port !== 'number') return [];
+    return { id, address, ready: false, url: `http://${address}:${port}${subset.path}` };
   });
 }
 

@@ -8,7 +8,7 @@ export type Backends = ReadonlyMap<string, readonly string[]>;
 /** Instances keep their places as far as they can, so that one change rewrites few elements. */
 export function arrangeBackends(services: readonly Service[], before: Backends): Backends {
   const all = new Map<string, string[]>();
-  for (const { virtualAddress, instances } of services) {
+  for (const { virtualAddress, instances } of services.flatMap((one) => [one, ...one.subsets])) {
     const ready = new Set(instances.flatMap((one) => (one.ready ? one.address : [])));
     const places = Array.from({ length: ready.size }, (_, i) => before.get(virtualAddress)?.[i] ?? '');
     const kept = places.map((address) => (ready.delete(address) ? address : null));

@@ -95,7 +95,7 @@ const ADDRESS: Column<api.InstanceStatus> = {
   cell: ({ address }) => address || <None />,
 };
 
-function Network({ of: { names, virtual_address: address } }: { of: api.ServiceNetwork }) {
+function Network({ of: { names, virtual_address: address, subsets } }: { of: api.ServiceNetwork }) {
   return (
     <Card title="Cluster network">
       <Facts
@@ -103,6 +103,7 @@ function Network({ of: { names, virtual_address: address } }: { of: api.ServiceN
           ['Name', <Copyable text={names[0]!} />],
           ['Aliases', names.slice(1).join(', ')],
           ['Virtual address', <Copyable text={address} />],
+          ['Subsets', subsets.map((one) => `${one.name} at ${one.virtual_address}`).join(', ')],
         ]}
       />
     </Card>
