@@ -57,7 +57,11 @@ describe('a package', () => {
       const specs = render(name, REQUIRED[name]);
       const ports = specs.flatMap((spec) => spec.ports.map((port) => port.name));
       const { unauthenticated, binds } = packages.loadPackage(name);
-      assert.equal(unauthenticated, ports.length > 0 && !['registry', 'ray', 'dask'].includes(name), name);
+      assert.equal(
+        unauthenticated,
+        ports.length > 0 && !['registry', 'ray', 'dask', 'postgres'].includes(name),
+        name,
+      );
       assert.deepEqual(
         Object.keys(binds).filter((port) => !ports.includes(port)),
         [],

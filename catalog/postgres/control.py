@@ -1,0 +1,90 @@
+"""Calls of Patroni's REST API, and the package's commands."""
+
+import base64
+import http.client
+import json
+import sys
+from contextlib import closing
+
+import settings
+
+PROMOTION_REQUEST = settings.PRIVATE / "promote"
+
+
+class Refused(OSError):
+    """Patroni has answered with an error."""
+
+
+def call(method: str, path: str, body: dict | None = None, host: str = "127.0.0.1") -> str:
+    login = base64.b64encode("{username}:{password}".format(**settings.REST_LOGIN).encode()).decode()
+    with closing(http.client.HTTPConnection(host, 8008, timeout=10 if body is None else 30)) as connection:
+        if body is None:
+            connection.request(method, path)
+        else:
+            connection.request(method, path, json.dumps(body), {"Authorization": f"Basic {login}"})
+        response = connection.getresponse()
+        text = response.read().decode()
+    if response.status >= 300:
+        raise Refused(text)
+    return text
+
+
+def primary_status(host: str = "127.0.0.1") -> dict | None:
+    """None unless that member answers as the primary."""
+    try:
+        return json.loads(call("GET", "/primary", host=host))
+    except (OSError, http.client.HTTPException):
+        return None
+
+
+def list_members() -> list[dict]:
+    return json.loads(call("GET", "/cluster"))["members"]
+
+
+def members() -> str:
+    columns = ("name", "role", "state", "timeline", "lag")
+    rows = [[key.upper() for key in columns]] + [
+        [one.get(key, "-") for key in columns] for one in list_members()
+    ]
+    return "\n".join(" ".join(f"{cell:<13}" for cell in row).rstrip() for row in rows)
+
+
+def switchover() -> str:
+    for member in list_members():
+        if member["role"] == "leader":
+            return call("POST", "/switchover", {"leader": member["name"]})
+    raise Refused("There is no primary to switch over from.")
+
+
+def configure(*pairs: str) -> str:
+    parameters = {}
+    for pair in pairs:
+        name, equals, value = pair.partition("=")
+        if not equals:
+            sys.exit(f"Write {pair}=VALUE, or {pair}= for the default.")
+        if name in settings.local_parameters():
+            sys.exit(f"The package sets {name}. Sizes follow its parameters mem and disk.")
+        parameters[name] = value or None
+    config = json.loads(call("PATCH", "/config", {"postgresql": {"parameters": parameters}}))
+    return "\n".join(f"{name}={value}" for name, value in config["postgresql"].get("parameters", {}).items())
+
+
+def promote() -> str:
+    """Makes this member the primary, even if it lacks rows."""
+    try:
+        if any(member["role"] == "leader" for member in list_members()):
+            sys.exit("There is a primary. Use the command switchover, which loses nothing.")
+        return call("POST", "/failover", {"candidate": settings.NAME})
+    except ConnectionRefusedError:
+        PROMOTION_REQUEST.touch()
+        return f"{settings.NAME} becomes the primary, unless there is one. Its log shows the progress."
+
+
+if __name__ == "__main__":
+    commands = {command.__name__: command for command in (members, switchover, configure, promote)}
+    if sys.argv[1] not in commands:
+        sys.exit(f"The commands are psql, {', '.join(commands)}.")
+    try:
+        print(commands[sys.argv[1]](*sys.argv[2:]))
+    except OSError as error:
+        sys.exit(f"Patroni: {error}")

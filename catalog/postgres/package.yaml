@@ -1,0 +1,136 @@
+name: postgres
+version: 1.0.0
+description: PostgreSQL 17 with synchronous replication and automatic failover, by Patroni
+
+parameters:
+  version: { default: '17.10', pattern: '17\.\d+', description: The version of PostgreSQL. }
+  members: { type: integer, default: 3, min: 3, max: 9, change: grow, description: The number of servers. }
+  cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs that are set aside for each member. }
+  mem: { type: size, default: 1G, min: 384, description: The memory of each member. }
+  disk: { type: size, default: 5G, min: 1024, change: grow, description: The volume of each member. }
+  clientRoles:
+    type: list
+    default: ''
+    pattern: '[\w./*-]+'
+    description: Tepui's roles whose tasks may connect, besides the package's own.
+  user: { default: nobody, change: never, description: The Unix user of the servers. It cannot be root. }
+  constraints:
+    type: list
+    default: hostname UNIQUE
+    pattern: '[^{}]*'
+    description: The rules that choose the agents. Members on one host can lose acknowledged rows with that host.
+
+allowRoot: false
+zookeeper: true
+generatedSecrets: { password: token, replication-password: token, patroni-password: token }
+software:
+  postgres:
+    # See with-prefix.sh.
+    prefix: /proc/self/fd/9
+    conda:
+      - postgresql=${{ params.version }}
+      - libpq=${{ params.version }}
+      - python=3.12.15
+      - bzip2=1.0.8
+      - cyrus-sasl=2.1.28
+      - icu=78.3
+      - keyutils=1.6.3
+      - krb5=1.22.2
+      - libffi=3.7.0
+      - libgcc=16.2.0
+      - libiconv=1.18
+      - liblzma=5.8.3
+      - libstdcxx=16.2.0
+      - libuuid=2.42.4
+      - libxcrypt=4.4.38
+      - libxml2-16=2.15.4
+      - libxslt=1.1.45
+      - libzlib=1.3.2
+      - lz4-c=1.10.0
+      - ncurses=6.6
+      - openldap=2.6.13
+      - openssl=3.6.5
+      - psutil=7.2.2
+      - psycopg2=2.9.10
+      - pyyaml=6.0.3
+      - readline=8.3
+      - tzdata=2026c
+      - yaml=0.2.5
+      - zstd=1.5.7
+  patroni:
+    python: '3.12'
+    pip: [patroni==4.1.6, kazoo==2.11.0, python-dateutil==4.0.0, tzdata==2026.6, urllib3==2.8.1]
+
+services:
+  - name: server
+    instances: ${{ params.members }}
+    cpus: ${{ params.cpus }}
+    mem: ${{ params.mem }}
+    limits: { cpus: unlimited }
+    network: cluster
+    allowFrom: { when: params.clientRoles != empty, roles: '${{ params.clientRoles }}' }
+    ports:
+      - { name: sql, containerPort: 5432 }
+      - { name: patroni, containerPort: 8008 }
+    subsets:
+      - { name: primary, port: patroni, path: /primary }
+      - { name: replicas, port: patroni, path: '/replica?lag=16MB' }
+    volumes: [{ path: data, size: '${{ params.disk }}' }]
+    env:
+      MEMBERS: ${{ params.members }}
+      MEM_MB: ${{ params.mem }}
+      DISK_MB: ${{ params.disk }}
+      ZOOKEEPER_SERVERS: ${{ zookeeper.servers }}
+      ZOOKEEPER_PATH: ${{ zookeeper.path }}
+    secrets:
+      SUPERUSER_PASSWORD: packages/${{ name }}/password
+      REPLICATION_PASSWORD: packages/${{ name }}/replication-password
+      REST_PASSWORD: packages/${{ name }}/patroni-password
+    files:
+      - { path: run, from: run.sh, template: false, executable: true }
+      - { path: bin/postgres, from: with-prefix.sh, template: false, executable: true }
+      - { path: bin/initdb, from: with-prefix.sh, template: false, executable: true }
+      - { path: bin/pg_rewind, from: with-prefix.sh, template: false, executable: true }
+      - { path: member.py, from: member.py, template: false }
+      - { path: admission.py, from: admission.py, template: false }
+      - { path: volume.py, from: volume.py, template: false }
+      - { path: settings.py, from: settings.py, template: false }
+      - { path: control.py, from: control.py, template: false }
+    command: exec ./run member
+    # New and restored members wait for each other.
+    startOrder: parallel
+    ready: { path: '/readiness?lag=16MB', port: patroni }
+    drainDelay: 0
+    stopGrace: 2m
+    update: { deadline: 30m }
+
+commands:
+  psql:
+    description: Runs psql on the primary, with your arguments and standard input
+    steps:
+      - { exec: server, stdin: true, command: 'exec ./run psql "$@"' }
+  dump:
+    description: Runs pg_dumpall on the primary
+    steps:
+      - { exec: server, command: 'exec ./run pg_dumpall "$@"' }
+  members:
+    description: Lists the members with their roles and lag
+    steps:
+      - { exec: server, command: exec ./run members }
+  switchover:
+    description: Makes the synchronous standby the primary
+    steps:
+      - { exec: server, command: exec ./run switchover }
+  configure:
+    description: Sets parameters of PostgreSQL on all members, as NAME=VALUE
+    steps:
+      - { exec: server, command: 'exec ./run configure "$@"' }
+  restart:
+    description: Restarts one member at a time
+    steps:
+      - restart: server
+
+endpoints:
+  primary: primary.${{ name }}:5432
+  replicas: replicas.${{ name }}:5432
+client: tepui catalog run ${{ name }} psql -- -c 'select version()'
