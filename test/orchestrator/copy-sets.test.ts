@@ -13,6 +13,7 @@ import { quantityOf } from '../../lib/resources/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 import { ModelCopies } from './support/model-copies.js';
+import { shownMoves } from '../../lib/orchestrator/volumes/core/move-records.js';
 
 /** `SEEDS=FIRST-LAST` replays or widens the search. */
 const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1').split('-').map(Number);
@@ -259,6 +260,16 @@ describe('copy sets', () => {
     await deploy(db(2));
     assert.match(problem(), /the disk is full/);
     assert.deepEqual([cluster.service('db').state, cluster.tasks.size], ['healthy', 2]);
+  });
+
+  it('leave the result of the last move visible during and after a conversion', async () => {
+    await deploy(db(2));
+    move();
+    await settle();
+    const records = new ServiceRecords(cluster.truth, 'db');
+    cluster.observers.push(() => assert.equal(shownMoves(cluster.truth, records)[0]?.state, 'done'));
+    await deploy(db(1));
+    assert.deepEqual(allSets(cluster.truth), []);
   });
 
   it('never promote a copy that is incomplete', async () => {

@@ -44,6 +44,11 @@ describe('a package', () => {
       assert.match(render(name, REQUIRED[name])[0]!.name, /^one\//, name);
   });
 
+  it('registry has the key `copies` only if it is asked for, since older masters refuse it', () => {
+    assert.doesNotMatch(JSON.stringify(render('registry')), /"copies":/);
+    assert.match(JSON.stringify(render('registry', { copies: '2' })), /"size":5120,[^}]*"copies":2/);
+  });
+
   it('lb passes each of its groups to the load balancer, quoted', () => {
     assert.match(
       String(render('lb', { groups: 'external,*' })[0]!.command),

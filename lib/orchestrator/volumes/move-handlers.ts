@@ -11,6 +11,7 @@ import { commitWrites } from '../api/commit.js';
 import { findService } from '../api/rights.js';
 import type { World } from '../engine/world.js';
 import {
+  shownMoves,
   isConverting,
   isPastReturn,
   isRestore,
@@ -133,8 +134,8 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       const all =
         name === '' ? allServiceRecords(world) : [findService(world, access, 'service.read', name).records];
       const moves = all.flatMap((records) =>
-        movesOf(world, records)
-          .filter((move) => !isRestore(move) && move.copies?.kind !== 'conversion')
+        shownMoves(world, records)
+          .filter((move) => !isRestore(move))
           .filter(({ from }) => access.allows('service.read', { role: from.role, name: records.name }))
           .map((move) => moveStatus(world, records.name, move)),
       );

@@ -5,7 +5,7 @@ import type { api } from '../../../wire/index.js';
 import type { World } from '../../engine/world.js';
 import { agentName } from '../../services/problems.js';
 import { waitingOf } from '../../services/view.js';
-import { isRestore, movesOf, type RestoreMove } from '../../volumes/core/move-records.js';
+import { isRestore, shownMoves, type RestoreMove } from '../../volumes/core/move-records.js';
 import { standingSpec } from '../../volumes/core/users.js';
 import { allServiceRecords } from '../../volumes/inventory.js';
 import { volumeOwner } from '../../volumes/stored.js';
@@ -31,7 +31,7 @@ export function findRestores(world: World, access: Access, name = ''): HeldResto
     name === '' || matches(own) || (own.includes(':') && coversVolume(own, plainName(name)));
   return allServiceRecords(world)
     .flatMap((records) =>
-      movesOf(world, records)
+      shownMoves(world, records)
         .filter(isRestore)
         .map((move) => ({ holder: { name: records.name, ordinal: move.ordinal }, move })),
     )

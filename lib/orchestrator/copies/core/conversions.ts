@@ -5,7 +5,7 @@ import type { Write } from '../../engine/core.js';
 import { isHeard, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
-import { awaitsImport, slotOf, volumeOwner } from '../../volumes/stored.js';
+import { lastMoveOf, awaitsImport, slotOf, volumeOwner } from '../../volumes/stored.js';
 import { beginMoves, haveUsersStopped, isMoving, moveWrite, movesIn, slotWrite } from './member-moves.js';
 import { mountGroup, presentMembers, wantedMembers } from './members.js';
 import {
@@ -94,6 +94,7 @@ function beginConversion(
       startedMs: nowMs,
       to: set.primary,
       target: slotOf(world, one)!,
+      previous: lastMoveOf(world, one),
     })),
   ];
 }
@@ -105,7 +106,7 @@ function volumesIn(members: readonly SetMember[], { reservation }: SetMember): S
 export function stepConversion({ world }: Pass, set: CopySet, change: Conversion): Write[] {
   const end = (next: CopySet): Write[] => [
     setWrite({ ...next, change: undefined }),
-    ...movesIn(world, set).map(({ member }) => moveWrite(world, member, null)),
+    ...movesIn(world, set).map(({ member, move }) => moveWrite(world, member, move.previous ?? null)),
   ];
   if (change.phase === 'done')
     return end({

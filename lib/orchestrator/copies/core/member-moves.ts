@@ -31,7 +31,7 @@ export function beginMoves(
   world: World,
   set: CopySet,
   members: readonly SetMember[],
-  details: (member: SetMember) => Pick<Move, 'state' | 'startedMs' | 'to' | 'target'>,
+  details: (member: SetMember) => Pick<Move, 'state' | 'startedMs' | 'to' | 'target' | 'previous'>,
 ): Write[] {
   const { id, kind } = set.change!;
   const group = members.flatMap(({ name }) => sharedVolume(world, name)?.name ?? []);

@@ -33,6 +33,8 @@ export interface Move {
   readonly restore?: Restore;
   /** It is part of a change of the copy set with this key, which also ends it. Needs command level 14. */
   readonly copies?: { readonly set: string; readonly kind: 'conversion' | 'move' | 'failover' };
+  /** Of a conversion: the move that had ended before. A conversion follows a restore at once, while clients await its result. */
+  readonly previous?: Move | undefined;
   /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
   readonly group?: readonly string[];
   /** The stateful instances that mount the volumes of `group`, and move with them. For a restore: all other holders that it covers. */
@@ -91,6 +93,13 @@ export function movesOf(world: World, records: ServiceRecords): Move[] {
     .parts<Move>(records.key, 'move/')
     .map(({ value }) => value)
     .sort((a, b) => a.startedMs - b.startedMs || a.ordinal - b.ordinal);
+}
+
+/** Those that clients follow, which leaves out conversions. */
+export function shownMoves(world: World, records: ServiceRecords): Move[] {
+  return movesOf(world, records).flatMap((move) =>
+    move.copies?.kind === 'conversion' ? (move.previous ?? []) : move,
+  );
 }
 
 export function isUnderWay({ state }: Move): boolean {
