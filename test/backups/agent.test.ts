@@ -7,6 +7,7 @@ import { freezerOf } from '../../lib/agent/isolation/cgroups/freezer.js';
 import { directoryIn, hierarchiesIn } from '../../lib/agent/isolation/cgroups/hierarchies.js';
 import { Repository, type StoredBackup } from '../../lib/restic/index.js';
 import type { Given, VolumeName, api } from '../../lib/wire/index.js';
+import { makePlan } from '../copies/support/copy-host.js';
 import { WAIT_MS } from '../support/agent/limited-tasks.js';
 import { isRunning } from '../support/agent/processes.js';
 import { debianPackages } from '../support/debian-packages.js';
@@ -45,6 +46,7 @@ describe("an agent's backup", () => {
   async function startAgent(enforce = false, programs = '/usr/bin', wrapper: string[] = []): Promise<void> {
     agent = new BackupAgent({
       wrapper,
+      options: { copiesListen: '127.0.0.1:0' },
       isolation: { enforce },
       env: { PATH: `${programs}:${process.env['PATH']}` },
     });
@@ -156,6 +158,20 @@ describe("an agent's backup", () => {
   it('shows one moment of two volumes in one btrfs subvolume', () => {
     const disk = mountDisk('btrfs');
     return assertOneMoment(volume('a', disk), volume('b', disk));
+  });
+
+  it('reads a volume with copies from a snapshot, and leaves its set unchanged', async () => {
+    fill(a, 'echo kept > file');
+    await agent.finishCopyCall('CONVERT', makePlan(1, [{ peer: { agent_id: 'A1', address: '', port: 0, key: '' } }], [a]));
+    const mount = `${agent.folder}/copies/set/fs`;
+    try {
+      const changed = sh(mount, 'stat -c %z live-*');
+      assert.equal(sh((await consistentCopies(callFor([a])))[0]!, 'cat file'), 'kept\n');
+      assert.equal(sh(mount, 'stat -c %z live-*; ls work'), changed);
+    } finally {
+      await agent.signal('SIGKILL');
+      execFileSync('umount', ['--lazy', mount]);
+    }
   });
 
   it('has the files of a nested subvolume', async () => {

@@ -156,6 +156,18 @@ describe('a copy set', () => {
     assert.equal(await a.sets.convert(plan), true);
   });
 
+  it('reports a subvolume inside a member, refuses a move, and keeps its files at a failover', async () => {
+    const [a, b] = [await startHost('a'), await startHost('b')];
+    const plan = await replicate([a, b], { ...makePlan(1, [a, b]), interval_ms: 200 });
+    a.run('btrfs subvolume create inner; echo kept > inner/file; ln -s inner/file file');
+    const sinceMs = performance.now();
+    await assert.rejects(a.finish('FLUSH', plan), /has a btrfs subvolume inside/);
+    await eventually(() => a.status().fault.includes('has a btrfs subvolume inside'), WAIT_MS);
+    await eventually(() => a.status().copies[0]!.snapshot!.age_ms < performance.now() - sinceMs, WAIT_MS);
+    await a.give(makePlan(2, [b, a]));
+    assert.deepEqual(await eventually(() => a.readTrash(), WAIT_MS), ['failover', 'kept\n']);
+  });
+
   it('takes over a member of another set', async () => {
     const a = await startHost('a');
     a.run('echo one > file');

@@ -46,8 +46,16 @@ export class BackupAgent extends AgentRig {
     backup: Given<api.BackupCall>,
     verb: api.VolumeCallVerb = 'BACK_UP',
   ): Promise<api.BackupProgress> {
+    return (await this.callVolumes({ verb, backup })).backup!;
+  }
+
+  async finishCopyCall(verb: api.CopyCallVerb, set: api.CopySetPlan): Promise<void> {
+    await eventually(async () => (await this.callVolumes({ verb: 'COPY', copy: { verb, set } })).copy!.done, WAIT_MS);
+  }
+
+  async callVolumes(call: Given<api.VolumeCall>): Promise<api.VolumeAnswer> {
     const id = ++this.calls;
-    const volume = volumeCall.encode({ verb, backup } as api.VolumeCall);
+    const volume = volumeCall.encode(call as api.VolumeCall);
     const body = agentRequest.encode({ agent_id: 'A1', without_root: false, volume });
     this.master.connection!.deliver({
       kind: 'relayed-call',
@@ -55,7 +63,7 @@ export class BackupAgent extends AgentRig {
     });
     const reply = await eventually(() => this.replies.find((one) => one.id === id), WAIT_MS);
     assert.equal(reply.refused, null);
-    return volumeAnswer.decode(agentReply.decode(reply.body).output!.data).backup!;
+    return volumeAnswer.decode(agentReply.decode(reply.body).output!.data);
   }
 
   async finish(backup: Given<api.BackupCall>, verb?: api.VolumeCallVerb): Promise<api.BackupProgress> {

@@ -38,7 +38,7 @@ export interface RigOptions {
   readonly isolation?: Partial<IsolationSettings>;
   readonly options?: Pick<
     AgentOptions,
-    'http' | 'timing' | 'logs' | 'sandboxes' | 'volumes' | 'limits' | 'startTimeoutMs'
+    'http' | 'timing' | 'logs' | 'sandboxes' | 'volumes' | 'limits' | 'startTimeoutMs' | 'copiesListen'
   > &
     Partial<Pick<AgentOptions, 'resources'>>;
   /** Below the folder of the rig. */
