@@ -88,7 +88,7 @@ export class Agent {
     const { parts, session } = state;
     if (mode === 'end-tasks') await this.endTasks(parts, session);
     letGo(parts, session);
-    if (mode === 'end-tasks') await parts.dns.stop();
+    if (mode === 'end-tasks') await Promise.all([parts.dns.stop(), parts.copySets.unmount()]);
     else parts.dns.leave();
     await Promise.all([parts.checkpoint.close(), parts.catalogue.close(), parts.network.stop(mode)]);
     parts.lock.release();

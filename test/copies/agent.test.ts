@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Launch } from '../../lib/agent/link.js';
@@ -63,8 +64,9 @@ describe('an agent process with a copy set', () => {
 
   it('mounts the set at its start, and refuses an older epoch and a missing image', async () => {
     await run('echo one > data/file');
-    await agent.signal('SIGKILL');
-    unmount();
+    agent.cutLifeline();
+    await once(agent.agent!, 'exit');
+    assert.deepEqual(fs.readdirSync(`${agent.folder}/copies/set/fs`), []);
     await agent.start();
     await run('grep one data/file');
     assert.match((await ending(agent, start('true', 1))).message, /refuses epoch 1/);

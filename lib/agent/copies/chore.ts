@@ -6,11 +6,11 @@ export class Chore {
   fault: string = '';
   private readonly ports: Pick<CopyPorts, 'clock' | 'logger'>;
   private readonly retryMs: number;
-  private readonly work: () => Promise<void>;
+  private readonly work: () => Promise<void> | void;
   private dueMs: number = -Infinity;
   private running: Promise<void> | undefined;
 
-  constructor(ports: Pick<CopyPorts, 'clock' | 'logger'>, retryMs: number, work: () => Promise<void>) {
+  constructor(ports: Pick<CopyPorts, 'clock' | 'logger'>, retryMs: number, work: () => Promise<void> | void) {
     this.ports = ports;
     this.retryMs = retryMs;
     this.work = work;

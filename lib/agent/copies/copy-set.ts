@@ -29,7 +29,7 @@ export class CopySet {
   isDeleted: boolean = false;
   private readonly parts: SetParts;
   private readonly closed: AbortController = new AbortController();
-  private readonly chores: Readonly<Record<'role' | 'space' | 'trash', Chore>>;
+  private readonly chores: Readonly<Record<'role' | 'space' | 'trash' | 'content', Chore>>;
   /** The members whose volumes the masters have destroyed. */
   private readonly destroyed: WeakSet<Member> = new WeakSet();
   private sender: Sender | undefined;
@@ -58,6 +58,9 @@ export class CopySet {
     this.chores = {
       role: new Chore(ports, 2000, () => this.parts.serial.run(() => this.maintain())),
       space: new Chore(ports, 1000, () => this.keepSpace()),
+      content: new Chore(ports, 1000, () => {
+        if (this.sender !== undefined) this.members.checkCanBeCopied();
+      }),
       trash: new Chore(ports, 10_000, () => this.fillTrash()),
     };
   }
@@ -96,13 +99,7 @@ export class CopySet {
     for (const chore of Object.values(this.chores)) void chore.run();
     const nowMs = this.parts.clock.monotonicMs();
     if (this.state.isPlanned) this.plannedAtMs = nowMs;
-    if (
-      this.sender === undefined ||
-      nowMs - this.roundAtMs < (this.state.plan.interval_ms || DEFAULT_INTERVAL_MS)
-    )
-      return;
-    this.roundAtMs = nowMs;
-    this.sender.round();
+    if (nowMs - this.roundAtMs >= (this.state.plan.interval_ms || DEFAULT_INTERVAL_MS)) this.startRound();
   }
 
   status(): api.CopySetStatus {
@@ -177,6 +174,7 @@ export class CopySet {
       this.members.all.some((one) => users.isWritten(this.members.directoryOf(one)) || mayBeUsed(one.volume))
     )
       return false;
+    this.members.checkCanBeCopied();
     return this.sender?.flush(agentIds) ?? false;
   }
 
@@ -243,6 +241,11 @@ export class CopySet {
     await this.settled();
   }
 
+  /** After `close`. */
+  unmount(): Promise<void> {
+    return this.parts.disk.unmount();
+  }
+
   private change(epoch: number, step: () => boolean | Promise<boolean>): Promise<boolean> {
     return this.parts.serial.run(async () => {
       this.checkEpoch(epoch);
@@ -297,8 +300,15 @@ export class CopySet {
     }
     if (!sends()) return;
     const { isPlanned, plan } = this.state;
+    const isNew = this.sender === undefined;
     this.sender ??= new Sender(this.parts, this.members.live);
     this.sender.setCopies(isPlanned && plan.primary?.agent_id === this.parts.agentId() ? plan.copies : []);
+    if (isNew) this.startRound();
+  }
+
+  private startRound(): void {
+    this.roundAtMs = this.parts.clock.monotonicMs();
+    this.sender?.round();
   }
 
   private async keepSpace(): Promise<void> {

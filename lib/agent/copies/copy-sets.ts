@@ -117,6 +117,11 @@ export class CopySets {
     ]);
   }
 
+  /** For an agent that has ended its tasks, so that its data directory can be deleted. */
+  async unmount(): Promise<void> {
+    await Promise.allSettled(this.all().map((set) => set.close().then(() => set.unmount())));
+  }
+
   host(): Promise<api.CopyHost> {
     return this.report ?? this.inspect();
   }

@@ -15,7 +15,7 @@ import {
 } from '../volumes/first-content.js';
 import { findGate, withoutGate } from '../volumes/gates.js';
 import type { TrashCause } from '../volumes/trash.js';
-import { removeSubvolume, syncFileSystem } from './store/btrfs.js';
+import { hasNestedSubvolume, removeSubvolume, syncFileSystem } from './store/btrfs.js';
 import { MEGABYTE } from './store/disk.js';
 import { LIVE, memberDirectory, memberFileName, uniqueName } from './store/layout.js';
 import type { Member, Outgoing } from './store/state.js';
@@ -45,6 +45,11 @@ export class Members {
 
   directoryOf({ name, plain }: Member): string {
     return memberDirectory(this.live, name, plain);
+  }
+
+  checkCanBeCopied(): void {
+    if (hasNestedSubvolume(this.live))
+      throw new Error('a volume has a btrfs subvolume inside, whose files are not copied. Replace it with a plain directory');
   }
 
   /** False while the volume is in use. */

@@ -8,7 +8,7 @@ import { COPIED, hasEntries } from '../volumes/first-content.js';
 import { isGate } from '../volumes/gates.js';
 import { undoSwap } from '../volumes/store.js';
 import type { Members } from './members.js';
-import { btrfs, hasChanged, syncFileSystem } from './store/btrfs.js';
+import { btrfs, hasChanged, hasNestedSubvolume, syncFileSystem } from './store/btrfs.js';
 import { memberDirectory, uniqueName } from './store/layout.js';
 import { comparePositions, parsePosition } from './store/snapshots.js';
 import type { Member } from './store/state.js';
@@ -83,6 +83,7 @@ async function isHandedOver({ state, directory, snapshots }: SetParts, live: str
   const name = readAcknowledged(directory).get(plan.primary?.agent_id ?? '');
   if (name === undefined || plan.epoch !== liveEpoch + 1 || parsePosition(name).epoch !== liveEpoch)
     return false;
+  if (hasNestedSubvolume(live)) return false;
   return snapshots.list().includes(name) && !(await hasChanged(live, snapshots.subvolumeOf(name)));
 }
 

@@ -15,6 +15,8 @@ const INFO = {
   otransid: 44,
   rtransid: 46,
 } as const;
+/** BTRFS_IOC_GET_SUBVOL_ROOTREF */
+const CHILDREN = { request: 0xd000943d, bytes: 4096, countAt: 4088 } as const;
 const READ_ONLY = 1n;
 
 export function isOnBtrfs(directory: string): boolean {
@@ -43,6 +45,17 @@ export async function hasChanged(subvolume: string, snapshot: string): Promise<b
   return isNewer();
 }
 
+/** A snapshot leaves those out. */
+export function hasNestedSubvolume(subvolume: string): boolean {
+  const children = Buffer.alloc(CHILDREN.bytes);
+  try {
+    ioctl(subvolume, CHILDREN.request, children);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EOVERFLOW') throw error;
+  }
+  return children[CHILDREN.countAt]! > 0;
+}
+
 export function isReceivedSnapshot(directory: string): boolean {
   if (!isSubvolume(directory)) return false;
   const info = readInfo(directory);
@@ -63,10 +76,14 @@ function isSubvolume(directory: string): boolean {
 
 function readInfo(subvolume: string): BigUint64Array {
   const info = new BigUint64Array(INFO.fields);
+  ioctl(subvolume, INFO.request, Buffer.from(info.buffer));
+  return info;
+}
+
+function ioctl(subvolume: string, request: number, result: Buffer): void {
   const fd = fs.openSync(subvolume, 'r');
   try {
-    libc('ioctl', fd, INFO.request, 'void *', Buffer.from(info.buffer));
-    return info;
+    libc('ioctl', fd, request, 'void *', result);
   } finally {
     fs.closeSync(fd);
   }

@@ -104,6 +104,11 @@ export class SetDisk {
     });
   }
 
+  /** The file system goes away with its last user. */
+  async unmount(): Promise<void> {
+    if (this.isMounted) await runTool('umount', ['--lazy', this.mount]);
+  }
+
   /** Rejects while a process uses it. */
   destroy(): Promise<void> {
     return this.serial.run(async () => {
