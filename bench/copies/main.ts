@@ -56,7 +56,12 @@ async function startDatabase(cluster: VolumeCluster, database: Database): Promis
     trap 'kill -INT $!; wait' TERM; wait`;
   const volumes = [{ path: 'data', size: 2 * mb + 256, copies: database === 'copied' ? 2 : 1 }];
   await cluster.deploy(database, command, { user: 'nobody', cpus: 1, mem: 1024, volumes });
-  await eventually(() => query(database, 'create table probes (at timestamptz)'), PATIENCE_MS, undefined, 500);
+  await eventually(
+    () => query(database, 'create table probes (at timestamptz)'),
+    PATIENCE_MS,
+    undefined,
+    500,
+  );
   await runClient('pgbench', database, '-iq', '-s', String(Math.ceil(mb / MB_PER_SCALE)));
 }
 
@@ -69,7 +74,12 @@ async function copyAgeMs(cluster: VolumeCluster): Promise<number> {
 async function settle(cluster: VolumeCluster): Promise<void> {
   for (const database of ['plain', 'copied'] as const) await query(database, 'checkpoint');
   const sinceMs = performance.now();
-  await eventually(async () => (await copyAgeMs(cluster)) < performance.now() - sinceMs, PATIENCE_MS, undefined, 500);
+  await eventually(
+    async () => (await copyAgeMs(cluster)) < performance.now() - sinceMs,
+    PATIENCE_MS,
+    undefined,
+    500,
+  );
 }
 
 /** The longest time between two commits of a client that keeps trying. pgbench runs until the database stops. */
@@ -78,20 +88,32 @@ async function measureMove(cluster: VolumeCluster): Promise<number> {
   await query('copied', 'truncate probes');
   const load = pgbench('copied', PATIENCE_MS / 1000).catch(() => {});
   await pause(LOAD_BEFORE_MOVE_MS);
-  const probe = (): Promise<boolean> => query('copied', 'insert into probes values (clock_timestamp())').then(() => true, () => false);
+  const probe = (): Promise<boolean> =>
+    query('copied', 'insert into probes values (clock_timestamp())').then(
+      () => true,
+      () => false,
+    );
   let acknowledged = Number(await probe());
   let hasMoved = false;
-  const keepProbing = eventually(async () => {
-    const [isLast, succeeded] = [hasMoved, await probe()];
-    acknowledged += Number(succeeded);
-    return isLast && succeeded;
-  }, PATIENCE_MS, 'the database takes writes again', PROBE_MS);
+  const keepProbing = eventually(
+    async () => {
+      const [isLast, succeeded] = [hasMoved, await probe()];
+      acknowledged += Number(succeeded);
+      return isLast && succeeded;
+    },
+    PATIENCE_MS,
+    'the database takes writes again',
+    PROBE_MS,
+  );
   await cluster.succeeds('volumes move copied:0');
   await load;
   hasMoved = true;
   await keepProbing;
   assert.notEqual((await cluster.operator.namedVolumes.find('copied:0'))[0].agentName, before.agentName);
-  assert.ok(Number(await query('copied', 'select count(*) from probes')) >= acknowledged, 'the move lost a row');
+  assert.ok(
+    Number(await query('copied', 'select count(*) from probes')) >= acknowledged,
+    'the move lost a row',
+  );
   const gaps = 'select at - lag(at) over (order by at) as gap from probes';
   return round(Number(await query('copied', `select extract(epoch from max(gap)) from (${gaps}) gaps`)));
 }
@@ -125,7 +147,11 @@ if (process.env['IN_BOX'] === '1') {
   await runTool('mount', ['--bind', process.env['POSTGRES']!, POSTGRES]);
   const folder = tempFolder();
   fs.chmodSync(folder.path, 0o755);
-  const cluster = await VolumeCluster.start({ masters: 1, agents: 2, dir: path.join(folder.path, 'cluster') });
+  const cluster = await VolumeCluster.start({
+    masters: 1,
+    agents: 2,
+    dir: path.join(folder.path, 'cluster'),
+  });
   try {
     await measure(cluster);
   } finally {

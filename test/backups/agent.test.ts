@@ -162,7 +162,10 @@ describe("an agent's backup", () => {
 
   it('reads a volume with copies from a snapshot, and leaves its set unchanged', async () => {
     fill(a, 'echo kept > file');
-    await agent.finishCopyCall('CONVERT', makePlan(1, [{ peer: { agent_id: 'A1', address: '', port: 0, key: '' } }], [a]));
+    await agent.finishCopyCall(
+      'CONVERT',
+      makePlan(1, [{ peer: { agent_id: 'A1', address: '', port: 0, key: '' } }], [a]),
+    );
     const mount = `${agent.folder}/copies/set/fs`;
     try {
       const changed = sh(mount, 'stat -c %z live-*');

@@ -54,10 +54,16 @@ describe('an agent process with a copy set', () => {
     const { length } = read();
     await eventually(() => read().length > length, WAIT_MS);
     await agent.start();
-    assert.equal((await agent.callVolumes({ verb: 'COPY', copy: { verb: 'FLUSH', set: plan } })).copy!.done, false);
+    assert.equal(
+      (await agent.callVolumes({ verb: 'COPY', copy: { verb: 'FLUSH', set: plan } })).copy!.done,
+      false,
+    );
     await agent.finishCopyCall('DROP', { ...plan, epoch: 3 });
     assert.match((await ending(agent, writer)).message, /have failed over/);
-    assert.deepEqual((await agent.callVolumes({ verb: 'LIST_TRASH' })).trash.map(({ cause }) => cause), ['failover']);
+    assert.deepEqual(
+      (await agent.callVolumes({ verb: 'LIST_TRASH' })).trash.map(({ cause }) => cause),
+      ['failover'],
+    );
     assert.match((await ending(agent, start('true', 3))).message, /is not their primary/);
     assert.equal(fs.existsSync(agent.directoryOf(DATA)), false);
   });
@@ -81,16 +87,31 @@ describe('an agent process with a copy set', () => {
     const transfer = async (call: Given<api.VolumeCall>): Promise<api.TransferReply> =>
       (await agent.callVolumes({ volume: DATA, ...call })).transfer!;
     async function fill(name: string, data: Uint8Array): Promise<void> {
-      await eventually(async () => (await transfer({ verb: 'WRITE', transfer: name, data })).offset === data.length, WAIT_MS);
-      await eventually(async () => (await transfer({ verb: 'WRITE', transfer: name, offset: data.length, last: true })).done, WAIT_MS);
+      await eventually(
+        async () => (await transfer({ verb: 'WRITE', transfer: name, data })).offset === data.length,
+        WAIT_MS,
+      );
+      await eventually(
+        async () => (await transfer({ verb: 'WRITE', transfer: name, offset: data.length, last: true })).done,
+        WAIT_MS,
+      );
       for (const verb of ['COMMIT', 'CLOSE'] as const) await transfer({ verb, transfer: name });
     }
     await run('echo old > data/file');
     await eventually(() => transfer({ verb: 'START_IMPORT', transfer: 'import', replace: true }), WAIT_MS);
-    await fill('import', Buffer.from(sh(path.dirname(agent.folder), 'echo new > file; tar -c file'), 'latin1'));
+    await fill(
+      'import',
+      Buffer.from(sh(path.dirname(agent.folder), 'echo new > file; tar -c file'), 'latin1'),
+    );
     assert.equal(read(), 'new\n');
-    const { id } = await eventually(async () => (await agent.callVolumes({ verb: 'LIST_TRASH' })).trash[0], WAIT_MS);
-    assert.equal((await transfer({ verb: 'START_RESTORE', transfer: 'restore', trash_entry: id })).done, false);
+    const { id } = await eventually(
+      async () => (await agent.callVolumes({ verb: 'LIST_TRASH' })).trash[0],
+      WAIT_MS,
+    );
+    assert.equal(
+      (await transfer({ verb: 'START_RESTORE', transfer: 'restore', trash_entry: id })).done,
+      false,
+    );
     await transfer({ verb: 'START_EXPORT', transfer: 'export', trash_entry: id });
     const archive = await eventually(async () => {
       const { data } = await transfer({ verb: 'READ', transfer: 'export' });

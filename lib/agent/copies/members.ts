@@ -49,7 +49,9 @@ export class Members {
 
   checkCanBeCopied(): void {
     if (hasNestedSubvolume(this.live))
-      throw new Error('a volume has a btrfs subvolume inside, whose files are not copied. Replace it with a plain directory');
+      throw new Error(
+        'a volume has a btrfs subvolume inside, whose files are not copied. Replace it with a plain directory',
+      );
   }
 
   /** False while the volume is in use. */

@@ -50,7 +50,10 @@ export class BackupAgent extends AgentRig {
   }
 
   async finishCopyCall(verb: api.CopyCallVerb, set: api.CopySetPlan): Promise<void> {
-    await eventually(async () => (await this.callVolumes({ verb: 'COPY', copy: { verb, set } })).copy!.done, WAIT_MS);
+    await eventually(
+      async () => (await this.callVolumes({ verb: 'COPY', copy: { verb, set } })).copy!.done,
+      WAIT_MS,
+    );
   }
 
   async callVolumes(call: Given<api.VolumeCall>): Promise<api.VolumeAnswer> {
