@@ -105,12 +105,11 @@ describe('a Compose project on a cluster with auth', () => {
 
   it("gets the role above all of a team's other roles", async () => {
     await cluster.put({
-      name: 'b',
-      rules: [{ actions: ['service.*', 'task.launch', 'role.read'], roles: ['b', 'b/*'], users: ['*'] }],
+      name: 'team-b',
+      rules: [{ actions: ['service.*', 'task.launch'], roles: ['b/test', 'b', 'b/*'], users: ['*'] }],
     });
-    assert.equal((await cluster.cli(cluster.bootstrap.token, 'weights', 'set', 'b/test=2')).stderr, '');
     const { code, stderr } = await apply(
-      await cluster.token('bob', ['b']),
+      await cluster.token('bob', ['team-b']),
       'name: nested\nservices: {web: {image: app}}',
     );
     assert.equal(code, 0, stderr);

@@ -49,16 +49,16 @@ export function withoutRight(error: unknown): never[] {
   throw error;
 }
 
-/** A policy cannot be listed by those that it confines, so the likely roles are asked about. */
+/** Policies may have patterns, and an older master lists no roles, so further likely roles are asked about. */
 async function writableRole(operator: Operator, group: string, name: string): Promise<string> {
   const ask = (roles: readonly string[]) =>
     operator.invoke(authService.methods.whoAmI, {
       questions: roles.map((role) => ({ action: 'service.write', target: { roles: [role], name } })),
     });
-  const { mode, principal, groups, policies, actions, answers } = await ask([DEFAULT_ROLE]);
+  const { mode, principal, groups, policies, actions, answers, roles: named } = await ask([DEFAULT_ROLE]);
   if (mode !== 'enforce' || answers[0] === true || !actions.includes('service.write')) return DEFAULT_ROLE;
   const known = await operator.roles().then(({ items }) => items.map((one) => one.role), withoutRight);
-  const candidates = [...new Set([group, principal, ...groups, ...policies, ...known])]
+  const candidates = [...new Set([group, ...named, principal, ...groups, ...policies, ...known])]
     .filter((role) => /^\w[\w./-]*$/.test(role))
     .slice(0, MOST_ASKED);
   const allowed = await ask(candidates).then((reply) => candidates.filter((_, i) => reply.answers[i]));

@@ -19,6 +19,8 @@ export function whoAmI(
     throw new TepuiError('INVALID_ARGUMENT', `ask at most ${MOST_QUESTIONS} questions at once`);
   const { name, kind, groups, tokenId = '' } = access.principal;
   const identity = access instanceof CallerAccess ? access.identity : null;
+  const policies = identity === null ? [] : authority.policiesOf(identity);
+  const named = new Set(policies.flatMap(({ rules }) => rules.flatMap(({ roles = [] }) => roles)));
   return {
     mode: authority.mode,
     principal: name,
@@ -26,7 +28,8 @@ export function whoAmI(
     groups,
     token_id: tokenId,
     expires_ms: identity?.expiresMs ?? 0,
-    policies: identity === null ? [] : authority.policiesOf(identity).map((policy) => policy.name),
+    policies: policies.map((policy) => policy.name),
+    roles: [...named].filter((role) => !/^-|\*/.test(role)),
     actions: ACTION_NAMES.filter((action) => access.allows(action)),
     answers: questions.map(({ action, target }) => {
       if (isAction(action)) return access.allows(action, target && targetOf(machine, target));
