@@ -52,7 +52,7 @@ describe('bin/tepui', () => {
   });
 
   it('becomes Node: a supervisor has its pid and its exit code, and the arguments arrive as they were', () => {
-    const args = ['no such', '', '*', '$HOME'];
+    const args = ['no such', '', '*', '$HOME', '--env-file', 'missing'];
     const { pid, status, node } = run(args);
     assert.deepEqual({ pid: node.pid, args: node.args, status }, { pid, args, status: 2 });
   });
