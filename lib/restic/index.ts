@@ -3,6 +3,7 @@ export { resticCause } from './failures.js';
 export {
   BACKUP_KINDS,
   CLUSTER_SUBJECT,
+  EMPTY_MARKER,
   clusterAccess,
   probeAccess,
   roleAccess,

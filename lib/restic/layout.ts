@@ -7,6 +7,9 @@ import type { api } from '../wire/index.js';
 /** The name of the backups of the state and the keys. No volume can have it. */
 export const CLUSTER_SUBJECT = '@cluster';
 
+/** The only file in the backup of an empty volume, since restic saves no empty directory. */
+export const EMPTY_MARKER = '.tepui-empty-volume';
+
 export const BACKUP_KINDS = ['consistent', 'inconsistent', 'dump'] as const;
 export type BackupKind = (typeof BACKUP_KINDS)[number];
 

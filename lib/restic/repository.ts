@@ -20,8 +20,10 @@ const IDS_PER_COMMAND = 1_000;
 
 export interface SaveOptions extends BackupLabels, Pick<RunOptions, 'wrapper'> {
   readonly name: string;
-  /** A directory, whose entries go to the snapshot's root, or a stream, which becomes the file `/dump`. */
+  /** A directory, whose entries go to the snapshot's root, or a stream, which becomes one file. */
   readonly from: string | Readable;
+  /** For a stream. Default: `dump`. */
+  readonly fileName?: string;
   /** Further flags of `restic backup`. */
   readonly flags?: readonly string[];
   readonly progress?: (doneBytes: number, totalBytes: number) => void;
@@ -114,7 +116,7 @@ export class Repository {
     const args = ['backup', '--json', `--host=${name}`, `--tag=${backupTags(options).join(',')}`, ...flags];
     const unread = await (typeof from === 'string'
       ? this.run([...args, '.'], { cwd: from, wrapper: options.wrapper, read })
-      : this.run([...args, '--stdin', '--stdin-filename=dump'], {
+      : this.run([...args, '--stdin', `--stdin-filename=${options.fileName ?? 'dump'}`], {
           input: from,
           read,
           ...(name === PROBE && SHORT),
@@ -137,7 +139,12 @@ export class Repository {
 
   /** Takes no lock, so it works on a repository that is full, locked or read-only. */
   async restore(id: string, directory: string, options: RunOptions = {}): Promise<void> {
-    await this.run(['restore', '--no-lock', `--target=${directory}`, '--', id], options);
+    const args = ['--no-lock', `--target=${directory}`, '--', id];
+    await this.run(['restore', '--sparse', ...args], options).catch((error: unknown) => {
+      // restic 0.14 lacks the flag.
+      if (!String(error).includes('unknown flag: --sparse')) throw error;
+      return this.run(['restore', ...args], options);
+    });
   }
 
   /** Removes snapshots. Their data stays until `restic prune`. */

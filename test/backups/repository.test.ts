@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
@@ -9,6 +10,8 @@ import { tempFolder } from '../support/temp-folder.js';
 import { S3Server } from './support/s3.js';
 import { startSftp } from './support/sftp.js';
 import { installTools, laterResticDirectory } from './support/tools.js';
+
+const NOBODY = 65_534;
 
 for (const release of ['0.14', '0.18'])
   describe(`a repository of restic ${release}`, () => {
@@ -79,6 +82,25 @@ for (const release of ['0.14', '0.18'])
       } finally {
         sftp.stop();
       }
+    });
+
+    it('in a path that is prepared as the manual says can be pruned by a master, after root has written to it', async () => {
+      const location = below('mounted');
+      const asMaster = (script: string): string =>
+        execFileSync('sh', ['-ec', `alias restic='/usr/bin/restic --no-cache'\n${script}`], {
+          uid: NOBODY,
+          gid: NOBODY,
+          encoding: 'utf8',
+          env: { RESTIC_REPOSITORY: `${location}/cluster`, RESTIC_PASSWORD: 'right' },
+        });
+      fs.chmodSync(folder.path, 0o755);
+      execFileSync('install', ['-d', '-g', String(NOBODY), '-m', '2770', location]);
+      await open({ location }).createIfMissing();
+      execFileSync('chown', ['-R', String(NOBODY), location]);
+      const { id } = await save('db', 'consistent', 'r', open({ location }));
+      assert.equal(asMaster(`restic dump ${id} row`), 'one');
+      asMaster(`restic forget --prune ${id}`);
+      assert.deepEqual(await open({ location }).list(), []);
     });
 
     it('does not take an unreachable server for a missing repository', async () => {

@@ -182,6 +182,20 @@ describe('a restore from a backup', function () {
     assert.equal(fs.statSync(`${root}/same`).mode & 0o7777, 0o755);
   });
 
+  it('empties a volume that was empty when its companion was saved', async () => {
+    const paths = ['data', 'spool'];
+    await cluster.deploy('pair', cluster.recorder('pair', paths), {
+      volumes: paths.map((one) => ({ path: one, size: 10 })),
+    });
+    await cluster.expectStarts('pair', 'none none');
+    await cluster.backUp('pair');
+    const spool = cluster.directories('pair').find((one) => fs.readdirSync(one).length === 0)!;
+    fs.writeFileSync(path.join(spool, 'state'), 'later');
+    await cluster.succeeds('backups restore pair --yes');
+    await cluster.expectStarts('pair', 'none none');
+    assert.deepEqual(fs.readdirSync(spool), []);
+  });
+
   it('prints a dump, and goes on at any offset', async () => {
     await refuses('dump db', /db has no dump/);
     const dump = randomBytes(3 << 20);

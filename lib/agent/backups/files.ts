@@ -1,7 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { Readable } from 'node:stream';
 import { repeat, type Timers } from '../../base/index.js';
-import { resticCause, type Repository } from '../../restic/index.js';
+import { EMPTY_MARKER, resticCause, type Repository } from '../../restic/index.js';
 import type { api } from '../../wire/index.js';
 import { findMemberPlaces } from '../copies/store/layout.js';
 import type { VolumeGuard } from '../volumes/guard.js';
@@ -74,6 +75,7 @@ export class FilesBackup {
       this.run.signal.addEventListener('abort', cancel);
       try {
         await this.attempt(subjects, interruption);
+        await this.saveEmptyCompanions(subjects);
         return this.outcomes;
       } catch (error) {
         if (!interruption.signal.aborted) throw error;
@@ -112,6 +114,23 @@ export class FilesBackup {
       }
     } finally {
       for (const stop of watches.values()) stop();
+    }
+  }
+
+  /** A restore of this moment must empty them again. Volumes that are all empty get no backup, so they displace none. */
+  private async saveEmptyCompanions(subjects: readonly Subject[]): Promise<void> {
+    if ([...this.outcomes.values()].every(({ files_id: id }) => id === undefined)) return;
+    for (const { source, directory } of subjects.filter((one) => this.outcomes.get(one.source)!.empty)) {
+      const { id } = await this.run.repository(this.run.signal).save({
+        name: source.name,
+        kind: 'consistent',
+        run: this.run.id,
+        sizeMb: source.size_mb,
+        root: fs.statSync(directory),
+        from: Readable.from(['This volume had no files.\n']),
+        fileName: EMPTY_MARKER,
+      });
+      this.outcomes.set(source, { files_id: id });
     }
   }
 

@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process';
+import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { TepuiError } from '../../base/index.js';
-import { Repository } from '../../restic/index.js';
+import { EMPTY_MARKER, Repository } from '../../restic/index.js';
 import { required, type api } from '../../wire/index.js';
 import { makeRoot, measureTrees, removeTree } from '../confined/index.js';
 import { copyFailure } from '../volumes/waiting.js';
@@ -77,6 +78,7 @@ export class Download {
     await repository.restore(files.id, this.staging, { wrapper }).finally(() => restored.abort());
     await watching;
     await this.checkSize(signal);
+    fs.rmSync(path.join(this.staging, EMPTY_MARKER), { force: true });
     this.warnings = await sanitizeTree(this.staging, privileged, signal);
     setRoot(this.staging, files.root);
     await promisify(execFile)('sync', process.platform === 'linux' ? ['-f', this.enclosure] : [], {

@@ -68,8 +68,11 @@ export async function observe(
       status.kind === 'connected' ? silent.has(agentId) : status.kind !== 'removed',
     )
     .map(({ agentId }) => agentId);
+  const failedJobs = new Set(findings.flatMap(({ code, subject }) => (code === 'job-failed' ? subject : [])));
   return {
-    findings,
+    findings: findings.filter(
+      (one) => one.code !== 'crash-loop' || one.subject_kind !== 'job' || !failedJobs.has(one.subject),
+    ),
     obscured: new Set([
       ...agentIds.map((id) => `agent ${id}`),
       ...masters.flatMap(({ id, report }) => (report === null ? `master ${id}` : [])),

@@ -120,7 +120,7 @@ async function removeBackups(parts: BackupParts, access: Access, name: string): 
   );
   if (live.length > 0)
     throw new TepuiError(
-      'VOLUME_IN_USE',
+      'BACKUP_FAILED',
       `Tepui still backs up ${nameSome(live.map((one) => one.name))}; it deletes only the backups of volumes that were removed or have \`backup: false\``,
     );
   const backups = await storedBackups(parts, subjects);

@@ -12,6 +12,7 @@ import { awaitAgentWork, workingAgent } from './agent-work.js';
 import type { Outcome } from './history.js';
 import type { BackupParts } from './parts.js';
 import { companionHolders } from './restore/writes.js';
+import { dumpCommand } from './dump-command.js';
 
 export interface Run {
   readonly id: string;
@@ -91,7 +92,7 @@ function plan(world: World, agent: AgentView, volume: Volume): Planned {
     return {
       source: {
         ...source,
-        dump: typeof dump === 'string' ? ['/bin/sh', '-c', dump] : dump,
+        dump: dumpCommand(dump),
         dump_task_id: candidates[0].taskId,
       },
       dumpFault: undefined,

@@ -164,7 +164,7 @@ function unreachable(world: World, { spec }: Evidence, instances: Instances): ap
   const restore =
     spec.sharedVolumes.length > 0 ? 'bring its volumes back with `tepui backups restore`, and ' : '';
   const remedy = spec.stateful
-    ? 'Start the agent again. If its host is gone for good, `tepui backups restore` starts the instance elsewhere from its backup, and `tepui services replace` with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
+    ? 'Start the agent again. If its host is gone for good, `tepui backups restore SERVICE:ORDINAL` starts the instance elsewhere from its backup, and `tepui services replace` with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
     : replaceAfter === 'never' || spec.sharedVolumes.length > 0 || spec.instances === 'per-agent'
       ? `Start the agent again. If its host is gone for good, ${restore}remove it with \`tepui agents remove\`.`
       : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}${sooner}.`;

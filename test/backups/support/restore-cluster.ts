@@ -30,11 +30,8 @@ export class RestoreCluster extends BackupCluster {
     await this.succeeds(`${this.configureLine()} --schedule @yearly`);
   }
 
-  /** These tasks have no cgroup and cannot be paused, so the backup may count as inconsistent. */
   async backUp(name: string): Promise<void> {
-    const { out, err } = await this.tepui(`backups run ${name}`);
-    for (const { state } of (await this.status(name)).subjects)
-      assert.match(state, /^(?:ok|inconsistent)$/, out + err);
+    await this.succeeds(`backups run ${name}`);
   }
 
   useResticIn(directory: string): void {

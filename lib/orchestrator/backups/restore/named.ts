@@ -76,6 +76,6 @@ export function noBackup({ name, at_ms: atMs, backup_id: id }: api.BackupChoice,
   const when = atMs === undefined ? '' : ' from that time or earlier';
   return new TepuiError(
     'BACKUP_FAILED',
-    `${name} has no ${what}${id === '' ? when : ` with the id ${id}`}; see \`tepui backups list ${name}\``,
+    `${name} has no ${what}${id === '' ? when : ` with the id ${id}`}; see \`tepui backups list ${name}\`${what === 'dump' ? '' : ', and for a dump `tepui backups dump`'}`,
   );
 }
