@@ -196,6 +196,22 @@ describe('a restore from a backup', function () {
     assert.deepEqual(fs.readdirSync(spool), []);
   });
 
+  it('copies a shared volume under a new name only by its own name', async () => {
+    await cluster.operator.namedVolumes.create({ name: 'media', role: 'db' });
+    await cluster.deploy('site', cluster.recorder('site'), {
+      volumes: [],
+      sharedVolumes: [{ from: 'media', path: 'data' }],
+    });
+    await cluster.expectStarts('site', 'none');
+    await cluster.backUp('site');
+    await refuses(
+      'restore site --as twin --yes',
+      /shared volume media, which a service named twin would not use/,
+    );
+    await cluster.succeeds('backups restore media --as twin --yes');
+    assert.equal((await cluster.operator.namedVolumes.find('twin'))[0].state, 'kept');
+  });
+
   it('prints a dump, and goes on at any offset', async () => {
     await refuses('dump db', /db has no dump/);
     const dump = randomBytes(3 << 20);

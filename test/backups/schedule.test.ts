@@ -127,6 +127,12 @@ describe('the backups of a cluster', () => {
     await assert.rejects(cluster.stored('often'), /names no volume/);
   });
 
+  it('still leave out a volume that has opted out when it is only kept', async () => {
+    await cluster.succeeds('delete cache');
+    await until(async () => (await cluster.operator.namedVolumes.find('cache:0'))[0].state === 'kept');
+    assert.equal((await subject('cache')).state, 'off');
+  });
+
   for (const victim of ['agent', 'leader'])
     it(`are finished when the ${victim} is killed meanwhile`, async () => {
       await write(victim);

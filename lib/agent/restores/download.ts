@@ -78,7 +78,8 @@ export class Download {
     await repository.restore(files.id, this.staging, { wrapper }).finally(() => restored.abort());
     await watching;
     await this.checkSize(signal);
-    fs.rmSync(path.join(this.staging, EMPTY_MARKER), { force: true });
+    const marker = path.join(this.staging, EMPTY_MARKER);
+    if (fs.lstatSync(marker, { throwIfNoEntry: false })?.isFile() === true) fs.unlinkSync(marker);
     this.warnings = await sanitizeTree(this.staging, privileged, signal);
     setRoot(this.staging, files.root);
     await promisify(execFile)('sync', process.platform === 'linux' ? ['-f', this.enclosure] : [], {

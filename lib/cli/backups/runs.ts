@@ -97,7 +97,7 @@ function progressText(items: readonly api.BackupSubject[]): string {
 
 function resultText({ requested, state, message, bytes }: api.BackupSubject): string {
   if (requested) return 'requested';
-  if (state === 'ok') return bytes === 0 ? 'done' : `saved ${formatSize(bytes)}`;
+  if (state === 'ok') return bytes === 0 ? 'done' : `saved ${formatSize(bytes)}${message && `; ${message}`}`;
   if (state === 'empty') return 'has no files to save';
   if (state === 'inconsistent') return `saved, but inconsistent: ${message}`;
   return state === 'failed' ? `failed: ${message}` : 'given up, because the settings of backups were changed';

@@ -106,7 +106,11 @@ async function examineFully(
   const services = await observedServices(source, access);
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
-  const ofServices = serviceFindings(services, nowMs);
+  const ofRebuild = rebuildFindings(machine, source.orchestrator.world(), access);
+  // A shared volume has the status of a service too.
+  const ofServices = serviceFindings(services, nowMs).filter(
+    ({ subject }) => !ofRebuild.some((one) => one.subject === subject),
+  );
   const diagnosed = new Set(
     ofServices.flatMap(({ code, subject }) => (code === 'crash-loop' ? subject : [])),
   );
@@ -121,7 +125,7 @@ async function examineFully(
     ...authFindings(masters),
     ...stateFindings(machine),
     ...missingKeyFindings(missingKeys),
-    ...rebuildFindings(machine, source.orchestrator.world(), access),
+    ...ofRebuild,
     ...agentFindings(machine, events, nowMs),
     ...ofNetwork,
     ...restoreFindings(source.orchestrator.world(), access),

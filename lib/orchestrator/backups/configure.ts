@@ -5,7 +5,7 @@ import { checkStorage, clusterAccess } from '../../restic/index.js';
 import { parseSchedule } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import { checkLevel, mastersBelowIn } from '../api/levels.js';
-import { newHistory, updateHistories } from './history.js';
+import { newHistory, updateHistories, withoutResults } from './history.js';
 import { BACKUPS_LEVEL, SETTINGS_KEY, backupsWrite, readSettings, type Settings } from './records.js';
 import { StorageCheck, type CheckParts } from './storage-check.js';
 import { isMaintenance, isWanted, listSubjects } from './subjects.js';
@@ -55,7 +55,7 @@ export class BackupConfigurer {
       // Everything is saved at once. The records must not claim backups that this storage does not have.
       const nowMs = clock.wallMs();
       await updateHistories(replica, await listSubjects(this.parts), (before, subject) => {
-        const history = hasBackups ? before : undefined;
+        const history = hasBackups ? before : withoutResults(before);
         if (isMaintenance(subject) || !isWanted(subject)) return history;
         return { ...(history ?? newHistory(subject, nowMs)), running: undefined, requested: true };
       });

@@ -5,7 +5,7 @@ import { currentState, updateRecords } from '../../replica/index.js';
 import type { BackupsMethods, api } from '../../wire/index.js';
 import { nameSome } from '../volumes/core/users.js';
 import { BackupConfigurer } from './configure.js';
-import { newHistory, updateHistories } from './history.js';
+import { newHistory, updateHistories, withoutResults } from './history.js';
 import type { BackupParts } from './parts.js';
 import { REHEARSAL_KEY, SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } from './records.js';
 import { notConfigured } from './repositories.js';
@@ -129,7 +129,7 @@ async function removeBackups(parts: BackupParts, access: Access, name: string): 
       await parts.repositories.open(role)
     ).forget(backups.flatMap((one) => (one.role === role ? one.id : [])));
   return {
-    index: await updateHistories(parts.replica, subjects, () => undefined),
+    index: await updateHistories(parts.replica, subjects, withoutResults),
     names: subjects.map((one) => one.name),
   };
 }

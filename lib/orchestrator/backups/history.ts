@@ -16,6 +16,13 @@ export function newHistory({ name, role }: Subject, nowMs: number): History {
   return { name, role, sinceMs: nowMs };
 }
 
+/** What is left of a record when its backups are gone. */
+export function withoutResults(history: History | undefined): History | undefined {
+  return (
+    history?.optedOut && { name: history.name, role: history.role, sinceMs: history.sinceMs, optedOut: true }
+  );
+}
+
 /** A request that came after a run began waits for the next one. */
 export function begun(history: History, { id, startedMs }: Running): History {
   if (history.running?.id === id) return history;

@@ -36,6 +36,8 @@ export interface History {
   readonly role: string;
   /** When the leader first saw it. */
   readonly sinceMs: number;
+  /** Its last spec had `backup: false`, which still holds while the volume is only kept. */
+  readonly optedOut?: true | undefined;
   /** A user waits for a run that has not begun yet. */
   readonly requested?: true | undefined;
   readonly running?: Running | undefined;
@@ -58,6 +60,8 @@ export interface Completed {
   readonly bytes: number;
   /** The volume had no files, so the repository has no snapshot of this run. */
   readonly empty?: true | undefined;
+  /** The spec names a dump, and no instance was running. */
+  readonly withoutDump?: true | undefined;
   readonly inconsistency?: string | undefined;
 }
 

@@ -124,7 +124,8 @@ export class BackupScheduler {
       return Infinity;
     if (kind === 'prune' && isRebuilding(this.parts.replica.machine)) return Infinity;
     // A request fails instead, so that nobody waits for ever.
-    if (volume && !history?.requested && awaitsRebuild(this.parts.replica.machine, volume.holder)) return Infinity;
+    if (volume && !history?.requested && awaitsRebuild(this.parts.replica.machine, volume.holder))
+      return Infinity;
     // An older backup may be all that is whole.
     if (kind === 'prune' && atMs > 0 && readHistory(this.parts.replica.machine, `check/${role}`)?.failure)
       return Infinity;
@@ -139,12 +140,22 @@ export class BackupScheduler {
     return all.some(isNew) ? Math.min(atMs, savedMs) : atMs;
   }
 
-  /** Gives new subjects a record, and drops those of removed volumes that have no backup. */
+  /** Gives new subjects a record, notes which opt out, and drops the records of removed volumes that have no backup. */
   private async recordArrivals(subjects: readonly Subject[], term: number): Promise<void> {
     const { replica, clock } = this.parts;
     const nowMs = clock.wallMs();
     const added = subjects.filter((one) => one.history === undefined && isWanted(one));
     await updateHistories(replica, added, (history, subject) => history ?? newHistory(subject, nowMs), term);
+    const optedOut = ({ volume }: Subject): true | undefined => volume?.backup === false || undefined;
+    const switched = subjects.filter(
+      (one) => one.volume !== undefined && one.history?.optedOut !== optedOut(one),
+    );
+    await updateHistories(
+      replica,
+      switched,
+      (history, subject) => ({ ...(history ?? newHistory(subject, nowMs)), optedOut: optedOut(subject) }),
+      term,
+    );
     const hasBackups = (history: History | undefined): boolean =>
       history?.lastConsistentMs !== undefined || (history?.last !== undefined && history.last.empty !== true);
     const gone = subjects.filter(

@@ -42,13 +42,15 @@ type Records = Pick<Machine, 'store'>;
 
 export function volumeSubject(machine: Records, volume: Volume): Subject {
   const key = volumeKey(volume);
+  const history = readHistory(machine, key);
+  const backup = !volume.isDeclared && history?.optedOut === true ? false : volume.backup;
   return {
     kind: 'volume',
     key,
     name: volume.name,
     role: volume.role,
-    history: readHistory(machine, key),
-    volume,
+    history,
+    volume: { ...volume, backup },
   };
 }
 
@@ -134,7 +136,10 @@ export function subjectStatus(
     name,
     role,
     state: stateOf(subject, settings, nowMs),
-    message: active?.failure?.message ?? active?.last?.inconsistency ?? '',
+    message:
+      active?.failure?.message ??
+      active?.last?.inconsistency ??
+      (active?.last?.withoutDump ? 'no dump was made, since no instance was running' : ''),
     last_at_ms: history?.last?.startedMs ?? 0,
     last_consistent_at_ms: history?.lastConsistentMs ?? 0,
     bytes: history?.last?.bytes ?? 0,

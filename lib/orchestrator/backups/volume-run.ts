@@ -24,6 +24,7 @@ interface Planned {
   readonly source: api.BackupCallSource;
   /** Why the dump that the spec names cannot be made. */
   readonly dumpFault: string | undefined;
+  readonly withoutDump?: true;
 }
 
 /** The names of the volume and of all that are mounted together with it. */
@@ -101,6 +102,7 @@ function plan(world: World, agent: AgentView, volume: Volume): Planned {
   const isIdle = files && runningTasks(world, volume).length === 0;
   return {
     source,
+    withoutDump: true,
     dumpFault: isIdle
       ? undefined
       : `the dump needs a running instance of ${service ?? 'a service'} that mounts the volume. Start one`,
@@ -131,7 +133,10 @@ function runningTasks(
   );
 }
 
-function outcomeOf({ source, dumpFault }: Planned, result: api.BackupProgressResult | undefined): Outcome {
+function outcomeOf(
+  { source, dumpFault, withoutDump }: Planned,
+  result: api.BackupProgressResult | undefined,
+): Outcome {
   if (result === undefined) return { failure: dumpFault ?? 'its spec changed during the backup' };
   const failure = result.failure || dumpFault;
   const hasDump = result.dump_id !== '';
@@ -140,6 +145,11 @@ function outcomeOf({ source, dumpFault }: Planned, result: api.BackupProgressRes
   const inconsistency = hasDump || result.inconsistency === '' ? undefined : result.inconsistency;
   return {
     failure,
-    saved: { bytes: result.bytes, empty: (result.empty && !hasDump) || undefined, inconsistency },
+    saved: {
+      bytes: result.bytes,
+      empty: (result.empty && !hasDump) || undefined,
+      inconsistency,
+      withoutDump,
+    },
   };
 }

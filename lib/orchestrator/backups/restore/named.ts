@@ -12,6 +12,8 @@ import { volumeHistories } from '../records.js';
 
 /** What a choice means in one role. */
 export interface Selection {
+  /** The user has named a backup, so `backups` has only those of its run. */
+  readonly isOneRun?: boolean;
   readonly role: string;
   /** Of the volumes that exist or have backups. */
   readonly names: readonly string[];
@@ -61,7 +63,12 @@ export async function select(
     const distinct = [...new Set(found.map((one) => one.name))].sort();
     const names = distinct.includes(plainName(name)) ? [plainName(name)] : distinct;
     const run = all.find((one) => one.id.startsWith(id) && names.includes(one.name))?.run;
-    selections.push({ role, names, backups: id === '' ? all : all.filter((one) => one.run === run) });
+    selections.push({
+      role,
+      names,
+      isOneRun: id !== '',
+      backups: id === '' ? all : all.filter((one) => one.run === run),
+    });
   }
   if (selections.length === 0)
     throw new TepuiError(

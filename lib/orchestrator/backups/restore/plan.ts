@@ -77,7 +77,7 @@ export class RestorePlanner {
     const { role } = this.selection;
     if (this.backupsOf(named).length === 0) {
       this.warnings.push(
-        `not restored, for lack of a backup of the files: ${nameSome(named.map(({ name }) => name))}`,
+        `not restored, ${this.selection.isOneRun ? 'since they were not saved with that backup (--at restores all)' : 'for lack of a backup of the files'}: ${nameSome(named.map(({ name }) => name))}`,
       );
       return null;
     }

@@ -36,7 +36,7 @@ export function namedTargets(
   if (sources.length > MOST_VOLUMES)
     invalid(`${naming.name} has ${sources.length} volumes; restore at most ${MOST_VOLUMES} at a time`);
   return {
-    targets: sources.map((source) => parseTarget(world, renamed(source, naming, sources.length), source)),
+    targets: sources.map((source) => parseTarget(world, renamed(source, naming), source)),
     removed: names.filter((name) => !sources.includes(name)),
   };
 }
@@ -45,14 +45,12 @@ export function targetsOf(world: World, holder: Holder): Target[] {
   return volumesOf(world, holder).map(({ name }) => parseTarget(world, name, name));
 }
 
-function renamed(source: string, { name, newName }: Naming, count: number): string {
+function renamed(source: string, { name, newName }: Naming): string {
   if (newName === undefined) return source;
   if (coversVolume(name, source)) return plainName(newName) + source.slice(plainName(name).length);
-  if (count > 1)
-    invalid(
-      `the name of the volume ${source} does not begin with ${name}; with --as, name that volume or its group`,
-    );
-  return plainName(newName);
+  return invalid(
+    `${name} keeps its files in the shared volume ${source}, which a service named ${newName} would not use; with --as, name that volume or its group`,
+  );
 }
 
 function findVolume(world: World, text: string): Volume | undefined {

@@ -131,6 +131,7 @@ function finish(pass: Pass, move: RestoreMove, slot: Slot): Move {
     ip,
     ports,
     volumes,
+    ...(move.restore.isShared && volumes.length > 0 && { shared: slot.shared ?? { limitMb: undefined } }),
     used: used.length === 0 ? undefined : used,
   };
   pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value });
