@@ -14,6 +14,7 @@ import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 import { ModelCopies } from './support/model-copies.js';
 import { shownMoves } from '../../lib/orchestrator/volumes/core/move-records.js';
+import { holdsDrain } from '../../lib/orchestrator/copies/core/switches.js';
 
 /** `SEEDS=FIRST-LAST` replays or widens the search. */
 const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1').split('-').map(Number);
@@ -223,6 +224,23 @@ describe('copy sets', () => {
       [copyIds(), reserved('disk'), agents.held.size, cluster.tasks.size],
       [[spare], [20, 20], 2, 1],
     );
+  });
+
+  it('replace a copy whose disk keeps failing', async () => {
+    await deploy(db(2));
+    agents.broken = 'a1';
+    await cluster.run(380_000);
+    assert.deepEqual(copyIds(), ['a2']);
+  });
+
+  it('hold up a drain only while they can leave', async () => {
+    await deploy(db(2));
+    assert.ok(holdsDrain(cluster.truth, set()));
+    agents.refuse = ({ verb }) => verb === 'FLUSH' && 'the disk is full';
+    cluster.changeAgent('a0', { mode: 'draining' });
+    await settle();
+    assert.ok(!holdsDrain(cluster.truth, set()));
+    assert.match(problem(), /could not leave its drained agent.*the disk is full/);
   });
 
   it('grow with their volumes', async () => {

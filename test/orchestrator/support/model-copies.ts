@@ -41,6 +41,8 @@ export class ModelCopies {
   loses: (call: DueCall) => boolean = () => false;
   /** False: only a flush copies anything. */
   streams = true;
+  /** The agent whose disk takes no more snapshots. */
+  broken = '';
   private readonly cluster: ModelCluster;
 
   constructor(cluster: ModelCluster) {
@@ -100,7 +102,7 @@ export class ModelCopies {
     const [source, target] = [set.primary, to].map((id) =>
       this.isUp(id) ? this.held.get(`${id} ${set.id}`) : undefined,
     );
-    if (!source?.primary || target?.epoch !== source.epoch) return;
+    if (!source?.primary || target?.epoch !== source.epoch || to === this.broken) return;
     target.members = source.members;
     target.snapshot = { ...source.snapshot!, epoch: source.epoch, atMs: this.cluster.time.wallMs() };
   }
@@ -142,6 +144,6 @@ export class ModelCopies {
       age_ms: this.cluster.time.wallMs() - snapshot.atMs,
       age_is_estimate: false,
     };
-    return { id, ...rest, copies: [], fault: '', ...(aged && { snapshot: aged }) };
+    return { id, ...rest, copies: [], fault: agentId === this.broken ? 'the disk is full' : '', ...(aged && { snapshot: aged }) };
   }
 }

@@ -41,7 +41,9 @@ export interface Copy {
   readonly places: readonly CopyPlace[];
   /** Its agent has last reported a recent snapshot of this epoch, with every member. */
   readonly isCurrent?: boolean;
-  /** Since when its agent has been silent or draining, or has lacked the space. */
+  /** It is not current, and its agent reports a fault of its own, such as a full disk. */
+  readonly isFaulty?: boolean;
+  /** Since when its agent has been silent, draining or faulty, or has lacked the space. */
   readonly awayMs?: number | undefined;
   /** `retired`: its agent is to delete it. `dropped`: it has, so the places can be released. */
   readonly end?: 'retired' | 'dropped';

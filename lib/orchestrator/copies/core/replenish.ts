@@ -70,6 +70,7 @@ function noteAbsences({ world, nowMs }: Pass, set: CopySet): Write[] {
     const agent = world.agent(copy.agentId);
     const isAway =
       !isHeard(agent) ||
+      copy.isFaulty === true ||
       agent?.mode === 'draining' ||
       agent?.fault !== undefined ||
       suits(copy.agentId) !== null ||

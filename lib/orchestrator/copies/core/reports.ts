@@ -71,7 +71,9 @@ export function afterReports(world: World, set: CopySet, reports: Reports, nowMs
     const status = reports.get(copy.agentId);
     const ageMs = usableSnapshot(world, set, status)?.age_ms ?? Infinity;
     const isCurrent = status?.epoch === set.epoch && ageMs < LAG_MS;
-    return isCurrent === (copy.isCurrent ?? false) ? copy : { ...copy, isCurrent };
+    const isFaulty = !isCurrent && Boolean(status?.fault);
+    const isSame = isCurrent === (copy.isCurrent ?? false) && isFaulty === (copy.isFaulty ?? false);
+    return isSame ? copy : { ...copy, isCurrent, isFaulty };
   });
   return copies.every((one, i) => one === set.copies[i]) ? [] : [setWrite({ ...set, copies })];
 }
