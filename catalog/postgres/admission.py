@@ -17,7 +17,7 @@ from kazoo.exceptions import KazooException, NoNodeError
 
 PATRONI = f"{settings.ROOT_ZNODE}/{settings.SCOPE}"
 WAITING = f"{settings.ROOT_ZNODE}/waiting"
-REMEDY = "Restore the backups, or run `tepui exec INSTANCE -- ./run promote` in the member with the right data"
+REMEDY = "Restore the backups, or run `tepui exec INSTANCE -- ./run promote` in the member to start from"
 
 log = logging.getLogger("member")
 

@@ -2,6 +2,7 @@
 // PID namespaces of its own, because some servers listen on every address. The tests NAME-hosts need root.
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
+import { HOST_PACKAGES } from '../../chaos/host-loss/command.js';
 import { runInBox } from '../root/images/box.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
@@ -15,6 +16,7 @@ const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
     'cassandra',
     'spark --set libraries=org.apache.spark:spark-sql-kafka-0-10_2.12:3.5.7,com.datastax.spark:spark-cassandra-connector-assembly_2.12:3.5.1',
   ],
+  'postgres-restore-hosts': ['postgres'],
   samza: ['kafka', 'samza --set jar=/job.jar --set class=Job'],
 };
 
@@ -52,6 +54,8 @@ async function passes(name: string, flags: readonly string[]): Promise<boolean> 
   const mocha = [process.execPath, 'node_modules/mocha/bin/mocha.js', ...options, ...flags, file];
   if (ON_HOSTS.test(name)) {
     debianPackages('iproute2');
+    if (name.startsWith('postgres'))
+      debianPackages(...Object.keys(HOST_PACKAGES), 'postgresql-client', 'restic');
     const { HOME, USER, TEST_REPORT } = process.env;
     return (await runInBox(mocha, { HOME, USER, TEST_REPORT })) === 0;
   }

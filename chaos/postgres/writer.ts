@@ -1,0 +1,67 @@
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Write } from './rows.js';
+
+const PERIOD_MS = 100;
+const RECONNECT_MS = 400;
+
+/** A command that starts psql, connected to the database. */
+export interface Psql {
+  readonly program: string;
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/**
+ * Inserts one row after the other, and connects again after an error. Like most applications, it sets no time limit on a
+ * statement. Results come through a pipe, so those of a host that is cut off count too.
+ */
+export class Writer {
+  readonly name: string;
+  readonly writes: Write[] = [];
+  private readonly findPsql: () => Psql | null;
+  private running: Promise<void> | null = null;
+  private stopping: AbortController = new AbortController();
+
+  /** `findPsql` returns null while the client's host is down. */
+  constructor(name: string, findPsql: () => Psql | null) {
+    this.name = name;
+    this.findPsql = findPsql;
+  }
+
+  start(): void {
+    this.stopping = new AbortController();
+    this.running = this.run(this.stopping.signal);
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    await this.running;
+  }
+
+  private async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const psql = this.findPsql();
+      if (psql !== null) await this.writeUntilError(psql, signal);
+      await pause(RECONNECT_MS);
+    }
+  }
+
+  private async writeUntilError({ program, args, env }: Psql, signal: AbortSignal): Promise<void> {
+    const child = spawn(program, args, { env, signal, stdio: ['pipe', 'pipe', 'ignore'] });
+    const reader = createInterface({ input: child.stdout });
+    const lines = reader[Symbol.asyncIterator]();
+    child.on('error', () => reader.close());
+    child.stdin.on('error', () => reader.close());
+    while (!signal.aborted) {
+      const write: Write = { row: `${this.name}-${this.writes.length}`, sentMs: performance.now() };
+      this.writes.push(write);
+      child.stdin.write(`INSERT INTO written VALUES ('${write.row}');\n`);
+      if ((await lines.next()).value !== 'INSERT 0 1') break;
+      write.acknowledgedMs = performance.now();
+      await pause(PERIOD_MS);
+    }
+    child.stdin.end();
+  }
+}

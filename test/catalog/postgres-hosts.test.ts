@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { authService } from '../../lib/wire/index.js';
+import { until } from './host-loss.js';
+import { SERVICE, usePostgresSite } from './postgres-site.js';
+
+describe('postgres on three hosts of init and join', function () {
+  const site = usePostgresSite(this);
+  const run = (command: string, ...args: string[]) =>
+    site.tepui('catalog', 'run', 'postgres', command, '--', ...args);
+  const python = (script: string) =>
+    site.inMember(0, 'env', 'PYTHONPATH=patroni', 'postgres/bin/python3', '-c', script);
+  const isStandby = (PGHOST: string) => site.sql('SELECT pg_is_in_recovery()', { PGHOST });
+
+  async function assertSwitchesOver(action: () => Promise<unknown>): Promise<void> {
+    const { host, ordinal } = await site.primary();
+    const { id } = (await site.instances(SERVICE)).find((one) => one.ordinal === ordinal)!;
+    await action();
+    const log = await host.sh(`find ${host.dir} -path '*${id}*' -name stderr -exec cat {} +`);
+    assert.match(log, /received switchover request/);
+  }
+
+  it('gives a Compose project one name for the primary and one for the standbys', async () => {
+    for (let i = 0; i < 8; i++)
+      assert.deepEqual(
+        [await isStandby('primary.postgres'), await isStandby('replicas.postgres')],
+        ['f', 't'],
+      );
+  });
+
+  it('has time zones, extensions and commands', async () => {
+    assert.equal(
+      await site.sql("SELECT '2020-01-01Z'::timestamptz AT TIME ZONE 'Asia/Tokyo'"),
+      '2020-01-01 09:00:00',
+    );
+    await site.sql('CREATE EXTENSION pgcrypto; CREATE EXTENSION "uuid-ossp"; CREATE EXTENSION xml2');
+    assert.match(await run('members'), /^server-\d +sync_standby +streaming/m);
+    assert.match(await run('dump'), /CREATE TABLE public.written/);
+    await run('configure', 'work_mem=9MB');
+    await until('the parameter is set', async () => (await site.sql('SHOW work_mem')) === '9MB');
+  });
+
+  it('needs passwords for SQL, replication and changes through Patroni', async () => {
+    await assert.rejects(site.sql('SELECT 1', { PGPASSWORD: 'wrong' }), /password authentication failed/);
+    await assert.rejects(
+      site.inMember(0, './run', 'psql', 'user=replicator replication=true', '-c', 'IDENTIFY_SYSTEM'),
+      /password authentication failed/,
+    );
+    await assert.rejects(python('import control; control.call("POST", "/reload")'), /no auth header/);
+  });
+
+  it('has a token that reaches only its znodes, and does not expire', async () => {
+    const create = (path: string) =>
+      python(`import admission; admission.connect().create("${path}", ephemeral=True)`);
+    await create('/package-postgres/own');
+    await assert.rejects(create('/other'), /NoAuthError/);
+    const { items: tokens } = await site.operator.invoke(authService.methods.listTokens, {});
+    assert.equal(tokens.find(({ principal }) => principal === 'package-postgres')!.expires_ms, 0);
+  });
+
+  it("loses no acknowledged row when the primary's host dies with the leading master, and returns", async () => {
+    const { host } = await site.primary();
+    await site.makeLeader(host);
+    await site.reportPause('death', site.othersThan(host), () => host.dieSilently());
+    await site.revive(host);
+    await site.assertHealsWithoutLoss();
+  });
+
+  it("loses no acknowledged row when the primary's host is cut off with a writer, and returns", async () => {
+    const { host } = await site.primary();
+    const others = site.othersThan(host);
+    await site.makeLeader(others[0]!);
+    await site.reportPause('partition', others, () =>
+      Promise.all([
+        host.dropPackets(''),
+        ...others.map((one) => one.dropPackets(`ip saddr ${host.address}`)),
+      ]),
+    );
+    for (const one of site.hosts) await one.passPackets();
+    await site.assertHealsWithoutLoss();
+  });
+
+  it('serves old and new connections without masters, also after the restart of an agent', async () => {
+    await site.reportPause('no masters', site.hosts, async () => {
+      await Promise.all(site.hosts.map((host) => host.stop('master', 'SIGKILL')));
+      await site.hosts[0]!.stop('agent', 'SIGTERM');
+      site.startDaemon(site.hosts[0]!, 'agent');
+      // So many writes outlast the leader's lock.
+      await site.untilWritten(site.hosts, 300);
+    });
+    assert.deepEqual([await isStandby('primary.postgres'), await isStandby('replicas.postgres')], ['f', 't']);
+    await site.reportPause('return of the masters', site.hosts, async () => {
+      for (const host of site.hosts) site.startDaemon(host, 'master');
+      await site.assertHealsWithoutLoss();
+    });
+  });
+
+  it('switches over before a drain stops the primary', async () => {
+    const { host } = await site.primary();
+    await assertSwitchesOver(() =>
+      site.reportPause('drain', site.othersThan(host), async () => {
+        await site.tepui('agents', 'drain', host.name, '--detach');
+        await until('the member has stopped', async () => (await site.instances(SERVICE)).length === 2);
+      }),
+    );
+    await site.tepui('agents', 'reactivate', host.name);
+    await site.assertHealsWithoutLoss();
+  });
+
+  it('switches over before an update stops the primary', async () => {
+    await assertSwitchesOver(() =>
+      site.reportPause('update', site.hosts, () => site.tepui('upgrade', 'postgres', '--set', 'mem=800M')),
+    );
+    await site.assertHealsWithoutLoss();
+    assert.equal(await site.sql('SHOW shared_buffers'), '200MB');
+  });
+});
