@@ -32,7 +32,7 @@ describe('the numbers of virtual addresses', () => {
 
   it("go to new subsets, past those of other services' subsets", () => {
     const other = { virtualNumber: 1, subsetNumbers: [['first', 2]] };
-    const world = { owners: () => ['service/other'], record: (_: string) => ({ value: other }) } as World;
+    const world = { owners: () => ['service/other'], record: () => ({ value: other }) } as unknown as World;
     const spec = { name: 'db', network: 'cluster', subsets: [{ name: 'new' }, { name: 'old' }] };
     const value = { spec, virtualNumber: 4, subsetNumbers: [['old', 5]] };
     const [write] = assignNumbers(world, [{ key: 'service/db', value }], 5, 5).writes;
