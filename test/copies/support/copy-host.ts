@@ -96,7 +96,7 @@ export class CopyHost {
       questions: {
         ask: async (question, signal) => {
           this.events.emit('asked');
-          while ('digest' in question && question.digest === this.plan.digest)
+          if ('digest' in question && question.digest === this.plan.digest)
             await once(this.events, 'plan', { signal });
           return { copies: COPY_PLAN.encode(this.plan) } as AgentAnswer;
         },
