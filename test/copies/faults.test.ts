@@ -142,14 +142,14 @@ describe('a volume with copies and its last good copy', () => {
 
   it('outlast an exit of the agent in the middle of a conversion, in either direction', async () => {
     const [a] = await startPair();
-    const sum = a.run('head -c 30M /dev/urandom > large; cksum *');
+    const sum = a.run('head -c 30M /dev/urandom | split -b 1M - part; cksum *');
     for (const [volumes, target] of [
       [[DATA], 'copies/set/fs/live-*'],
       [[], 'volumes/a'],
     ] as const) {
       const plan = makePlan(1, [a], volumes);
       const interrupted = assert.rejects(a.sets.convert(plan), /has closed/);
-      await eventually(() => sh(a.directory, `test -s ${target}/*/large`), WAIT_MS);
+      await eventually(() => sh(a.directory, `ls ${target}/*/part*`), WAIT_MS);
       await a.reboot();
       await interrupted;
       assert.equal(a.run('cksum *'), sum);
