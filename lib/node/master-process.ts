@@ -223,6 +223,7 @@ export class MasterProcess {
       ...context,
       ...orchestrator,
       relay: agents.relay,
+      listRegistries: () => protection.registries.list(),
       writeClusterFiles: (directory) =>
         writeClusterFiles(directory, { config, source: backups, ring: this.keys.ring }),
     });

@@ -9,6 +9,8 @@ import { chooseBatches, type Batch } from './plan.js';
 import { BACKUPS_NAMESPACE, readHistory, type History, type Settings } from './records.js';
 import { activeSettings, dueMs, isWanted, listSubjects, type Subject } from './subjects.js';
 import { backUpVolumes, mountedTogether, type Run } from './volume-run.js';
+import { lacksDeployedImages } from './registry-volumes.js';
+import type { api } from '../../wire/index.js';
 
 /** `idleMs` is how soon a new volume, a changed schedule or the end of a move is noticed. */
 const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
@@ -16,6 +18,7 @@ const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
 export interface SchedulerParts extends BackupParts {
   readonly random: Random;
   readonly logger: Logger;
+  readonly listRegistries: () => Promise<readonly api.RegistryInfo[]>;
   /** Writes what a rebuild needs into an empty directory. */
   readonly writeClusterFiles: (directory: string) => Promise<unknown>;
 }
@@ -95,10 +98,11 @@ export class BackupScheduler {
     // One that ends during this review still counts, since its subjects may have been read before that.
     const running = [...this.running];
     const subjects = await listSubjects(this.parts);
+    const registries = await this.parts.listRegistries().catch(() => []);
     const nowMs = clock.wallMs();
     const times = await mapInSlices(subjects, (subject) => ({
       subject,
-      atMs: this.startMs(subject, subjects, settings),
+      atMs: this.startMs(subject, subjects, settings, registries),
     }));
     const due = times
       .filter(({ atMs }) => atMs <= nowMs)
@@ -115,7 +119,12 @@ export class BackupScheduler {
     await this.recordArrivals(subjects, term);
   }
 
-  private startMs(subject: Subject, all: readonly Subject[], settings: Settings): number {
+  private startMs(
+    subject: Subject,
+    all: readonly Subject[],
+    settings: Settings,
+    registries: readonly api.RegistryInfo[],
+  ): number {
     const { kind, role, history, volume } = subject;
     const atMs = dueMs(subject, settings);
     if (volume?.lastMove !== undefined && isUnderWay(volume.lastMove)) return Infinity;
@@ -129,14 +138,14 @@ export class BackupScheduler {
     // An older backup may be all that is whole.
     if (kind === 'prune' && atMs > 0 && readHistory(this.parts.replica.machine, `check/${role}`)?.failure)
       return Infinity;
+    const times = { stateSavedMs: all[0]!.history?.last?.startedMs ?? 0, nowMs: this.parts.clock.wallMs() };
+    if (lacksDeployedImages(this.parts.view.world(), subject, registries, times))
+      return Math.min(atMs, times.stateSavedMs);
     if (kind !== 'cluster' || history?.last === undefined || history.failure !== undefined) return atMs;
     // A rebuild finds a new volume's backup only if the saved state has that volume.
     const savedMs = history.last.startedMs;
     const isNew = ({ volume: one, history: its }: Subject): boolean =>
-      one !== undefined &&
-      its?.last !== undefined &&
-      its.sinceMs > savedMs &&
-      its.sinceMs < this.parts.clock.wallMs();
+      one !== undefined && its?.last !== undefined && its.sinceMs > savedMs && its.sinceMs < times.nowMs;
     return all.some(isNew) ? Math.min(atMs, savedMs) : atMs;
   }
 

@@ -10,7 +10,7 @@ import { BRIDGE_ADDRESS, createBridge } from '../../../chaos/hosts/host.js';
 import { Site } from '../../../chaos/hosts/site.js';
 import { renewAgentCertificate } from '../../../lib/node/index.js';
 import type { RebuildReport } from '../../../lib/setup/rebuild/report.js';
-import { diagnosticsService } from '../../../lib/wire/index.js';
+import { backupsService, diagnosticsService } from '../../../lib/wire/index.js';
 import { S3Server, S3_KEYS } from './s3.js';
 
 const PATIENCE_MS = 300_000;
@@ -125,10 +125,13 @@ describe('a Compose application whose three hosts are destroyed', () => {
     });
     await site.tepui('install', 'registry');
     await site.tepui('install', 'lb');
+    await site.tepui('backups', 'configure', '--repository', s3.location, ...credentials());
+    await site.tepui('backups', 'run', 'registry');
     fs.writeFileSync(
       file('compose.yaml'),
       stringify(composeFile(await pushImage(site, 'shop', busyboxLayer))),
     );
+    const pushedMs = Date.now();
     await site.tepui('apply', '--file', file('compose.yaml'));
     const job = { kind: 'job', command: 'true', schedule: '0 3 * * *' };
     await site.apply(
@@ -141,8 +144,18 @@ describe('a Compose application whose three hosts are destroyed', () => {
     await write('shop/db', '/data/orders', 'first');
     await write('shop/db', '/cache/page', 'cached');
     await write('shop/web', '/data/photo', 'uploaded');
-    await site.tepui('backups', 'configure', '--repository', s3.location, ...credentials());
-    await site.tepui('backups', 'run');
+    await site.tepui('backups', 'run', 'shop');
+    await site.tepui('backups', 'run', '@cluster');
+    await site.until(
+      'the registry is saved with the deployed image, unasked',
+      async () => {
+        const { subjects } = await site.operator.invoke(backupsService.methods.getBackupStatus, {
+          name: 'registry',
+        });
+        return subjects[0]!.last_consistent_at_ms > pushedMs;
+      },
+      PATIENCE_MS,
+    );
     await write('shop/db', '/data/orders', 'second');
     await site.tepui('backups', 'run', 'shop/db');
     oldLayout = await layout();
