@@ -98,7 +98,8 @@ export class CopyHost {
           this.events.emit('asked');
           if ('digest' in question && question.digest === this.plan.digest)
             await once(this.events, 'plan', { signal });
-          return { copies: COPY_PLAN.encode(this.plan) } as AgentAnswer;
+          const answer: Partial<AgentAnswer> = { copies: COPY_PLAN.encode(this.plan) };
+          return answer as AgentAnswer;
         },
       },
     });

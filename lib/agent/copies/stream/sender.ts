@@ -204,8 +204,8 @@ export class Sender {
       parent === undefined || target.unusableStreams >= 2 ? [] : ['-p', snapshots.subvolumeOf(parent)];
     let send: StreamProcess | undefined;
     target.sentBytes = 0;
-    await target.connection
-      .request(options, (request) => {
+    try {
+      await target.connection.request(options, (request) => {
         request.flushHeaders();
         send = startBtrfs('send', [...from, snapshots.subvolumeOf(offer.snapshot)]);
         send.output
@@ -215,8 +215,10 @@ export class Sender {
         void send.failure.then((failure) =>
           failure === null ? request.end() : request.destroy(new Error(failure)),
         );
-      })
-      .finally(() => send?.stop());
+      });
+    } finally {
+      await send?.stop();
+    }
   }
 
   private async capture(sinceMs: number, ofCopy: readonly string[]): Promise<Moment> {
