@@ -80,12 +80,6 @@ export class ModelCluster {
     this.publish({ agents: [[id, null]] });
   }
 
-  removeAgent(id: string): void {
-    for (const task of this.live()) if (task.facts.agentId === id) this.end(task, 'TASK_GONE_BY_OPERATOR');
-    this.agents.delete(id);
-    this.publish({ agents: [[id, null]] });
-  }
-
   /** The allocator does not hear of this. */
   setNetwork(id: string, network: NonNullable<AgentFacts['network']>): void {
     const agent = { ...this.agents.get(id)!, network };
