@@ -74,6 +74,7 @@ const SCRIPTS = {
     default: [built('test/sim/main')],
     services: [built('test/sim/services/main')],
     autoscaling: [built('test/sim/autoscaling/main')],
+    leases: [built('test/sim/leases/main')],
     speed: [built('test/sim/speed')],
     mutants: [built('test/sim/mutate')],
   },

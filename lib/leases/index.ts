@@ -1,0 +1,13 @@
+export { CopyGrants, type CopyRenewal } from './copy.js';
+export {
+  LeaderLease,
+  eligibleCopies,
+  type CopyReport,
+  type DeclineReason,
+  type FailoverStep,
+  type LeaderRenewal,
+  type LeaseRecord,
+  type LeasedSet,
+} from './leader.js';
+export { ENFORCE_MS, LEASE_MS, OUTSTANDING_MS, RENEW_MS } from './timing.js';
+export { NO_TERMS, grantEndMs, mayWrite, type LeaseTerms } from './writer.js';

@@ -1,0 +1,153 @@
+// The rules for the leading master: when it renews a lease, and when it promotes a copy.
+import type { CopyStanding, GrantReport } from './copy.js';
+import { OUTSTANDING_MS } from './timing.js';
+import { NO_TERMS, type LeaseTerms } from './writer.js';
+
+/** Committed before the writer learns of its terms. A set without grantors has none. */
+export interface LeaseRecord extends LeaseTerms {
+  readonly epoch: number;
+  /** The copies that are in all terms that the writer may still use. Only they can be promoted. */
+  readonly eligible: readonly string[];
+}
+
+/** The committed state of one copy set. */
+export interface LeasedSet {
+  readonly epoch: number;
+  readonly primary: string;
+  readonly copies: readonly string[];
+  /** Null with manual failover. */
+  readonly maxLossMs: number | null;
+  readonly isFailingOver: boolean;
+  readonly record: LeaseRecord | undefined;
+  /** The cluster's revision, which not even a restore lowers. */
+  readonly revision: number;
+  /** The revisions below this one are from before the last restore. */
+  readonly restoredAt: number;
+}
+
+export interface LeaderRenewal {
+  readonly agentId: string;
+  readonly epoch: number;
+  readonly terms: LeaseTerms;
+  /** The age of each copy that has a complete snapshot. */
+  readonly lagsMs: Readonly<Record<string, number>>;
+}
+
+export type RenewalStep =
+  | { readonly kind: 'refuse' }
+  /** Commit this unless the record has changed, and then ask again. */
+  | { readonly kind: 'commit'; readonly record: LeaseRecord | undefined }
+  | { readonly kind: 'grant'; readonly terms: LeaseTerms };
+
+export interface CopyReport extends CopyStanding, GrantReport {
+  readonly agentId: string;
+}
+
+export type DeclineReason = 'restored' | 'not-in-sync' | 'no-answer' | 'unknown-loss' | 'too-much-loss';
+
+export type FailoverStep =
+  | { readonly kind: 'wait' }
+  | { readonly kind: 'decline'; readonly reason: DeclineReason }
+  | { readonly kind: 'proceed'; readonly to: string };
+
+/** One set's lease, as one leader sees it. A new term or a restore needs a new one. */
+export class LeaderLease {
+  private grantedMs: number;
+  private readonly standings: Map<string, CopyStanding> = new Map();
+
+  /** The previous leader may have granted a lease just before `startedMs`. */
+  constructor(startedMs: number) {
+    this.grantedMs = startedMs;
+  }
+
+  heard(agentId: string, standing: CopyStanding): void {
+    this.standings.set(agentId, standing);
+  }
+
+  /** Restored masters may have forgotten a promotion. It would have been of one of these grantors, so they must report first. */
+  awaitedCopies(set: LeasedSet, { terms }: LeaderRenewal): string[] {
+    if (terms.version >= set.restoredAt) return [];
+    return terms.grantors.filter((agentId) => {
+      const standing = this.standings.get(agentId);
+      return standing === undefined || standing.isPrimary || standing.epoch > set.epoch;
+    });
+  }
+
+  /** A quorum must have confirmed this leader after the request arrived. */
+  renew(set: LeasedSet, request: LeaderRenewal, nowMs: number): RenewalStep {
+    const isWriter = request.agentId === set.primary && request.epoch === set.epoch;
+    if (!isWriter || set.isFailingOver) return { kind: 'refuse' };
+    if (this.awaitedCopies(set, request).length > 0) return { kind: 'refuse' };
+    const record = nextRecord(set, request);
+    if (record !== set.record) return { kind: 'commit', record };
+    this.grantedMs = nowMs;
+    const { version, grantors } = record ?? NO_TERMS;
+    return { kind: 'grant', terms: { version, grantors } };
+  }
+
+  isOutstanding(nowMs: number): boolean {
+    return nowMs - this.grantedMs < OUTSTANDING_MS;
+  }
+
+  /** Whether to begin a failover. That ends the renewals, so it begins only when the writer has lost its lease anyway. */
+  considerFailover(set: LeasedSet, reports: readonly CopyReport[], nowMs: number): FailoverStep {
+    if (set.maxLossMs === null || this.isOutstanding(nowMs)) return { kind: 'wait' };
+    const answered = reports.filter(({ agentId }) => eligibleCopies(set).includes(agentId));
+    if (answered.length > 0 && answered.every(hasOutstandingGrant)) return { kind: 'wait' };
+    return chooseCopy(set, reports);
+  }
+
+  /** Whether to promote. The failover is committed, and `fenced` is from after the copy's fence. To decline is to call it off. */
+  considerPromotion(set: LeasedSet, fenced: CopyReport, nowMs: number): FailoverStep {
+    const step = chooseCopy(set, [fenced]);
+    const mayBeWriting = this.isOutstanding(nowMs) || hasOutstandingGrant(fenced);
+    return step.kind === 'proceed' && mayBeWriting ? { kind: 'wait' } : step;
+  }
+}
+
+export function eligibleCopies(set: LeasedSet): string[] {
+  return (currentRecord(set)?.eligible ?? []).filter((agentId) => set.copies.includes(agentId));
+}
+
+function hasOutstandingGrant({ silenceMs }: GrantReport): boolean {
+  return silenceMs < OUTSTANDING_MS;
+}
+
+function currentRecord({ record, epoch, restoredAt }: LeasedSet): LeaseRecord | undefined {
+  return record?.epoch === epoch && record.version >= restoredAt ? record : undefined;
+}
+
+/** A writer that is cut off right after a grant goes on for a whole lease. */
+function isWithinMaxLoss({ maxLossMs }: LeasedSet, lagMs: number | undefined): boolean {
+  return maxLossMs !== null && lagMs !== undefined && lagMs + OUTSTANDING_MS <= maxLossMs;
+}
+
+/** Returns `set.record` itself if it can stay. A copy that lags leaves it before the grant, so no later leader promotes that copy. */
+function nextRecord(set: LeasedSet, { terms, lagsMs }: LeaderRenewal): LeaseRecord | undefined {
+  const grantors = set.copies.filter((agentId) => isWithinMaxLoss(set, lagsMs[agentId])).sort();
+  if (grantors.length === 0) return undefined;
+  const record = currentRecord(set);
+  if (record === undefined || record.grantors.join() !== grantors.join()) {
+    const eligible = grantors.filter((agentId) => record?.eligible.includes(agentId));
+    return { epoch: set.epoch, version: set.revision, grantors, eligible };
+  }
+  const isAdopted = terms.version === record.version;
+  return isAdopted && record.eligible.length < grantors.length ? { ...record, eligible: grantors } : record;
+}
+
+function chooseCopy(set: LeasedSet, reports: readonly CopyReport[]): FailoverStep {
+  const eligible = eligibleCopies(set);
+  const answered = reports.filter(({ agentId }) => eligible.includes(agentId));
+  const [newest] = answered
+    .filter((report) => isWithinMaxLoss(set, report.lagMs))
+    .sort((a, b) => a.lagMs! + a.silenceMs - (b.lagMs! + b.silenceMs));
+  if (newest !== undefined) return { kind: 'proceed', to: newest.agentId };
+  return { kind: 'decline', reason: declineReason(set, answered) };
+}
+
+function declineReason(set: LeasedSet, answered: readonly CopyReport[]): DeclineReason {
+  if (set.record !== undefined && set.record.version < set.restoredAt) return 'restored';
+  if (eligibleCopies(set).length === 0) return 'not-in-sync';
+  if (answered.length === 0) return 'no-answer';
+  return answered.some(({ lagMs }) => lagMs !== undefined) ? 'too-much-loss' : 'unknown-loss';
+}

@@ -1,0 +1,61 @@
+import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { DIST, change } from '../plant.js';
+import type { Rule } from './checks.js';
+import type { SeedResult } from './seed.js';
+
+/** A fault to plant in the build, and the check that must find it. */
+export type Mutant = readonly [rule: Rule, about: string, file: string, find: string, replace: string];
+
+const [WRITER, COPY, LEADER] = ['lib/leases/writer.js', 'lib/leases/copy.js', 'lib/leases/leader.js'];
+/** Faults in the model show why the product's drivers must do as it does. */
+const [HOST, MASTERS] = ['test/sim/leases/host.js', 'test/sim/leases/masters.js'];
+
+// prettier-ignore
+export const MUTANTS: readonly Mutant[] = [
+  ['one-writer', 'one copy of several renews the lease', WRITER, 'grantors.every(', 'grantors.some('],
+  ['one-writer', 'the grantors leave no margin', 'lib/leases/timing.js', 'LEASE_MS + ', 'LEASE_MS - '],
+  ['one-writer', 'a fenced copy renews', COPY, 'request.epoch !== standing.epoch', 'false'],
+  ['one-writer', 'a restarted copy assumes no lease', COPY, 'grantedMs = startedMs', 'grantedMs = startedMs - 1e5'],
+  ['one-writer', 'a new leader assumes no lease', LEADER, 'grantedMs = startedMs', 'grantedMs = startedMs - 1e5'],
+  ['one-writer', 'the leader renews during a failover', LEADER, '|| set.isFailingOver', ''],
+  ['one-writer', "a promotion ignores the copy's grant", LEADER, '|| hasOutstandingGrant(fenced)', ''],
+  ['one-writer', "a promotion ignores the leader's grant", LEADER, 'this.isOutstanding(nowMs) ||', ''],
+  ['one-writer', 'a copy is eligible before the writer knows it', LEADER, 'terms.version === record.version', 'true'],
+  ['one-writer', 'restored masters renew at once', LEADER, 'terms.version >= set.restoredAt', 'true'],
+  ['one-writer', 'restored masters promote at once', LEADER, 'record.version >= restoredAt', 'true'],
+  ['one-writer', 'a lease counts from its answer', HOST, 'grantEndMs(sentMs)', 'grantEndMs(this.clockMs)'],
+  ['one-writer', 'a deposed leader renews', MASTERS, 'if (isConfirmed)', 'if (true)'],
+  ['old-writes', 'a copy accepts any epoch', HOST, 'epoch !== this.epoch || from', 'from'],
+  ['complete', 'a copy without a snapshot reports its lag', COPY, 'return { silenceMs };', 'return { silenceMs, lagMs: this.lagMs };'],
+  ['loss', 'the loss leaves out the lease', LEADER, 'lagMs + OUTSTANDING_MS', 'lagMs'],
+  ['loss', 'a copy that lags stays eligible', LEADER, 'isWithinMaxLoss(set, lagsMs[agentId])', 'true'],
+  ['loss', 'a rebooted copy trusts its wall clock', COPY, 'if (snapshot.isEstimate)', 'if (false)'],
+  ['keeps-writing', 'only the leader renews', WRITER, 'return grantors.every(', 'return false && grantors.every('],
+  ['keeps-writing', 'only the copies renew', WRITER, '|| nowMs < grants.leaderUntilMs', ''],
+  ['keeps-writing', 'a failover begins while the copies renew', LEADER, 'answered.every(hasOutstandingGrant)', 'false'],
+  ['resumes', 'no copy becomes eligible', LEADER, 'terms.version === record.version', 'false'],
+];
+
+/** Returns the first seed on which the mutant's own check fails. */
+export async function findMutant(
+  [rule, about, file, find, replace]: Mutant,
+  seeds: number,
+): Promise<number | undefined> {
+  const folder = await mkdtemp(path.join(tmpdir(), 'tepui-mutant-'));
+  try {
+    for (const part of ['lib/leases', 'lib/base/random.js', 'test/sim/leases'])
+      await cp(path.join(DIST, part), path.join(folder, 'dist', part), { recursive: true });
+    await writeFile(path.join(folder, 'package.json'), '{ "type": "module" }\n');
+    await change(folder, about, { file, find, replace });
+    const url = pathToFileURL(path.join(folder, 'dist/test/sim/leases/seed.js'));
+    const planted = (await import(url.href)) as { simulateSeed(seed: number): SeedResult };
+    for (let seed = 1; seed <= seeds; seed++)
+      if (planted.simulateSeed(seed).violation?.rule === rule) return seed;
+    return undefined;
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}
