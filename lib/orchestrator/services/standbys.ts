@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { quantitiesByName, quantityOf } from '../../resources/index.js';
 import { containersOf, type ServiceSpec } from '../../spec/index.js';
 import { PROTOCOL_OF_STANDBY_IMAGES } from '../../wire/index.js';
+import { sharedSlots } from '../copies/core/members.js';
+import { copySetOf, liveCopies } from '../copies/core/records.js';
 import { isUsableBy, unsuitable } from '../engine/rooms.js';
 import { takesTasks, type AgentFacts } from '../engine/world.js';
 import { pinned } from '../launch/container.js';
@@ -25,8 +27,8 @@ export function pinnedImages({ spec, hash }: Version, status: Status): string[] 
 /** A standby stays one for as long as it qualifies, so that nothing is fetched in vain. */
 export function chooseStandbys(pass: Pass, desired: Version, status: Status): Status['standbys'] {
   const { spec } = desired;
-  if (status.count === 0 || !isMovable(spec) || containersOf(spec).every(({ image }) => image === undefined))
-    return undefined;
+  if (status.count === 0 || containersOf(spec).every(({ image }) => image === undefined)) return undefined;
+  if (!isMovable(spec)) return agentsWithCopies(pass, desired);
   // Until the first instances have their places, any choice could be one of those.
   if (status.stable === null) return undefined;
   const agents = pass.world.agents();
@@ -48,6 +50,14 @@ export function chooseStandbys(pass: Pass, desired: Version, status: Status): St
     chosen.push(...shuffledIds(spec.name, others).slice(0, STANDBYS - chosen.length));
   }
   return chosen.length === 0 ? undefined : chosen;
+}
+
+function agentsWithCopies({ world, records }: Pass, desired: Version): Status['standbys'] {
+  const slots = [...records.slots(), ...sharedSlots(world, desired.spec.sharedVolumes)];
+  const copies = slots.flatMap((slot) => copySetOf(world, slot) ?? []).flatMap(liveCopies);
+  if (copies.length === 0) return undefined;
+  const agents = copies.flatMap(({ agentId }) => world.agent(agentId) ?? []).filter(suitabilityTest(desired));
+  return [...new Set(agents.map(({ id }) => id))];
 }
 
 function isMovable({ stateful, instances, sharedVolumes }: ServiceSpec): boolean {
