@@ -246,6 +246,7 @@ export class Agent {
           parts.images.logins.connected(registered.servesRegistries === true);
           parts.images.prefetcher.connected(registered.servesImages === true);
           parts.copySets.connected(registered.servesCopies === true);
+          parts.leases.connected(registered.servesCopies === true);
           parts.catalogue.connected(registered.servesNames === true);
         },
         onDisconnected: () => {
@@ -254,6 +255,7 @@ export class Agent {
           parts.questions.disconnected();
           parts.images.prefetcher.disconnected();
           parts.copySets.disconnected();
+          parts.leases.disconnected();
           parts.catalogue.disconnected();
           parts.network.disconnected();
           parts.oversubscription.disconnected();

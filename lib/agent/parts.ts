@@ -27,6 +27,7 @@ import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
 import { ContainerRecords } from './isolation/records.js';
 import type { Container } from './isolation/types.js';
+import { AgentLeases } from './leases/leases.js';
 import { acquireLock, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
@@ -77,6 +78,7 @@ export interface AgentParts {
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;
   readonly copySets: CopySets;
+  readonly leases: AgentLeases;
   readonly copyCalls: CopyCalls;
   readonly tunnels: Tunnels;
   readonly probes: RequestedProbes;
@@ -155,6 +157,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       mayBeUsed: (volume): boolean => table.volumeGuard.mayBeUsed(volume),
       kill: ({ name }, limitation) => supervisor.kill(name, 0, limitation),
       onReport: (host) => options.monitor?.setCopies(host),
+      onTick: (): void => leases.tick(),
       settings: options,
       clock: options.clock,
       enforcesSize,
@@ -218,6 +221,18 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       },
       options,
     );
+    const leases: AgentLeases = new AgentLeases({
+      ...resolverOptions,
+      questions,
+      sets: () => copySets.all(),
+      usersOf: ({ members }): Container[] => {
+        const direct = volumeUsers.containersWithin(members.live);
+        return containers
+          .all()
+          .filter((one) => direct.includes(one) || direct.includes(pods.executorOfTask(one) ?? one));
+      },
+      cgroupOf: (one): string | undefined => containers.cgroup(one),
+    });
     const containers = new Containers({
       isolators: [
         network,
@@ -247,6 +262,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
           [launchers, barrier],
         ),
         evictor,
+        leases,
         { recover: (): void => backups.recover(disksOf(options)) },
       ],
       records,
@@ -287,6 +303,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       folder,
       backups,
       copySets,
+      leases,
       copyCalls: new CopyCalls(copySets, options.clock),
       sandboxes,
       nested,

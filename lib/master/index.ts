@@ -15,6 +15,6 @@ export { quotaOf, quotaWrite, quotas, roleTree, type Quota, type RoleSummary } f
 export { taskStateName } from './mesos/index.js';
 export * from './operator/index.js';
 export * from './access/index.js';
-export { PUSH_TOPICS, bootOfStream } from './numbers.js';
+export { CALL_METHODS, PUSH_TOPICS, bootOfStream } from './numbers.js';
 export { groupTasksOf } from './scheduler/task-groups.js';
 export { acceptTaskOf } from './scheduler/task-specs.js';

@@ -9,6 +9,7 @@ export const CALL_METHODS: {
   readonly offers: 5;
   readonly explain: 6;
   readonly silentAgents: 10;
+  readonly leases: 11;
 } = {
   accept: 1,
   decline: 2,
@@ -16,6 +17,7 @@ export const CALL_METHODS: {
   offers: 5,
   explain: 6,
   silentAgents: 10,
+  leases: 11,
 };
 
 /** Soft news for another member, by number. Append only. */

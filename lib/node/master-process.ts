@@ -21,6 +21,7 @@ import {
   CopyPlanFeed,
   Repositories,
   StandbyImageFeed,
+  askForLeases,
   checkMayDestroy,
   storedConflicts,
   storedWarnings,
@@ -188,6 +189,7 @@ export class MasterProcess {
           if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
           if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
           if (kind === 'copies') return { copies: await copies.planAfter(agentId, question.digest) };
+          if (kind === 'leases') return { leases: await askForLeases(replica, agentId, question.requests) };
           return protection.answer(agentId, question);
         },
       },
@@ -196,7 +198,7 @@ export class MasterProcess {
     const orchestrator = makeOrchestrator(replica, master, agents, repositories, logger);
     const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
     const copies: CopyPlanFeed = new CopyPlanFeed(orchestrator);
-    const names: NameService = new NameService(replica, orchestrator.directory);
+    const names: NameService = new NameService(replica, orchestrator.directory, orchestrator.view);
     this.stops.push(() => names.stop());
     this.observer = masterObserver(config, logger, {
       replica,

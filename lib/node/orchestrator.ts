@@ -3,6 +3,7 @@ import { CoordinationService } from '../coordination/index.js';
 import { ServiceDirectory } from '../discovery/index.js';
 import {
   CopyDriver,
+  LeaseDriver,
   OrchestratorHost,
   OrchestratorView,
   VolumeMover,
@@ -59,6 +60,7 @@ export function makeOrchestrator(
         host.start(),
         mover.start(),
         new CopyDriver({ replica, view, clock, timers, relay: agents.relay }, logger).start(),
+        new LeaseDriver({ replica, view, clock, timers, relay: agents.relay }, logger).start(),
         numberStoredApps({ replica, view, clock, timers }, logger),
       ];
       return () => stops.forEach((stop) => stop());

@@ -102,7 +102,7 @@ export class Protection {
 
   async answer(
     agentId: AgentId,
-    question: Exclude<Question, NamesQuestion | { kind: 'network' | 'images' | 'copies' }>,
+    question: Exclude<Question, NamesQuestion | { kind: 'network' | 'images' | 'copies' | 'leases' }>,
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);

@@ -33,6 +33,8 @@ export { visibleVolumes, volumesHandlers } from './volumes/handlers.js';
 export { checkMayDestroy } from './volumes/in-move.js';
 export { VolumeMover } from './volumes/mover.js';
 export { instancesInTraffic } from './services/traffic.js';
+export { LeaseDriver, askForLeases } from './copies/leases/driver.js';
+export { setIndexOf } from './copies/set-index.js';
 export { CopyDriver } from './copies/driver.js';
 export { CopyPlanFeed } from './copies/plan.js';
 export { copiedVolumes, keptWrites, type CopiedVolume } from './copies/status.js';

@@ -43,7 +43,13 @@ export function instanceHash(service: ServiceSpec): string {
   const spec = withoutLaterDefaults(service);
   const kept = Object.entries(spec).filter(([key]) => !CHANGED_IN_PLACE.has(key));
   const ports = spec.ports.map((port) => ({ ...port, lb: undefined }));
-  const volumes = spec.volumes.map((volume) => ({ ...volume, backup: undefined, copies: undefined }));
+  const volumes = spec.volumes.map((volume) => ({
+    ...volume,
+    backup: undefined,
+    copies: undefined,
+    failover: undefined,
+    maxLoss: undefined,
+  }));
   // Another version of zlib compresses the same files to other bytes.
   const bundle = spec.bundle?.sha256;
   return createHash('sha256')

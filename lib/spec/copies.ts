@@ -1,4 +1,10 @@
 import { z } from 'zod';
+import { seconds } from './fields.js';
+import { refusing } from './workload.js';
+
+export const DEFAULT_MAX_LOSS = 60;
+/** A writer that is cut off goes on until its lease ends, which alone takes about half of this. */
+const LEAST_MAX_LOSS = 30;
 
 /** The keys of a volume that has copies on other agents. */
 export const copyFields = {
@@ -10,4 +16,25 @@ export const copyFields = {
     .describe(
       'How many agents have the data, with the original. Copies are a few seconds behind. Volumes that are mounted together get the highest number among them. Default: 1.',
     ),
+  failover: z
+    .enum(['manual', 'automatic'])
+    .optional()
+    .describe(
+      "With `automatic`, Tepui switches to a copy by itself when the volume's host is lost. Default: `manual`.",
+    ),
+  maxLoss: seconds
+    .min(LEAST_MAX_LOSS)
+    .optional()
+    .describe(`An automatic failover may lose the writes of this much time. Default: ${DEFAULT_MAX_LOSS}s.`),
 };
+
+export function checkCopyFields(
+  { copies = 1, failover, maxLoss }: z.output<z.ZodObject<typeof copyFields>>,
+  context: z.RefinementCtx,
+): void {
+  const refuse = refusing(context);
+  if (failover === 'automatic' && copies === 1)
+    refuse(['failover'], 'needs a copy to switch to; add `copies: 2`, or set it to `manual`');
+  if (maxLoss !== undefined && failover === undefined)
+    refuse(['maxLoss'], 'limits only automatic failovers; add `failover: automatic`');
+}

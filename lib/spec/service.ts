@@ -27,7 +27,7 @@ import {
 import { backup } from './backup.js';
 import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
-import { copyFields } from './copies.js';
+import { checkCopyFields, copyFields } from './copies.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;
@@ -146,14 +146,16 @@ const autoscale = z.strictObject({
   cooldown: seconds.default(300).describe('How long use must stay low before instances are removed.'),
 });
 
-const volume = z.strictObject({
-  path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
-  size: megabytes.min(1).describe('The disk space that is reserved.'),
-  unlimited: z.boolean().default(false).describe('With `shared`: the volume may hold more than its size.'),
-  backup,
-  ...copyFields,
-  ...importFields,
-});
+const volume = z
+  .strictObject({
+    path: sandboxPath.describe('Where the volume appears in the sandbox, such as `data`.'),
+    size: megabytes.min(1).describe('The disk space that is reserved.'),
+    unlimited: z.boolean().default(false).describe('With `shared`: the volume may hold more than its size.'),
+    backup,
+    ...copyFields,
+    ...importFields,
+  })
+  .superRefine(checkCopyFields);
 
 const fields = z.strictObject({
   kind: z.literal('service').default('service').describe('What the document describes.'),

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { backup } from './backup.js';
 import { megabytes, serviceName } from './fields.js';
 import { defaultRole, refusing, workloadFields } from './workload.js';
-import { copyFields } from './copies.js';
+import { checkCopyFields, copyFields } from './copies.js';
 
 /** Only this much is reserved for a volume without a size, which may then hold any amount. */
 const RESERVED_MB = 100;
@@ -41,6 +41,7 @@ export const volumeSchema = z
   .transform(({ role = defaultRole(true), size, unlimited = size === undefined, ...rest }, context) => {
     if (role === '*')
       refusing(context)(['role'], 'cannot be * for a volume, since nothing can be reserved for it');
+    checkCopyFields(rest, context);
     return { ...rest, role, size: size ?? RESERVED_MB, unlimited };
   });
 

@@ -200,7 +200,7 @@ export {
   STANDBY_IMAGES,
   imageKey,
 } from './services/standby-images.js';
-export { COPY_PLAN } from './services/copies.js';
+export { COPY_PLAN, LEASE_GRANTS, LEASE_REQUESTS } from './services/copies.js';
 export { hostReport } from './services/host-report.js';
 export { FINDING_CODES } from './services/finding-codes.js';
 export { checkPassed } from './mesos/check-status.js';

@@ -43,4 +43,11 @@ describe("the doctor's findings about copies", () => {
   it('ask for a failover when the agent is lost', () => {
     assert.equal(findings(volume('lagging', { isPrimaryLost: true })), 'failover-needed db');
   });
+
+  it('leave a lost agent to an automatic failover, unless that was declined', () => {
+    const automatic = { max_loss_ms: 60_000, ready_agent_ids: [], declined: '' };
+    assert.equal(findings(volume('current', { isPrimaryLost: true, automatic })), '');
+    const declined = { automatic: { ...automatic, declined: 'the loss is too large' } };
+    assert.equal(findings(volume('current', declined)), 'failover-declined db');
+  });
 });

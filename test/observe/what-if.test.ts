@@ -72,7 +72,7 @@ describe('the forecast of the loss of a host', () => {
 
   it('gives the age of a copy on another host, and names the failover', async () => {
     await deploy('db', { volumes: [{ path: 'data', size: 10 }] });
-    const textWithCopyOn = (agent: string): string => {
+    const textWithCopyOn = (agent: string, more: object = {}): string => {
       const copy = { agent_id: agent, agent_name: agent, state: 'current', age_ms: 2_100, fault: '' };
       const copies = {
         wanted: 2,
@@ -81,6 +81,7 @@ describe('the forecast of the loss of a host', () => {
         copies: [copy],
         problem: '',
         failover_agent_id: agent,
+        ...more,
       };
       const names = {
         agent_id: 'a0',
@@ -100,6 +101,8 @@ describe('the forecast of the loss of a host', () => {
     };
     assert.match(textWithCopyOn('a1'), /wait for a failover.*since its copy on a1 \(3 s old\)/);
     assert.match(textWithCopyOn('a0'), /waits for its host.*is only on this host/);
+    const automatic = { max_loss_ms: 60_000, ready_agent_ids: ['a1'], declined: '' };
+    assert.match(textWithCopyOn('a1', { automatic }), /down until its volumes have failed over/);
   });
 
   it('does not count on an instance that is not ready', async () => {

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { CopyGrants, type CopyRenewal } from '../../leases/index.js';
 import type { api } from '../../wire/index.js';
 import { removeTree } from '../confined/index.js';
 import { foldersIn } from '../names.js';
@@ -32,6 +33,7 @@ export class CopySet {
   private readonly chores: Readonly<Record<'role' | 'space' | 'trash' | 'content', Chore>>;
   /** The members whose volumes the masters have destroyed. */
   private readonly destroyed: WeakSet<Member> = new WeakSet();
+  private readonly grants: CopyGrants;
   private sender: Sender | undefined;
   private wasOpened: boolean = false;
   private hasGarbage: boolean = true;
@@ -53,6 +55,7 @@ export class CopySet {
       closed: this.closed.signal,
     };
     this.plannedAtMs = ports.clock.monotonicMs();
+    this.grants = new CopyGrants(ports.clock.monotonicMs());
     this.members = new Members(this.parts);
     this.receiver = new Receiver(this.parts, () => this.open());
     this.chores = {
@@ -113,8 +116,18 @@ export class CopySet {
       members: this.receiver.last?.members ?? members.map(({ name }) => name),
       copies: [],
       ...(snapshot && { snapshot }),
+      ...(live === null && { grant: this.lastGrant(snapshot) }),
       ...this.sender?.status(),
     };
+  }
+
+  renewLease(request: CopyRenewal): 'granted' | 'refused' {
+    const { epoch, live } = this.state;
+    return this.grants.renew({ epoch, isPrimary: live !== null }, request, this.parts.clock.monotonicMs());
+  }
+
+  saveLease(lease: SetState['lease']): void {
+    this.parts.state.save({ lease });
   }
 
   convert({ epoch, members: planned }: api.CopySetPlan): Promise<boolean> {
@@ -244,6 +257,12 @@ export class CopySet {
   /** After `close`. */
   unmount(): Promise<void> {
     return this.parts.disk.unmount();
+  }
+
+  private lastGrant(snapshot: api.CopySnapshot | undefined): api.CopyGrant {
+    const age = snapshot && { ageMs: snapshot.age_ms, isEstimate: snapshot.age_is_estimate };
+    const { silenceMs, lagMs } = this.grants.report(age, this.parts.clock.monotonicMs());
+    return { silence_ms: Math.floor(silenceMs), ...(lagMs !== undefined && { lag_ms: Math.ceil(lagMs) }) };
   }
 
   private change(epoch: number, step: () => boolean | Promise<boolean>): Promise<boolean> {

@@ -26,6 +26,7 @@ export interface CopySetsOptions extends CopyPorts {
   readonly listen: string | undefined;
   readonly questions: Pick<Questions, 'ask'>;
   readonly onReport: (host: api.CopyHost) => void;
+  readonly onTick?: () => void;
 }
 
 /** The copy sets of an agent. It follows the masters' plan, and has a timer and a listener only while there is a set. */
@@ -53,6 +54,10 @@ export class CopySets {
       ...options,
       directory: this.directory,
       identity: this.identity,
+      renewLease: (id, key, request) => {
+        const set = this.get(id);
+        return set?.state.plan.primary?.key === key ? set.renewLease(request) : 'refused';
+      },
       findReceiver: (id, key) => {
         const set = this.get(id);
         return set?.state.isPlanned === true && set.state.plan.primary?.key === key
@@ -202,6 +207,7 @@ export class CopySets {
     for (const plan of this.plan?.sets ?? [])
       if (!this.sets.has(plan.id) && SET_ID.test(plan.id) && this.isPlannedCopy(plan.id)) this.add(plan);
     for (const set of this.sets.values()) set.tick();
+    this.options.onTick?.();
     this.alignTicker();
   }
 

@@ -73,7 +73,7 @@ export async function demote(parts: SetParts, members: Members): Promise<void> {
   const kept = members.all
     .filter(({ name }) => !handedOver.includes(name))
     .map((member) => members.outgoing(member, members.directoryOf(member), 'failover'));
-  state.save({ live: null, members: [], outgoing: [...state.value.outgoing, ...kept] });
+  state.save({ live: null, lease: undefined, members: [], outgoing: [...state.value.outgoing, ...kept] });
   logger.info({ set: plan.id, keptVolumes: kept.length }, 'another agent has become the primary');
 }
 

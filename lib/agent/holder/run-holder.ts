@@ -3,6 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger, Random } from '../../base/index.js';
+import { LeaseEnforcer } from '../leases/enforcer.js';
+import { LeaseFiles } from '../leases/files.js';
 import { watchLifeline } from '../lifeline.js';
 import { acquireLock } from '../lock.js';
 import { FORMER_SUPERVISOR, agentFolder, listSandboxes, type AgentFolder } from '../names.js';
@@ -42,6 +44,8 @@ export async function runHolder(options: HolderProcessOptions): Promise<void> {
   const platform = thisPlatform();
   const lock = acquireLock(folder.holderLock, platform);
   const unprotected = protectFromOomKiller();
+  const leases = new LeaseEnforcer(new LeaseFiles(folder.root, platform.bootId), platform, logger);
+  leases.watch();
   const standby = new Standby(options.lifelineFd, unprotected);
   const meta = new OwnFolder(path.dirname(folder.holderSocket));
   // After an upgrade, what runs in the sandboxes belongs to the former supervisor.
@@ -57,6 +61,8 @@ export async function runHolder(options: HolderProcessOptions): Promise<void> {
     platform,
     sweeper: new Sweeper(platform, SYSTEM.clock, SYSTEM.timers, logger),
     spawn: (order, events, piping) => {
+      if (leases.forbidsStart(order.mark))
+        return events.onFailed('EAGAIN', 'the lease of its volumes has run out');
       if (piping !== undefined) standby.ensure();
       unprotected(() => options.spawn(order, events, piping));
     },

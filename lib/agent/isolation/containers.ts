@@ -145,11 +145,11 @@ export class Containers {
   }
 
   /** The order for the next process of a restartable container. */
-  async restart(given: SpawnOrder): Promise<SpawnOrder> {
+  async restart(given: SpawnOrder, signal: AbortSignal): Promise<SpawnOrder> {
     const container = must(this.get(given), 'a restartable container lasts as long as its task');
     let order = given;
     for (const isolator of this.options.isolators.toReversed())
-      order = (await isolator.restart?.(container, order)) ?? order;
+      order = (await isolator.restart?.(container, order, signal)) ?? order;
     return order;
   }
 

@@ -42,7 +42,7 @@ export interface Isolator {
   /** Adds to the order, after the URIs are fetched. An error fails the launch with its message. */
   prepare?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
   /** Makes the order for the next process of a restartable container. Called in reverse, and in place of `prepare`. */
-  restart?(container: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder>;
+  restart?(container: Container, order: SpawnOrder, signal: AbortSignal): SpawnOrder | Promise<SpawnOrder>;
   /** Whether `prepare` waits for something that has a time limit of its own. That time does not count as the start's. */
   isProgressing?(container: Container): boolean;
   /** Present if the container's image is for another processor than the host's. */

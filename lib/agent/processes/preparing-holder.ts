@@ -111,7 +111,7 @@ export class PreparingHolder implements Holder {
   }
 
   private async prepare({ uris, again, ...order }: StartOrder, signal: AbortSignal): Promise<SpawnOrder> {
-    if (again === true) return this.containers.restart(order);
+    if (again === true) return this.containers.restart(order, signal);
     const { sandbox, uid, gid, groups = [] } = order;
     const user = uid === undefined || gid === undefined ? undefined : { uid, gid, groups };
     const preparation = this.preparing.get(taskKey(order))!;

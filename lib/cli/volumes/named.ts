@@ -1,5 +1,5 @@
 // The verbs of `tepui volumes` for a volume that is given by its name.
-import { describeCopy, TepuiError, UNITS, describeBackup } from '../../base/index.js';
+import { describeCopy, describeCopyAge, TepuiError, UNITS, describeBackup } from '../../base/index.js';
 import type { NamedVolume, Operator } from '../../client/index.js';
 import { positive, type Context } from '../context.js';
 import { fieldLines } from '../nouns.js';
@@ -125,6 +125,7 @@ function details({
     users: described.length === 0 ? 'none' : described,
     backup: backupText(backup),
     copies: copies === undefined ? '' : copyLines(copies),
+    failover: copies === undefined ? '' : failoverText(copies),
     id,
     note: [...waiting, ...(awaitsImport ? ['its users wait for an import'] : [])].join('; '),
   });
@@ -135,6 +136,13 @@ function copyLines({ wanted, copies, problem }: NonNullable<NamedVolume['copies'
     (one) => describeCopy(one.agentName, one.state, one.ageMs) + (one.fault && `: ${one.fault}`),
   );
   return [`${wanted} wanted, with the original`, ...each, problem].filter(Boolean).join('; ');
+}
+
+function failoverText({ automatic }: NonNullable<NamedVolume['copies']>): string {
+  if (automatic === undefined) return 'manual';
+  const mode = `automatic, losing at most ${describeCopyAge(automatic.maxLossMs)}`;
+  if (automatic.declined !== '') return `${mode}; declined, because ${automatic.declined}`;
+  return automatic.readyAgentIds.length > 0 ? mode : `${mode}; no copy is recent enough now`;
 }
 
 export function copiesText(copies: NamedVolume['copies']): string {

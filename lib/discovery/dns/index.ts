@@ -1,5 +1,6 @@
 import { TepuiError, type AgentId, type Logger, type Timers } from '../../base/index.js';
 import { listenForDns, type Endpoint } from '../../dns/index.js';
+import type { OrchestratorView } from '../../orchestrator/index.js';
 import type { Replica } from '../../replica/index.js';
 import { NAME_RECORDS, type NamesQuestion } from '../../wire/index.js';
 import type { ServiceDirectory } from '../directory.js';
@@ -27,11 +28,11 @@ export class NameService {
   private readonly feed: AgentFeed;
   private stopNames: (() => void) | null = null;
 
-  constructor(replica: Replica, directory: ServiceDirectory) {
+  constructor(replica: Replica, directory: ServiceDirectory, view: OrchestratorView) {
     this.directory = directory;
     this.names = new ClusterNames(replica, directory);
     this.freshness = new Freshness(replica);
-    const tasks = new NetworkTasks(replica);
+    const tasks = new NetworkTasks(replica, view);
     this.feed = new AgentFeed(directory, tasks, () => this.catchUp().then(() => tasks.refresh()));
   }
 

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { FrameworkId, TaskId } from '../../base/index.js';
 import { taskMessage } from '../../master/index.js';
 import { networkSettings } from '../../master/network/index.js';
+import { setIndexOf, type OrchestratorView } from '../../orchestrator/index.js';
 import type { Replica } from '../../replica/index.js';
 import { isTerminal, type StateEvent, type TaskView } from '../../state/index.js';
 import { CLUSTER_NETWORK, decodeTaskSpec, ownerName, readTaskLaunch, type api } from '../../wire/index.js';
@@ -11,7 +12,7 @@ const TASKS_PER_TURN = 200;
 /** Changes are gathered for this long before the watcher hears of them. */
 const GATHER_MS = 20;
 
-/** The tasks of jobs and of other frameworks in the cluster network. It costs nothing until it is first refreshed. */
+/** The tasks of jobs and of other frameworks in the cluster network, and those that a failover has left behind. It costs nothing until it is first refreshed. */
 export class NetworkTasks {
   /** By key. */
   readonly tasks: Map<string, api.NetworkTask> = new Map();
@@ -20,8 +21,12 @@ export class NetworkTasks {
   private watcher: ((keys: readonly string[]) => void) | null = null;
   private filled: Promise<void> | null = null;
   private timer: NodeJS.Timeout | null = null;
+  private readonly view: OrchestratorView;
+  /** By the id of each copy set that has switched. */
+  private primaries: ReadonlyMap<string, string> = new Map();
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, view: OrchestratorView) {
+    this.view = view;
     this.replica = replica;
   }
 
@@ -35,6 +40,9 @@ export class NetworkTasks {
       this.replica.listen({
         applied: (events) => events.forEach((event) => this.applied(event)),
         reset: () => this.refill(),
+      });
+      setIndexOf(this.view).listen(() => {
+        if (!isDeepStrictEqual(this.primaries, this.readPrimaries())) this.refill();
       });
       this.refill();
     }
@@ -50,7 +58,15 @@ export class NetworkTasks {
       this.put(event, machine.tasks.get(event.frameworkId, event.taskId));
   }
 
+  private readPrimaries(): Map<string, string> {
+    const switched = setIndexOf(this.view)
+      .sets()
+      .filter(({ epoch }) => epoch > 1);
+    return new Map(switched.map(({ id, primary }) => [id, primary]));
+  }
+
   private refill(): void {
+    this.primaries = this.readPrimaries();
     const fill = async (): Promise<void> => {
       const { machine } = this.replica;
       const gone = new Map(this.tasks);
@@ -70,7 +86,7 @@ export class NetworkTasks {
   /** Returns the task's key. */
   private put(ids: { frameworkId: FrameworkId; taskId: TaskId }, task: TaskView | null): string {
     const key = `task:${createHash('sha256').update(`${ids.frameworkId} ${ids.taskId}`).digest('base64url').slice(0, 22)}`;
-    const found = task === null ? null : describeTask(task);
+    const found = task === null ? null : describeTask(task, this.primaries);
     this.set(key, found === null ? undefined : { key, ...found });
     return key;
   }
@@ -92,7 +108,10 @@ export class NetworkTasks {
   }
 }
 
-function describeTask(task: TaskView): Omit<api.NetworkTask, 'key'> | null {
+function describeTask(
+  task: TaskView,
+  primaries: ReadonlyMap<string, string>,
+): Omit<api.NetworkTask, 'key'> | null {
   const { spec } = task;
   if (
     isTerminal(task.state) ||
@@ -107,6 +126,9 @@ function describeTask(task: TaskView): Omit<api.NetworkTask, 'key'> | null {
   const launch = readTaskLaunch(task.frameworkId, info);
   const [network] = taskMessage(task).statuses?.[0]?.container_status?.network_infos ?? [];
   const address = network?.ip_addresses?.[0]?.ip_address;
-  const isOfService = launch.service !== undefined;
-  return address === undefined || isOfService ? null : { role: task.role, name: ownerName(launch), address };
+  if (address === undefined) return null;
+  const described = { role: task.role, name: ownerName(launch), address };
+  if (launch.copy_sets.some(({ id }) => primaries.has(id) && primaries.get(id) !== task.agentId))
+    return { ...described, superseded: true };
+  return launch.service === undefined ? described : null;
 }

@@ -24,6 +24,7 @@ const EMPTY: Omit<AgentAnswer, 'id'> = {
   network: new Uint8Array(0),
   images: new Uint8Array(0),
   copies: new Uint8Array(0),
+  leases: new Uint8Array(0),
   upload: new Uint8Array(0),
 };
 

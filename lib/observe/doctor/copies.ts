@@ -26,8 +26,15 @@ export function copyFindings(volumes: readonly CopiedVolume[]): Finding[] {
 }
 
 function diagnose(volume: CopiedVolume): Pick<Finding, 'code' | 'severity' | 'summary' | 'remedy'> | null {
-  const { name, wanted, copies, problem } = volume;
-  if (volume.isPrimaryLost && volume.failover_agent_id !== '')
+  const { name, wanted, copies, problem, automatic } = volume;
+  if (automatic?.declined)
+    return {
+      code: 'failover-declined',
+      severity: 'critical',
+      summary: `The agent of the volume ${name} is silent, and there is no automatic failover: ${automatic.declined}`,
+      remedy: `Start the agent again. Or make sure that its host is off, and accept the loss with \`tepui volumes failover ${argument(name)} --host-is-off\`.`,
+    };
+  if (automatic === undefined && volume.isPrimaryLost && volume.failover_agent_id !== '')
     return {
       code: 'failover-needed',
       severity: 'critical',

@@ -78,6 +78,10 @@ export function survivingCopies(
   );
 }
 
+export function failsOverByItself({ copies }: api.VolumeStatus, lostAgentIds: ReadonlySet<string>): boolean {
+  return copies?.automatic?.ready_agent_ids.some((id) => !lostAgentIds.has(id)) === true;
+}
+
 /** Null unless another host has a complete copy. */
 export function copiedVolumeEffect(
   volume: api.VolumeStatus,
@@ -92,7 +96,9 @@ export function copiedVolumeEffect(
     subject_kind: 'volume',
     subject: name,
     summary: `Volume ${name} would lose the writes since its copy on ${copies.map((one) => describeCopy(one.agent_name, one.state, one.age_ms)).join(' or ')}.`,
-    remedy: `After a loss, \`tepui volumes failover ${argument(name)} --host-is-off\` switches to the copy.`,
+    remedy: failsOverByItself(volume, lostAgentIds)
+      ? 'It fails over automatically.'
+      : `After a loss, \`tepui volumes failover ${argument(name)} --host-is-off\` switches to the copy.`,
   };
 }
 

@@ -10,6 +10,7 @@ import {
 import type { api } from '../../wire/index.js';
 import {
   copiedVolumeEffect,
+  failsOverByItself,
   survivingCopies,
   quorumEffects,
   registryEffect,
@@ -97,7 +98,8 @@ function withCopies(outcome: Outcome, { volumes }: Snapshot, lostAgentIds: Reado
       workload.volumeHolders!.includes(one.service),
   );
   const isCopied = lost.length > 0 && lost.every((one) => survivingCopies(one, lostAgentIds).length > 0);
-  return isCopied ? { ...outcome, workload: { ...workload, tie: 'copies' } } : outcome;
+  const tie = lost.every((one) => failsOverByItself(one, lostAgentIds)) ? 'automatic-failover' : 'copies';
+  return isCopied ? { ...outcome, workload: { ...workload, tie } } : outcome;
 }
 
 function forecastHost(snapshot: Snapshot, host: Host): HostForecast {

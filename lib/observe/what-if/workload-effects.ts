@@ -22,6 +22,10 @@ const TIES: Readonly<
     why: 'its volumes wait for a failover',
     remedy: 'After a loss, `tepui volumes failover` starts it on a copy.',
   },
+  'automatic-failover': {
+    why: 'its volumes must fail over first',
+    remedy: 'Keep enough CPUs and memory free for it on the agents with copies.',
+  },
   'per-agent': { why: 'it runs one instance per agent', remedy: 'Add an agent that meets its constraints.' },
   'never-replaced': {
     why: '`unreachable.replaceAfter` is `never`',
@@ -55,6 +59,13 @@ function outageLine({ workload, lost, replaced, unplaced }: Outcome): Line {
       : `all ${lost} of its instances`;
   const code = instances.length === 1 ? 'single-instance' : 'all-instances';
   const loses = `Service ${name} would lose ${what}`;
+  if (tie === 'automatic-failover')
+    return {
+      code,
+      severity: 'warning',
+      summary: `${loses}, and be down until its volumes have failed over.`,
+      remedy: TIES[tie].remedy,
+    };
   if (tie !== null)
     return {
       code,

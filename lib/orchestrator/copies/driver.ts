@@ -2,12 +2,11 @@ import type { Logger, TimerHandle } from '../../base/index.js';
 import { asTepuiError } from '../../net/index.js';
 import { commit, currentState, essentialWrite } from '../../replica/index.js';
 import type { api } from '../../wire/index.js';
-import type { Write } from '../engine/core.js';
-import { NAMESPACE, encodeRecord } from '../engine/records.js';
 import { agentName } from '../services/problems.js';
 import type { VolumeParts } from '../volumes/agent-calls.js';
 import { PASSING } from '../volumes/led-move.js';
 import { askReports, callCopies } from './agent-calls.js';
+import { commitSetWrites } from './commit.js';
 import { afterAnswer, afterRefusal, dueCalls, type DueCall } from './core/calls.js';
 import { setKey, setWrite, type CopySet } from './core/records.js';
 import { afterReports } from './core/reports.js';
@@ -93,7 +92,7 @@ export class CopyDriver {
     for (const set of sets) {
       if (this.stopped || view.world().record(setKey(set))?.value !== set) continue;
       try {
-        await this.write(afterReports(view.world(), set, reportsOn(set), clock.wallMs()));
+        await commitSetWrites(this.parts, afterReports(view.world(), set, reportsOn(set), clock.wallMs()));
       } catch (error) {
         this.warn(set, error);
       }
@@ -121,10 +120,15 @@ export class CopyDriver {
           `agent ${agentName(view.world(), call.agentId)}: ${answer.message}`,
           clock.wallMs(),
         );
-        return this.write(JSON.stringify(next) === JSON.stringify(set) ? [] : [setWrite(next)]);
+        return commitSetWrites(
+          this.parts,
+          JSON.stringify(next) === JSON.stringify(set) ? [] : [setWrite(next)],
+        );
       }
       if (answer.done)
-        return this.write([setWrite(afterAnswer(view.world(), set, call, answer.sets[0], clock.wallMs()))]);
+        return commitSetWrites(this.parts, [
+          setWrite(afterAnswer(view.world(), set, call, answer.sets[0], clock.wallMs())),
+        ]);
       await new Promise<void>((resolve) => timers.after(REPEAT_MS, resolve));
     }
   }
@@ -146,18 +150,6 @@ export class CopyDriver {
       to_agent_id: to,
       ...(snapshot && { snapshot: { ...snapshot, age_ms: 0, age_is_estimate: false } }),
     });
-  }
-
-  /** It fails if one of the records changes first. */
-  private async write(writes: readonly Write[]): Promise<void> {
-    const { replica, view } = this.parts;
-    const encoded = writes.map(({ key, value }) => ({
-      namespace: NAMESPACE,
-      key,
-      expectedVersion: view.world().record(key)?.version ?? 0,
-      value: value && encodeRecord(value),
-    }));
-    if (encoded.length > 0) await commit(replica, essentialWrite(replica, encoded));
   }
 
   private warn({ id, home }: CopySet, error: unknown): void {

@@ -36,7 +36,7 @@ export function setPlan(machine: Machine, world: World, set: CopySet): api.CopyS
   };
 }
 
-function peerOf(world: World, agentId: string): api.CopyPeer {
+export function peerOf(world: World, agentId: string): api.CopyPeer {
   const { ip = '', copyHost } = world.agent(agentId) ?? {};
   return { agent_id: agentId, address: ip, port: copyHost?.port ?? 0, key: copyHost?.key ?? '' };
 }

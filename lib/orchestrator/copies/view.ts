@@ -20,6 +20,7 @@ import {
   type CopySet,
 } from './core/records.js';
 import { LAG_MS, bestCopy, usableSnapshot, type Reports } from './core/reports.js';
+import { automaticView, describeMixedModes } from './leases/decisions.js';
 
 const REASONS_SHOWN = 3;
 
@@ -63,7 +64,8 @@ export function copiesView(
     set_id: set.id,
     epoch: set.epoch,
     copies: liveCopies(set).map((copy) => copyView(world, set, copy, reports)),
-    problem: findProblem(world, set, reports),
+    problem: findProblem(world, set, reports) || describeMixedModes(world, set),
+    ...automaticView(world, set),
     failover_agent_id: bestCopy(world, set, reports)?.agentId ?? '',
   };
 }

@@ -19,7 +19,14 @@ export interface Workload {
   readonly instances: readonly { readonly agentId: string; readonly ready: boolean }[];
   /** Why a lost instance does not start on another agent; null if it does. */
   readonly tie:
-    'volumes' | 'shared-volumes' | 'copies' | 'per-agent' | 'never-replaced' | 'no-retries' | null;
+    | 'volumes'
+    | 'shared-volumes'
+    | 'copies'
+    | 'automatic-failover'
+    | 'per-agent'
+    | 'never-replaced'
+    | 'no-retries'
+    | null;
   /** For a service with volumes: its own name, and those of its shared volumes. */
   readonly volumeHolders?: readonly string[];
   readonly images: readonly string[];

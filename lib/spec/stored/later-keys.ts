@@ -136,4 +136,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['volumes', '*', 'backup', 'service'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'backup', 'files'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'copies'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'failover'], level: 14 },
+  { kind: 'service', path: ['volumes', '*', 'maxLoss'], level: 14 },
 ];

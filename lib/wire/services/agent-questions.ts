@@ -44,6 +44,7 @@ export type Question =
   | { readonly kind: 'network'; readonly digest: string }
   | { readonly kind: 'images'; readonly digest: string }
   | { readonly kind: 'copies'; readonly digest: string }
+  | { readonly kind: 'leases'; readonly requests: Uint8Array }
   | { readonly kind: 'registry'; readonly address: string }
   | { readonly kind: 'upload'; readonly id: string; readonly offset: number }
   | ({ readonly kind: 'secret' } & SecretQuestion)
@@ -64,6 +65,7 @@ export interface AgentAnswer {
   readonly network?: Uint8Array;
   readonly images?: Uint8Array;
   readonly copies?: Uint8Array;
+  readonly leases?: Uint8Array;
   readonly upload?: Uint8Array;
 }
 
@@ -90,6 +92,7 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     network: nested(struct<{ readonly digest: string }>({ digest: text })),
     images: nested(struct<{ readonly digest: string }>({ digest: text })),
     copies: nested(struct<{ readonly digest: string }>({ digest: text })),
+    leases: nested(struct<{ readonly requests: Uint8Array }>({ requests: bytes })),
     registry: nested(struct<{ readonly address: string }>({ address: text })),
     upload: nested(struct<{ readonly id: string; readonly offset: number }>({ id: text, offset: uint64 })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
@@ -107,4 +110,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   upload: bytes,
   images: bytes,
   copies: bytes,
+  leases: bytes,
 });

@@ -23,6 +23,7 @@ export const FINDING_CODES = [
   'backup-repository',
   'restore-failed',
   'failover-needed',
+  'failover-declined',
   'failover-kept-writes',
   'copy-lagging',
   'copy-missing',

@@ -38,6 +38,8 @@ export interface SetState {
   readonly liveEpoch: number;
   readonly members: readonly Member[];
   readonly outgoing: readonly Outgoing[];
+  /** Present while the primary needs a lease. */
+  readonly lease?: api.LeaseGrant | undefined;
 }
 
 /** What an agent knows of a set. Each change of a role or of a member takes effect by one write of this file. */

@@ -1,22 +1,28 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import tls from 'node:tls';
+import type { Clock } from '../../../base/index.js';
 import type { api } from '../../../wire/index.js';
-import type { SetParts } from '../types.js';
-import { peerFingerprint } from './identity.js';
+import { peerFingerprint } from './fingerprint.js';
+import type { Identity } from './identity.js';
 import { SILENCE_MS, TransferError } from './protocol.js';
 
 const MOST_REPLY_CHARACTERS = 64 << 10;
 
+interface ConnectionParts {
+  readonly identity: Pick<Identity, 'credentials'>;
+  readonly clock: Clock;
+}
+
 /** A primary's connection to one copy, for one request at a time. It sends nothing before it has checked the copy's key. */
 export class CopyConnection {
   private readonly peer: api.CopyPeer;
-  private readonly parts: Pick<SetParts, 'identity' | 'clock'>;
+  private readonly parts: ConnectionParts;
   private readonly agent: http.Agent = new http.Agent({ keepAlive: true, maxSockets: 1 });
   private socket: tls.TLSSocket | undefined;
   private isClosed: boolean = false;
 
-  constructor(peer: api.CopyPeer, parts: Pick<SetParts, 'identity' | 'clock'>) {
+  constructor(peer: api.CopyPeer, parts: ConnectionParts) {
     this.peer = peer;
     this.parts = parts;
     Object.assign(this.agent, { createConnection: () => this.socket });

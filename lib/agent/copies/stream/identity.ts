@@ -1,8 +1,8 @@
-import { X509Certificate, createHash, createPublicKey, type KeyObject } from 'node:crypto';
+import { createPublicKey } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import type { TLSSocket } from 'node:tls';
 import { newKeyPair, replaceFile, selfSignedPeer } from '../../../pki/index.js';
+import { hashKey } from './fingerprint.js';
 
 /** The key by which other agents know this one. The masters vouch for it, so its certificate needs no CA and no renewal. */
 export class Identity {
@@ -29,19 +29,4 @@ export class Identity {
     if (!fs.existsSync(this.file)) replaceFile(this.file, newKeyPair().privateKey);
     return fs.readFileSync(this.file, 'utf8');
   }
-}
-
-/** Null if the other side has shown no certificate. */
-export function peerFingerprint(socket: TLSSocket): string | null {
-  try {
-    return hashKey(new X509Certificate(socket.getPeerCertificate().raw).publicKey);
-  } catch {
-    return null;
-  }
-}
-
-function hashKey(key: KeyObject): string {
-  return createHash('sha256')
-    .update(key.export({ type: 'spki', format: 'der' }))
-    .digest('hex');
 }

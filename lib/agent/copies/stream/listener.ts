@@ -5,10 +5,20 @@ import net from 'node:net';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { repeat, type Clock, type Timers } from '../../../base/index.js';
+import type { CopyRenewal } from '../../../leases/index.js';
 import { parseAddress } from '../../../net/index.js';
 import { readJson, writeHint } from '../store/state.js';
-import { peerFingerprint, type Identity } from './identity.js';
-import { HEARTBEAT_MS, OFFER_HEADER, SILENCE_MS, STATUS, TransferError, parseOffer } from './protocol.js';
+import { peerFingerprint } from './fingerprint.js';
+import type { Identity } from './identity.js';
+import {
+  HEARTBEAT_MS,
+  LAG_HEADER,
+  OFFER_HEADER,
+  SILENCE_MS,
+  STATUS,
+  TransferError,
+  parseOffer,
+} from './protocol.js';
 import type { Receiver } from './receiver.js';
 
 const DEFAULT_PORT = 5056;
@@ -21,6 +31,7 @@ export interface ListenerOptions {
   readonly identity: Identity;
   /** Undefined unless the plan of that set names this key as its primary's. */
   readonly findReceiver: (id: string, key: string) => Receiver | undefined;
+  readonly renewLease: (id: string, key: string, request: CopyRenewal) => 'granted' | 'refused';
   readonly clock: Clock;
   readonly timers: Timers;
 }
@@ -95,6 +106,12 @@ export class CopyListener {
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [, id = '', epoch] = /^\/sets\/([\w-]+)\/(\d+)$/.exec(request.url ?? '') ?? [];
     const key = peerFingerprint(request.socket as TLSSocket);
+    if (request.method === 'POST' && key !== null) {
+      const lag = String(request.headers[LAG_HEADER]);
+      const renewal = { epoch: Number(epoch), lagMs: /^\d{1,15}$/.test(lag) ? Number(lag) : undefined };
+      if (this.options.renewLease(id, key, renewal) === 'granted') return void response.end();
+      return void response.writeHead(STATUS.refused, { connection: 'close' }).end();
+    }
     const receiver = key === null ? undefined : this.options.findReceiver(id, key);
     if (receiver === undefined)
       return void response

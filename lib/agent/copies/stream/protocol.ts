@@ -1,8 +1,11 @@
 // A primary talks to a copy over HTTPS, at /sets/ID/EPOCH. GET returns an Inventory. PUT has an Offer in a header, and the
 // output of `btrfs send` as its body unless the copy has that snapshot already. A failure has its message as the body.
+// POST renews the primary's lease.
 import { SNAPSHOT_NAME } from '../store/snapshots.js';
 
 export const OFFER_HEADER = 'tepui-offer';
+/** See `CopyRenewal.lagMs`. */
+export const LAG_HEADER = 'tepui-lag-ms';
 /** A busy receiver sends `102 Processing` this often, so that silence means a broken connection. */
 export const HEARTBEAT_MS = 2000;
 export const SILENCE_MS = 15_000;

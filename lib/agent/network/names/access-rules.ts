@@ -52,6 +52,17 @@ export function addAccessRules(
   ]);
 }
 
+/** Unlike the access rules, this covers established connections too. */
+export function dropSuperseded({ sets, chains }: Ruleset, addresses: readonly string[]): void {
+  if (addresses.length === 0) return;
+  sets.set('superseded', addressSet(addresses.map((address) => ({ address }))));
+  chains.set('failed_over', [
+    'type filter hook forward priority filter',
+    'ip saddr @superseded drop',
+    'ip daddr @superseded drop',
+  ]);
+}
+
 /** Returns if the task may connect to the destination. One that is not listed yet may be so at the next attempt. */
 export function clientChain(ruleset: Ruleset, groups: readonly Group[], { role, name }: Identity): string {
   const networks = [...(groups.find((one) => one.name === name)?.networks ?? [])].sort();

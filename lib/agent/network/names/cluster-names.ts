@@ -14,7 +14,7 @@ import { PeerHosts } from './peer-hosts.js';
 import { resetConnections } from './resets.js';
 import { SubsetChecks } from './subset-checks.js';
 import { NamesTable, type TableInput } from './table.js';
-import { clusterServices, isOfService, otherGroups, type LocalTask } from './view.js';
+import { clusterServices, isOfService, otherGroups, supersededAddresses, type LocalTask } from './view.js';
 
 const RETRY_MS = 1000;
 /** How long an instance's start waits for a catalogue that lists it. */
@@ -42,6 +42,7 @@ export class ClusterNames implements NetworkUser {
   private readonly tasks: Map<string, LocalTask> = new Map();
   private joined: Joined | null = null;
   private view: TableInput | null = null;
+  private superseded: readonly string[] = [];
   private retry: NodeJS.Timeout | undefined;
 
   constructor(
@@ -84,6 +85,7 @@ export class ClusterNames implements NetworkUser {
     const stops = [
       this.catalogue.watch(() => this.changed()),
       this.catalogue.watch(() => peers.follow(this.catalogue)),
+      this.catalogue.watch(() => this.resetSuperseded(router)),
       () => peers.close(),
       () => subsets.close(),
     ];
@@ -179,6 +181,19 @@ export class ClusterNames implements NetworkUser {
     await resetConnections(router, table.flows, [...this.tasks.keys()], subnet);
   }
 
+  /** Their clients then connect to the new instance without waiting for a timeout. */
+  private resetSuperseded(router: Router): void {
+    const { superseded = [] } = this.viewFor(router);
+    for (const address of superseded.filter((one) => !this.superseded.includes(one)))
+      this.reset(`${address}/32`).catch((error: Error) =>
+        this.logger.warn(
+          { address, error: error.message },
+          'cannot reset the connections with a task whose volumes have failed over',
+        ),
+      );
+    this.superseded = superseded;
+  }
+
   private async updateHost(): Promise<void> {
     const { joined } = this;
     if (joined === null || joined.hostFault !== undefined) return;
@@ -208,6 +223,7 @@ export class ClusterNames implements NetworkUser {
       tasks,
       services,
       others: otherGroups(this.catalogue.tasks.values(), tasks, services, ranges),
+      superseded: supersededAddresses(this.catalogue.tasks.values(), ranges),
     });
   }
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../../../base/index.js';
 import type { Router } from '../types.js';
-import { addAccessRules } from './access-rules.js';
+import { addAccessRules, dropSuperseded } from './access-rules.js';
 import { KeptTable } from './kept-table.js';
 import type { Ruleset } from './ruleset.js';
 import { Flows, hasLostBackend } from './flows.js';
@@ -11,6 +11,7 @@ export interface TableInput {
   readonly services: readonly Service[];
   readonly others: readonly Group[];
   readonly tasks: readonly LocalTask[];
+  readonly superseded?: readonly string[];
 }
 
 /** Keeps the table `ip names` of a router equal to its input. */
@@ -37,11 +38,12 @@ export class NamesTable extends KeptTable {
   protected async apply(): Promise<void> {
     const { router, applied } = this;
     const { range, virtual_range: virtualRange, subnet_prefix: subnetPrefix } = router.settings;
-    const { services, others, tasks } = this.input();
+    const { services, others, tasks, superseded = [] } = this.input();
     const backends = arrangeBackends(services, this.backends);
     const ruleset: Ruleset = { sets: new Map(), chains: new Map() };
     addVirtualRules(ruleset, backends, tasks, { virtualRange, gateway: router.gateway });
     addAccessRules(ruleset, [...services, ...others], tasks, { range, subnetPrefix });
+    dropSuperseded(ruleset, superseded);
     await this.write(ruleset);
     const mayHaveStaleFlows = applied === null || hasLostBackend(this.backends, backends);
     this.backends = backends;

@@ -165,3 +165,10 @@ export function otherGroups(
 export function isOfService({ name }: Identity): boolean {
   return name !== '' && !name.startsWith('job:');
 }
+
+/** The addresses of tasks on other hosts whose volumes have failed over. A host that was frozen may still run them. */
+export function supersededAddresses(listed: Iterable<api.NetworkTask>, { subnet }: Ranges): string[] {
+  return [...listed].flatMap(({ address, superseded }) =>
+    superseded === true && isIPv4(address) && !subnetHas(subnet, address) ? address : [],
+  );
+}

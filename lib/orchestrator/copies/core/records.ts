@@ -1,4 +1,5 @@
 // The record of a copy set: the volumes that are copied as of one moment, and switch together.
+import type { DeclineReason, LeaseRecord } from '../../../leases/index.js';
 import type { Write } from '../../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../../engine/records.js';
 import type { World } from '../../engine/world.js';
@@ -26,6 +27,9 @@ export interface CopySet {
   readonly failedPrimaries?: readonly string[];
   /** The `World.historyStart` in which the agents have confirmed `primary` and `epoch`. */
   readonly history: number;
+  readonly lease?: LeaseRecord | undefined;
+  /** Why there is no automatic failover, although the primary is silent. */
+  readonly declined?: DeclineReason | undefined;
 }
 
 export interface SetMember extends Holder {
@@ -77,6 +81,8 @@ export interface Switch {
   readonly epoch: number;
   /** Nothing older may be promoted. */
   readonly snapshot?: SnapshotId | undefined;
+  /** An automatic failover stays `fenced` until the leader has seen the old primary's lease run out. */
+  readonly awaitsLease?: boolean | undefined;
   /** Why it is to be given up. */
   readonly abort?: string;
   /** Why the last attempt at the promotion has failed. */

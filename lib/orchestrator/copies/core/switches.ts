@@ -35,6 +35,7 @@ export interface SwitchOrder {
   readonly nowMs: number;
   /** For a failover: the snapshot whose loss was accepted. */
   readonly snapshot?: SnapshotId | undefined;
+  readonly awaitsLease?: boolean;
 }
 
 /** The set must have no change, and its members no move. If `to` has no copy, it gets one first. */
@@ -51,16 +52,25 @@ export function beginMove(world: World, before: CopySet, { id, to, nowMs }: Swit
   ];
 }
 
-/** It replaces any other change. `to` must have a copy, and the caller answers for it that a silent primary no longer writes. */
+/** It replaces any other change. `to` must have a copy, and without `awaitsLease` the caller answers for it that a silent primary no longer writes. */
 export function beginFailover(
   world: World,
   before: CopySet,
-  { id, to, nowMs, snapshot }: SwitchOrder,
+  { id, to, nowMs, snapshot, awaitsLease }: SwitchOrder,
 ): Write[] {
   const highest = Math.max(before.epoch, switchOf(before)?.epoch ?? 0, snapshot?.epoch ?? 0);
   const epoch = highest + (isConfirmed(world, before) ? 1 : EPOCH_LEAP);
-  const change: Switch = { kind: 'failover', id, phase: 'stopping', sinceMs: nowMs, to, epoch, snapshot };
-  const set = { ...before, change, history: world.historyStart };
+  const change: Switch = {
+    kind: 'failover',
+    id,
+    phase: 'stopping',
+    sinceMs: nowMs,
+    to,
+    epoch,
+    snapshot,
+    awaitsLease,
+  };
+  const set = { ...before, change, declined: undefined, history: world.historyStart };
   return [
     setWrite(set),
     ...beginMoves(world, set, presentMembers(world, set.members), (member) => ({
@@ -124,7 +134,7 @@ export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
     case 'fencing':
       return [];
     case 'fenced':
-      return commitSwitch(world, set, change);
+      return change.awaitsLease === true ? [] : commitSwitch(world, set, change);
   }
 }
 

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { LeaderLease, OUTSTANDING_MS } from '../../lib/leases/index.js';
+import { allSets, setWrite, type CopySet } from '../../lib/orchestrator/copies/core/records.js';
+import { failoverWrites } from '../../lib/orchestrator/copies/leases/decisions.js';
+import { copiesView } from '../../lib/orchestrator/copies/view.js';
+import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
+import { allVolumes } from '../../lib/orchestrator/volumes/stored.js';
+import type { ServiceInput } from '../../lib/spec/index.js';
+import type { api } from '../../lib/wire/index.js';
+import { ModelCluster } from './support/model-cluster.js';
+import { ModelCopies } from './support/model-copies.js';
+
+const AUTOMATIC = { copies: 2, failover: 'automatic' } as const;
+const RUN_OUT: api.CopyGrant = { silence_ms: OUTSTANDING_MS, lag_ms: 3000 };
+
+const db = (...volumes: object[]): ServiceInput => ({
+  name: 'db',
+  command: 'db',
+  update: { stableFor: 0.1 },
+  volumes: volumes.map((keys, i) => ({ path: `data${i}`, size: 10, ...keys })),
+});
+
+describe('automatic failover', () => {
+  let cluster: ModelCluster;
+  let agents: ModelCopies;
+
+  const set = (): CopySet => allSets(cluster.truth)[0]!;
+  const view = (): api.VolumeCopies =>
+    copiesView(cluster.truth, allVolumes(cluster.truth)[0]!, (one) => agents.reports(one))!;
+
+  async function deploy(spec: ServiceInput): Promise<void> {
+    cluster.apply(spec);
+    await cluster.run(20_000);
+  }
+
+  async function losePrimary(): Promise<{ primary: string; copy: string }> {
+    await deploy(db(AUTOMATIC));
+    const [primary, copy] = [set().primary, set().copies[0]!.agentId];
+    cluster.call(() => [
+      setWrite({ ...set(), lease: { epoch: 1, version: 1, grantors: [copy], eligible: [copy] } }),
+    ]);
+    cluster.changeAgent(primary, { status: 'disconnected' });
+    return { primary, copy };
+  }
+
+  /** One look of a leader whose own grant has run out. */
+  async function review(grant: api.CopyGrant): Promise<void> {
+    const reports = new Map(
+      [...agents.reports(set())].map(([id, status]) => [id, status && { ...status, grant }]),
+    );
+    const now = { revision: 2, monotonicMs: OUTSTANDING_MS, wallMs: cluster.time.wallMs() };
+    cluster.call(({ world }) => failoverWrites(world, set(), new LeaderLease(0), reports, now));
+    await cluster.run(5000);
+  }
+
+  beforeEach(() => {
+    cluster = new ModelCluster(1, 3);
+    for (const id of cluster.agents.keys())
+      cluster.changeAgent(id, { protocol: 3, copyHost: { fault: '', port: 1, key: 'key' } });
+    agents = new ModelCopies(cluster);
+    agents.start();
+  });
+
+  it('waits for a grant that the copy made just before its fence', async () => {
+    const { primary, copy } = await losePrimary();
+    await review(RUN_OUT);
+    await review({ ...RUN_OUT, silence_ms: OUTSTANDING_MS - 1 });
+    assert.deepEqual([set().primary, set().change?.phase], [primary, 'fenced']);
+    await review(RUN_OUT);
+    assert.deepEqual([set().primary, set().change], [copy, undefined]);
+  });
+
+  it('is called off if such a grant has raised the loss above maxLoss', async () => {
+    const { primary } = await losePrimary();
+    await review(RUN_OUT);
+    await review({ silence_ms: 0, lag_ms: 50_000 });
+    assert.deepEqual([set().primary, set().epoch, set().change], [primary, 2, undefined]);
+  });
+
+  it('says why it declines, until the agent returns', async () => {
+    const { primary } = await losePrimary();
+    await review({ ...RUN_OUT, lag_ms: 50_000 });
+    assert.equal(view().automatic?.declined, 'the loss could exceed `maxLoss`');
+    cluster.changeAgent(primary, { status: 'connected' });
+    await review({ silence_ms: 0, lag_ms: 0 });
+    assert.deepEqual([view().automatic?.declined, set().epoch], ['', 1]);
+  });
+
+  it('follows the strictest volume of a set, and restarts nothing when its keys change', async () => {
+    await deploy(db(AUTOMATIC, { copies: 2 }));
+    assert.equal(view().automatic, undefined);
+    assert.match(view().problem, /stays manual/);
+    await deploy(db(AUTOMATIC, { ...AUTOMATIC, maxLoss: 45 }));
+    assert.deepEqual([view().automatic?.max_loss_ms, cluster.tasks.size], [45_000, 1]);
+  });
+
+  it('has the agents with copies fetch the image beforehand', async () => {
+    await deploy({ ...db(AUTOMATIC), image: 'db' });
+    assert.deepEqual(new ServiceRecords(cluster.truth, 'db').status()?.standbys, [set().copies[0]!.agentId]);
+  });
+
+  it('refuses keys that could have no effect', () => {
+    assert.throws(() => cluster.apply(db({ failover: 'automatic' })), /add `copies: 2`/);
+    assert.throws(() => cluster.apply(db({ copies: 2, maxLoss: 60 })), /add `failover: automatic`/);
+    assert.throws(() => cluster.apply(db({ ...AUTOMATIC, maxLoss: 10 })), /maxLoss.*30/);
+  });
+});
