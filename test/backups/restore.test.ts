@@ -184,15 +184,15 @@ describe('a restore from a backup', function () {
 
   it('empties a volume that was empty when its companion was saved', async () => {
     const paths = ['data', 'spool'];
-    await cluster.deploy('pair', cluster.recorder('pair', paths), {
+    await cluster.deploy('mail', cluster.recorder('mail', paths), {
       volumes: paths.map((one) => ({ path: one, size: 10 })),
     });
-    await cluster.expectStarts('pair', 'none none');
-    await cluster.backUp('pair');
-    const spool = cluster.directories('pair').find((one) => fs.readdirSync(one).length === 0)!;
+    await cluster.expectStarts('mail', 'none none');
+    await cluster.backUp('mail');
+    const spool = cluster.directories('mail').find((one) => fs.readdirSync(one).length === 0)!;
     fs.writeFileSync(path.join(spool, 'state'), 'later');
-    await cluster.succeeds('backups restore pair --yes');
-    await cluster.expectStarts('pair', 'none none');
+    await cluster.succeeds('backups restore mail --yes');
+    await cluster.expectStarts('mail', 'none none');
     assert.deepEqual(fs.readdirSync(spool), []);
   });
 
