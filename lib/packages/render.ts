@@ -199,6 +199,16 @@ export function* stagesOf(
   return specs;
 }
 
+function checkZooKeeperReach({ zookeeper }: Installation, { name, network, env }: Spec): void {
+  if (zookeeper === undefined || network !== 'cluster' || !Object.values(env).includes(zookeeper.servers))
+    return;
+  if (zookeeper.servers.split(',').every((address) => address.startsWith('127.')))
+    throw new TepuiError(
+      'USAGE',
+      `${name} runs in the cluster network, from which it cannot reach the ZooKeeper port at ${zookeeper.servers}. Use a cluster whose masters listen on their hosts' addresses, as after \`tepui init\``,
+    );
+}
+
 /**
  * All specs, with invented addresses for the package's own services, so that faults show before anything starts.
  * `others` finds the services of other packages.
@@ -215,6 +225,7 @@ export function previewOf(found: Package, installation: Installation, others: Fi
     const spec = specOf(found, installation, entry, find);
     if (spec !== null) specs.push(spec);
   }
+  for (const spec of specs) checkZooKeeperReach(installation, spec);
   if (specs[0]?.kind !== 'service')
     throw refusal(found, [{ path: ['services'], text: 'needs at least one service' }]);
   if (!specs[0].name.startsWith(fullName(installation.name, '')))

@@ -5,7 +5,7 @@ import { specWarnings } from '../../lib/spec/index.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { writePackage } from './support.js';
 
-function render(given: string, settings: Record<string, string> = {}) {
+function render(given: string, settings: Record<string, string> = {}, servers = 'm1:2181') {
   const found = packages.loadPackage(given);
   const params = packages.valuesOf(found, settings);
   const needs = packages.needsOf(found, params);
@@ -19,9 +19,7 @@ function render(given: string, settings: Record<string, string> = {}) {
     settings,
     params,
     archives: Object.fromEntries(archives),
-    zookeeper: needs.zookeeper
-      ? { servers: 'm1:2181', path: '/package-one', secure: true, tls: true }
-      : undefined,
+    zookeeper: needs.zookeeper ? { servers, path: '/package-one', secure: true, tls: true } : undefined,
     operations: packages.operationsSection(found),
   };
   return packages.previewOf(found, installation, () => ['192.0.2.2:9092']);
@@ -47,6 +45,10 @@ describe('a package', () => {
   it('registry has the key `copies` only if it is asked for, since older masters refuse it', () => {
     assert.doesNotMatch(JSON.stringify(render('registry')), /"copies":/);
     assert.match(JSON.stringify(render('registry', { copies: '2' })), /"size":5120,[^}]*"copies":2/);
+  });
+
+  it('in the cluster network is refused if the ZooKeeper port is on loopback', () => {
+    assert.throws(() => render('postgres', {}, '127.0.0.1:2181'), /cannot reach the ZooKeeper port/);
   });
 
   it('lb passes each of its groups to the load balancer, quoted', () => {
