@@ -42,7 +42,7 @@ describe('postgres with volumes and znodes of different moments', function () {
     await site.stopWriters();
   });
 
-  it('comes back from the latest of three backups, although the znodes name other members and a later timeline', async () => {
+  it('comes back from the latest of three backups, although the znodes are of a later timeline', async () => {
     await addNote('b');
     await untilAllHave('a,b');
     const latest = await standby('async');
