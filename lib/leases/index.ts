@@ -9,5 +9,5 @@ export {
   type LeaseRecord,
   type LeasedSet,
 } from './leader.js';
-export { ENFORCE_MS, LEASE_MS, OUTSTANDING_MS, RENEW_MS } from './timing.js';
+export { ENFORCE_MS, OUTSTANDING_MS, RENEW_MS } from './timing.js';
 export { NO_TERMS, grantEndMs, mayWrite, type LeaseTerms } from './writer.js';

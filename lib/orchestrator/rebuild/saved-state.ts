@@ -53,7 +53,10 @@ export function savedRoles(machine: Machine, world: World): string[] {
 }
 
 export function planRebuild(machine: Machine, world: World, options: RebuildOptions): RebuildPlan {
-  const { lost, notes } = chooseSources(world, { ...options, historyOf: (one) => readHistory(machine, volumeKey(one)) });
+  const { lost, notes } = chooseSources(world, {
+    ...options,
+    historyOf: (one) => readHistory(machine, volumeKey(one)),
+  });
   const beginning = { ...options, lost, earlier: readRebuild(machine) };
   const volumes = lost.flatMap((one) => one.volumes);
   const masterHosts = machine.cluster

@@ -25,9 +25,15 @@ export function chooseSources(world: World, saved: Saved): { lost: Lost[]; notes
     const together = companionHolders(world, first.holder, first.role)
       .flatMap((holder) => volumesOf(world, holder))
       .filter(({ name }) => left.has(name));
-    const candidates = together.flatMap((one) => usableBackups(one, saved)).sort((a, b) => b.timeMs - a.timeMs);
+    const candidates = together
+      .flatMap((one) => usableBackups(one, saved))
+      .sort((a, b) => b.timeMs - a.timeMs);
     const { backups, warnings } = chooseBackups(candidates, () => false);
-    notes.push(...warnings.map((text) => `${text.replace(/^./, (letter) => letter.toUpperCase())}. See \`tepui backups restore\`.`));
+    notes.push(
+      ...warnings.map(
+        (text) => `${text.replace(/^./, (letter) => letter.toUpperCase())}. See \`tepui backups restore\`.`,
+      ),
+    );
     for (const volume of together) {
       left.delete(volume.name);
       const backup = backups.find(({ name }) => name === volume.name);
@@ -38,7 +44,12 @@ export function chooseSources(world: World, saved: Saved): { lost: Lost[]; notes
   return { lost: [...byName.values()], notes };
 }
 
-function add(byName: Map<string, Lost>, volume: Volume, backup: StoredBackup | undefined, saved: Saved): void {
+function add(
+  byName: Map<string, Lost>,
+  volume: Volume,
+  backup: StoredBackup | undefined,
+  saved: Saved,
+): void {
   const { holder, role, isShared, path, place } = volume;
   const name = isShared ? volume.name : instanceVolumeName(holder);
   const before = byName.get(name);

@@ -38,9 +38,7 @@ export class BackupCluster extends VolumeCluster {
   /** Resolves when the first backups have ended. */
   async configure(location?: string): Promise<void> {
     await this.succeeds(this.configureLine(location));
-    await until(
-      async () => (await this.status()).subjects.every(({ requested }) => !requested),
-    );
+    await until(async () => (await this.status()).subjects.every(({ requested }) => !requested));
   }
 
   status(name = ''): Promise<api.BackupStatus> {

@@ -36,7 +36,15 @@ export class S3Server {
   /** After a stop, it listens on the same port again. */
   async start(...flags: string[]): Promise<void> {
     mkdirSync(this.directory, { recursive: true });
-    const args = ['serve', 's3', this.directory, '--config=', '--dir-cache-time=500ms', '--addr', this.address];
+    const args = [
+      'serve',
+      's3',
+      this.directory,
+      '--config=',
+      '--dir-cache-time=500ms',
+      '--addr',
+      this.address,
+    ];
     const child = spawn(rclone(), [...args, '--auth-key', Object.values(S3_KEYS).join(','), ...flags], {
       env: { HOME: this.directory },
       stdio: ['ignore', 'ignore', 'pipe'],

@@ -4,7 +4,12 @@ import type { History } from '../../../lib/orchestrator/backups/records.js';
 import { JOIN_PATIENCE_MS } from '../../../lib/orchestrator/rebuild/agents.js';
 import { beginRebuild, type Beginning } from '../../../lib/orchestrator/rebuild/begin.js';
 import { specNotes } from '../../../lib/orchestrator/rebuild/notes.js';
-import { MAIN_KEY, type Change, type Rebuild, type RebuildState } from '../../../lib/orchestrator/rebuild/records.js';
+import {
+  MAIN_KEY,
+  type Change,
+  type Rebuild,
+  type RebuildState,
+} from '../../../lib/orchestrator/rebuild/records.js';
 import { chooseSources } from '../../../lib/orchestrator/rebuild/sources.js';
 import { stepRebuild } from '../../../lib/orchestrator/rebuild/step.js';
 import { restoreObstacle } from '../../../lib/orchestrator/rebuild/view.js';
@@ -20,7 +25,11 @@ const plain = (name: string, more: object = {}): ServiceInput => ({ name, comman
 const stateful = (name: string, more: object = {}, volume: object = {}): ServiceInput =>
   plain(name, { volumes: [{ path: 'data', size: 100, ...volume }], ...more });
 const backupOf = (service: string, timeMs = 10, kind: StoredBackup['kind'] = 'consistent'): StoredBackup => ({
-  id: `${service}-${timeMs}`, name: `${service}:0/data`, run: String(timeMs), timeMs, kind,
+  id: `${service}-${timeMs}`,
+  name: `${service}:0/data`,
+  run: String(timeMs),
+  timeMs,
+  kind,
 });
 
 describe('the rebuild of a cluster', () => {
@@ -29,14 +38,21 @@ describe('the rebuild of a cluster', () => {
   let isRehearsal: boolean;
   let lastJoinMs: number;
 
-  const running = (): string[] => cluster.live().map(({ facts }) => facts.id.split('.')[0]!).sort();
+  const running = (): string[] =>
+    cluster
+      .live()
+      .map(({ facts }) => facts.id.split('.')[0]!)
+      .sort();
   const places = (): unknown[] => allVolumes(cluster.truth).map(({ place }) => place?.agentId);
   const obstacles = (): unknown[] => state()!.lost.map((lost) => restoreObstacle(lost, cluster.truth)?.cause);
 
   function state(): RebuildState | null {
-    const under = (prefix: string): object[] => [...records].flatMap(([key, value]) => (key.startsWith(prefix) ? value : []));
+    const under = (prefix: string): object[] =>
+      [...records].flatMap(([key, value]) => (key.startsWith(prefix) ? value : []));
     const main = records.get(MAIN_KEY) as Rebuild | undefined;
-    return main ? ({ ...main, isRehearsal, held: under('held/'), lost: under('lost/') } as RebuildState) : null;
+    return main
+      ? ({ ...main, isRehearsal, held: under('held/'), lost: under('lost/') } as RebuildState)
+      : null;
   }
 
   function commit({ rebuild, orchestrator = [] }: Change): void {
@@ -65,8 +81,19 @@ describe('the rebuild of a cluster', () => {
   function plan(backups: StoredBackup[], history?: Pick<History, 'last'>): Beginning {
     const role = allVolumes(cluster.truth)[0]?.role ?? '';
     const historyOf = (): History => ({ name: '', role, sinceMs: 0, ...history });
-    const { lost } = chooseSources(cluster.truth, { backupMs: 20, backups: new Map([[role, backups]]), historyOf });
-    return { backupMs: 20, lost, registries: [], masters: new Map(), earlier: state(), nowMs: cluster.time.wallMs() };
+    const { lost } = chooseSources(cluster.truth, {
+      backupMs: 20,
+      backups: new Map([[role, backups]]),
+      historyOf,
+    });
+    return {
+      backupMs: 20,
+      lost,
+      registries: [],
+      masters: new Map(),
+      earlier: state(),
+      nowMs: cluster.time.wallMs(),
+    };
   }
 
   function destroy(beginning: Beginning): void {
@@ -81,10 +108,18 @@ describe('the rebuild of a cluster', () => {
     for (let i = 0; i < seconds; i++) {
       await cluster.run(1_000);
       const [nowMs, now] = [time.wallMs(), state()];
-      const surroundings = { nowMs, sinceLastJoinMs: nowMs - lastJoinMs, awaitedRegistries: [], masters: { grpc: 'new:1,new:2' } };
+      const surroundings = {
+        nowMs,
+        sinceLastJoinMs: nowMs - lastJoinMs,
+        awaitedRegistries: [],
+        masters: { grpc: 'new:1,new:2' },
+      };
       if (now !== null) stepRebuild(now, truth, surroundings).forEach(commit);
       for (const { key, value } of truth.owners().flatMap((owner) => truth.parts<Move>(owner, 'move/'))) {
-        const next = new Map([['staging', 'waiting'], ['copying', 'copied']]).get(value.state);
+        const next = new Map([
+          ['staging', 'waiting'],
+          ['copying', 'copied'],
+        ]).get(value.state);
         if (next !== undefined) cluster.call(() => [{ key, value: { ...value, state: next } }]);
       }
     }
@@ -137,8 +172,13 @@ describe('the rebuild of a cluster', () => {
 
   it('does not bring back the files of a volume that was emptied, but uses a backup that is newer than the state', async () => {
     await deploy(stateful('a'), stateful('b'));
-    const { lost } = plan([backupOf('b', 30), backupOf('a', 10)], { last: { startedMs: 15, bytes: 0, empty: true } });
-    assert.deepEqual(lost.map(({ volumes }) => volumes[0]!.source), ['was-empty', 'backup']);
+    const { lost } = plan([backupOf('b', 30), backupOf('a', 10)], {
+      last: { startedMs: 15, bytes: 0, empty: true },
+    });
+    assert.deepEqual(
+      lost.map(({ volumes }) => volumes[0]!.source),
+      ['was-empty', 'backup'],
+    );
   });
 
   it('restores the kept volume of a removed service', async () => {
@@ -156,7 +196,12 @@ describe('the rebuild of a cluster', () => {
   it('names specs that are tied to old hosts, and holds back only their group and dependents', async () => {
     const db = stateful('shop/db', { constraints: ['hostname IS old1.test'] });
     const other = plain('other', { env: { PEER: 'http://192.0.2.1:80' } });
-    await deploy(db, plain('shop/web', { env: { PEER: '192.0.2.10' } }), plain('user', { dependsOn: ['shop/db'] }), other);
+    await deploy(
+      db,
+      plain('shop/web', { env: { PEER: '192.0.2.10' } }),
+      plain('user', { dependsOn: ['shop/db'] }),
+      other,
+    );
     const beginning = plan([backupOf('shop/db')]);
     assert.match(
       specNotes(cluster.truth, beginning, []).join('\n'),

@@ -144,6 +144,12 @@ export class ModelCopies {
       age_ms: this.cluster.time.wallMs() - snapshot.atMs,
       age_is_estimate: false,
     };
-    return { id, ...rest, copies: [], fault: agentId === this.broken ? 'the disk is full' : '', ...(aged && { snapshot: aged }) };
+    return {
+      id,
+      ...rest,
+      copies: [],
+      fault: agentId === this.broken ? 'the disk is full' : '',
+      ...(aged && { snapshot: aged }),
+    };
   }
 }

@@ -1,6 +1,10 @@
 // How much of a disk a staging copy must leave free.
 import fs from 'node:fs';
-import { defaultMinFreeDiskMb, defaultMinFreeInodes, type EvictionSettings } from '../../eviction/settings.js';
+import {
+  defaultMinFreeDiskMb,
+  defaultMinFreeInodes,
+  type EvictionSettings,
+} from '../../eviction/settings.js';
 import type { DiskPressureSettings } from '../../host/settings.js';
 import { TRASH_MIN_FREE, type VolumeSettings } from '../../volumes/settings.js';
 
