@@ -80,6 +80,10 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   constraints: { value: (place) => `${word(place)} LIKE a.*` },
   affinity: { ...REFERENCE, value: (place) => ({ service: earlier(place) }) },
   aliases: { value: unique },
+  subsets: {
+    value: (place) => ({ name: word(place), port: 'http', path: '/' }),
+    beside: { ports: [{ name: 'http', containerPort: 80 }] },
+  },
   'allowFrom.services': REFERENCE,
   'ready.statuses': { value: ({ item }) => 200 + (item % 100) },
   extraHealth: { value: () => ({ command: 'true' }), beside: { health: { command: 'true' } } },
