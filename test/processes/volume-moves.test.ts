@@ -127,7 +127,7 @@ describe('a move of a stateful instance', function () {
       await assert.rejects(cluster.operator.volumes.destroy(copy.agentId, copy), { code: 'VOLUME_IN_USE' });
     await assert.rejects(destroyOffered(from), { code: 'VOLUME_IN_USE' });
     const { out } = await cluster.succeeds('volumes');
-    for (const row of [` ${from} .* moving out`, ` ${to} .* moving in`]) assert.match(out, new RegExp(row));
+    for (const row of [` ${from} .* moving +db`, ` ${to} .* moving in`]) assert.match(out, new RegExp(row));
     const [target] = (await cluster.operator.volumeData.list()).filter(({ agentName }) => agentName === to);
     await assert.rejects(
       cluster.operator.volumeData.export(target!, () => Promise.resolve()),
