@@ -38,7 +38,7 @@ export function execCommand(bundle: string, { runtime, id }: BundleRecord, proce
   return {
     file: '/bin/sh',
     argv: ['sh', '-c', EXEC, 'sh', ...runtime, 'exec'],
-    env: { PATH: toolPath(), BUNDLE: bundle, ID: id, WATCH, FIELDS: processJson.slice(1) },
+    env: { ...runtimeEnv(), BUNDLE: bundle, ID: id, WATCH, FIELDS: processJson.slice(1) },
   };
 }
 
@@ -58,11 +58,16 @@ export function runtimeCall(
   };
 }
 
+/** Go preempts goroutines with SIGURG, which runc 1.1 would pass on to the container. */
+function runtimeEnv(): Record<string, string> {
+  return { PATH: toolPath(), GODEBUG: 'asyncpreemptoff=1' };
+}
+
 function nodeCommand(script: string, bundle: string): Command {
   const main = fileURLToPath(new URL(script, import.meta.url));
   return {
     file: process.execPath,
     argv: [process.execPath, '--v8-pool-size=1', main, bundle],
-    env: { PATH: toolPath() },
+    env: runtimeEnv(),
   };
 }
