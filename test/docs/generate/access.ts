@@ -1,5 +1,4 @@
 import { ROUTES } from '../../../lib/api/http/routes.js';
-import { SERVICES } from '../../../lib/api/services.js';
 import {
   ACTIONS,
   ACTION_NAMES,
@@ -39,9 +38,9 @@ export function accessReference(): string {
     '## Actions',
     table(['Action', 'Allows', 'Built-in policies', 'Restricted by', 'Audited'], actions),
     '## Routes',
-    "A master checks a route's action before it serves the request. `/api/tepui/v1` has the action of the gRPC method.",
+    "A master checks a route's action before it serves the request. The [OpenAPI description](http.md) gives the action of each method below `/api/tepui/v1`, which the gRPC method of that name has too.",
     table(
-      ['Action', 'HTTP', 'gRPC', 'Operator API'],
+      ['Action', 'HTTP', 'Operator API'],
       routes.filter(([, ...cells]) => cells.join('') !== ''),
     ),
   ].join('\n\n');
@@ -56,14 +55,5 @@ function routesOf(action: Action): string[][] {
   const http = ROUTES.filter((route) => route.action === action).map(
     ({ methods, path }) => `${methods.filter((one) => one !== 'HEAD').join(',')} ${path}`,
   );
-  const grpc = SERVICES.flatMap(({ service, actions }) =>
-    Object.entries(service.methods).flatMap(([key, { path }]) =>
-      actions[key] === action ? path.replace('/tepui.v1.', '') : [],
-    ),
-  );
-  return [
-    http,
-    grpc,
-    Object.entries(OPERATOR_ACTIONS).flatMap(([type, one]) => (one === action ? type : [])),
-  ];
+  return [http, Object.entries(OPERATOR_ACTIONS).flatMap(([type, one]) => (one === action ? type : []))];
 }

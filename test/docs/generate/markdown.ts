@@ -13,3 +13,26 @@ export function code(text: string): string {
 export function prose(text: string): string {
   return text.replaceAll(/`[^`]*`|</g, (match) => (match === '<' ? '\\<' : match));
 }
+
+/** As GitHub derives it from a heading. */
+export function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replaceAll(/[^\w -]/g, '')
+    .replaceAll(' ', '-');
+}
+
+/** Joins the rows that repeat one of `originals`, with `prefix` before its key, into one row that names their keys. */
+export function mergeRepeated(
+  rows: readonly string[][],
+  originals: readonly string[][],
+  meaning: string,
+  prefix = '',
+): string[][] {
+  const known = new Set(originals.map((row) => row.join('|').replace('`', `\`${prefix}`)));
+  const repeated = rows.filter((row) => known.has(row.join('|')));
+  return rows.flatMap((row) => {
+    if (row !== repeated.at(-1)) return repeated.includes(row) ? [] : [row];
+    return [[repeated.map(([key]) => key).join(', '), ...row.slice(2).fill(''), meaning]];
+  });
+}

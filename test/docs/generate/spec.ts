@@ -8,7 +8,7 @@ import {
   type Shape,
 } from '../../../lib/documents/index.js';
 import { shapeOfKind } from '../../../lib/spec/parse.js';
-import { code, prose, table } from './markdown.js';
+import { code, mergeRepeated, prose, table } from './markdown.js';
 
 const UNITS: Readonly<Record<string, string>> = {
   seconds: 'duration',
@@ -23,13 +23,25 @@ export function specReference(): string {
     (key) => key !== 'kind' && key !== 'name' && definedKeys(job).includes(key),
   );
   const own = (shape: Shape): string[] => definedKeys(shape).filter((key) => !shared.includes(key));
-  const section = (title: string, shape: Shape, keys: readonly string[]): string =>
-    `## ${title}\n\n${table(['Key', 'Value', 'Default', 'Meaning'], rows(shape, keys, ''))}`;
+  const section = (title: string, keyRows: readonly string[][]): string =>
+    `## ${title}\n\n${table(['Key', 'Value', 'Default', 'Meaning'], keyRows)}`;
+  const volume = shapeOfKind('volume');
+  const sharedRows = rows(service, shared, '');
+  const volumeRows = rows(volume, definedKeys(volume), '');
+  let serviceRows = rows(service, own(service), '');
+  const health = childOf(service, 'health') ?? {};
+  const healthRows = rows(health, definedKeys(health), '');
+  for (const prefix of ['ready.', 'extraHealth[].'])
+    serviceRows = mergeRepeated(serviceRows, healthRows, 'As in `health`.', prefix);
+  serviceRows = mergeRepeated(serviceRows, volumeRows, 'As for a [volume](#keys-of-volumes).', 'volumes[].');
   return [
-    section('Keys of services and jobs', service, shared),
-    section('Keys of services', service, own(service)),
-    section('Keys of jobs', job, own(job)),
-    section('Keys of volumes', shapeOfKind('volume'), definedKeys(shapeOfKind('volume'))),
+    section('Keys of services and jobs', sharedRows),
+    section('Keys of services', serviceRows),
+    section('Keys of jobs', rows(job, own(job), '')),
+    section(
+      'Keys of volumes',
+      mergeRepeated(volumeRows, sharedRows, 'As for [services and jobs](#keys-of-services-and-jobs).'),
+    ),
   ].join('\n\n');
 }
 
