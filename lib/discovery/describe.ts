@@ -110,7 +110,7 @@ function declaredIn(world: World, records: ServiceRecords, spec: ServiceSpec): a
       labels,
       ...(labelled[i] && { labelled: labelled[i] }),
       ...(lb?.address === undefined
-        ? lb && { lb: routeOf(world, lb) }
+        ? lb && { lb: { ...routeOf(world, lb), ...(lb.http2 === true && { http2: true }) } }
         : { address_lb: { address: lb.address, port: lb.port! } }),
     })),
   };

@@ -35,6 +35,10 @@ const loadBalancer = z
       .regex(URL_PATH, 'must be a URL path such as /api')
       .optional()
       .describe('Only requests whose path begins with this are routed here.'),
+    http2: z
+      .boolean()
+      .optional()
+      .describe('With `true`, instances get their requests over HTTP/2 without TLS, as gRPC servers need.'),
     certificate: line
       .optional()
       .describe(
@@ -45,7 +49,7 @@ const loadBalancer = z
       .optional()
       .describe('With `true`, plain HTTP is served too. Default: it is redirected to HTTPS.'),
   })
-  .superRefine(({ mode, port, address, hosts, path, certificate, allowHttp }, context) => {
+  .superRefine(({ mode, port, address, hosts, path, http2, certificate, allowHttp }, context) => {
     const refuse = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
     if (certificate === undefined) {
@@ -61,6 +65,7 @@ const loadBalancer = z
     if (port === undefined) refuse('port', 'is required with mode tcp');
     if (hosts.length > 0) refuse('hosts', 'needs mode http');
     if (path !== undefined) refuse('path', 'needs mode http');
+    if (http2 === true) refuse('http2', 'needs mode http');
   });
 
 export const port = withShortForm(

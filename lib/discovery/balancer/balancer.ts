@@ -5,7 +5,7 @@ import { usualOwnerOf } from '../../base/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import type { Certificates } from './certificates.js';
-import { SERVER_OPTIONS, renderConfig, serverName, type Listener } from './haproxy-config.js';
+import { renderConfig, serverName, serverOptions, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { listenerKey, mayListenOn } from './ownership.js';
 import { planOf, type Plan } from './plan.js';
@@ -18,6 +18,8 @@ export interface BalancerOptions {
   readonly listen: string;
   /** HTTPS, on the host of `listen`. */
   readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
+  /** See `renderConfig`. */
+  readonly proxies?: readonly string[] | undefined;
   /** See `PlanOptions`. */
   readonly onDemand?: boolean | undefined;
   /** Without it, only HAProxy's own checks find a silent host. */
@@ -81,10 +83,10 @@ export class Balancer {
 
   /** If HAProxy refuses the new routes, the old ones still follow their instances. */
   private async reload(plan: Plan, pems: Balancer['pems']): Promise<void> {
-    const { haproxy, listen } = this.options;
+    const { haproxy, listen, proxies } = this.options;
     try {
       if (plan.https !== undefined) await haproxy.setCertificates(pems);
-      await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, ''), haproxy.directory));
+      await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, ''), haproxy.directory, proxies));
       this.pems = pems;
       this.leaving.clear();
     } catch (error) {
@@ -137,13 +139,14 @@ export class Balancer {
     const known = new Map(before.backends.map(({ name, servers }) => [name, servers]));
     const additions: string[] = [];
     const removals: string[] = [];
-    for (const { name, servers } of plan.backends) {
+    for (const backend of plan.backends) {
+      const { name, servers } = backend;
       const [old, wanted] = [new Set(known.get(name)), new Set(servers)];
       for (const server of servers.filter((one) => !old.has(one))) {
         const id = `${name}/${serverName(server)}`;
         this.leaving.delete(id);
         additions.push(
-          `add server ${id} ${server} ${SERVER_OPTIONS}`,
+          `add server ${id} ${server} ${serverOptions(backend, server)}`,
           `enable health ${id}`,
           `set server ${id} state ready`,
         );

@@ -3,8 +3,17 @@ import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 
 export type Listener = Pick<Frontend, 'port' | 'address'>;
 
+interface Listening {
+  readonly bind: string;
+  readonly proxies: readonly string[];
+}
+
 /** Finds an instance that has died on a host that the masters do not hear, and a dead host whose firewall drops probes. */
-export const SERVER_OPTIONS = 'check inter 2s fall 2 rise 1';
+const CHECK = 'check inter 2s fall 2 rise 1';
+
+export function serverOptions({ http2Servers }: Backend, server: string): string {
+  return http2Servers?.includes(server) === true ? `${CHECK} proto h2` : CHECK;
+}
 
 const HEAD = `# Written by tepui lb. Changes to this file are overwritten.
 defaults
@@ -54,16 +63,19 @@ export const REPLACED = 'tepui-worker/replaced';
 
 /**
  * `bind`: the host to listen on, an IPv6 address in brackets. `sockets`: a private directory, through which a replaced worker
- * passes requests to the current one; null for a configuration that `tepui lb` does not run.
+ * passes requests to the current one; null for a configuration that `tepui lb` does not run. `proxies`: the addresses and subnets
+ * whose connections begin with a PROXY header.
  */
 export function renderConfig(
   { frontends, backends, https, isEdge }: Plan,
   bind: string,
   sockets: string | null,
+  proxies: readonly string[] = [],
 ): string {
+  const listening = { bind, proxies };
   const sections = [
-    ...(https === undefined || sockets === null ? [] : httpsSections(https, bind, sockets)),
-    ...frontends.flatMap((one) => frontendSections(one, bind, sockets, isEdge ? 'http' : undefined)),
+    ...(https === undefined || sockets === null ? [] : httpsSections(https, listening, sockets)),
+    ...frontends.flatMap((one) => frontendSections(one, listening, sockets, isEdge ? 'http' : undefined)),
     ...backends.map(backendLines),
     // HAProxy does not start without a listener.
     ...(frontends.length > 0 || sockets === null
@@ -84,11 +96,11 @@ function readinessLines(directory: string): string[] {
   ];
 }
 
-function httpsSections({ port, rules }: Https, bind: string, directory: string): string[][] {
+function httpsSections({ port, rules }: Https, listening: Listening, directory: string): string[][] {
   const location = `https://%[${HOST}]${port === 443 ? '' : `:${port}`}%[pathq]`;
   return [
     ['global', `crt-base ${quoted(directory)}`],
-    ...frontendSections({ port, mode: 'http', rules: [...rules] }, bind, directory, 'https'),
+    ...frontendSections({ port, mode: 'http', rules: [...rules] }, listening, directory, 'https'),
     // Unlike 301, it keeps a request's method and body.
     [`backend ${REDIRECT}`, 'mode http', `http-request redirect location ${location} code 308`],
   ];
@@ -100,7 +112,7 @@ function httpsSections({ port, rules }: Https, bind: string, directory: string):
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
-  bind: string,
+  { bind, proxies }: Listening,
   sockets: string | null,
   scheme?: 'http' | 'https',
 ): string[][] {
@@ -110,6 +122,7 @@ function frontendSections(
   const host = address === undefined ? bind : address.includes(':') ? `[${address}]` : address;
   const name = `frontend port-${port}${address === undefined ? '' : ` # only on ${address}`}`;
   const head = [name, `mode ${mode}`, `bind ${host}:${port}${tls}`];
+  head.push(...proxies.map((source) => `tcp-request connection expect-proxy layer4 if { src ${source} }`));
   if (scheme !== undefined && mode === 'http')
     head.push(
       `http-request set-header X-Forwarded-Proto ${scheme}`,
@@ -176,13 +189,14 @@ function conditionOf({ host, path }: Rule, hosts: readonly string[]): string {
   return byHost + byPath === '' ? '' : ` if${byHost}${byPath}`;
 }
 
-function backendLines({ name, mode, servers }: Backend): string[] {
+function backendLines(backend: Backend): string[] {
+  const { name, mode, servers } = backend;
   // A request that an instance may have seen is sent again only if it changes nothing.
   const retries = ['retry-on conn-failure empty-response', 'http-request disable-l7-retry unless METH_GET'];
   return [
     `backend ${name}`,
     `mode ${mode}`,
     ...(mode === 'http' ? ['option forwardfor', ...retries] : []),
-    ...servers.map((server) => `server ${serverName(server)} ${server} ${SERVER_OPTIONS}`),
+    ...servers.map((server) => `server ${serverName(server)} ${server} ${serverOptions(backend, server)}`),
   ];
 }

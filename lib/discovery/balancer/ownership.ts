@@ -147,7 +147,7 @@ function rivalFault(route: Route, winners: Iterable<Route>): string | null {
   const which = route.host === '' ? '' : ` for ${route.host}`;
   const labels = route.host === '' ? 'another HAPROXY_n_PORT' : 'another HAPROXY_n_VHOST or HAPROXY_n_PATH';
   const remedy = route.isLabelled ? labels : 'other lb.hosts, lb.path or lb.port';
-  return `${backendName(rival.service, [rival.portName])} has the same route on port ${route.port}${which}; give it ${remedy}`;
+  return `${backendName(rival.service, [rival])} has the same route on port ${route.port}${which}; give it ${remedy}`;
 }
 
 function areSiblings(a: Route, b: Route): boolean {

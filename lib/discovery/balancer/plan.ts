@@ -12,6 +12,8 @@ export interface Backend {
   readonly mode: 'http' | 'tcp';
   /** Each as `address:port`. */
   readonly servers: readonly string[];
+  /** Those that speak HTTP/2. During a rollout, others may not. */
+  readonly http2Servers?: readonly string[];
 }
 
 export interface Rule {
@@ -158,29 +160,31 @@ function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHt
     const redirects = hasHttps && route.redirects;
     const versions = service.earlier.length === 0 ? undefined : indexOf(service);
     for (const path of [...(versions?.takeSplits(route) ?? []), route.path]) {
-      const portNames =
+      const byVersion =
         versions === undefined
-          ? [route.portName]
-          : [service, ...service.earlier].map(
-              (_, version) => versions.find(version, { host, path })?.portName,
-            );
-      const name = backendName(service, portNames);
+          ? [route]
+          : [service, ...service.earlier].map((_, version) => versions.find(version, { host, path }));
+      const name = backendName(service, byVersion);
       if (rules.has(`${host} ${path}`)) continue;
       rules.set(`${host} ${path}`, { host, path, backend: name, ...(redirects && { redirects }) });
-      if (!backends.has(name)) backends.set(name, { name, mode, servers: serversOf(service, portNames) });
+      if (backends.has(name)) continue;
+      const withHttp2 = byVersion.map((one) => (one?.http2 === true ? one : undefined));
+      backends.set(name, {
+        name,
+        mode,
+        servers: serversOf(service, byVersion),
+        ...(withHttp2.some(Boolean) && { http2Servers: serversOf(service, withHttp2) }),
+      });
     }
   }
   return [...rules.values()];
 }
 
-/** `portNames`: for the current version, and then for each earlier one. */
-function serversOf(
-  { instances }: api.DiscoveredService,
-  portNames: readonly (string | undefined)[],
-): string[] {
+/** `routes`: for the current version, and then for each earlier one. */
+function serversOf({ instances }: api.DiscoveredService, routes: readonly (Route | undefined)[]): string[] {
   return instances
     .flatMap(({ ready, address, ports, earlier = -1 }) => {
-      const name = portNames[earlier + 1];
+      const name = routes[earlier + 1]?.portName;
       if (!ready || name === undefined || !Object.hasOwn(ports, name)) return [];
       if (isIP(address) === 0 || address.includes('%')) return [];
       return `${isIPv6(address) ? `[${address}]` : address}:${ports[name]}`;

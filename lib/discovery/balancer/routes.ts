@@ -21,6 +21,7 @@ export interface Route extends Match {
   /** The only address on which that port is open. */
   readonly address: string | undefined;
   readonly mode: 'http' | 'tcp';
+  readonly http2: boolean;
   readonly tls: api.DiscoveredServiceTls | undefined;
   /** To HTTPS, where that is served. */
   readonly redirects: boolean;
@@ -60,6 +61,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
         isShared: lb.port === 0,
         address: addresses.get(port),
         mode,
+        http2: lb.http2 === true,
         host,
         path,
         tls: lb.tls,
@@ -92,11 +94,9 @@ function hostRank(host: string): number {
   return host === '' || host.startsWith('*') ? host.length : 1000;
 }
 
-/** `web:http`, or `web:www.http` while versions differ in the port that serves a route. */
-export function backendName(
-  service: api.DiscoveredService,
-  portNames: readonly (string | undefined)[],
-): string {
+/** `web:http`, or `web:www.http` while versions differ in the port that serves a route. HTTP/2 adds `_h2`, so that a change of protocol reloads. */
+export function backendName(service: api.DiscoveredService, routes: readonly (Route | undefined)[]): string {
+  const portNames = routes.map((route) => route && route.portName + (route.http2 ? '_h2' : ''));
   const names = new Set(portNames).size === 1 ? portNames.slice(0, 1) : portNames;
   return `${service.name.replaceAll('/', '_')}:${names.map((name) => name ?? '_').join('.')}`;
 }

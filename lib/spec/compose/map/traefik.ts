@@ -10,6 +10,7 @@ interface Route {
   readonly hosts: readonly string[];
   readonly path: string | undefined;
   readonly isSecure: boolean;
+  readonly http2: boolean;
 }
 
 const MOST_ROUTERS = 20;
@@ -92,13 +93,20 @@ function parseRouter({ service }: Workload, labels: Labels, router: string): Rou
   const isSecure =
     [...labels].some(([name, value]) => name.startsWith(`${router}.tls`) && value !== 'false') ||
     /websecure|https/.test(labels.get(`${router}.entrypoints`) ?? '');
-  return { port, hosts, path, isSecure: isSecure && hosts.length > 0 };
+  const http2 = [...labels].some(
+    ([name, value]) =>
+      name.endsWith('.server.scheme') &&
+      value === 'h2c' &&
+      (backend === undefined || name.includes(`.services.${backend}.`)),
+  );
+  return { port, hosts, path, http2, isSecure: isSecure && hosts.length > 0 };
 }
 
-function portText({ port, hosts, path, isSecure }: Route, index: number, secret: string): string {
+function portText({ port, hosts, path, http2, isSecure }: Route, index: number, secret: string): string {
   const keys = [
     ...(hosts.length > 0 ? [`hosts: [${hosts.join(', ')}]`] : []),
     ...(path === undefined ? [] : [`path: ${path}`]),
+    ...(http2 ? ['http2: true'] : []),
     ...(isSecure ? [`certificate: ${secret}`] : []),
   ];
   return `{name: http${index === 0 ? '' : `-${index + 1}`}, containerPort: ${port}, lb: {${keys.join(', ')}}}`;
