@@ -1,4 +1,6 @@
+import { isServedAsJson } from '../../../lib/api/http/gateway.js';
 import { ROUTES } from '../../../lib/api/http/routes.js';
+import { SERVICES } from '../../../lib/api/services.js';
 import {
   ACTIONS,
   ACTION_NAMES,
@@ -32,6 +34,11 @@ export function accessReference(): string {
     code(action),
     ...routesOf(action).map((names) => names.map(code).join(', ')),
   ]);
+  const grpcOnly = SERVICES.flatMap(({ service, actions: byMethod }) =>
+    Object.entries(service.methods)
+      .filter(([, method]) => !isServedAsJson(method))
+      .map(([key, { path }]) => [code(path.replace('/tepui.v1.', '')), code(byMethod[key]!)]),
+  );
   return [
     '## Built-in policies',
     `${table(['Policy', 'Allows'], policies)}\n\n\`tepui policies show NAME\` prints their rules.`,
@@ -43,6 +50,8 @@ export function accessReference(): string {
       ['Action', 'HTTP', 'Operator API'],
       routes.filter(([, ...cells]) => cells.join('') !== ''),
     ),
+    'These methods exist only in gRPC:',
+    table(['Method', 'Action'], grpcOnly),
   ].join('\n\n');
 }
 
