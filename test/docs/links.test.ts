@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { anchorOf } from './generate/markdown.js';
 import { ROOT, filesBelow, pages, read, withoutCodeBlocks } from './pages.js';
 
 const MANIFEST = JSON.parse(read('package.json')) as { files: string[]; scripts: Record<string, string> };
@@ -24,9 +23,13 @@ function links(page: string): { file: string; anchor: string | undefined }[] {
     });
 }
 
+/** As GitHub derives them from the headings. */
 function anchors(page: string): string[] {
   return Array.from(withoutCodeBlocks(read(page)).matchAll(/^#+ (.*)$/gm), ([, heading = '']) =>
-    anchorOf(heading),
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
   );
 }
 

@@ -14,14 +14,6 @@ export function prose(text: string): string {
   return text.replaceAll(/`[^`]*`|</g, (match) => (match === '<' ? '\\<' : match));
 }
 
-/** As GitHub derives it from a heading. */
-export function anchorOf(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replaceAll(/[^\w -]/g, '')
-    .replaceAll(' ', '-');
-}
-
 /** Joins the rows that repeat one of `originals`, with `prefix` before its key, into one row that names their keys. */
 export function mergeRepeated(
   rows: readonly string[][],
