@@ -90,18 +90,31 @@ export class LeaderLease {
   }
 
   /** Whether to begin a failover. That ends the renewals, so it begins only when the writer has lost its lease anyway. */
-  considerFailover(set: LeasedSet, reports: readonly CopyReport[], nowMs: number): FailoverStep {
-    if (set.maxLossMs === null || this.isOutstanding(nowMs)) return { kind: 'wait' };
+  considerFailover(set: LeasedSet, reports: readonly CopyReport[], askedMs: number): FailoverStep {
+    if (set.maxLossMs === null || this.isOutstanding(askedMs)) return { kind: 'wait' };
     const answered = reports.filter(({ agentId }) => eligibleCopies(set).includes(agentId));
     if (answered.length > 0 && answered.every(hasOutstandingGrant)) return { kind: 'wait' };
-    return chooseCopy(set, reports);
+    return chooseCopy(
+      set,
+      reports.map((report) => this.atLastGrant(report, askedMs)),
+    );
   }
 
   /** Whether to promote. The failover is committed, and `fenced` is from after the copy's fence. To decline is to call it off. */
-  considerPromotion(set: LeasedSet, fenced: CopyReport, nowMs: number): FailoverStep {
-    const step = chooseCopy(set, [fenced]);
-    const mayBeWriting = this.isOutstanding(nowMs) || hasOutstandingGrant(fenced);
+  considerPromotion(set: LeasedSet, fenced: CopyReport, askedMs: number): FailoverStep {
+    const step = chooseCopy(set, [this.atLastGrant(fenced, askedMs)]);
+    const mayBeWriting = this.isOutstanding(askedMs) || hasOutstandingGrant(fenced);
     return step.kind === 'proceed' && mayBeWriting ? { kind: 'wait' } : step;
+  }
+
+  /**
+   * Ages a report, which was asked for at `askedMs`, to this leader's last grant if that came after the copy's.
+   * The writer gave an age with that request, but its clock stops while its host is frozen.
+   */
+  private atLastGrant(report: CopyReport, askedMs: number): CopyReport {
+    const laterMs = report.silenceMs - (askedMs - this.grantedMs);
+    if (report.lagMs === undefined || laterMs <= 0) return report;
+    return { ...report, lagMs: report.lagMs + laterMs, silenceMs: report.silenceMs - laterMs };
   }
 }
 

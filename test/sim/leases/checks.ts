@@ -31,8 +31,6 @@ export class Checks {
   /** The host that was promoted last. */
   private owner: Host;
   private lastWriteMs = 0;
-  /** The ticks in which the owner was frozen, and so wrote nothing. */
-  private frozenTicksMs: number[] = [];
   /** The last write for which the owner had no excuse. */
   private lastLeasedWriteMs = 0;
   private readonly excused: Set<Host> = new Set();
@@ -50,7 +48,6 @@ export class Checks {
     const { nowMs } = this.cluster.world;
     for (const host of this.cluster.hosts) {
       const excuse = this.reviewExcuse(host);
-      if (host === this.owner && host.isFrozen) this.frozenTicksMs.push(nowMs);
       if (!host.isWriting || host.isFrozen) continue;
       if (host === this.owner) {
         this.lastWriteMs = nowMs;
@@ -70,18 +67,14 @@ export class Checks {
 
   promoted(copy: Host, takenMs: number): void {
     const { world, maxLossMs } = this.cluster;
-    const spanMs = this.lastLeasedWriteMs - takenMs;
-    const frozen = this.frozenTicksMs.filter((atMs) => atMs > takenMs && atMs < this.lastLeasedWriteMs);
-    const lossMs = spanMs - frozen.length * TICK_MS;
+    const lossMs = this.lastLeasedWriteMs - takenMs;
     world.note(`${copy.name} is promoted`);
     this.count('promotions');
     if (lossMs > maxLossMs)
       throw new Violation('loss', `${copy.name} lacks ${lossMs} ms of writes, and ${maxLossMs} are allowed`);
-    if (spanMs > maxLossMs) this.count('excused losses: the excess is time in which the writer was frozen');
-    else if (this.lastWriteMs - takenMs > maxLossMs)
+    if (this.lastWriteMs - takenMs > maxLossMs)
       this.count('excused losses: the writer had outlasted its lease');
     this.owner = copy;
-    this.frozenTicksMs = [];
     this.lastWriteMs = this.lastLeasedWriteMs = takenMs;
     this.excused.clear();
   }

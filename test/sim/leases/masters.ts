@@ -172,6 +172,7 @@ export class Leader {
   private fence(copy: Host): void {
     const { world, checks } = this.cluster;
     const epoch = this.state.epoch + 1;
+    const askedMs = world.nowMs;
     let isComplete = false;
     this.ask(
       copy,
@@ -181,7 +182,7 @@ export class Leader {
       },
       (report) => {
         if (this.state.epoch + 1 !== epoch) return;
-        const step = this.lease.considerPromotion(this.state, report, world.nowMs);
+        const step = this.lease.considerPromotion(this.state, report, askedMs);
         if (step.kind === 'decline')
           this.change({ ...SETTLED, epoch }, () => checks.count('failovers called off'));
         if (step.kind === 'proceed')

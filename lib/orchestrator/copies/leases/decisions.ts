@@ -28,6 +28,7 @@ const WHY_DECLINED: Readonly<Record<DeclineReason, string>> = {
 
 export interface Moment {
   readonly revision: number;
+  /** When the reports were asked for. */
   readonly monotonicMs: number;
   readonly wallMs: number;
 }

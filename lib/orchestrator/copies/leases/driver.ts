@@ -158,12 +158,13 @@ export class LeaseDriver {
         !leaseIn(tenure, set).isOutstanding(clock.monotonicMs()) && maxLossMs(view.world(), set) !== null
       );
     });
+    const askedMs = clock.monotonicMs();
     const reportsOn = await askReports(this.parts, doubtful);
     for (const set of doubtful) {
       if (this.currentTenure() !== tenure || view.world().record(setKey(set))?.value !== set) continue;
       const now = {
         revision: replica.machine.revision,
-        monotonicMs: clock.monotonicMs(),
+        monotonicMs: askedMs,
         wallMs: clock.wallMs(),
       };
       try {
