@@ -345,3 +345,15 @@ tests:
             exp_annotations:
               summary: A framework neither uses nor declines its offers
               description: Run tepui doctor.
+  - interval: 1m
+    input_series:
+      - { series: 'tepui_volume_copies_by_state{cluster="c",instance="m1",state="current"}', values: 2x40 }
+      - { series: 'tepui_volume_copies_by_state{cluster="c",instance="m1",state="lagging"}', values: 1x40 }
+    alert_rule_test:
+      - alertname: TepuiVolumeCopyBehind
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, state: lagging }
+            exp_annotations:
+              summary: A volume lacks a current copy
+              description: Run tepui doctor.

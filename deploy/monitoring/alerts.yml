@@ -166,6 +166,13 @@ groups:
         annotations:
           summary: A scheduled job missed its last run
           description: Run tepui doctor.
+      - alert: TepuiVolumeCopyBehind
+        expr: min by (cluster, state) (tepui_volume_copies_by_state{state=~"lagging|unreachable|missing"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A volume lacks a current copy
+          description: Run tepui doctor.
       - alert: TepuiReceiverFailing
         expr: min by (cluster) (tepui_receivers_failing) > 0
         for: 1m
