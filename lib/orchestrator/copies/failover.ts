@@ -99,9 +99,12 @@ export function planFailover(
       .map(
         ({ agent_name: agent, state, fault }) => `the copy on ${agent} is ${state}${fault && ` (${fault})`}`,
       );
+    const remedy = reports.has(set.primary)
+      ? "The original's agent answers, so wait for a copy"
+      : `Wait for one, or run \`tepui backups restore ${name}\``;
     throw new TepuiError(
       'INVALID_ARGUMENT',
-      `${name} has no usable copy${to && ' on that agent'}: ${states.join('; ') || 'none was made'}. Wait for one, or run \`tepui backups restore ${name}\``,
+      `${name} has no usable copy${to && ' on that agent'}: ${states.join('; ') || 'none was made'}. ${remedy}`,
     );
   }
   if (shown !== undefined && compareSnapshots(best.snapshot, shown) < 0) throw changedMeanwhile(name);
