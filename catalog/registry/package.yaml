@@ -40,6 +40,10 @@ services:
       - path: data
         size: ${{ params.disk }}
         copies: ${% if params.copies > 1 %}${{ params.copies }}${% endif %}
+        failover: ${% if params.copies > 1 %}automatic${% endif %}
+    # The masters make a new certificate when it moves to a copy.
+    onChange:
+      secrets: ${% if params.copies > 1 %}restart${% endif %}
     files:
       - { path: config.yml, from: config.yml.liquid }
     command: >-

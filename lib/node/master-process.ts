@@ -65,6 +65,7 @@ import { generatedServices } from './services.js';
 import type { Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
 import { SpaceWatch, absentWithoutRoom, announcedBudget } from './space-watch.js';
+import { RegistryFollower } from './registry-follower.js';
 
 const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
@@ -243,6 +244,7 @@ export class MasterProcess {
     this.stops.push(this.observer.notifier(protection.secrets).start());
     const { secrets, registries } = protection;
     this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
+    this.stops.push(new RegistryFollower({ ...orchestrator, secrets, registries }, logger).start());
     await door.start();
     this.stops.push(() => door.stop());
     const zookeeper = this.makeZooKeeperDoor(replica, disk);

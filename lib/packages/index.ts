@@ -1,4 +1,4 @@
-/** Packages: directories that become services and jobs. Masters load only `form/`. */
+/** Packages: directories that become services and jobs. Masters load only `form/`, unless a registry has copies. */
 export { agentCheckName, agentCheckOf, type AgentCheck } from './agent-check.js';
 export { givenArchive, resolveArchive, softwareId } from './archives.js';
 export {

@@ -200,6 +200,9 @@ describe('the forecast of the loss of a host', () => {
       'warning single-instance server',
       'warning registry images.test',
     ]);
+    const copies = { copies: [], automatic: { ready_agent_ids: ['a1'] } };
+    const volumes = [{ service: 'server', copies }] as unknown as api.VolumeStatus[];
+    assert.deepEqual(lines({ workloads, registries, volumes }), ['warning single-instance server']);
   });
 
   it('loses the quorum with the only master, with two of three, or while another is down', () => {

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { TepuiError, utf8Decode, utf8Encode } from '../../base/index.js';
 import type { KeySet } from '../../pki/index.js';
-import type { Replica } from '../../replica/index.js';
+import { updateRecords, type Replica } from '../../replica/index.js';
 import { ANY_VERSION, type Machine, type RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 import { openSecret } from './offline.js';
@@ -12,7 +12,7 @@ const REGISTRY_PREFIX = '@registries/';
 const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
 const ADDRESS = /^(?:[a-z\d][a-z\d.-]{0,252}|\[[\da-f:]{2,39}\])(?::\d{1,5})?$/;
 const MOST_REGISTRIES = 64;
-/** From an address that a registry had before a rebuild to its manager. The names of images still have that address. */
+/** From an address that a registry had before a rebuild or a move to its manager. The names of images still have that address. */
 const FORMER_ADDRESSES = 'former-registries';
 
 /** The registries that agents trust. Each is kept as a secret, and so is encrypted, backed up and resealed like one. */
@@ -73,6 +73,11 @@ export class RegistryStore {
     await this.secrets.delete(REGISTRY_PREFIX + address);
   }
 
+  /** Removes the login, and leads pulls from its address to the manager's other registry. */
+  async retire({ address, manager }: api.RegistryInfo): Promise<void> {
+    await updateRecords(this.replica, () => retirementWrites(address, manager));
+  }
+
   private describe(
     { address, manager }: api.RegistryLogin,
     { updated_ms, updated_by }: api.SecretInfo,
@@ -101,11 +106,15 @@ export function retireLogins(
     .flatMap((login) => (login.manager === manager ? login.address : []));
   return {
     addresses: [...new Set([...present, ...formerAddresses(machine, manager)])],
-    writes: present.flatMap((address) => [
-      { namespace: NAMESPACE, key: REGISTRY_PREFIX + address, expectedVersion: ANY_VERSION, value: null },
-      { namespace: FORMER_ADDRESSES, key: address, expectedVersion: ANY_VERSION, value: utf8Encode(manager) },
-    ]),
+    writes: present.flatMap((address) => retirementWrites(address, manager)),
   };
+}
+
+function retirementWrites(address: string, manager: string): RecordWrite[] {
+  return [
+    { namespace: NAMESPACE, key: REGISTRY_PREFIX + address, expectedVersion: ANY_VERSION, value: null },
+    { namespace: FORMER_ADDRESSES, key: address, expectedVersion: ANY_VERSION, value: utf8Encode(manager) },
+  ];
 }
 
 function loginFault({ address, manager, ca, username, password }: api.RegistryLogin): string | null {

@@ -143,9 +143,9 @@ function forecastHost(snapshot: Snapshot, host: Host): HostForecast {
   return { loss: withEffects(loss, effects), agentIds: [...lostAgentIds] };
 }
 
-/** The users of each registry that has an address of the host, or whose package runs only there. */
+/** The users of each registry that has an address of the host, or whose package runs only there and does not fail over. */
 function lostRegistries(
-  { registries, workloads }: Snapshot,
+  { registries, workloads, volumes }: Snapshot,
   host: Host,
   lostAgentIds: ReadonlySet<string>,
 ): Map<string, Workload[]> {
@@ -156,10 +156,20 @@ function lostRegistries(
     return manager !== '' && servers.length > 0 && servers.every(({ agentId }) => lostAgentIds.has(agentId));
   };
   const packaged = registries.filter(({ manager }) => runsOnlyHere(manager)).map(({ address }) => address);
+  const failingOver = new Set(
+    volumes.filter((one) => failsOverByItself(one, lostAgentIds)).map((one) => one.service),
+  );
+  const surviving = registries
+    .filter(
+      ({ manager }) =>
+        manager !== '' && workloads.some((one) => one.manager === manager && failingOver.has(one.name)),
+    )
+    .map(({ address }) => address);
   const addresses = addressesOf(host);
   const users = new Map<string, Workload[]>();
   for (const workload of workloads) {
     for (const registry of new Set(workload.images.flatMap((image) => registryOf(image) ?? []))) {
+      if (surviving.includes(registry)) continue;
       const hostname = registry.replace(/:\d+$/, '').replaceAll(/[[\]]/g, '');
       if (!packaged.includes(registry) && !addresses.includes(hostname)) continue;
       if (!users.has(registry)) users.set(registry, []);

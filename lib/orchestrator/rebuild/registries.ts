@@ -2,8 +2,9 @@
 import { isIPv6 } from 'node:net';
 import type { RegistryStore, SecretStore } from '../../master/secrets/index.js';
 import { newRegistryCredentials } from '../../pki/index.js';
+import type { api } from '../../wire/index.js';
 import type { ApiParts } from '../api/commit.js';
-import { ServiceRecords } from '../services/records.js';
+import { ServiceRecords, type Slot } from '../services/records.js';
 import { instancesInTraffic } from '../services/traffic.js';
 import { standingSpec } from '../volumes/core/users.js';
 import { lastMoveOf } from '../volumes/stored.js';
@@ -21,8 +22,8 @@ export interface RegistryParts extends ApiParts {
  * port afterwards. Resolves with whether the registry's users need wait no longer.
  */
 export async function relocateRegistry(parts: RegistryParts, registry: PackagedRegistry): Promise<boolean> {
-  const { secrets, registries, view, clock } = parts;
-  const { manager, service, portName } = registry;
+  const { registries, view } = parts;
+  const { manager, service } = registry;
   const trusted = (await registries.list()).filter((one) => one.manager === manager);
   const world = view.world();
   const records = new ServiceRecords(world, service);
@@ -34,16 +35,29 @@ export async function relocateRegistry(parts: RegistryParts, registry: PackagedR
   );
   if (slot === undefined) return false;
   const isServing = instancesInTraffic(world, records).length > 0;
+  const outcome = await trustRegistryAt(parts, registry, slot, trusted, PRINCIPAL);
+  return isServing && outcome === 'same-certificate';
+}
+
+/** Replaces the `trusted` logins of a registry with one for its address in this slot. */
+export async function trustRegistryAt(
+  { secrets, registries, clock }: RegistryParts,
+  registry: Omit<PackagedRegistry, 'service' | 'formerAddresses'>,
+  slot: Pick<Slot, 'ip' | 'ports'>,
+  trusted: readonly api.RegistryInfo[],
+  principal: string,
+): Promise<'same-certificate' | 'new-certificate'> {
+  const { manager, portName } = registry;
   const host = isIPv6(slot.ip) ? `[${slot.ip}]` : slot.ip.toLowerCase();
   const address = `${host}:${slot.ports[portName] ?? 0}`;
   const onHost = trusted.find((one) => one.address.startsWith(`${host}:`));
   if (onHost === undefined) {
     const { server, login } = await newRegistryCredentials(slot.ip, clock.wallMs());
     for (const file of ['cert', 'key', 'users'] as const)
-      await secrets.set(registry.secrets[file], Buffer.from(server[file]), PRINCIPAL);
-    await registries.trust({ address, manager, ...login }, PRINCIPAL);
+      await secrets.set(registry.secrets[file], Buffer.from(server[file]), principal);
+    await registries.trust({ address, manager, ...login }, principal);
   } else if (onHost.address !== address)
-    await registries.trust({ ...(await registries.login(onHost.address)), address }, PRINCIPAL);
-  for (const old of trusted.filter((one) => one.address !== address)) await registries.remove(old.address);
-  return isServing && onHost !== undefined;
+    await registries.trust({ ...(await registries.login(onHost.address)), address }, principal);
+  for (const old of trusted.filter((one) => one.address !== address)) await registries.retire(old);
+  return onHost === undefined ? 'new-certificate' : 'same-certificate';
 }

@@ -12,7 +12,7 @@ import type { Server } from '../../../chaos/hosts/server.js';
 import { Site } from '../../../chaos/hosts/site.js';
 import { agentFolder } from '../../../lib/agent/names.js';
 import { OUTSTANDING_MS } from '../../../lib/leases/index.js';
-import { volumesService, type api } from '../../../lib/wire/index.js';
+import { registriesService, volumesService, type api } from '../../../lib/wire/index.js';
 
 const PORT = 8000;
 const WRITE_MS = 500;
@@ -58,9 +58,8 @@ describe('a volume with automatic failover on three hosts', () => {
       command: ['busybox', 'sh', '-c', WRITER],
       volumes: [{ path: 'data', size: '64M', copies: 3, failover: 'automatic' }],
     });
-  const copies = async (): Promise<api.VolumeCopies | undefined> =>
-    (await site.operator.invoke(volumesService.methods.listNamedVolumes, { name: 'db:0' })).volumes[0]
-      ?.copies;
+  const copies = async (name = 'db:0'): Promise<api.VolumeCopies | undefined> =>
+    (await site.operator.invoke(volumesService.methods.listNamedVolumes, { name })).volumes[0]?.copies;
   const cutOff = (host: Server): Promise<void> =>
     host.dropPackets(...site.othersThan(host).map(({ address }) => `ip saddr ${address}`));
   const signalMasters = (signal: NodeJS.Signals): void =>
@@ -201,6 +200,29 @@ describe('a volume with automatic failover on three hosts', () => {
     await site.until('the guard has killed it', async () => !(await answers(old.host)));
     await signalHelper(old.host, 'supervisor', 'CONT');
     old.host.signal('agent', 'SIGCONT');
+  });
+
+  it('serves the images of a registry with copies under their old names after its host has died', async () => {
+    const address = async (): Promise<string> =>
+      (await site.operator.invoke(registriesService.methods.listRegistries, {})).registries
+        .map((one) => one.address)
+        .join();
+    const unpulled = await pushImage(site, 'late', (file) => create({ cwd: '/', file }, ['bin/busybox']));
+    await site.tepui('upgrade', 'registry', '--set', 'copies=2');
+    await site.until(
+      "the registry's copy can be promoted",
+      async () => (await copies('registry/server:0'))?.automatic?.ready_agent_ids.length === 1,
+    );
+    const old = await address();
+    const host = site.hosts.find((one) => old.startsWith(`${one.address}:`))!;
+    await host.dieSilently();
+    await site.until('the registry has another address', async () => !(await address()).includes(old));
+    await site.apply({ kind: 'service', name: 'late', image: unpulled, command: ['busybox', 'sleep', '1d'] });
+    await site.until(
+      'the image runs',
+      async () => (await site.operator.services.get('late')).instances[0]?.state === 'running',
+    );
+    await site.revive(host);
   });
 
   it("keeps its writer without the agent's process", async () => {

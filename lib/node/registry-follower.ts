@@ -1,0 +1,80 @@
+import type { Logger, TimerHandle } from '../base/index.js';
+import { ServiceRecords, setIndexOf } from '../orchestrator/index.js';
+import { isRebuilding, trustRegistryAt, type RegistryParts } from '../orchestrator/rebuild/index.js';
+
+const REVIEW_MS = 1000;
+const PRINCIPAL = 'tepui master';
+
+/** On the leader, it makes the agents trust an installed registry wherever a switch of its copies has taken it. */
+export class RegistryFollower {
+  private readonly parts: RegistryParts;
+  private readonly logger: Logger;
+  /** It stays set during the review. */
+  private timer: TimerHandle | null = null;
+  private isDue: boolean = false;
+  private stopped: boolean = false;
+
+  constructor(parts: RegistryParts, logger: Logger) {
+    this.parts = parts;
+    this.logger = logger;
+  }
+
+  /** Returns its stop. */
+  start(): () => void {
+    const { replica, view } = this.parts;
+    const wake = (): void => this.schedule();
+    const stops = [setIndexOf(view).listen(wake), replica.listen({ leadership: wake })];
+    wake();
+    return () => {
+      this.stopped = true;
+      this.timer?.cancel();
+      for (const stop of stops) stop();
+    };
+  }
+
+  private schedule(): void {
+    const { replica, view, timers } = this.parts;
+    if (this.stopped || replica.leadership().kind !== 'leading' || setIndexOf(view).sets().length === 0)
+      return;
+    this.isDue = true;
+    this.timer ??= timers.after(REVIEW_MS, () => void this.review());
+  }
+
+  private async review(): Promise<void> {
+    const { replica, view } = this.parts;
+    const members = setIndexOf(view)
+      .sets()
+      .flatMap((set) => set.members);
+    // A rebuild moves its registries itself.
+    this.isDue = isRebuilding(replica.machine);
+    try {
+      if (!this.isDue) for (const { name } of members) await this.follow(name);
+    } catch (error) {
+      this.logger.warn({ err: error }, "cannot give a registry's new address to the agents yet");
+      this.isDue = true;
+    }
+    this.timer = null;
+    if (this.isDue) this.schedule();
+  }
+
+  private async follow(name: string): Promise<void> {
+    const records = new ServiceRecords(this.parts.view.world(), name);
+    const [desired, [slot]] = [records.desired(), records.slots()];
+    if (desired?.manager === undefined || desired.deleted === true || slot === undefined) return;
+    const { spec, manager, versionMs } = desired;
+    const trusted = (await this.parts.registries.list()).filter((one) => one.manager === manager);
+    if (trusted.length === 0) return;
+    const { fullName, recordsIn, registrySecrets } = await import('../packages/index.js');
+    const listed = { name, spec, manager, versionMs, role: spec.role, state: '', desired: 1, instances: [] };
+    const installation = recordsIn([listed]).usable[0]?.installation;
+    if (installation?.registry === undefined) return;
+    const { service, port: portName, host } = installation.registry;
+    const secrets = registrySecrets(installation.name);
+    // Anyone can write a record, but only the real server may use the registry's key.
+    const isServer =
+      name === fullName(installation.name, service) &&
+      Object.values(spec.secretFiles ?? {}).includes(secrets.key);
+    if (isServer && host === undefined && slot.ports[portName] !== undefined)
+      await trustRegistryAt(this.parts, { manager, portName, secrets }, slot, trusted, PRINCIPAL);
+  }
+}
