@@ -334,7 +334,7 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'not-done',
     meaning: 'A task, an export, an import or a move uses the volume.',
     remedy:
-      'Wait until the copy is over, or stop the users that `tepui volumes show NAME` lists. To remove a shared volume, take it out of their specs.',
+      'Unless the message names a remedy, wait until the copy is over, or stop the users that `tepui volumes show NAME` lists. To remove a shared volume, take it out of their specs.',
   },
   COPY_FAILED: {
     certainty: 'not-done',

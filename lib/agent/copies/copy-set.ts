@@ -106,7 +106,7 @@ export class CopySet {
   }
 
   status(): api.CopySetStatus {
-    const { plan, epoch, live, members } = this.state;
+    const { plan, epoch, live, members, outgoing } = this.state;
     const snapshot = this.receiver.status();
     return {
       id: plan.id,
@@ -115,6 +115,7 @@ export class CopySet {
       fault: Object.values(this.chores).find(({ fault }) => fault !== '')?.fault ?? '',
       members: this.receiver.last?.members ?? members.map(({ name }) => name),
       copies: [],
+      ...(outgoing.length > 0 && { outgoing: outgoing.length }),
       ...(snapshot && { snapshot }),
       ...(live === null && { grant: this.lastGrant(snapshot) }),
       ...this.sender?.status(),

@@ -58,7 +58,7 @@ function describePlan(
   ];
   if (isSilent)
     lines.push(
-      `Agent ${fromAgentName} does not answer. What was written there since that copy is lost to the users.`,
+      `Agent ${fromAgentName} does not answer. What was written there since that copy is lost to the users. If its host has died, nothing was written after that.`,
       'If the host returns, it keeps those writes in its trash; see `tepui volumes trash`.',
     );
   else if (hostIsOff)

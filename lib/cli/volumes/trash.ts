@@ -172,7 +172,9 @@ async function readTrash(
   }
   const { entries, unanswered, arriving } = listing;
   if (!json && arriving > 0)
-    io.err('warning: some removed volumes are not in the trash yet, since their tasks are still stopping\n');
+    io.err(
+      'warning: some volumes are not in the trash yet, since their tasks are still stopping or their files are being moved\n',
+    );
   if (!json && unanswered.length > 0)
     io.err(
       `warning: these agents did not answer, so their trash is left out: ${printable(unanswered.join(', '))}\n`,

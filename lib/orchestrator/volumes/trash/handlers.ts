@@ -3,6 +3,8 @@ import type { Handlers } from '../../../net/index.js';
 import { currentState } from '../../../replica/index.js';
 import { agentName, type AgentView } from '../../../state/index.js';
 import type { VolumesMethods, api } from '../../../wire/index.js';
+import { askReports } from '../../copies/agent-calls.js';
+import { setIndexOf } from '../../copies/set-index.js';
 import { askEach, callVolumes, type VolumeParts } from '../agent-calls.js';
 import { partsInMoves } from '../in-move.js';
 import { tenantsIn, volumesOn } from '../inventory.js';
@@ -40,8 +42,9 @@ async function listTrash(
   const agents = (await currentState(parts.replica)).agents
     .list()
     .filter((one) => hasTrash(one) && ['', one.agentId].includes(agentId));
-  const arriving = arrivingRoles(parts, agents).filter((role) =>
-    (['role.read', 'volume.import', 'volume.delete'] as const).some((one) => access.allows(one, { role })),
+  const arriving = [...arrivingRoles(parts, agents), ...(await rolesLeavingCopies(parts, agents))].filter(
+    (role) =>
+      (['role.read', 'volume.import', 'volume.delete'] as const).some((one) => access.allows(one, { role })),
   );
   const answers = await askEach(agents, (agent) => readTrash(parts, agent).catch(() => null));
   const keepMs = agents.length === 0 ? 0 : answers[0]?.keepMs;
@@ -71,4 +74,14 @@ function arrivingRoles({ view }: VolumeParts, agents: readonly AgentView[]): str
       ),
     ])
     .map(({ role }) => role);
+}
+
+/** Likewise for volumes with copies, such as a former original. Their files are copied into the trash, which takes time. */
+async function rolesLeavingCopies(parts: VolumeParts, agents: readonly AgentView[]): Promise<string[]> {
+  const sets = setIndexOf(parts.view).sets();
+  const reportsOn = await askReports(parts, sets);
+  return sets.flatMap((set) => {
+    const reports = reportsOn(set);
+    return agents.filter(({ agentId }) => reports.get(agentId)?.outgoing !== undefined).map(() => set.role);
+  });
 }
