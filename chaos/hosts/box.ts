@@ -16,7 +16,7 @@ interface Hierarchy {
   readonly own: string;
 }
 
-function hierarchies(): Hierarchy[] {
+export function hierarchies(): Hierarchy[] {
   const memberships = fs
     .readFileSync('/proc/self/cgroup', 'utf8')
     .trim()

@@ -5,12 +5,12 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-const SUBNET = '10.49.0';
+export const SUBNET = '10.49.0';
 /** The address at which the hosts reach this process. */
 export const BRIDGE_ADDRESS: string = `${SUBNET}.254`;
 const NAMESPACES = ['--net', '--uts', '--pid', '--mount'];
 
-function ip(...commands: readonly string[]): void {
+export function ip(...commands: readonly string[]): void {
   for (const command of commands) execFileSync('ip', command.split(' '));
 }
 

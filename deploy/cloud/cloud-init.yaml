@@ -41,7 +41,6 @@ write_files:
       import base64
       import hashlib
       import json
-      import shutil
       import subprocess
       import sys
       import urllib.error
@@ -76,16 +75,18 @@ write_files:
           return request(SETTINGS["secrets"][name] + suffix, {"Authorization": "Bearer " + token}, method, body)
 
 
-      def aws(name, verb, *flags, stdin=""):
-          secret = ["--region", SETTINGS["region"], "--secret-id", SETTINGS["secrets"][name], "--output", "json"]
-          return json.loads(run("aws", "secretsmanager", verb, *secret, *flags, stdin=stdin))
+      def aws_secrets():
+          import boto3
+
+          return boto3.client("secretsmanager", region_name=SETTINGS["region"])
 
 
       def read_secret(name):
           """None only if the store says that there is no value. Any other failure is raised."""
           if CLOUD == "aws":
-              stored = aws(name, "list-secret-version-ids")["Versions"]
-              return aws(name, "get-secret-value")["SecretString"] if stored else None
+              store, secret = aws_secrets(), SETTINGS["secrets"][name]
+              stored = store.list_secret_version_ids(SecretId=secret)["Versions"]
+              return store.get_secret_value(SecretId=secret)["SecretString"] if stored else None
           try:
               if CLOUD == "google":
                   payload = secret_request(name, "/versions/latest:access")["payload"]
@@ -99,7 +100,7 @@ write_files:
 
       def write_secret(name, value):
           if CLOUD == "aws":
-              aws(name, "put-secret-value", "--secret-string", "file:///dev/stdin", stdin=value)
+              aws_secrets().put_secret_value(SecretId=SETTINGS["secrets"][name], SecretString=value)
           elif CLOUD == "google":
               payload = {"data": base64.b64encode(value.encode()).decode()}
               secret_request(name, ":addVersion", "POST", {"payload": payload})
@@ -111,7 +112,11 @@ write_files:
           file, _ = urllib.request.urlretrieve(SETTINGS["package_url"], "/var/cache/tepui.deb")
           if hashlib.sha256(Path(file).read_bytes()).hexdigest() != SETTINGS["package_sha256"]:
               sys.exit("The package does not have the expected SHA-256; check package_url and package_sha256")
-          run("dpkg", "--install", file)
+          # An agent needs the recommended packages, for images, the network, backups and copies.
+          tools = ["--install-recommends"] if ROLE == "agent" else ["--no-install-recommends", "restic"]
+          client = ["python3-boto3"] if CLOUD == "aws" else []
+          run("apt-get", "update", "--error-on=any")
+          run("apt-get", "install", "--yes", "--no-remove", file, *tools, *client)
           Path(file).rename("/var/cache/tepui-installed.deb")
 
 
@@ -141,9 +146,6 @@ write_files:
           run("systemctl", "enable", "--now", "tepui-" + ROLE)
 
 
-      if CLOUD == "aws" and shutil.which("aws") is None:
-          run("apt-get", "update")
-          run("apt-get", "install", "--yes", "awscli")
       if not Path("/var/cache/tepui-installed.deb").exists():
           install()
       creating = Path("/var/lib/tepui/master-keys/first-tokens.json").exists()

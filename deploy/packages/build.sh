@@ -96,6 +96,7 @@ build_deb() {
   architecture=$(dpkg --print-architecture)
   file=$output/tepui_${package_version}_$architecture.deb
   mkdir "$root/DEBIAN"
+  # The tools are not dependencies, so that `dpkg --install` works alone. Docker's containerd.io conflicts with runc.
   cat >"$root/DEBIAN/control" <<END
 Package: tepui
 Version: $package_version
@@ -105,8 +106,9 @@ Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: libc6 (>= 2.28), libstdc++6, passwd
-Recommends: restic, btrfs-progs
-Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute2, nftables, conntrack, haproxy, btrfs-progs, openssh-client
+Recommends: runc | containerd.io | crun, skopeo, catatonit, containernetworking-plugins, iptables, iproute2, nftables,
+ conntrack, wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
+Suggests: openssh-client, wireguard-go
 Description: $summary
  The master, the agent and the command line, with a Node.js of their own.
 END

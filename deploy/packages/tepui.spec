@@ -13,9 +13,11 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= 2.28, libstdc++
 Requires(post): shadow-utils
-Recommends: restic
-Recommends: btrfs-progs
-Suggests: runc, skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools, haproxy, btrfs-progs, openssh-clients
+# Docker's containerd.io has runc, and conflicts with that package.
+Recommends: (runc or containerd.io or crun)
+Recommends: skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools
+Recommends: wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
+Suggests: openssh-clients
 
 %description
 The master, the agent and the command line, with a Node.js of their own.

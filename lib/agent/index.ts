@@ -15,3 +15,6 @@ export { FORMER_SUPERVISOR, agentFolder } from './names.js';
 export { removeTree } from './confined/index.js';
 export { removeCopySetsOf } from './copies/store/disk.js';
 export { removeNetworkOf } from './network/driver.js';
+export { findTool, runTool } from './images/tools.js';
+export { installedInit } from './images/runtime/options.js';
+export { kernelHasBtrfs } from './copies/obstacle.js';

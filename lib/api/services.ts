@@ -72,6 +72,7 @@ export const SERVICES: readonly ServiceRow[] = [
   }),
   row(keysService, {
     join: 'cluster.join',
+    getJoinStatus: 'cluster.join',
     renewAgent: 'certificate.renew',
     revokeAgent: 'certificate.revoke',
     issueClientCertificate: 'certificate.issue',

@@ -39,6 +39,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'This release does not support the call, command or resource type.',
     remedy: 'Use a call that this release supports, or upgrade.',
   },
+  HOST_NOT_READY: {
+    certainty: 'not-done',
+    meaning: 'A host lacks something that its master or agent needs.',
+    remedy: 'Correct that, and run the same command again.',
+  },
   CONFIG: {
     certainty: 'not-done',
     meaning: 'A configuration key, file or address is invalid.',

@@ -85,6 +85,7 @@ export type ErrorCode =
   | 'FOLDER_OCCUPIED'
   | 'RECOVERY_NOT_NEEDED'
   | 'PORT_IN_USE'
+  | 'HOST_NOT_READY'
   | 'STORAGE'
   | 'DAMAGED'
   | 'SNAPSHOT_DAMAGED'

@@ -24,6 +24,7 @@ export const EXIT: {
 const BY_CODE: Partial<Record<ErrorCode, number>> = {
   CONFIG: EXIT.usage,
   BAD_SPEC: EXIT.usage,
+  HOST_NOT_READY: EXIT.endedBadly,
   BUILD_FAILED: EXIT.endedBadly,
   USAGE: EXIT.usage,
   TLS: EXIT.usage,

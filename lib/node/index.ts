@@ -1,5 +1,5 @@
 /** What the commands that set up, start or repair a process share with it. */
-export { checkReachable, isLoopback } from './addresses.js';
+export { checkReachable, isLoopback, parseAddress } from './addresses.js';
 export { renewAgentCertificate } from './agent-certificate.js';
 export { CLUSTER_FILES } from './backups/cluster-files.js';
 export type { PortableSettings } from './backups/portable-settings.js';
@@ -9,3 +9,4 @@ export { keysDirOf } from './master-keys.js';
 export { completeExchange, dataIn, exchange, freeStamp } from './place.js';
 export { checkPortsFree } from './ports.js';
 export { keepDirectoriesSearchable, livingPid, openProcessFolder, withdraw } from './process-folder.js';
+export { forgetPeers } from './known-peers.js';

@@ -1,6 +1,8 @@
 import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal/index.js';
-import { keysHandlers, type KeyRing } from '../pki/index.js';
+import { membershipOf, networkSettings } from '../master/network/index.js';
+import { agentName, type Machine } from '../state/index.js';
+import { keysHandlers, type JoiningAgentStatus, type KeyRing } from '../pki/index.js';
 import type { Replica } from '../replica/index.js';
 import type { Handlers } from '../net/index.js';
 import type { KeysMethods } from '../wire/index.js';
@@ -33,7 +35,22 @@ export function keysServiceOf({
     sealed: protection.secrets,
     logger,
     firstTokens,
+    agentStatus: (name) => agentStatus(replica.machine, name),
     clock: SYSTEM.clock,
     lifetimeMs: managedLifetimeMs(config),
   });
+}
+
+function agentStatus(machine: Machine, name: string): JoiningAgentStatus {
+  const agent = machine.agents
+    .list()
+    .find((one) => one.status.kind === 'connected' && agentName(one) === name);
+  const membership = agent && membershipOf(machine, agent.agentId);
+  const network = networkSettings(machine);
+  return {
+    ...(network && { network }),
+    agent_registered: agent !== undefined,
+    network_joined: membership?.joined ?? false,
+    network_fault: membership?.fault ?? '',
+  };
 }

@@ -49,6 +49,7 @@ import { leaderSilenceMs, ticksOf } from './config/timing.js';
 import { DivergenceGuard } from './divergence.js';
 import { die } from './fatal.js';
 import { FolderSize } from './folder-size.js';
+import { KnownPeers } from './known-peers.js';
 import type { FileLogger } from './logging.js';
 import { MasterRenewal } from './master-certificate.js';
 import { MasterKeys } from './master-keys.js';
@@ -71,6 +72,7 @@ const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
 /** A stop that takes longer than this hangs. */
 const STOP_LIMIT_MS = 3_000;
+const PEERS_INTERVAL_MS = 1_000;
 
 function every(ms: number, callback: () => void): () => void {
   const timer = repeat(SYSTEM.timers, ms, callback);
@@ -133,7 +135,9 @@ export class MasterProcess {
     const space = new SpaceWatch(disk.space, logger);
     await space.check();
     this.stops.push(every(SPACE_INTERVAL_MS, () => this.checkSpace(space)));
-    const replica = this.makeMember(disk);
+    const peers = new KnownPeers(config, logger);
+    const replica = this.makeMember(disk, peers.founders(disk.isFormed));
+    this.stops.push(every(PEERS_INTERVAL_MS, () => peers.remember(replica.status())));
     this.stops.push(this.keys.start(replica));
     const machineLimits = {
       ...DEFAULT_LIMITS,
@@ -290,13 +294,13 @@ export class MasterProcess {
     this.logger.info({}, 'master stopped');
   }
 
-  private makeMember(disk: DataFolder): Member {
+  private makeMember(disk: DataFolder, members: MasterConfig['members']): Member {
     const { config, listen, logger } = this;
     const tls = this.secrets.tls?.material ?? null;
     const { tickMs } = config.timing;
     const { heartbeatTicks, electionTicks } = ticksOf(config.timing);
     const { host, port } = parseAddress(listen.peer);
-    const others = Object.entries(config.members).filter(([id]) => id !== config.id) as [MemberId, string][];
+    const others = Object.entries(members).filter(([id]) => id !== config.id) as [MemberId, string][];
     const member: Member = new Member({
       memberId: config.id as MemberId,
       peers: new Map(others),

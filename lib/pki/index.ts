@@ -41,3 +41,4 @@ export {
 } from './keys/key-set.js';
 export { openWith, sealWith, sealedKeyId } from './keys/sealing.js';
 export { keysHandlers } from './service.js';
+export type { JoiningAgentStatus } from './joining/enrolment.js';

@@ -23,6 +23,7 @@ export function keysHandlers(options: KeysServiceOptions): Handlers<KeysMethods>
   const rotation = new Rotation(options);
   return {
     join: (request) => enrolment.join(request),
+    getJoinStatus: (request) => enrolment.status(request),
     renewAgent: (request) => enrolment.renew(request),
     revokeAgent: async ({ name }) => {
       await revokeName(replica, name);

@@ -9,8 +9,10 @@ import {
   type AddCommands,
 } from '../cli/index.js';
 import { runner, type JsonFlag } from '../offline/index.js';
+import { addHostFlags, checkHostFlags, type HostFlags } from './host/flags.js';
+import type { JoinHostFlags } from './host/join-host.js';
 import type { InitFlags } from './init.js';
-import type { JoinAgentFlags } from './join-agent.js';
+import type { AgentSetupFlags } from './join-agent.js';
 import type { JoinFlags } from './join-call.js';
 import type { TransferFlags } from './key-transfer.js';
 import type { MasterSetupFlags } from './master-settings.js';
@@ -46,9 +48,14 @@ function addInit(program: Command, io: CliIo, run: Run): void {
       (text) => lifetimeFlag('--token-ttl', text),
     )
     .option('--context <name>', 'the name of the CLI context to save (default: default)')
-    .option('--no-context', 'save no CLI context');
-  addRebuildFlags(command).action((flags: InitFlags) =>
-    run(flags, async () => (await import('./init.js')).init(flags, io)),
+    .option('--no-context', 'save no CLI context')
+    .option('--host', 'check this host, add an agent too, start both systemd units, and return');
+  addRebuildFlags(addHostFlags(command)).action((flags: InitFlags & HostFlags) =>
+    run(flags, async () => {
+      checkHostFlags(flags);
+      if (flags.host === true) await (await import('./host/init-host.js')).initHost(flags, io);
+      else await (await import('./init.js')).init(flags, io);
+    }),
   );
 }
 
@@ -67,6 +74,20 @@ function addJoin(program: Command, io: CliIo, run: Run): void {
       .option('--timeout <duration>', 'how long to wait for a master (default: 60s)', (text) =>
         lifetimeFlag('--timeout', text),
       );
+  addHostFlags(withAddressFlags(verb('host')))
+    .description('Check this host, join with an agent and a master, start their systemd units, and return')
+    .option('--id <id>', "the name of this host's master and agent (default: the host's short name)")
+    .option('--master', 'run a master even if the cluster has three')
+    .option('--no-master', 'run only an agent')
+    .option(
+      '--set <key=value>',
+      "a further key of the master's configuration; may be repeated",
+      (one, before?: string[]) => [...(before ?? []), one],
+    )
+    .option('--json', 'print JSON')
+    .action((flags: JoinHostFlags) =>
+      run(flags, async () => (await import('./host/join-host.js')).joinHost(flags, io)),
+    );
   withMasterFlags(verb('master')).action((flags: JoinFlags & MasterSetupFlags) =>
     run(flags, async () => (await import('./join-master.js')).joinMaster(flags, io)),
   );
@@ -74,13 +95,17 @@ function addJoin(program: Command, io: CliIo, run: Run): void {
     .option('--hostname <name>', "the host name in this agent's offers")
     .option('--resources <list>', "what to offer, in Mesos's syntax (default: all that the host has)")
     .option('--attributes <list>', "labels for placing tasks, in Mesos's syntax")
-    .action((flags: JoinAgentFlags) =>
+    .action((flags: JoinFlags & AgentSetupFlags) =>
       run(flags, async () => (await import('./join-agent.js')).joinAgent(flags, io)),
     );
 }
 
 function withMasterFlags(command: Command): Command {
-  command
+  return withSetupFlags(withAddressFlags(command), 'master');
+}
+
+function withAddressFlags(command: Command): Command {
+  return command
     .option(
       '--advertise <host>',
       'the name or IP address at which others reach this master (default: the only address of this host)',
@@ -95,7 +120,6 @@ function withMasterFlags(command: Command): Command {
       (text) => wholeNumber('--port-offset', text, 0),
       0,
     );
-  return withSetupFlags(command, 'master');
 }
 
 function withSetupFlags(command: Command, role: string): Command {

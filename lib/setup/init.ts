@@ -29,6 +29,7 @@ import {
   issueMasterCertificate,
   keysDirOf,
   dataIn,
+  forgetPeers,
   keepDirectoriesSearchable,
   readFirstTokens,
   writeFirstTokens,
@@ -54,10 +55,42 @@ export interface InitFlags extends MasterSetupFlags, RebuildFlags {
   readonly keys?: string;
   readonly context?: string | false;
   readonly tokenTtl?: number;
+  readonly host?: boolean;
+}
+
+interface Invitation {
+  readonly token: string;
+  readonly expiresAtMs: number;
+  readonly command: string;
+}
+
+/** The output of `init --json`. */
+export interface NewCluster {
+  readonly changed: boolean;
+  readonly id: string;
+  readonly config: string;
+  readonly dataDir: string;
+  readonly keysDir: string;
+  readonly masters: readonly string[];
+  readonly ca: string;
+  readonly fingerprint: string;
+  readonly token: string | null;
+  readonly context: string | null;
+  readonly join: Readonly<Record<JoinRole, Invitation | null>>;
+  readonly rebuild?: RebuildReport;
 }
 
 /** `tepui init`. A second run changes nothing and prints the same. */
 export async function init(flags: InitFlags, io: CliIo): Promise<void> {
+  const cluster = await setUpCluster(flags, io);
+  const setUp: SetUp = { role: 'master', configFile: cluster.config, dataDir: cluster.dataDir };
+  const joins = (['master', 'agent'] as const).map((role) => invitationText(role, cluster.join[role]));
+  print(flags, io, cluster, () => [clusterText(cluster), ...joins, startHint(setUp, flags.start)].join('\n'));
+  if (flags.start) await start(setUp, io);
+}
+
+/** Writes the first master's files, unless an earlier run has. */
+export async function setUpCluster(flags: InitFlags, io: CliIo): Promise<NewCluster> {
   if (typeof flags.context === 'string') checkContextName(flags.context);
   checkRebuildFlags(flags);
   const layout = layoutOf('master', flags, io.env);
@@ -65,7 +98,6 @@ export async function init(flags: InitFlags, io: CliIo): Promise<void> {
   const config =
     earlier ?? (await (flags.fromBackup === undefined ? create : createFromBackup)(flags, layout, io));
   const rebuild = flags.fromBackup === undefined ? undefined : rebuildReport(flags, layout, config);
-  const setUp: SetUp = { role: 'master', configFile: layout.configFile, dataDir: config.dataDir };
   const authority = new Authority(new KeyFile(keysDirOf(config)).read());
   const tokens = readFirstTokens(keysDirOf(config));
   const listen = listenOf(config);
@@ -84,7 +116,7 @@ export async function init(flags: InitFlags, io: CliIo): Promise<void> {
       command: joinCommand(role, first.token, masters),
     };
   };
-  const result = {
+  return {
     changed: earlier === null,
     id: config.id,
     config: layout.configFile,
@@ -98,29 +130,26 @@ export async function init(flags: InitFlags, io: CliIo): Promise<void> {
     join: { master: joining('master'), agent: joining('agent') },
     ...(rebuild && { rebuild }),
   };
-  print(flags, io, result, () => {
-    const joins = (['master', 'agent'] as const).map((role) => {
-      const one = result.join[role];
-      if (one === null) return `To add ${role}s, get a token with \`tepui join-tokens create ${role}\`.\n`;
-      return `Add ${role}s by running this on each, until ${new Date(one.expiresAtMs).toISOString()}:\n\n  ${one.command}\n`;
-    });
-    const facts = [
-      result.changed
-        ? `Created a cluster${rebuild ? ' from the backup' : ''}, and wrote ${result.config}.\n`
-        : `${result.config} exists already, and was left as it is.\n`,
-      `  CA fingerprint: ${result.fingerprint}`,
-      ...(result.token === null ? [] : [`  Admin token:    ${result.token}`]),
-      ...(context === null ? [] : [`  CLI context:    ${context}`]),
-      '',
-    ];
-    return [
-      facts.join('\n'),
-      ...(rebuild ? [reportText(rebuild)] : []),
-      ...joins,
-      startHint(setUp, flags.start),
-    ].join('\n');
-  });
-  if (flags.start) await start(setUp, io);
+}
+
+/** All that `init` prints before the commands that join the cluster. */
+export function clusterText({ changed, config, fingerprint, token, context, rebuild }: NewCluster): string {
+  return [
+    changed
+      ? `Created a cluster${rebuild ? ' from the backup' : ''}, and wrote ${config}.\n`
+      : `${config} exists already, and was left as it is.\n`,
+    `  CA fingerprint: ${fingerprint}`,
+    ...(token === null ? [] : [`  Admin token:    ${token}`]),
+    ...(context === null ? [] : [`  CLI context:    ${context}`]),
+    '',
+    ...(rebuild ? [reportText(rebuild)] : []),
+  ].join('\n');
+}
+
+export function invitationText(role: JoinRole | 'host', invitation: Invitation | null): string {
+  if (invitation === null) return `To add ${role}s, get a token with \`tepui join-tokens create ${role}\`.\n`;
+  const until = new Date(invitation.expiresAtMs).toISOString();
+  return `Add ${role}s by running this on each, until ${until}:\n\n  ${invitation.command}\n`;
 }
 
 async function createFromBackup(flags: InitFlags, layout: Layout, io: CliIo): Promise<MasterConfig> {
@@ -177,6 +206,7 @@ async function create(
     expiresMs: Date.now() + (flags.tokenTtl ?? JOIN_TTL_MS[role]),
   });
   writeFirstTokens(keysDirOf(config), { admin: admin.token, master: first('master'), agent: first('agent') });
+  forgetPeers(keysDirOf(config));
   await backup?.writeState(config);
   writeConfig(layout, { ...given, members: settings.members });
   return config;

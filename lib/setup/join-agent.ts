@@ -15,10 +15,20 @@ import {
   reservationFor,
   type AgentConfig,
 } from '../node/config/index.js';
-import { callJoin, contactOf, finishJoin, type Contact, type JoinFlags } from './join-call.js';
-import { baseSettings, checked, earlierConfig, layoutOf, withAssignments, writeConfig } from './layout.js';
+import { callJoin, contactOf, finishJoin, type Contact, type Joined, type JoinFlags } from './join-call.js';
+import {
+  baseSettings,
+  checked,
+  earlierConfig,
+  layoutOf,
+  withAssignments,
+  writeConfig,
+  type Layout,
+  type Settings,
+  type SetupFlags,
+} from './layout.js';
 
-export interface JoinAgentFlags extends JoinFlags {
+export interface AgentSetupFlags extends SetupFlags {
   readonly hostname?: string;
   readonly resources?: string;
   readonly attributes?: string;
@@ -26,15 +36,17 @@ export interface JoinAgentFlags extends JoinFlags {
 
 const PROBE_MS = 5_000;
 
-/** `tepui join agent`. A second run uses the token only if the cluster no longer accepts the agent's certificate. */
-export async function joinAgent(flags: JoinAgentFlags, io: CliIo): Promise<void> {
-  const contact = contactOf('agent', flags);
-  const layout = layoutOf('agent', flags, io.env);
-  const earlier = earlierConfig(agentSchema, layout, io);
-  const settings = withAssignments(
+/** `tepui join agent`. */
+export async function joinAgent(flags: JoinFlags & AgentSetupFlags, io: CliIo): Promise<void> {
+  await finishJoin(await setUpAgent(flags, contactOf('agent', flags), io), flags, io);
+}
+
+/** Throws USAGE. */
+export function agentSettings(flags: AgentSetupFlags, layout: Layout, masters: readonly string[]): Settings {
+  return withAssignments(
     {
       ...baseSettings(flags, layout),
-      masters: contact.addresses,
+      masters,
       hostname: flags.hostname,
       resources: flags.resources === undefined ? undefined : resourcesFlag(flags.resources),
       attributes: flags.attributes === undefined ? undefined : attributesFlag(flags.attributes),
@@ -44,6 +56,13 @@ export async function joinAgent(flags: JoinAgentFlags, io: CliIo): Promise<void>
     },
     flags.set,
   );
+}
+
+/** A second run uses the token only if the cluster no longer accepts the agent's certificate. */
+export async function setUpAgent(flags: AgentSetupFlags, contact: Contact, io: CliIo): Promise<Joined> {
+  const layout = layoutOf('agent', flags, io.env);
+  const earlier = earlierConfig(agentSchema, layout, io);
+  const settings = agentSettings(flags, layout, contact.addresses);
   const config = earlier ?? checked(agentSchema, settings, io);
   const changed = earlier === null || !(await isAccepted(earlier.tls!, contact));
   if (changed) {
@@ -51,13 +70,7 @@ export async function joinAgent(flags: JoinAgentFlags, io: CliIo): Promise<void>
     if (earlier === null)
       writeConfig(layout, { ...settings, masters: [...new Set([...config.masters, ...masters])] });
   }
-  await finishJoin(
-    { role: 'agent', configFile: layout.configFile, dataDir: config.dataDir },
-    config.id,
-    changed,
-    flags,
-    io,
-  );
+  return { role: 'agent', configFile: layout.configFile, dataDir: config.dataDir, id: config.id, changed };
 }
 
 /** While no master answers, a certificate of the token's CA counts as accepted. */
@@ -68,9 +81,13 @@ async function isAccepted(files: TlsFiles, { addresses, token, timeoutMs }: Cont
   } catch (error) {
     if (!(error instanceof TepuiError) || error.code === 'STORAGE') throw error;
     if (error.code === 'UNAUTHENTICATED' || error.code === 'TLS') return false;
-    const trusted = readFileSync(files.ca, 'utf8').split(/^(?=-----BEGIN )/m);
-    return trusted.some((pem) => fingerprintOf(new X509Certificate(pem).raw) === token.fingerprint);
+    return trustsCa(files, token);
   }
+}
+
+export function trustsCa(files: TlsFiles, token: Contact['token']): boolean {
+  const trusted = readFileSync(files.ca, 'utf8').split(/^(?=-----BEGIN )/m);
+  return trusted.some((pem) => fingerprintOf(new X509Certificate(pem).raw) === token.fingerprint);
 }
 
 /** The key is on disk before the call, so that a second run after a lost answer asks for the same one. */
@@ -79,7 +96,11 @@ async function enrol({ id, tls }: AgentConfig, contact: Contact): Promise<api.Is
   const hadKey = existsSync(files.key);
   keepDirectoriesSearchable();
   makePrivateDirectory(path.dirname(files.key));
-  const ask = () => callJoin(contact, id, publicKeyIn(files.key).export({ type: 'spki', format: 'der' }));
+  const ask = () =>
+    callJoin(contact, id, {
+      as_agent: true,
+      public_key: publicKeyIn(files.key).export({ type: 'spki', format: 'der' }),
+    });
   const { agent } = await ask().catch((error: unknown) => {
     if (!hadKey || !(error instanceof TepuiError) || error.code !== 'UNAUTHENTICATED') throw error;
     // That key was revoked.

@@ -26,10 +26,18 @@ export interface Contact {
   readonly timeoutMs: number;
 }
 
+export interface Joined extends SetUp {
+  readonly id: string;
+  readonly changed: boolean;
+}
+
 /** Throws USAGE or TOKEN_REFUSED. */
-export function contactOf(role: JoinRole, flags: JoinFlags): Contact {
+export function contactOf(
+  role: JoinRole | 'host',
+  flags: Pick<JoinFlags, 'masters' | 'token' | 'timeout'>,
+): Contact {
   const token = parseJoinToken(tokenText(flags.token));
-  if (token.role !== role)
+  if (role !== 'host' && token.role !== role)
     throw new TepuiError(
       'USAGE',
       `this token is for ${token.role}s: get one with \`tepui join-tokens create ${role}\``,
@@ -40,21 +48,25 @@ export function contactOf(role: JoinRole, flags: JoinFlags): Contact {
 }
 
 /** The token is sent only to a master whose certificate is from the CA that the token names. */
-export async function callJoin(
-  { addresses, token, timeoutMs }: Contact,
-  name: string,
-  publicKey?: Uint8Array,
-): Promise<api.ClusterJoinReply> {
-  const untilMs = performance.now() + timeoutMs;
+export async function connect({ addresses, token, timeoutMs }: Contact): Promise<Operator> {
   const ca = await fetchPinnedCa(addresses, token.fingerprint, timeoutMs);
-  const operator = new Operator({ addresses, tls: { ca }, timeoutMs });
+  return new Operator({ addresses, tls: { ca }, timeoutMs });
+}
+
+export async function callJoin(
+  contact: Contact,
+  name: string,
+  request: Partial<api.ClusterJoinRequest> = {},
+): Promise<api.ClusterJoinReply> {
+  const untilMs = performance.now() + contact.timeoutMs;
+  const operator = await connect(contact);
   try {
     for (;;) {
       try {
         return await operator.invoke(keysService.methods.join, {
-          token: token.text,
+          ...request,
+          token: contact.token.text,
           name,
-          public_key: publicKey,
         });
       } catch (error) {
         if (!(error instanceof TepuiError && PASSING.includes(error.code)) || performance.now() > untilMs)
@@ -67,14 +79,8 @@ export async function callJoin(
   }
 }
 
-export async function finishJoin(
-  setUp: SetUp,
-  id: string,
-  changed: boolean,
-  flags: JoinFlags,
-  io: CliIo,
-): Promise<void> {
-  const { role, configFile: config, dataDir } = setUp;
+export async function finishJoin(setUp: Joined, flags: JoinFlags, io: CliIo): Promise<void> {
+  const { role, configFile: config, dataDir, id, changed } = setUp;
   print(flags, io, { changed, role, id, config, dataDir }, () => {
     const news = changed
       ? `The cluster accepted ${role} ${id}. Its configuration is ${config}.`

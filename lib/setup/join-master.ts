@@ -10,7 +10,7 @@ import {
   keepDirectoriesSearchable,
 } from '../node/index.js';
 import { masterSchema, type MasterConfig } from '../node/config/index.js';
-import { callJoin, contactOf, finishJoin, type Contact, type JoinFlags } from './join-call.js';
+import { callJoin, contactOf, finishJoin, type Contact, type Joined, type JoinFlags } from './join-call.js';
 import { checked, earlierConfig, layoutOf, withAssignments, writeConfig, type Layout } from './layout.js';
 import { masterSettings, type MasterSetupFlags } from './master-settings.js';
 import { isRunning } from './start.js';
@@ -19,18 +19,22 @@ import { isRunning } from './start.js';
 const STALE_MS = 50 * 60_000;
 const REFRESH_TIMEOUT_MS = 5_000;
 
-type Flags = JoinFlags & MasterSetupFlags;
+type Flags = JoinFlags & MasterSetupFlags & { readonly maxMasters?: number };
 
 /** `tepui join master`. */
 export async function joinMaster(flags: Flags, io: CliIo): Promise<void> {
-  const contact = contactOf('master', flags);
+  await finishJoin(await setUpMaster(flags, contactOf('master', flags), io), flags, io);
+}
+
+/** Throws TOO_LARGE if the cluster has `maxMasters` others. */
+export async function setUpMaster(flags: Flags, contact: Contact, io: CliIo): Promise<Joined> {
   const layout = layoutOf('master', flags, io.env);
   const earlier = earlierConfig(masterSchema, layout, io);
   const config = earlier ?? (await create(flags, layout, contact, io));
   const setUp = { role: 'master', configFile: layout.configFile, dataDir: config.dataDir } as const;
   const changed =
     earlier === null || (!(await isRunning(setUp)) && (await refresh(earlier, layout, contact)));
-  await finishJoin(setUp, config.id, changed, flags, io);
+  return { ...setUp, id: config.id, changed };
 }
 
 async function create(flags: Flags, layout: Layout, contact: Contact, io: CliIo): Promise<MasterConfig> {
@@ -38,7 +42,8 @@ async function create(flags: Flags, layout: Layout, contact: Contact, io: CliIo)
   const config = checked(masterSchema, settings, io);
   const ownPeer = config.advertise.peer!;
   checkReachable(ownPeer, contact.addresses);
-  const { keys, member_token: token, peers } = (await callJoin(contact, config.id)).master!;
+  const { master } = await callJoin(contact, config.id, { max_masters: flags.maxMasters ?? 0 });
+  const { keys, member_token: token, peers } = master!;
   keepDirectoriesSearchable();
   await issueMasterCertificate(
     config,

@@ -58,7 +58,7 @@ function hostOf(flag: string, text: string): string {
 /** Bridges of container networks lead to no other host. */
 const VIRTUAL = /^(?:docker|br-|veth|cni|virbr|podman|tepui)/;
 
-function onlyAddress(): string {
+export function onlyAddress(): string {
   const addresses = Object.entries(networkInterfaces()).flatMap(([name, list = []]) =>
     list.flatMap(({ address, family, internal }) =>
       internal || family !== 'IPv4' || VIRTUAL.test(name) ? [] : [address],

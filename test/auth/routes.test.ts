@@ -21,7 +21,7 @@ const PUBLIC_ROUTES = [
   '/ui',
 ];
 /** They verify a join token or a signature themselves. */
-const PUBLIC_METHODS = ['/tepui.v1.Keys/Join', '/tepui.v1.Keys/RenewAgent'];
+const PUBLIC_METHODS = ['/tepui.v1.Keys/Join', '/tepui.v1.Keys/GetJoinStatus', '/tepui.v1.Keys/RenewAgent'];
 const READS = /\.read$|^(operator|agent)\.call$/;
 const SENSITIVE_READS = /^(file|support|sandbox|token|policy|audit|key|join-token)\./;
 

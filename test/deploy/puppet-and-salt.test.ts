@@ -76,7 +76,7 @@ describe('a cluster of Puppet and Salt', () => {
       master: { token: token('master') },
       agent: { token: token('agent'), flags: ['--attributes', 'rack:r1;row:2'] },
     };
-    assert.equal(saltCall(pillar), 7);
+    assert.equal(saltCall(pillar), 8);
     assert.equal(saltCall(pillar), 0);
     assert.ok((first.json('upgrade-check --voters 2 --agent host2 --wait 5m') as UpgradePlan).ready);
   });

@@ -118,7 +118,7 @@ const NIGHTLY_ONLY = [
   'processes/stack',
   'processes/storage',
   'processes/supervisor-death',
-  'processes/three-hosts',
+  'processes/separate-processes',
   'processes/two-hundred-tasks',
   'processes/volume-copies',
   'processes/volume-moves',

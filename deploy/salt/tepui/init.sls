@@ -2,14 +2,26 @@
 {%- set tepui = pillar.get('tepui', {}) %}
 
 tepui-package:
-  pkg.installed:
 {%- if tepui.get('package') %}
-    - sources:
-        - tepui: {{ tepui.package | json }}
-    - refresh: false
+{%- set is_deb = tepui.package.endswith('.deb') %}
+{%- set copy = '/var/cache/tepui.' ~ ('deb' if is_deb else 'rpm') %}
+{%- set apt = 'apt-get update; apt-get install --yes --no-remove --install-recommends' %}
+  file.managed:
+    - name: {{ copy }}
+    - source: {{ tepui.package | json }}
+    - skip_verify: true
+    - creates: /usr/bin/tepui
+  # Unlike pkg.installed with a file, this also installs the tools that the package recommends.
+  cmd.run:
+    - name: {{ apt if is_deb else 'dnf install --assumeyes' }} {{ copy }}
+    - env:
+        - DEBIAN_FRONTEND: noninteractive
+    - require:
+        - file: tepui-package
     # upgrade-check and the rolling procedure upgrade a cluster; a state would restart all masters at once.
     - creates: /usr/bin/tepui
 {%- else %}
+  pkg.installed:
     - name: tepui
 {%- endif %}
 
@@ -31,7 +43,7 @@ tepui-{{ role }}-token:
     - mode: '0600'
     - show_changes: false
     - require:
-        - pkg: tepui-package
+        - tepui-package
     - require_in:
         - cmd: tepui-{{ role }}-setup
 {%- endif %}
@@ -45,7 +57,7 @@ tepui-{{ role }}-setup:
     - env:
         - HOME: /root
     - require:
-        - pkg: tepui-package
+        - tepui-package
 
 tepui-{{ role }}:
   service.running:

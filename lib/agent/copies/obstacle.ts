@@ -24,7 +24,7 @@ export async function findObstacle(dataDir: string): Promise<string> {
   return '';
 }
 
-async function kernelHasBtrfs(): Promise<boolean> {
+export async function kernelHasBtrfs(): Promise<boolean> {
   if (/\bbtrfs$/m.test(fs.readFileSync('/proc/filesystems', 'utf8'))) return true;
   return runTool('modprobe', ['--dry-run', 'btrfs']).then(
     () => true,

@@ -28,7 +28,7 @@ export function addJoinTokens(program: Command, run: Run): void {
   const create = command
     .command('create')
     .description('Print a join command whose token works on any number of hosts until it expires')
-    .argument('<role>', 'master or agent')
+    .argument('<role>', 'master, agent, or host for a master token with the command `join host`')
     .option('--ttl <duration>', 'how long the token is valid (default: 1h for masters, 1d for agents)')
     .option('--description <text>', 'what the token is for');
   addClientFlags(create).action((role: string) =>
@@ -69,7 +69,11 @@ function list(context: Context): Promise<number> {
 
 function createToken(context: Context<CreateFlags>, role: string): Promise<number> {
   const { ttl, description } = context.flags;
-  const request = { role, description, ttl_ms: ttl === undefined ? 0 : lifetimeFlag('--ttl', ttl) };
+  const request = {
+    role: role === 'host' ? 'master' : role,
+    description,
+    ttl_ms: ttl === undefined ? 0 : lifetimeFlag('--ttl', ttl),
+  };
   return withOperator(context, async (operator) => {
     const { token, info, masters } = await operator.invoke(createJoinToken, request);
     const item = { ...itemOf(info!), token, masters, command: joinCommand(role, token, masters) };

@@ -75,6 +75,7 @@ export const EXAMPLES: readonly string[] = [
 
   'tepui dev --apply shop/',
   'tepui init --advertise 10.0.0.1',
+  'tepui join host --masters 10.0.0.1:5060 --token @join-token',
   'tepui join master --masters 10.0.0.1:5060 --token @join-token',
   'tepui join agent --masters 10.0.0.1:5060 --token @join-token',
   'tepui context list',

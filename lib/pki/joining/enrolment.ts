@@ -1,6 +1,6 @@
 import { X509Certificate, type KeyObject } from 'node:crypto';
 import { TepuiError, type Clock, type Logger, type MemberId } from '../../base/index.js';
-import { listenersOf, type Replica } from '../../replica/index.js';
+import { currentState, listenersOf, type Replica } from '../../replica/index.js';
 import { identityOf, type CertificateIdentity } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import { Authority, DAY_MS, parsePublicKey, renewalIntervalMs } from '../certificates/authority.js';
@@ -16,12 +16,18 @@ const MAX_CERTIFICATE_BYTES = 2048;
 const NODE_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 const CLIENT_NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
 
+export type JoiningAgentStatus = Pick<
+  api.JoinStatus,
+  'network' | 'agent_registered' | 'network_joined' | 'network_fault'
+>;
+
 export interface EnrolmentOptions {
   readonly replica: Replica;
   readonly ring: KeyRing;
   readonly tokens: JoinTokens;
   /** Of agents' certificates; null if the cluster does not run its own CA. */
   readonly lifetimeMs: number | null;
+  readonly agentStatus: (name: string) => JoiningAgentStatus;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly logger: Logger;
 }
@@ -29,6 +35,8 @@ export interface EnrolmentOptions {
 /** Lets masters and agents in, and signs the certificates of agents and clients. */
 export class Enrolment {
   private readonly options: EnrolmentOptions;
+  /** Masters whose invitation may not be in this master's state yet. */
+  private readonly inviting = new Set<string>();
 
   constructor(options: EnrolmentOptions) {
     this.options = options;
@@ -49,7 +57,21 @@ export class Enrolment {
     return { ca, fingerprint, masters: listenersOf(status, 'grpc'), servers: listenersOf(status, 'zk') };
   }
 
-  async join({ token, name, public_key }: api.ClusterJoinRequest): Promise<api.ClusterJoinReply> {
+  async status({ token, name }: api.JoinStatusRequest): Promise<api.JoinStatus> {
+    const { tokens, replica, clock, agentStatus } = this.options;
+    const trust = this.trust();
+    await tokens.verify(token);
+    return {
+      time_ms: Math.floor(clock.wallMs()),
+      trust,
+      masters: this.masterIds(),
+      voters: [...(replica.status().group?.voters ?? [])],
+      ...agentStatus(name),
+    };
+  }
+
+  async join(request: api.ClusterJoinRequest): Promise<api.ClusterJoinReply> {
+    const { token, name, public_key, as_agent, max_masters } = request;
     this.authority();
     const { role, id } = await this.options.tokens.verify(token);
     if (!NODE_NAME.test(name)) {
@@ -59,8 +81,8 @@ export class Enrolment {
       );
     }
     const reply =
-      role === 'master'
-        ? { master: await this.invite(name as MemberId) }
+      role === 'master' && !as_agent
+        ? { master: await this.inviteWithin(name as MemberId, max_masters || Infinity) }
         : { agent: await this.certify(name, parsePublicKey(public_key), 'token') };
     this.options.logger.info({ role, name, token: id }, 'a join token was used');
     return reply;
@@ -129,6 +151,28 @@ export class Enrolment {
       expires_ms: nowMs + lifetimeMs,
       renew_after_ms: renewalIntervalMs(lifetimeMs),
     };
+  }
+
+  private masterIds(): string[] {
+    const { replica, clock } = this.options;
+    const { voters = [], learners = [] } = replica.status().group ?? {};
+    const invited = replica.machine.membership.invited(clock.wallMs());
+    return [...new Set([...voters, ...learners, ...invited, ...this.inviting])];
+  }
+
+  /** The limit also holds for hosts that ask this master at the same time. */
+  private async inviteWithin(id: MemberId, maxMasters: number): Promise<api.MasterInvitation> {
+    const masters = this.masterIds();
+    if (masters.length >= maxMasters && !masters.includes(id))
+      throw new TepuiError('TOO_LARGE', `the cluster has ${masters.length} masters already`);
+    this.inviting.add(id);
+    try {
+      const invitation = await this.invite(id);
+      await currentState(this.options.replica);
+      return invitation;
+    } finally {
+      this.inviting.delete(id);
+    }
   }
 
   private async invite(id: MemberId): Promise<api.MasterInvitation> {

@@ -10,6 +10,8 @@ export interface UnitState {
   /** It starts at boot. */
   readonly enabled: boolean;
   readonly running: boolean;
+  /** Also while it starts or stops. */
+  readonly hasProcess: boolean;
 }
 
 const run = promisify(execFile);
@@ -24,16 +26,19 @@ export function hasSystemd(): boolean {
 
 export async function unitState(role: JoinRole): Promise<UnitState> {
   const lines = hasSystemd()
-    ? (await systemctl('show', '--property=LoadState,UnitFileState,ActiveState', unitName(role))).split('\n')
+    ? (
+        await systemctl('show', '--property=LoadState,UnitFileState,ActiveState,MainPID', unitName(role))
+      ).split('\n')
     : [];
   return {
     installed: lines.includes('LoadState=loaded'),
     enabled: lines.includes('UnitFileState=enabled'),
     running: lines.includes('ActiveState=active'),
+    hasProcess: lines.some((line) => /^MainPID=[1-9]/.test(line)),
   };
 }
 
-/** `start` and `restart` resolve when the process reports that it is ready. Throws CONFIG, with the unit's last output. */
+/** `start` and `restart` resolve when the process reports that it is ready. Throws HOST_NOT_READY, with the unit's last output. */
 export async function controlUnit(
   verb: 'start' | 'stop' | 'restart' | 'enable' | 'disable',
   role: JoinRole,
@@ -46,19 +51,23 @@ export async function controlUnit(
     const output = await lastOutput(unit, sinceSeconds);
     if (output === '') throw cause;
     const message = `\`systemctl ${verb} ${unit}\` failed. \`journalctl -u ${unit}\` ends with:\n${output}`;
-    throw new TepuiError('CONFIG', message, { cause });
+    throw new TepuiError('HOST_NOT_READY', message, { cause });
   }
 }
 
-/** Throws CONFIG. */
+/** Throws HOST_NOT_READY. */
 export async function systemctl(...args: readonly string[]): Promise<string> {
   try {
     return (await run('systemctl', ['--no-ask-password', ...args])).stdout;
   } catch (cause) {
     const { stderr, message } = cause as Error & { stderr?: string };
-    throw new TepuiError('CONFIG', `\`systemctl ${args.join(' ')}\` failed: ${stderr?.trim() || message}`, {
-      cause,
-    });
+    throw new TepuiError(
+      'HOST_NOT_READY',
+      `\`systemctl ${args.join(' ')}\` failed: ${stderr?.trim() || message}`,
+      {
+        cause,
+      },
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/index.js';
+import type { MemberId, NodeId } from '../../base/index.js';
 import type { Digest } from '../store/digest.js';
 import { ObjectTable } from '../store/object-table.js';
 import { MARK_RECORD, RETIRED_RECORD, TOKEN_RECORD, UPKEEP_RECORD } from './codec.js';
@@ -56,6 +56,14 @@ export class MembershipTable implements MembershipView {
 
   token(hash: string): JoinTokenView | null {
     return this.tokens.get(hash);
+  }
+
+  invited(nowMs: number): MemberId[] {
+    return this.tokens
+      .list()
+      .flatMap(({ member, usedBy, expiresMs }) =>
+        member !== '' && usedBy === '' && expiresMs > nowMs ? [member] : [],
+      );
   }
 
   mark(node: NodeId): MarkView | null {

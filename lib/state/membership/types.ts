@@ -88,6 +88,8 @@ export interface RetiredView {
 
 export interface MembershipView {
   token(hash: string): JoinTokenView | null;
+  /** The members that an unused token names. */
+  invited(nowMs: number): MemberId[];
   mark(node: NodeId): MarkView | null;
   /** Null: it did not leave the group, or that is long ago. */
   retired(node: NodeId): RetiredView | null;

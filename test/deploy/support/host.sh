@@ -1,6 +1,7 @@
 #!/bin/sh
 # host.sh LAYERS DIRECTORY COMMAND…: runs COMMAND as pid 1 in an overlay of LAYERS (top first, separated by colons).
 # What it writes goes to DIRECTORY/upper. The directories in $SHARED are visible in it, read-only.
+# The script in $PREPARE may add mounts; it gets DIRECTORY.
 # It has its own namespaces, except the network's, and cannot change the kernel's settings.
 set -eu
 if [ $$ -ne 1 ]; then
@@ -34,6 +35,7 @@ echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
 hostname "$(basename "$directory")"
 basename "$directory" >"$root/etc/hostname"
 echo "127.0.0.1 localhost $(hostname)" >"$root/etc/hosts"
+if [ -n "${PREPARE:-}" ]; then sh "$PREPARE" "$directory"; fi
 
 cd "$root"
 PATH=/usr/sbin:/usr/bin:/sbin:/bin

@@ -29,7 +29,7 @@ export function freshRoot(): string {
 }
 
 /** The layers of the fresh root with these packages added. */
-function rootWith(...packages: readonly string[]): string {
+export function rootWith(...packages: readonly string[]): string {
   const base = freshRoot();
   const layer = cached(`root-${packages.join('-')}`, (directory) => {
     const install = ['sh', path.join(SUPPORT, 'add-packages.sh'), ...packages];

@@ -1,10 +1,15 @@
 # frozen_string_literal: true
 
+require 'shellwords'
+
 tepui = node['tepui']
 
 if tepui['package']
-  declare_resource(tepui['package'].end_with?('.deb') ? :dpkg_package : :rpm_package, 'tepui') do
-    source tepui['package']
+  # Unlike dpkg and rpm, apt-get and dnf also install the tools that the package recommends.
+  apt = 'apt-get update; apt-get install --yes --no-remove --install-recommends'
+  execute 'install Tepui' do
+    command "#{tepui['package'].end_with?('.deb') ? apt : 'dnf install --assumeyes'} #{tepui['package'].shellescape}"
+    environment 'DEBIAN_FRONTEND' => 'noninteractive'
     # An upgrade from here would restart all masters at once.
     not_if { ::File.exist?('/usr/bin/tepui') }
   end

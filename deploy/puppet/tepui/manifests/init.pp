@@ -23,6 +23,23 @@ class tepui (
     fail('tepui: a join token needs masters')
   }
 
+  # Unlike dpkg and rpm, apt-get and dnf also install the tools that the package recommends.
+  if $package {
+    $install = $package ? {
+      /\.deb$/ => 'apt-get update; apt-get install --yes --no-remove --install-recommends',
+      default  => 'dnf install --assumeyes',
+    }
+    exec { 'install Tepui':
+      command     => "${install} ${shellquote($package)}",
+      provider    => shell,
+      path        => ['/usr/sbin', '/usr/bin', '/sbin', '/bin'],
+      environment => ['DEBIAN_FRONTEND=noninteractive'],
+      timeout     => 1800,
+      creates     => '/usr/bin/tepui',
+      before      => Package['tepui'],
+    }
+  }
+
   package { 'tepui':
     ensure   => installed,
     source   => $package,

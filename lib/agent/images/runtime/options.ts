@@ -22,7 +22,7 @@ const HARMLESS_NETWORK_SYSCTL =
 
 const NO_INIT = "a container with an init process needs catatonit or tini; install one on the agent's host";
 
-function installedInit(): string | undefined {
+export function installedInit(): string | undefined {
   const directories = [...toolPath().split(':'), ...INIT_DIRECTORIES];
   return INITS.map((name) => findTool(name, directories)).find((one) => one !== undefined);
 }

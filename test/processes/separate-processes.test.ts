@@ -12,7 +12,7 @@ import { suiteOffset } from '../support/suite-offset.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { TepuiProcess } from '../support/tepui-process.js';
 
-const PAGE = 'docs/guides/three-hosts.md';
+const PAGE = 'docs/guides/separate-processes.md';
 const PLACEHOLDERS = {
   FINGERPRINT: /sha256:\w+/,
   ADMIN_TOKEN: /(?<=Admin token: +)\S+/,

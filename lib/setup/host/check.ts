@@ -1,0 +1,87 @@
+// The checks that come before any change to a host.
+import { TepuiError } from '../../base/index.js';
+import type { CliIo } from '../../cli/index.js';
+import { listenOf, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
+import { parseAddress } from '../../node/index.js';
+import { print } from '../../offline/index.js';
+import type { HostFlags } from './flags.js';
+import { findGaps, gapsText, type Gap, type KernelModule, type Port } from './gaps.js';
+import { inspectHost } from './inspect.js';
+import type { Planned } from './plan.js';
+import { unitState } from './units.js';
+
+export interface HostPlan {
+  readonly master: Planned<MasterConfig> | null;
+  readonly agent: Planned<AgentConfig>;
+  readonly network: {
+    readonly range: string;
+    readonly virtualRange: string;
+    readonly mode: string;
+    readonly port: number;
+  } | null;
+  readonly clockAheadMs: number;
+}
+
+const EVERYWHERE = '0.0.0.0';
+
+/** Throws HOST_NOT_READY. */
+export async function requirePackage(): Promise<void> {
+  if (!(await unitState('agent')).installed)
+    throw new TepuiError(
+      'HOST_NOT_READY',
+      "this command needs systemd and Tepui's Debian or RPM package; without them, see docs/guides/separate-processes.md",
+    );
+  if (process.getuid?.() !== 0)
+    throw new TepuiError('HOST_NOT_READY', 'this command needs root: run it with sudo');
+}
+
+/** Prints the gaps, and returns them if none is fatal. Throws HOST_NOT_READY. */
+export async function checkHost(plan: HostPlan, flags: HostFlags, io: CliIo): Promise<Gap[]> {
+  const { agent, network, clockAheadMs } = plan;
+  const facts = await inspectHost({
+    ports: [...(await masterPorts(plan)), ...agentPorts(plan)],
+    modules: neededModules(plan),
+    pluginDirs: agent.config.containers.cniPluginDirs,
+  });
+  const clusterRanges: Record<string, string> =
+    network === null ? {} : { range: network.range, virtualRange: network.virtualRange };
+  const gaps = findGaps({ ...facts, clockAheadMs, clusterRanges });
+  const ready = !gaps.some(({ fatal }) => fatal);
+  if (flags.check === true || !ready)
+    print(flags, io, { ready, gaps }, () => gapsText(gaps) + (ready ? 'This host is ready.\n' : ''));
+  else if (flags.json !== true) io.err(gapsText(gaps));
+  if (!ready) throw new TepuiError('HOST_NOT_READY', 'this host has failed a check, and nothing was changed');
+  return gaps;
+}
+
+function neededModules({ network }: HostPlan): KernelModule[] {
+  if (network === null) return ['btrfs'];
+  return ['veth', 'nf_tables', ...(network.mode === 'vxlan' ? (['vxlan'] as const) : []), 'btrfs'];
+}
+
+async function masterPorts({ master }: HostPlan): Promise<Port[]> {
+  if (master === null || (await unitState('master')).hasProcess) return [];
+  const { grpc, peer, http, zookeeper } = listenOf(master.config);
+  const { dns } = master.config.listen;
+  return [...ports('master', 'tcp', grpc, peer, http, zookeeper, dns), ...ports('master', 'udp', dns)];
+}
+
+/** The tunnel and the tasks of an earlier agent keep their ports while it is stopped. */
+function agentPorts({ agent, network }: HostPlan): Port[] {
+  if (!agent.isNew) return [];
+  return [
+    ...ports('agent', 'tcp', agent.config.listen.copies ?? `${EVERYWHERE}:5056`),
+    ...ports('agent', 'udp', network?.mode === 'vxlan' ? `${EVERYWHERE}:${network.port}` : null),
+    ...ports('load balancer', 'tcp', `${EVERYWHERE}:80`, `${EVERYWHERE}:443`),
+  ];
+}
+
+function ports(
+  user: Port['user'],
+  protocol: Port['protocol'],
+  ...addresses: readonly (string | null | undefined)[]
+): Port[] {
+  return addresses.flatMap((address) =>
+    address?.includes(':') ? [{ user, protocol, ...parseAddress(address) }] : [],
+  );
+}

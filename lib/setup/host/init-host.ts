@@ -1,0 +1,71 @@
+import { TepuiError } from '../../base/index.js';
+import { joinCommand, type CliIo } from '../../cli/index.js';
+import { chooseNetwork } from '../../dev/index.js';
+import { listenOf } from '../../node/config/index.js';
+import { print } from '../../offline/index.js';
+import { parseJoinToken } from '../../pki/index.js';
+import { clusterText, invitationText, setUpCluster, type InitFlags, type NewCluster } from '../init.js';
+import { setUpAgent, type AgentSetupFlags } from '../join-agent.js';
+import { checkHost, requirePackage, type HostPlan } from './check.js';
+import type { HostFlags } from './flags.js';
+import { agentFlags, agentFlagsBeside, planAgent, planMaster } from './plan.js';
+import { servingText, startUnit, waitUntilServing } from './serve.js';
+
+const TIMEOUT_MS = 120_000;
+
+/** `tepui init --host`. A second run completes what the first has left undone. */
+export async function initHost(flags: InitFlags & HostFlags, io: CliIo): Promise<void> {
+  await requirePackage();
+  const master = planMaster(flags, io, { network: chooseNetwork(flags.portOffset) });
+  const { id, network } = master.config;
+  const agent = planAgent({ ...agentFlags(flags), id }, [listenOf(master.config).grpc], io);
+  if (master.isNew && !agent.isNew)
+    throw new TepuiError(
+      'HOST_NOT_READY',
+      'this host has an agent of another cluster: run `tepui leave` first',
+    );
+  const ownFlags = agent.isNew ? await agentFlagsBeside(master.config, flags) : agentFlags(flags);
+  const plan = { master, agent, network: network?.enabled === true ? network : null, clockAheadMs: 0 };
+  const gaps = await checkHost(plan, flags, io);
+  if (flags.check === true) return;
+
+  const cluster = await setUpCluster(flags, io);
+  await startUnit('master', cluster.changed);
+  const agentChanged = await addAgent(cluster, plan, ownFlags, io);
+  const first = cluster.join.master;
+  const host = first && { ...first, command: joinCommand('host', first.token, cluster.masters) };
+  const result = {
+    ...cluster,
+    changed: cluster.changed || agentChanged,
+    join: { ...cluster.join, host },
+    gaps,
+  };
+  print(flags, io, result, () =>
+    [clusterText(cluster), servingText(id, true), invitationText('host', host)].join('\n'),
+  );
+}
+
+/** Returns whether it has changed the agent's files. */
+async function addAgent(
+  { id, join, masters }: NewCluster,
+  { agent }: HostPlan,
+  flags: AgentSetupFlags,
+  io: CliIo,
+): Promise<boolean> {
+  try {
+    if (join.agent === null) throw new TepuiError('TOKEN_REFUSED', 'the first join token has expired');
+    const contact = { addresses: masters, token: parseJoinToken(join.agent.token), timeoutMs: TIMEOUT_MS };
+    const { changed } = await setUpAgent(flags, contact, io);
+    await startUnit('agent', changed);
+    await waitUntilServing(contact, { master: id, agent: agent.config });
+    return changed;
+  } catch (cause) {
+    if (!(cause instanceof TepuiError && cause.code === 'TOKEN_REFUSED')) throw cause;
+    if (agent.isNew) {
+      const remedy = "to add this host's agent, run the command that `tepui join-tokens create host` prints";
+      throw new TepuiError('TOKEN_REFUSED', `${cause.message}; ${remedy}`, { cause });
+    }
+    await startUnit('agent', false);
+    return false;
+  }
+}

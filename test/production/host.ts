@@ -1,0 +1,141 @@
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { hierarchies } from '../../chaos/hosts/box.js';
+import { BRIDGE_ADDRESS, SUBNET, childOf, ip } from '../../chaos/hosts/host.js';
+import { readControl, writeControl } from '../../lib/agent/platform/cgroup-files.js';
+import { SUPPORT } from '../deploy/support/tools.js';
+import { ROOT } from '../docs/pages.js';
+import { eventually } from '../support/eventually.js';
+
+export const PATIENCE_MS = 300_000;
+export const SCRIPTS: string = path.join(ROOT, 'test/production');
+
+const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' };
+/** systemd starts once the network is up, and can neither set the clock nor load a module. */
+const INIT =
+  'echo; read -r _; exec setpriv --bounding-set=-sys_time,-sys_module /lib/systemd/systemd --unit=multi-user.target';
+
+export interface Outcome {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** A Debian host with its own root, address and cgroups, and systemd as process 1. Its files outlast a power cut. */
+export class SystemdHost {
+  readonly name: string;
+  readonly address: string;
+  private readonly number: number;
+  private readonly dir: string;
+  private readonly layers: string;
+  private unshare: ChildProcess | null = null;
+  private boots = 0;
+
+  constructor(number: number, siteDir: string, layers: string) {
+    this.name = `host${number}`;
+    this.address = `${SUBNET}.${number}`;
+    this.number = number;
+    this.dir = path.join(siteDir, this.name);
+    this.layers = layers;
+  }
+
+  /** Resolves when the enabled units have started. */
+  async boot(): Promise<void> {
+    this.boots++;
+    const enter = this.createCgroups().map((cgroup) => `echo 0 > ${cgroup}/cgroup.procs`);
+    const command = [
+      'unshare',
+      '--net',
+      'sh',
+      path.join(SUPPORT, 'host.sh'),
+      this.layers,
+      this.dir,
+      'sh',
+      '-c',
+      INIT,
+    ];
+    const unshare = spawn('sh', ['-ec', [...enter, 'exec "$@"'].join('\n'), 'sh', ...command], {
+      env: { ...ENVIRONMENT, PREPARE: path.join(SCRIPTS, 'prepare.sh') },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    await once(unshare.stdout, 'readable');
+    if (unshare.stdout.read() === null) throw new Error(`${this.name} did not boot`);
+    this.unshare = unshare;
+    ip(
+      `link add ${this.link} type veth peer name eth0 netns ${this.pid}`,
+      `link set ${this.link} master hub up`,
+    );
+    await this.sh(`
+      mount --make-rshared /
+      ip link set lo up
+      ip link set eth0 address 02:00:00:00:01:0${this.number} up
+      ip address add ${this.address}/24 dev eth0
+      ip route add default via ${BRIDGE_ADDRESS}
+      echo nameserver ${BRIDGE_ADDRESS} > /etc/resolv.conf`);
+    unshare.stdin.end('\n');
+    await eventually(
+      () => this.sh('systemctl start multi-user.target && systemctl is-active basic.target'),
+      PATIENCE_MS,
+    );
+  }
+
+  /** The cable goes first, so that the other hosts see no connection end. */
+  async pullPlug(): Promise<void> {
+    if (this.unshare === null) return;
+    ip(`link set ${this.link} nomaster`);
+    const exited = once(this.unshare, 'exit');
+    process.kill(this.pid, 'SIGKILL');
+    this.unshare = null;
+    await exited;
+  }
+
+  /** Runs a script as root, in /root. */
+  attempt(script: string): Promise<Outcome> {
+    const args = ['--all', '--target', String(this.pid), 'sh', '-ec', `cd\n${script}`];
+    return new Promise((resolve) => {
+      execFile('nsenter', args, { env: ENVIRONMENT, maxBuffer: 2 ** 26 }, (error, stdout, stderr) =>
+        resolve({ code: error === null ? 0 : Number(error.code ?? 1), stdout, stderr }),
+      ).stdin!.end();
+    });
+  }
+
+  /** Resolves with the script's output, and rejects if it fails. */
+  async sh(script: string): Promise<string> {
+    const { code, stdout, stderr } = await this.attempt(script);
+    if (code !== 0) throw new Error(`${this.name}: ${script} exited with ${code}:\n${stdout}${stderr}`);
+    return stdout.trim();
+  }
+
+  /** The output of a `tepui` command. */
+  async json<T>(command: string): Promise<T> {
+    return JSON.parse(await this.sh(`tepui ${command} --json`)) as T;
+  }
+
+  write(file: string, content: string): void {
+    writeFileSync(`/proc/${this.pid}/root${file}`, content);
+  }
+
+  get pid(): number {
+    return childOf(this.unshare!.pid!);
+  }
+
+  private get link(): string {
+    return `v${this.number}-${this.boots}`;
+  }
+
+  private createCgroups(): string[] {
+    return hierarchies().map(({ mountPoint, version }) => {
+      const cgroup = path.join(mountPoint, `${this.name}-${this.boots}`);
+      mkdirSync(cgroup);
+      for (const file of version === 1 ? ['cpuset.cpus', 'cpuset.mems'] : []) {
+        const value = readControl(mountPoint, file);
+        if (value !== undefined) writeControl(cgroup, file, value);
+      }
+      for (const controller of readControl(mountPoint, 'cgroup.controllers')?.match(/\w+/g) ?? [])
+        writeControl(mountPoint, 'cgroup.subtree_control', `+${controller}`);
+      return cgroup;
+    });
+  }
+}
