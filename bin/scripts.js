@@ -18,6 +18,7 @@ const TIERS = [
   'gangs',
   'ui',
   'deploy',
+  'production',
   'compose',
   'docker',
   'marathon',

@@ -117,6 +117,10 @@ export class SystemdHost {
     writeFileSync(`/proc/${this.pid}/root${file}`, content);
   }
 
+  get isOn(): boolean {
+    return this.unshare !== null;
+  }
+
   get pid(): number {
     return childOf(this.unshare!.pid!);
   }

@@ -19,6 +19,7 @@ const SEPARATE = [
   under('frameworks'),
   under('gangs'),
   under('outages'),
+  under('production'),
   under('root'),
   under('stack'),
   built('upgrade/commit'),

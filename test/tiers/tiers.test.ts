@@ -42,6 +42,7 @@ describe('the test tiers', () => {
       'compose',
       'marathon',
       'deploy',
+      'production',
       'docker',
       'backups',
       'copies',

@@ -32,8 +32,8 @@ for shared in ${SHARED:-}; do
   mount --bind -o ro "$shared" "$root$shared"
 done
 echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
-hostname "$(basename "$directory")"
-basename "$directory" >"$root/etc/hostname"
+hostname "$(basename "$directory" | cut -c -20 | sed 's/-$//')"
+hostname >"$root/etc/hostname"
 echo "127.0.0.1 localhost $(hostname)" >"$root/etc/hosts"
 if [ -n "${PREPARE:-}" ]; then sh "$PREPARE" "$directory"; fi
 

@@ -17,13 +17,15 @@ export const NEXT_RELEASE: string = RELEASE.replace(VERSION, NEXT_VERSION);
 let directory = process.env['TEPUI_PACKAGES'];
 
 /** The directory of the packages of this checkout, built at the first call. */
-export function packagesDirectory(): string {
+export function packagesDirectory(formats: readonly string[] = ['deb', 'rpm', 'image']): string {
   if (directory !== undefined) return directory;
   debianPackages('umoci');
   const built = tempFolder();
   process.on('exit', () => built.remove());
-  const PATH = `${process.env['PATH']}:${condaPackage('rpm-tools')}`;
-  runTool(path.join(DEPLOY, 'packages/build.sh'), ['--fast', built.path, 'deb', 'rpm', 'image'], {
+  const PATH = [process.env['PATH'], ...(formats.includes('rpm') ? [condaPackage('rpm-tools')] : [])].join(
+    ':',
+  );
+  runTool(path.join(DEPLOY, 'packages/build.sh'), ['--fast', built.path, ...formats], {
     ...process.env,
     PATH,
   });
