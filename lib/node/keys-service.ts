@@ -50,7 +50,6 @@ function agentStatus(machine: Machine, name: string): JoiningAgentStatus {
   return {
     ...(network && { network }),
     agent_registered: agent !== undefined,
-    network_joined: membership?.joined ?? false,
     network_fault: membership?.fault ?? '',
   };
 }

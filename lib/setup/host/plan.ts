@@ -16,7 +16,7 @@ export interface Planned<Config> {
 }
 
 /** Limits hold, and a task without a CPU limit may use idle CPUs, as under Docker and Kubernetes. */
-const AGENT_DEFAULTS = ['isolation.enforce=true', 'isolation.cpuQuota=false'];
+const AGENT_DEFAULTS = ['isolation={enforce: true, cpuQuota: false}'];
 
 /** Throws USAGE or CONFIG. */
 export function planMaster(flags: HostFlags, io: CliIo, more: Settings = {}): Planned<MasterConfig> {
