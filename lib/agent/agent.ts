@@ -270,8 +270,8 @@ export class Agent {
   }
 
   private description({ listener }: AgentParts): AgentDescription {
-    const { hostname, resources, attributes, domain } = this.options;
-    return { hostname, port: listener.port, resources, attributes, domain };
+    const { hostname, resources, diskIsMeasured, attributes, domain } = this.options;
+    return { hostname, port: listener.port, resources, diskIsMeasured, attributes, domain };
   }
 
   private registration(parts: AgentParts): Registration {

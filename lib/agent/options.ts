@@ -72,6 +72,8 @@ export interface AgentOptions {
   readonly folder: string;
   readonly hostname: string;
   readonly resources: Resources;
+  /** The plain `disk` among them comes from the free space, and not from the configuration. */
+  readonly diskIsMeasured?: boolean | undefined;
   readonly attributes: readonly MesosAttribute[];
   readonly domain?: mesos.DomainInfo | undefined;
   /** host:port of the agent doors of masters, tried in turn. */

@@ -254,6 +254,7 @@ export interface AgentDescription {
   readonly port?: number | undefined;
   readonly resources: Resources;
   readonly attributes: readonly MesosAttribute[];
+  readonly diskIsMeasured?: boolean | undefined;
   readonly domain?: mesos.DomainInfo | undefined;
 }
 

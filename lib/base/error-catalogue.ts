@@ -403,7 +403,7 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   KEY_MISSING: {
     certainty: 'not-done',
-    meaning: "A master lacks one of the cluster's keys, which backups do not contain.",
+    meaning: "A master lacks one of the cluster's keys, which snapshot files do not contain.",
     remedy: 'Give it the file of `tepui keys export` with `tepui keys import`.',
   },
   CHANGE_PENDING: {

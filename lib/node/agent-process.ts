@@ -15,7 +15,7 @@ import { domainInfoOf } from './config/domain.js';
 import { checkDisks, diskResources } from './config/disks.js';
 import { fixedAmounts } from './config/oversubscription.js';
 import { isLoopback } from './addresses.js';
-import { attributesOf, resourcesOf } from './config/resources.js';
+import { attributesOf, isConfigured, resourcesOf } from './config/resources.js';
 import { OFF, type AgentConfig } from './config/schema.js';
 import { measureHost, offeredByDefault } from './config/system-reserved.js';
 import { AgentRenewal } from './agent-certificate.js';
@@ -57,6 +57,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
       resourcesOf(config.resources, { ...hostAmounts(config), ...deviceCounts(config) }),
       diskResources(config.disks ?? []),
     ),
+    diskIsMeasured: !isConfigured(config.resources, 'disk'),
     estimator: loadEstimator(config.modules) ?? estimatorOf(config),
     estimateIntervalMs: config.oversubscription?.intervalMs,
     // The name that its operator gave it: lists show it beside the id that the group gave it.

@@ -152,6 +152,7 @@ describe('the gRPC door', () => {
         moreResources: [],
         enforced: [],
         hostAccess: null,
+        diskIsMeasured: false,
         release: '0.2.0',
         executors: [],
         clusterId: null,

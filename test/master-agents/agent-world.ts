@@ -136,6 +136,7 @@ export class FakeAgent {
       moreResources: [],
       enforced: [],
       hostAccess: null,
+      diskIsMeasured: false,
       release: '0.2.0',
       executors: [],
       ...request,

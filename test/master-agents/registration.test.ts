@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { AgentId, ClusterId, TaskId } from '../../lib/base/index.js';
+import { quantityOf, reserve, scalars, toMesos } from '../../lib/resources/index.js';
 import { REVISION_RAISE, TASK_STATE } from '../../lib/state/index.js';
 import { AgentWorld, CLUSTER, agentInfo, report } from './agent-world.js';
 
@@ -22,6 +23,21 @@ describe('an agent registers', () => {
     const second = world.join({ agentId: first.id, clusterId: CLUSTER });
     assert.equal(second.id, first.id);
     assert.equal(world.attachment(first.id), 2);
+  });
+
+  it('again after its volumes have used up the free space from which it takes its disk', () => {
+    const world = new AgentWorld();
+    const infoWith = (disk: number) => ({ hostname: 'a1', resources: toMesos(scalars({ cpus: 1, disk })) });
+    const agentId = world.join({ info: infoWith(7000) }).id;
+    const reservations = [{ type: 'DYNAMIC', role: 'db' } as const];
+    const reserved = reserve([{ name: 'disk', type: 'SCALAR', scalar: { value: 4000 }, reservations }]);
+    world.commit({ kind: 'agent-convert', agentId, conversions: [reserved] });
+    const diskAfterRestart = (measured: number): number => {
+      assert.equal(world.join({ agentId, info: infoWith(measured), diskIsMeasured: true }).code, 'open');
+      return quantityOf(world.machine.agents.get(agentId)!.resources, 'disk') / 1000;
+    };
+    assert.deepEqual([3500, 1000, 0, 9000].map(diskAfterRestart), [7000, 5000, 4000, 9000]);
+    assert.equal(world.join({ agentId, info: infoWith(3500) }).code, 'INSUFFICIENT_RESOURCES');
   });
 
   it('once per agent when the answer to its first registration was lost', () => {

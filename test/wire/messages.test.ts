@@ -210,6 +210,7 @@ describe('messages that carry Mesos', () => {
         incarnation: 'i',
         protocol: 1,
         enforced: ['mem'],
+        diskIsMeasured: true,
         hostAccess: {
           hostPaths: ['/srv'],
           readOnlyHostPaths: ['/opt'],

@@ -126,7 +126,10 @@ export async function warnOfVolumes(
     ({ service, ordinal, copies }) =>
       !copies?.failoverAgentId && !moves.some((move) => move.name === service && move.ordinal === ordinal),
   );
-  for (const volume of left) io.err(`warning: volume ${describeVolume(volume)} stays on the agent\n`);
+  for (const volume of left) {
+    const until = volume.copies === undefined ? '' : ' until it has a current copy';
+    io.err(`warning: volume ${describeVolume(volume)} stays on the agent${until}\n`);
+  }
   if (left.some(({ ordinal, inUse }) => ordinal !== undefined && inUse))
     io.err(
       'tepui: stateful instances stop as far as maxUnavailable allows, and start again after `tepui agents reactivate`. ' +

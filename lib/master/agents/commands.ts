@@ -36,6 +36,7 @@ import {
   type mesos,
 } from '../../wire/index.js';
 import { reasonNumber, taskStateNumber } from '../mesos/index.js';
+import { withReservedDisk } from './measured-disk.js';
 
 const INCARNATION = /^[0-9a-f]{16}$/;
 
@@ -58,7 +59,8 @@ export function registerCommand(
   ip: string = '',
 ): AgentAttach {
   const { info, bootId, protocol, moreResources, hostAccess } = request;
-  const listed = [...(info.resources ?? []), ...moreResources];
+  const [plain, before] = [info.resources ?? [], replica.machine.agents.get(agentId)?.resources ?? []];
+  const listed = [...(request.diskIsMeasured ? withReservedDisk(plain, before) : plain), ...moreResources];
   const resources = declaredResources(listed);
   const kind = request.agentId === null ? 'agent-register' : 'agent-reregister';
   const release = request.release || EARLY_RELEASE;

@@ -75,7 +75,7 @@ export const resourcesSchema: z.ZodType<ResourcesConfig, object> = z
       .max(RESOURCE_LIMITS.scalar)
       .optional()
       .describe(
-        'The disk space to offer, in megabytes. Default: half of what is free in `dataDir` beyond `systemReserved.diskMb`.',
+        'The disk space to offer, in megabytes. Default: half of what is free in `dataDir` beyond `systemReserved.diskMb`. After a restart, what is reserved is added to that, up to the former amount.',
       ),
     ports: z
       .union([z.string(), z.array(z.string())])
@@ -109,10 +109,17 @@ function eachEntry(read: (name: string, value: Written) => unknown) {
 /** What an agent offers; `host` has the amounts for what its configuration leaves out. */
 export function resourcesOf(config: ResourcesConfig, host: Readonly<Record<string, number>>): Resources {
   const given = Object.entries(config).filter((entry): entry is [string, Written] => entry[1] !== undefined);
-  // As in Mesos, an amount for any role turns the default off.
-  const named = new Set(given.map(([key]) => RESERVED.exec(key)?.[1] ?? key));
-  const defaults = Object.entries({ ...host, ports: DEFAULT_PORTS }).filter(([name]) => !named.has(name));
+  const defaults = Object.entries({ ...host, ports: DEFAULT_PORTS }).filter(
+    ([name]) => !isConfigured(config, name),
+  );
   return fromMesos([...defaults, ...given].map(([name, value]) => resourceOf(name, value)));
+}
+
+/** As in Mesos, an amount for any role turns the default off. */
+export function isConfigured(config: ResourcesConfig, name: string): boolean {
+  return Object.entries(config).some(
+    ([key, value]) => value !== undefined && (RESERVED.exec(key)?.[1] ?? key) === name,
+  );
 }
 
 export function attributesOf(config: AttributesConfig): MesosAttribute[] {

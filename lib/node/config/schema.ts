@@ -204,7 +204,7 @@ const masterKeys = z.strictObject({
   keysDir: localPath
     .optional()
     .describe(
-      "The directory for the cluster's secrets key and CA key, which no backup contains. Default: `keys` in the data directory.",
+      "The directory for the cluster's secrets key and CA key, which no snapshot file contains. Default: `keys` in the data directory.",
     ),
   listen: listen.default({}).describe('The addresses to listen on, each as `host:port`.'),
   advertise: advertise

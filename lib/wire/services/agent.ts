@@ -107,6 +107,7 @@ export interface RegisterAgent {
   readonly enforced: readonly string[];
   readonly release: string;
   readonly hostAccess: HostAccess | null;
+  readonly diskIsMeasured: boolean;
 }
 
 /** How a task's process ended. */
@@ -296,6 +297,7 @@ const register: Codec<RegisterAgent> = struct<RegisterAgent>({
   enforced: texts(),
   release: text,
   hostAccess: nestedOrNull(hostAccess),
+  diskIsMeasured: bool,
 });
 
 const heartbeatFields = struct({ sentAtMs: uint64, report: bytes });

@@ -192,6 +192,7 @@ export class Agent extends HostState {
       ],
       enforced: [],
       hostAccess: null,
+      diskIsMeasured: false,
       release: '0.2.0',
       executors: [],
     };
