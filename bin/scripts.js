@@ -48,6 +48,7 @@ const SCRIPTS = {
     backups: [[...OWN_MOUNTS, ...mocha('backups')]],
     copies: [[...OWN_MOUNTS, ...mocha('copies')]],
     outages: [built('test/root/images/box-main', ...mocha('outages'))],
+    entry: [mocha('entry')],
     stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],
     damage: [built('test/storage/damage/damage-main')],

@@ -1,5 +1,5 @@
 name: lb
-version: 1.1.0
+version: 1.2.0
 description: The load balancer on every agent, with HTTPS. The agents need HAProxy
 
 parameters:
@@ -29,6 +29,28 @@ parameters:
     min: 0
     max: 1800
     description: How many seconds open connections then get to finish.
+  proxyFrom:
+    type: list
+    default: ''
+    pattern: '((25[0-5]|(2[0-4]|1\d|[1-9]?)\d)\.){3}(25[0-5]|(2[0-4]|1\d|[1-9]?)\d)(/([1-9]|[12]\d|3[0-2]))?|[\da-fA-F]{0,4}(:[\da-fA-F]{0,4}){2,7}(/([1-9]\d?|1[01]\d|12[0-8]))?'
+    expected: the addresses or subnets of the load balancer in front, such as 10.0.0.0/24
+    description: The addresses or subnets of a load balancer in front that sends the PROXY protocol.
+  floatingAddress:
+    default: ''
+    pattern: '((?!(0|127|22[4-9]|2[3-5]\d)\.)((25[0-5]|(2[0-4]|1\d|[1-9]?)\d)\.){3}(25[0-5]|(2[0-4]|1\d|[1-9]?)\d))?'
+    expected: an IPv4 address that clients can reach, such as 203.0.113.10
+    description: An unused IPv4 address, which one working load balancer holds. The agents need keepalived.
+  floatingInterface:
+    default: ''
+    pattern: '((?!lo$)\w[\w.-]{0,14})?'
+    expected: an interface such as eth0
+    description: "The interface for that address. Default: the one in its subnet, else that of the agent's address."
+  moveCommand:
+    default: ''
+    pattern: '[^\x00]*'
+    description: A shell command that makes your provider route $FLOATING_ADDRESS to the host that runs it.
+  moveSecret: { default: '', description: A secret that the command gets in $PROVIDER_TOKEN. }
+  moveTimeout: { type: integer, default: 30, min: 1, max: 600, description: How many seconds the command may take. }
   address: { default: 0.0.0.0, values: [0.0.0.0, 127.0.0.1], description: The IP address that it listens on. }
   label: { default: '', description: 'With `KEY=VALUE`, only services with that label are routed to.' }
   groups:
@@ -51,9 +73,23 @@ assert:
   - { that: params.httpPort != params.httpsPort, else: httpPort and httpsPort must differ }
   - that: params.readyPort == 0 or params.readyPort != params.httpPort and params.readyPort != params.httpsPort
     else: readyPort must differ from httpPort and httpsPort
+  - that: params.floatingAddress != '' or params.moveCommand == '' and params.floatingInterface == ''
+    else: moveCommand and floatingInterface need floatingAddress
+  - { that: params.moveCommand != '' or params.moveSecret == '', else: moveSecret needs moveCommand }
+  - that: params.moveCommand == '' or params.floatingInterface == ''
+    else: floatingInterface does not go with moveCommand, which puts the address on loopback
+  - that: params.floatingAddress == '' or params.address == '0.0.0.0'
+    else: floatingAddress needs address=0.0.0.0
+  - that: params.floatingAddress == '' or params.user == '' or params.user == 'root'
+    else: floatingAddress needs user=root
 
 programs:
   - { name: haproxy, else: 'Install HAProxy 2.6 or later there, as with `apt-get install haproxy`' }
+  - when: params.floatingAddress != ''
+    name: keepalived
+    else: Install it there, as with `apt-get install keepalived`
+
+generatedSecrets: { when: params.floatingAddress != '', vrrp: token }
 
 api:
   actions:
@@ -72,14 +108,17 @@ services:
       TEPUI_MASTERS: "${{ params.masters | join: ',' }}"
       TEPUI_TIMEOUT: 60s
       TEPUI_PROGRAM: ${{ params.program }}
+      TEPUI_MOVE_COMMAND: ${{ params.moveCommand }}
     secrets:
+      TEPUI_FLOATING_PASSWORD: ${% if params.floatingAddress != '' %}packages/${{ name }}/vrrp${% endif %}
+      PROVIDER_TOKEN: ${{ params.moveSecret }}
       TEPUI_TOKEN: ${{ params.tokenSecret }}
     # Another HOME hides the saved contexts of the host's user, which may hold an admin token.
     # HAProxy reads the keys from files in TMPDIR, which must not reach a disk.
     # `tepui apply` reads status.json, to say where a Compose file's ports are served.
     # An agent of release 0.2.0 has a `tepui lb` without the flags for stopping.
     command: |
-      rm -f status.json
+      rm -f status.json floating
       export HOME="$MESOS_SANDBOX"
       [ ! -d /dev/shm ] || export TMPDIR=/dev/shm
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
@@ -88,5 +127,17 @@ services:
       exec "$TEPUI_PROGRAM" lb $stopping --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
         ${% if params.masters == empty %}--learn-masters${% endif %} \
+        ${% for source in params.proxyFrom %}--proxy-from ${{ source }} ${% endfor %} \
+        ${% if params.floatingAddress != '' %}--floating-address ${{ params.floatingAddress }} --floating-peers ${{ name }}/proxy --floating-status-file floating${% endif %} \
+        ${% if params.floatingInterface != '' %}--floating-interface ${{ params.floatingInterface }}${% endif %} \
+        ${% if params.moveCommand != '' %}--move-command="$TEPUI_MOVE_COMMAND" --move-timeout ${{ params.moveTimeout }}${% endif %} \
         ${% for group in params.groups %}--group='${{ group }}' ${% endfor %}--no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
-    ready: { command: test -e status.json }
+    ready:
+      command: test -e status.json${% if params.floatingAddress != '' %} && cat floating && grep -qx -e holder -e standby floating${% endif %}
+
+commands:
+  floating:
+    when: params.floatingAddress != ''
+    description: Shows which host holds the floating address
+    steps:
+      - { exec: proxy, on: each, command: 'echo "$TEPUI_HOST_IP $(cat floating)"' }

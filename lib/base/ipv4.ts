@@ -31,3 +31,6 @@ export function subnetHas(subnet: string, part: string): boolean {
   const [outer, inner] = [parseSubnet(subnet), parseSubnet(part)];
   return outer.first <= inner.first && inner.first + inner.size <= outer.first + outer.size;
 }
+
+/** The labels of a load balancer's floating address. `os.networkInterfaces` lists an address under its label. */
+export const FLOATING_LABELS = { link: 'tepui-float', loopback: 'lo:tepui' } as const;

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { TepuiError } from '../base/index.js';
 
 /** Splits `host:port`; IPv6 hosts stand in brackets. Throws CONFIG. */
@@ -13,4 +14,10 @@ export function parseAddress(address: string): { readonly host: string; readonly
 /** The reverse of `parseAddress`. */
 export function formatAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** An IPv4 or IPv6 address, with or without a prefix length. */
+export function isAddressOrSubnet(text: string): boolean {
+  const [, address = '', bits = '0'] = /^([\da-f.:]+)(?:\/(0|[1-9]\d*))?$/i.exec(text) ?? [];
+  return isIP(address) !== 0 && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 }

@@ -1,5 +1,5 @@
 /** Sockets, TLS, and gRPC's servers and channels. What travels over them is in `lib/wire`. */
-export { formatAddress, parseAddress } from './address.js';
+export { formatAddress, isAddressOrSubnet, parseAddress } from './address.js';
 export { GrpcChannel, type CallOptions, type GrpcChannelOptions } from './channel.js';
 export { type ClientStream, type ClientStreamListener } from './client-stream.js';
 export { onData, writeData } from './direct-socket.js';

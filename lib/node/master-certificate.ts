@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
-import type { Logger } from '../base/index.js';
+import { FLOATING_LABELS, type Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import {
   Authority,
@@ -36,9 +36,10 @@ function hostsOf(config: MasterConfig): string[] {
   const hosts = addresses.flatMap((address) =>
     typeof address === 'string' ? [parseAddress(address).host] : [],
   );
+  const floating: readonly string[] = Object.values(FLOATING_LABELS);
   const local = (): string[] =>
-    Object.values(networkInterfaces()).flatMap((list = []) =>
-      list.flatMap(({ address, scopeid }) => (scopeid ? [] : [address])),
+    Object.entries(networkInterfaces()).flatMap(([label, list = []]) =>
+      list.flatMap(({ address, scopeid }) => (scopeid || floating.includes(label) ? [] : [address])),
     );
   const named = hosts.flatMap((host) => (host === '0.0.0.0' || host === '::' ? local() : [host]));
   const own = /^[\w.-]+$/.test(hostname()) ? [hostname()] : [];

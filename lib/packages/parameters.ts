@@ -48,12 +48,12 @@ function numberOf(key: string, { type, min = -Infinity, max = Infinity }: Parame
 }
 
 function valueOf(key: string, parameter: Parameter, text: string): Value {
-  const { type, values, pattern = PLAIN } = parameter;
+  const { type, values, expected, pattern = PLAIN } = parameter;
   const checked = (one: string): string => {
     if (values !== undefined && !values.includes(one))
       invalid(key, `must be one of ${values.join(', ')}, not ${JSON.stringify(one)}`);
     if (!new RegExp(`^(?:${pattern})$`).test(one))
-      invalid(key, `must match ${pattern}, which ${JSON.stringify(one)} does not`);
+      invalid(key, expected === undefined ? `must match ${pattern}, which ${JSON.stringify(one)} does not` : `must be ${expected}, not ${JSON.stringify(one)}`);
     return one;
   };
   if (type === 'string') return checked(text);

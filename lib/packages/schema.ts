@@ -17,6 +17,7 @@ const parameter = z.strictObject({
   description: z.string(),
   default: z.string().optional(),
   values: z.array(z.string()).optional(),
+  expected: z.string().optional(),
   pattern: z.string().refine(isPattern, 'must be a regular expression').optional(),
   min: z.number().optional(),
   max: z.number().optional(),

@@ -13,6 +13,7 @@ const SEPARATE = [
   under('catalog'),
   under('deploy'),
   under('docker'),
+  under('entry'),
   under('foreign/compose'),
   under('foreign/clients'),
   under('foreign/marathon'),

@@ -44,6 +44,7 @@ describe('the test tiers', () => {
       'deploy',
       'production',
       'docker',
+      'entry',
       'backups',
       'copies',
       'outages',

@@ -30,6 +30,7 @@ function addDeployFlags(command: Command): Command {
       'the URL or path at which agents find that directory (default: the same path)',
     )
     .option('--archive <key=file|url>', 'an archive to use in place of a download; may be repeated', collect)
+    .option('--floating-address <ip>', 'for the package lb: short for --set floatingAddress=IP')
     .option('--dry-run', 'download the software and show the changes, and make none')
     .option('--abandon-volumes', ABANDON_HELP)
     .option(...TRUST_FLAG);

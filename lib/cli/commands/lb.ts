@@ -26,14 +26,14 @@ import {
 } from '../../discovery/balancer/index.js';
 import { parseAddress } from '../../net/index.js';
 import { authService, discoveryService, type api } from '../../wire/index.js';
-import { addClientFlags, collect, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, collect, type Context, type Run } from '../context.js';
 import { durationFlag } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
+import { addEntryFlags, checkEntryFlags, newFloatingAddress, type EntryFlags } from './lb-entry.js';
 import { withOperator } from './with-operator.js';
 
-interface LbFlags extends ClientFlags {
-  readonly listen: string;
+interface LbFlags extends EntryFlags {
   readonly httpsPort?: string;
   readonly haproxy?: string;
   readonly include?: readonly string[];
@@ -63,7 +63,7 @@ const DAY_MS = 86_400_000;
 const EXPIRY_NOTICE_MS = 14 * DAY_MS;
 
 export function addLb(program: Command, run: Run): void {
-  addClientFlags(
+  const command = addClientFlags(
     program
       .command('lb')
       .description('Run HAProxy, and route to the ready instances of every service port that has `lb`'),
@@ -116,8 +116,8 @@ export function addLb(program: Command, run: Run): void {
       '5s',
     )
     .option('--stop-grace <duration>', 'then give open connections this long to finish', '5s')
-    .option('--print', "print HAProxy's configuration, and exit")
-    .action((flags: LbFlags) => run(flags, lb));
+    .option('--print', "print HAProxy's configuration, and exit");
+  addEntryFlags(command).action((flags: LbFlags) => run(flags, lb));
 }
 
 function lb(context: Context<LbFlags>): Promise<number> {
@@ -131,6 +131,7 @@ function lb(context: Context<LbFlags>): Promise<number> {
   const { host, port } = parseAddress(listen);
   const httpsPort = httpsPortOf(context.flags);
   stopSettings(context.flags);
+  checkEntryFlags(context.flags);
   if (group.some((name) => !/^[^,\s](?:[^,]*[^,\s])?$/.test(name)))
     throw new TepuiError('USAGE', '--group must be one name, such as external; repeat it for several');
   const labelled = selector(label);
@@ -145,6 +146,7 @@ function lb(context: Context<LbFlags>): Promise<number> {
         planOf(services, { host, sharedPort: port, onDemand }),
         listen.replace(/:\d+$/, ''),
         null,
+ context.flags.proxyFrom,
       );
       context.print({ config }, () => config);
       return EXIT.done;
@@ -275,14 +277,18 @@ async function serve(
     listen: flags.listen,
     https,
     onDemand: flags.onDemand,
+ proxies: flags.proxyFrom,
     onApplied: reporter(context, warn),
   });
   const { delayMs, graceMs, readyPort } = stopSettings(flags);
   const readiness = new Readiness(haproxy);
+  const floating = newFloatingAddress(context, operator, haproxy, (name) => copy.services.get(name));
   let delay: NodeJS.Timeout | undefined;
   const stopInterrupts = io.onInterrupt(() => {
     readiness.fail();
-    if (delay !== undefined || !readiness.isWatched) return wake({ stopped: true });
+    floating?.resign();
+    const needsDelay = readiness.isWatched || floating?.isRoutedHere === true;
+    if (delay !== undefined || !needsDelay) return wake({ stopped: true });
     io.err(`tepui: the readiness check fails now, and the ports close in ${delayMs / 1000} s\n`);
     delay = setTimeout(() => wake({ stopped: true }), delayMs).unref();
   });
@@ -331,6 +337,7 @@ async function serve(
     if (!state.stopped) await balancer.apply(services());
     if (!state.stopped && delay === undefined && readyPort !== undefined)
       await readiness.openPort(parseAddress(flags.listen).host, readyPort);
+    floating?.start();
     isInCharge ||= state.failure === null;
     while (!state.stopped) {
       if (!state.due) await new Promise<void>((resolve) => (state.wake = resolve));
@@ -340,14 +347,14 @@ async function serve(
     if (state.failure !== null) throw state.failure;
     return EXIT.done;
   } finally {
+    floating?.resign();
     clearInterval(timer);
     hosts.close();
     for (const one of [learning, daily, again]) clearTimeout(one);
     await copy.close();
-    if (isInCharge) {
-      await haproxy.stop(graceMs);
-      await rm(haproxy.directory, { recursive: true, force: true });
-    }
+    if (isInCharge) await haproxy.stop(graceMs);
+    await floating?.close();
+    if (isInCharge) await rm(haproxy.directory, { recursive: true, force: true });
     readiness.close();
     stopInterrupts();
   }

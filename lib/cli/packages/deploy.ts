@@ -27,6 +27,7 @@ export interface DeployFlags extends TrustFlags {
   readonly name?: string;
   readonly from?: string;
   readonly set?: readonly string[];
+  readonly floatingAddress?: string;
   readonly archive?: readonly string[];
   readonly softwareDir?: string;
   readonly softwareUrl?: string;
@@ -45,7 +46,9 @@ interface Deployment {
 }
 
 function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Installation) {
-  const given = packages.pairsOf('--set', flags.set ?? [], Object.keys(packages.parametersOf(found)));
+  const { set = [], floatingAddress } = flags;
+  const pairs = floatingAddress === undefined ? set : [...set, `floatingAddress=${floatingAddress}`];
+  const given = packages.pairsOf('--set', pairs, Object.keys(packages.parametersOf(found)));
   const settings = { ...before?.settings, ...given };
   const params = packages.valuesOf(found, settings, before?.params);
   return { given, settings, params, needs: packages.needsOf(found, params) };

@@ -8,3 +8,4 @@ export { Readiness } from './readiness.js';
 export { planOf, type Outcome, type Plan } from './plan.js';
 export { newHaproxy, takeOver, type HaproxySettings } from './takeover.js';
 export { ServerHosts } from './server-hosts.js';
+export { FloatingAddress, type FloatingStatus } from './floating/floating-address.js';

@@ -27,8 +27,8 @@ export interface SiteOptions {
   readonly masters?: 1 | 3;
   /** The masters are on the agents' hosts, and `control` has only the operator's commands. */
   readonly colocated?: boolean;
-  /** With 2, the third host has no agent. */
-  readonly agents?: 2 | 3;
+  /** The hosts after so many have no agent. */
+  readonly agents?: 1 | 2 | 3;
   readonly diskMb?: number;
 }
 

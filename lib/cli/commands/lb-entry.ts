@@ -1,0 +1,107 @@
+/** The flags of `tepui lb` for how clients reach it: through a floating address, or through a load balancer in front. */
+import { renameSync, writeFileSync } from 'node:fs';
+import { isIPv4 } from 'node:net';
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { FloatingAddress, type FloatingStatus, type Haproxy } from '../../discovery/balancer/index.js';
+import { isAddressOrSubnet } from '../../net/index.js';
+import type { api } from '../../wire/index.js';
+import { collect, type ClientFlags, type Context } from '../context.js';
+import { durationFlag } from '../durations.js';
+import { printable } from '../table.js';
+
+export interface EntryFlags extends ClientFlags {
+  readonly listen: string;
+  readonly proxyFrom?: readonly string[];
+  readonly floatingAddress?: string;
+  readonly floatingPeers?: string;
+  readonly floatingInterface?: string;
+  readonly floatingStatusFile?: string;
+  readonly moveCommand?: string;
+  readonly moveTimeout: string;
+}
+
+export function addEntryFlags(command: Command): Command {
+  return command
+    .option('--proxy-from <subnet>', 'connections from this address or subnet begin with a PROXY header; may be repeated', collect)
+    .option('--floating-address <ip>', 'an IPv4 address that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $TEPUI_FLOATING_PASSWORD')
+    .option('--floating-peers <service|ips>', "the service that runs those load balancers, or all their hosts' addresses with commas")
+    .option('--floating-interface <name>', "the interface for that address (default: the one in its subnet, else that of the host's address)")
+    .option('--floating-status-file <file>', 'keep a line there that says whether this host holds the address')
+    .option('--move-command <command>', 'a shell command that makes a provider route $FLOATING_ADDRESS to this host')
+    .option('--move-timeout <duration>', 'the time limit of that command', '30s');
+}
+
+function refuse(message: string): never {
+  throw new TepuiError('USAGE', message);
+}
+
+/** Throws USAGE. */
+export function checkEntryFlags(flags: EntryFlags): void {
+  const { floatingAddress: address, floatingPeers: peers, floatingInterface: device, moveCommand } = flags;
+  for (const source of flags.proxyFrom ?? []) {
+    if (!isAddressOrSubnet(source))
+      refuse(`--proxy-from must be an IP address or a subnet, such as 10.0.0.0/24, not ${JSON.stringify(source)}`);
+    if (source.endsWith('/0'))
+      refuse(`--proxy-from ${source} would let every client forge its address; name the load balancer in front`);
+  }
+  if (address === undefined) {
+    if ((peers ?? device ?? moveCommand ?? flags.floatingStatusFile) !== undefined)
+      refuse('--move-command and the other --floating flags need --floating-address');
+    return;
+  }
+  if (!isIPv4(address) || /^(?:0|127|22[4-9]|2[3-5]\d)\./.test(address))
+    refuse(`--floating-address must be an IPv4 address that clients can reach, such as 203.0.113.10, not ${JSON.stringify(address)}`);
+  if (peers === undefined || !(peers.split(',').every(isIPv4) || /^(?=.*[a-z])[a-z\d./-]+$/.test(peers)))
+    refuse('--floating-address needs --floating-peers with a service or with IPv4 addresses, such as 10.0.0.1,10.0.0.2');
+  if (!flags.listen.startsWith('0.0.0.0:')) refuse('--floating-address needs --listen on all addresses, such as 0.0.0.0:80');
+  if (device !== undefined && !/^(?!lo$)\w[\w.-]{0,14}$/.test(device))
+    refuse(`--floating-interface must be an interface such as eth0, not ${JSON.stringify(device)}`);
+  if (device !== undefined && moveCommand !== undefined)
+    refuse('--floating-interface does not go with --move-command, which puts the address on loopback');
+  if (durationFlag('--move-timeout', flags.moveTimeout) === 0) refuse('--move-timeout must be above 0, such as 30s');
+  if (process.getuid?.() !== 0) refuse("--floating-address changes the host's addresses; run the load balancer as root");
+}
+
+/** Null without --floating-address. */
+export function newFloatingAddress(
+  context: Context<EntryFlags>,
+  operator: Operator,
+  haproxy: Haproxy,
+  findService: (name: string) => api.DiscoveredService | undefined,
+): FloatingAddress | null {
+  const { floatingAddress: address, floatingPeers: peers = '', floatingInterface, moveCommand, moveTimeout } = context.flags;
+  if (address === undefined) return null;
+  const { TEPUI_TOKEN: _, TEPUI_FLOATING_PASSWORD: password = '', ...env } = context.io.env;
+  let members = peers.split(',').filter(isIPv4);
+  const isService = members.length === 0;
+  return new FloatingAddress({
+    address,
+    device: floatingInterface,
+    password,
+    move: moveCommand === undefined ? undefined : { command: moveCommand, timeoutMs: durationFlag('--move-timeout', moveTimeout), env },
+    haproxy,
+    members: () => {
+      const instances = (isService && findService(peers)?.instances) || [];
+      // Load balancers outlive their agents, so an empty list must not end the election.
+      if (instances.length > 0) members = instances.map((one) => one.address).filter(isIPv4);
+      return [...new Set(members)];
+    },
+    askLeader: () => operator.services.list({ prefix: isService ? peers : 'lb/' }),
+    onStatus: (status) => report(context, status),
+  });
+}
+
+function report({ flags, io }: Context<EntryFlags>, { state, reason }: FloatingStatus): void {
+  const line = reason === undefined ? `${state}\n` : `${state}: ${printable(reason)}\n`;
+  io.err(`tepui: ${state === 'failed' ? 'warning: ' : ''}floating address ${flags.floatingAddress}: ${line}`);
+  const file = flags.floatingStatusFile;
+  if (file === undefined) return;
+  try {
+    writeFileSync(`${file}.new`, line);
+    renameSync(`${file}.new`, file);
+  } catch (error) {
+    io.err(`tepui: warning: cannot write ${file}: ${(error as Error).message}\n`);
+  }
+}

@@ -1,0 +1,167 @@
+import type { Haproxy } from '../haproxy.js';
+import { findPlacement, removeAddress, renewAddress, type Placement } from './host-address.js';
+import { Keepalived } from './keepalived.js';
+import { Majority } from './majority.js';
+import { MoveCommand, type MoveSettings } from './move-command.js';
+
+export interface FloatingStatus {
+  readonly state: 'starting' | 'holder' | 'standby' | 'failed';
+  readonly reason?: string;
+}
+
+export interface FloatingOptions {
+  readonly address: string;
+  readonly device: string | undefined;
+  readonly password: string;
+  /** With it, a provider routes the address, and every host accepts it. */
+  readonly move: MoveSettings | undefined;
+  readonly haproxy: Haproxy;
+  /** The addresses of the load balancers' hosts, with this one. */
+  readonly members: () => readonly string[];
+  readonly askLeader: () => Promise<unknown>;
+  readonly onStatus: (status: FloatingStatus) => void;
+}
+
+const TICK_MS = 500;
+const RENEW_TICKS = 4;
+const HAPROXY_SILENCE_TICKS = 10;
+/** How long a host whose command fails leaves the election to the others. */
+const REST_TICKS = 40;
+/** Ten minutes, for which a host that has passed the address on still reports its command's failure. */
+const FAILURE_TICKS = 1200;
+/** A host that has left the catalogue may still run, and would elect itself if it heard nobody. */
+const MOST_FORMER_PEERS = 32;
+
+/** Keeps this host in the election for the floating address while its load balancer can serve. It needs no master. */
+export class FloatingAddress {
+  private readonly options: FloatingOptions;
+  private readonly keepalived: Keepalived;
+  private readonly majority: Majority;
+  private timer: NodeJS.Timeout | undefined;
+  private work: Promise<void> | null = null;
+  private peers: readonly string[] = [];
+  private held: { readonly device: string; readonly renewedTick: number } | null = null;
+  private move: MoveCommand | null = null;
+  private moveFailureTick = 0;
+  private moveFailure: string | null = null;
+  private isResigned = false;
+  private ticks = 0;
+  private haproxyTick = 0;
+  private restUntilTick = 0;
+  private reported = '';
+
+  constructor(options: FloatingOptions) {
+    this.options = options;
+    this.keepalived = new Keepalived(options.haproxy.directory, () => this.tick());
+    this.majority = new Majority(options.askLeader);
+  }
+
+  /** Whether a provider may route the address here, and needs time to move it. */
+  get isRoutedHere(): boolean {
+    return this.move !== null;
+  }
+
+  start(): void {
+    this.timer = setInterval(() => this.tick(), TICK_MS);
+  }
+
+  /** Leaves the election for good. */
+  resign(): void {
+    this.isResigned = true;
+    void this.keepalived.stop();
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.timer);
+    this.timer = undefined;
+    await this.work;
+    this.move?.stop();
+    this.majority.close();
+    await this.keepalived.stop();
+    await this.holdOn(null);
+  }
+
+  private tick(): void {
+    if (this.timer === undefined) return;
+    this.work ??= this.reconcile()
+      .catch((error: Error): FloatingStatus => ({ state: 'failed', reason: error.message }))
+      .then((status) => {
+        if (JSON.stringify(status) !== this.reported && !this.isResigned) this.options.onStatus(status);
+        this.reported = JSON.stringify(status);
+        this.work = null;
+      });
+  }
+
+  private async reconcile(): Promise<FloatingStatus> {
+    const { address, password, move, device } = this.options;
+    this.ticks++;
+    const members = this.options.members();
+    const placement = findPlacement(address, members, move === undefined ? device : 'lo');
+    if (typeof placement === 'string') {
+      this.followElection(null);
+      await this.keepalived.stop();
+      await this.holdOn(null);
+      return { state: 'failed', reason: placement };
+    }
+    const others = members.filter((one) => one !== placement.source);
+    this.peers = [...new Set([...others, ...this.peers])].slice(0, others.length + MOST_FORMER_PEERS);
+    const obstacle = this.checkFitness(others);
+    if (obstacle === null) this.keepalived.keepRunning({ ...placement, address, password, peers: this.peers.toSorted() });
+    const isElected = obstacle === null && this.keepalived.state === 'master';
+    this.followElection(isElected ? placement : null);
+    if (obstacle !== null) await this.keepalived.stop();
+    await this.holdOn(isElected || move !== undefined ? placement.device : null);
+    return this.status(obstacle);
+  }
+
+  /** Sends the next checks, and returns why this host must stay out of the election, or null. */
+  private checkFitness(others: readonly string[]): string | null {
+    const { haproxy, move } = this.options;
+    if (this.isResigned) return 'the load balancer stops';
+    haproxy.command('show version').then(
+      (answer) => /^\d/.test(answer) && (this.haproxyTick = this.ticks),
+      () => {},
+    );
+    const isCutOff = move !== undefined && !this.majority.tick(others);
+    if (!haproxy.running || this.ticks - this.haproxyTick > HAPROXY_SILENCE_TICKS) return 'HAProxy does not answer';
+    if (isCutOff) return 'this host reaches neither the leader nor most load balancers (on TCP port 9)';
+    return this.ticks < this.restUntilTick ? this.moveFailure : null;
+  }
+
+  /** `elected` is null unless this host is the holder. */
+  private followElection(elected: Placement | null): void {
+    const { address, move } = this.options;
+    if (this.move?.failure) [this.moveFailure, this.moveFailureTick] = [`the move command ${this.move.failure}`, this.ticks];
+    else if (this.move?.hasSucceeded === true || this.ticks - this.moveFailureTick > FAILURE_TICKS) this.moveFailure = null;
+    if (this.move?.hasGivenUp === true) this.restUntilTick = this.ticks + REST_TICKS;
+    if (elected === null) {
+      this.move?.stop();
+      this.move = null;
+    } else if (move !== undefined && this.move === null) {
+      const env = { ...move.env, FLOATING_ADDRESS: address, TEPUI_HOST_IP: elected.source };
+      this.move = new MoveCommand({ ...move, env });
+      void this.move.repeat();
+    }
+  }
+
+  private async holdOn(device: string | null): Promise<void> {
+    const { address } = this.options;
+    if (this.held !== null && this.held.device !== device) {
+      await removeAddress(address, this.held.device);
+      this.held = null;
+    }
+    if (device === null || (this.held !== null && this.ticks - this.held.renewedTick < RENEW_TICKS)) return;
+    await renewAddress(address, device);
+    this.held = { device, renewedTick: this.ticks };
+  }
+
+  private status(obstacle: string | null): FloatingStatus {
+    const { state, failure } = this.keepalived;
+    // The first probes are still on their way.
+    if (this.ticks === 1) return { state: 'starting' };
+    const reason = obstacle ?? failure ?? this.moveFailure ?? (state === 'fault' ? 'its interface is down' : null);
+    if (reason !== null) return { state: 'failed', reason };
+    if (state === 'master' && this.move?.hasSucceeded !== false) return { state: 'holder' };
+    return { state: state === 'backup' || state === 'master' ? 'standby' : 'starting' };
+  }
+}

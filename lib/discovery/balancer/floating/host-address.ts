@@ -1,0 +1,68 @@
+// The floating address on this host's interfaces.
+import { execFile } from 'node:child_process';
+import { networkInterfaces } from 'node:os';
+import { promisify } from 'node:util';
+import { FLOATING_LABELS, ipv4ToNumber } from '../../../base/index.js';
+
+/** The kernel removes the address this long after its last renewal, so a killed load balancer leaves none behind. */
+export const LIFETIME_SECONDS = 10;
+
+export interface Placement {
+  /** This host's own address, from which VRRP is sent. */
+  readonly source: string;
+  readonly sourceDevice: string;
+  /** The interface that gets the floating address. */
+  readonly device: string;
+}
+
+/** Tasks have no sbin directories on their PATH. */
+export function toolEnv(): NodeJS.ProcessEnv {
+  return { PATH: `${process.env['PATH']}:/usr/sbin:/sbin` };
+}
+
+/** Returns the reason if this host cannot hold the address. `members` has the address of each load balancer. */
+export function findPlacement(
+  address: string,
+  members: readonly string[],
+  chosenDevice: string | undefined,
+  interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces(),
+): Placement | string {
+  const assigned = Object.entries(interfaces)
+    .filter(([label]) => !label.startsWith('tepui'))
+    .flatMap(([label, list = []]) => list.map((one) => ({ ...one, device: label.split(':')[0]! })))
+    .filter(({ family, internal }) => family === 'IPv4' && !internal);
+  if (members.includes(address)) return "it is a host's own address; choose an unused one";
+  // keepalived would delete it.
+  const permanent = assigned.find((one) => one.address === address);
+  if (permanent !== undefined && chosenDevice !== 'lo')
+    return `${permanent.device} has it already; choose an unused address, or take it out of the host's network configuration`;
+  const own = assigned.find((one) => members.includes(one.address));
+  if (own === undefined)
+    return `this host has none of the load balancers' IPv4 addresses (${members.join(', ') || 'none is known yet'})`;
+  const onLink = assigned.find(
+    (one) => ((ipv4ToNumber(one.address) ^ ipv4ToNumber(address)) & ipv4ToNumber(one.netmask)) === 0,
+  );
+  return { source: own.address, sourceDevice: own.device, device: chosenDevice ?? (onLink ?? own).device };
+}
+
+/** In the syntax of both `ip` and keepalived. The kernel never chooses an address of scope `host` as the source of a connection to another host. */
+export function addressWords(address: string, device: string): string[] {
+  return [`${address}/32`, 'dev', device, 'scope', 'host'];
+}
+
+export async function renewAddress(address: string, device: string): Promise<void> {
+  const seconds = String(LIFETIME_SECONDS);
+  const words = ['replace', ...addressWords(address, device), 'valid_lft', seconds, 'preferred_lft', seconds];
+  const label = device === 'lo' ? FLOATING_LABELS.loopback : FLOATING_LABELS.link;
+  // An older `ip` refuses a label that does not begin with the device's name. The address then keeps the label from keepalived.
+  await ipAddress([...words, 'label', label]).catch(() => ipAddress(words));
+}
+
+export async function removeAddress(address: string, device: string): Promise<void> {
+  // Mostly keepalived has removed it. Otherwise it expires.
+  await ipAddress(['delete', `${address}/32`, 'dev', device]).catch(() => {});
+}
+
+async function ipAddress(words: readonly string[]): Promise<void> {
+  await promisify(execFile)('ip', ['address', ...words], { env: toolEnv() });
+}
