@@ -1,6 +1,6 @@
 import type { Access } from '../auth/index.js';
 import { TepuiError } from '../base/index.js';
-import { normalizedPem, type ServiceDirectory } from '../discovery/index.js';
+import { clusterHosts, normalizedPem, type ServiceDirectory } from '../discovery/index.js';
 import type { SecretStore } from '../master/secrets/index.js';
 import { currentState, type Replica } from '../replica/index.js';
 import { asTepuiError, type Handlers, type ServerStream } from '../net/index.js';
@@ -35,6 +35,10 @@ export function discoveryHandlers(
       await directory.refresh();
       return catalogueOf(directory, wantedBy(access, service));
     },
+    listHosts: async () => {
+ await currentState(replica);
+ return clusterHosts(replica);
+ },
     getCertificate: async (request, { access }) => {
       const name = secretName(request.name);
       access.check('certificate.serve', { secret: name });

@@ -34,3 +34,8 @@ export function subnetHas(subnet: string, part: string): boolean {
 
 /** The labels of a load balancer's floating address. `os.networkInterfaces` lists an address under its label. */
 export const FLOATING_LABELS = { link: 'tepui-float', loopback: 'lo:tepui' } as const;
+
+/** VRRP's number for the election of a floating address's holder. */
+export function vrrpRouterId(address: string): number {
+  return 1 + (ipv4ToNumber(address) % 255);
+}

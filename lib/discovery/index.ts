@@ -3,3 +3,4 @@ export { NameService } from './dns/index.js';
 export { prometheusTargets } from './prometheus.js';
 export { normalizedPem } from './balancer/pem.js';
 export { certificateWarnings } from './certificate-warnings.js';
+export { clusterHosts } from './cluster-hosts.js';

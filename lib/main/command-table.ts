@@ -11,6 +11,7 @@ export const HOST_COMMANDS: readonly CommandRow[] = [
   ['master', 'hosts', 'Run a master', async () => (await import('./commands.js')).addProcessCommands],
   ['agent', 'hosts', 'Run an agent', async () => (await import('./commands.js')).addProcessCommands],
   ['config', 'hosts', 'Check, print, extend or import a configuration', async () => (await import('./commands.js')).addProcessCommands],
+  ['firewall', 'hosts', 'List what this host exposes, and print rules', async () => (await import('../setup/firewall/command.js')).addFirewall],
 
   ['keys', 'access', "List, rotate, export and import the cluster's keys", async () => (await import('../setup/commands.js')).addSetupCommands],
 

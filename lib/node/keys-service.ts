@@ -36,6 +36,7 @@ export function keysServiceOf({
     logger,
     firstTokens,
     agentStatus: (name) => agentStatus(replica.machine, name),
+    dns: config.dns,
     clock: SYSTEM.clock,
     lifetimeMs: managedLifetimeMs(config),
   });

@@ -181,6 +181,8 @@ async function create(
     ...base,
     network: chooseNetwork(flags.portOffset),
     auth: { mode: 'enforce', bootstrapToken: admin.digest },
+    // A rebuilt cluster answers the clients that it answered before.
+    ...(backup === undefined && { dns: { clients: 'cluster' } }),
   };
   const given = withAssignments(withSections(own, backup?.settings ?? {}), flags.set);
   const settings = { members: { [base.id]: (given['advertise'] as Settings)['peer'] }, ...given };

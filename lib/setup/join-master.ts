@@ -11,7 +11,7 @@ import {
 } from '../node/index.js';
 import { masterSchema, type MasterConfig } from '../node/config/index.js';
 import { callJoin, contactOf, finishJoin, type Contact, type Joined, type JoinFlags } from './join-call.js';
-import { checked, earlierConfig, layoutOf, withAssignments, writeConfig, type Layout } from './layout.js';
+import { checked, earlierConfig, layoutOf, withAssignments, withSections, writeConfig, type Layout } from './layout.js';
 import { masterSettings, type MasterSetupFlags } from './master-settings.js';
 import { isRunning } from './start.js';
 
@@ -43,7 +43,7 @@ async function create(flags: Flags, layout: Layout, contact: Contact, io: CliIo)
   const ownPeer = config.advertise.peer!;
   checkReachable(ownPeer, contact.addresses);
   const { master } = await callJoin(contact, config.id, { max_masters: flags.maxMasters ?? 0 });
-  const { keys, member_token: token, peers } = master!;
+  const { keys, member_token: token, peers, dns_clients: clients, dns_allow: allow } = master!;
   keepDirectoriesSearchable();
   await issueMasterCertificate(
     config,
@@ -55,7 +55,8 @@ async function create(flags: Flags, layout: Layout, contact: Contact, io: CliIo)
     token === ''
       ? { members: { ...others, [config.id]: ownPeer } }
       : { join: { token, masters: Object.values(others) } };
-  writeConfig(layout, { ...settings, ...finding });
+  const inherited = clients === 'cluster' ? { dns: { clients, ...(allow.length > 0 && { allow }) } } : {};
+  writeConfig(layout, { ...withSections(inherited, settings), ...finding });
   return config;
 }
 

@@ -74,6 +74,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui uninstall kafka',
 
   'tepui dev --apply shop/',
+  'tepui firewall --rules ufw --allow 198.51.100.7',
   'tepui init --advertise 10.0.0.1',
   'tepui join host --masters 10.0.0.1:5060 --token @join-token',
   'tepui join master --masters 10.0.0.1:5060 --token @join-token',

@@ -3,8 +3,10 @@ import { listenForDns, type Endpoint } from '../../dns/index.js';
 import type { OrchestratorView } from '../../orchestrator/index.js';
 import type { Replica } from '../../replica/index.js';
 import { NAME_RECORDS, type NamesQuestion } from '../../wire/index.js';
+import { clusterHosts } from '../cluster-hosts.js';
 import type { ServiceDirectory } from '../directory.js';
 import { AgentFeed } from './agent-feed.js';
+import { clusterClients } from './clients.js';
 import { ClusterNames } from './cluster-names.js';
 import { Freshness } from './freshness.js';
 import { NetworkTasks } from './network-tasks.js';
@@ -15,6 +17,8 @@ export interface DnsOptions {
   readonly domains: readonly string[];
   readonly ttlSeconds: number;
   readonly maxStaleSeconds: number;
+  readonly clients: 'any' | 'cluster';
+  readonly allow: readonly string[];
   readonly logger: Logger;
 }
 
@@ -22,6 +26,7 @@ const NAME_LIMIT = 255;
 
 /** A master's names, for its own DNS listener and for those of its agents. It does nothing until one of them needs it. */
 export class NameService {
+  private readonly replica: Replica;
   private readonly directory: ServiceDirectory;
   private readonly names: ClusterNames;
   private readonly freshness: Freshness;
@@ -29,6 +34,7 @@ export class NameService {
   private stopNames: (() => void) | null = null;
 
   constructor(replica: Replica, directory: ServiceDirectory, view: OrchestratorView) {
+    this.replica = replica;
     this.directory = directory;
     this.names = new ClusterNames(replica, directory);
     this.freshness = new Freshness(replica);
@@ -37,12 +43,13 @@ export class NameService {
   }
 
   /** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */
-  async listen({ maxStaleSeconds, ...options }: DnsOptions, timers: Timers): Promise<() => void> {
+  async listen({ maxStaleSeconds, clients, allow, ...options }: DnsOptions, timers: Timers): Promise<() => void> {
     const lookup = async (name: string): Promise<readonly Endpoint[] | null> => {
       const found = this.freshness.ageMs > maxStaleSeconds * 1000 ? null : await this.lookup(name);
       return found ?? this.lookupCurrent(name);
     };
-    const stops = [await listenForDns({ ...options, lookup }), this.freshness.start(timers)];
+    const admits = clients === 'cluster' ? clusterClients(() => clusterHosts(this.replica), allow) : () => true;
+    const stops = [await listenForDns({ ...options, lookup, admits }), this.freshness.start(timers)];
     return () => stops.forEach((stop) => stop());
   }
 

@@ -25,6 +25,8 @@ export interface EnrolmentOptions {
   /** Of agents' certificates; null if the cluster does not run its own CA. */
   readonly lifetimeMs: number | null;
   readonly agentStatus: (name: string) => JoiningAgentStatus;
+  /** Who may ask the masters' DNS, which a new master takes over. */
+  readonly dns?: { readonly clients: string; readonly allow: readonly string[] };
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly logger: Logger;
 }
@@ -189,6 +191,8 @@ export class Enrolment {
       member_token: isMember ? '' : await memberToken(replica, id),
       keys: formatKeySet(ring.add([])),
       peers: [...peers].map(([id, address]) => ({ id, address })),
+ dns_clients: this.options.dns?.clients ?? '',
+ dns_allow: this.options.dns?.allow ?? [],
     };
   }
 }

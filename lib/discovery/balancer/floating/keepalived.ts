@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { FLOATING_LABELS, ipv4ToNumber } from '../../../base/index.js';
+import { FLOATING_LABELS, vrrpRouterId } from '../../../base/index.js';
 import { signalIfAlive } from '../haproxy.js';
 import { LIFETIME_SECONDS, addressWords, toolEnv, type Placement } from './host-address.js';
 
@@ -15,11 +15,6 @@ export interface Election extends Placement {
 
 /** Sends keepalived the signal on each line of input, and stops it when the lines cease, as they do if this process dies or hangs. */
 const WATCHDOG = `keepalived "$@" & while read -r -t ${LIFETIME_SECONDS} signal && kill -"$signal" $!; do :; done 2>&-; kill $! 2>&-; wait`;
-
-/** VRRP's number for the election. */
-function routerId(address: string): number {
-  return 1 + (ipv4ToNumber(address) % 255);
-}
 
 /**
  * Unicast crosses routers, and keeps two clusters on one link apart. With equal priorities, a host that returns takes nothing back.
@@ -35,7 +30,7 @@ function renderConfig({ address, peers, password, source, sourceDevice, device }
     'state BACKUP',
     'nopreempt',
     `interface ${sourceDevice}`,
-    `virtual_router_id ${routerId(address)}`,
+    `virtual_router_id ${vrrpRouterId(address)}`,
     'advert_int 1',
     'garp_master_refresh 10',
     ...(peers.length > 0 ? [`unicast_src_ip ${source}`] : []),

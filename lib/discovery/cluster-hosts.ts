@@ -1,0 +1,24 @@
+import { agentAddressOf } from '../master/agents/index.js';
+import { networkState } from '../master/network/index.js';
+import { parseAddress } from '../net/index.js';
+import type { Replica } from '../replica/index.js';
+import { agentInfoExtension, type api } from '../wire/index.js';
+
+/** Where the cluster's own traffic comes from. A host that is down counts until it is removed. */
+export function clusterHosts(replica: Replica): api.ListHostsReply {
+  const { self, members } = replica.status();
+  const { settings, reports } = networkState(replica.machine);
+  const masters = [self, ...members.flatMap(({ hello }) => hello ?? [])]
+    .flatMap(({ doors }) => [doors.peer ?? [], doors.grpc ?? []].flat())
+    .map((address) => parseAddress(address).host);
+  const agents = replica.machine.agents
+    .list()
+    .filter(({ status }) => status.kind !== 'removed')
+    .flatMap((agent) => [agentAddressOf(agent), agentInfoExtension.decode(agent.spec).ip ?? '', reports.get(agent.agentId)?.address ?? '']);
+  return {
+    hosts: [...new Set([...masters, ...agents])].filter((host) => host !== ''),
+    unknown_masters: members.flatMap(({ id, hello }) => (hello === null && id !== self.memberId ? id : [])),
+    network_range: settings?.range ?? '',
+    network_port: settings?.port ?? 0,
+  };
+}
