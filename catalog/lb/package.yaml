@@ -50,7 +50,8 @@ parameters:
     pattern: '[^\x00]*'
     description: A shell command that makes your provider route $FLOATING_ADDRESS to the host that runs it.
   moveSecret: { default: '', description: A secret that the command gets in $PROVIDER_TOKEN. }
-  moveTimeout: { type: integer, default: 30, min: 1, max: 600, description: How many seconds the command may take. }
+  moveTimeout:
+    { type: integer, default: 30, min: 1, max: 600, description: How many seconds the command may take. }
   address: { default: 0.0.0.0, values: [0.0.0.0, 127.0.0.1], description: The IP address that it listens on. }
   label: { default: '', description: 'With `KEY=VALUE`, only services with that label are routed to.' }
   groups:

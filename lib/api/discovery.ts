@@ -36,9 +36,9 @@ export function discoveryHandlers(
       return catalogueOf(directory, wantedBy(access, service));
     },
     listHosts: async () => {
- await currentState(replica);
- return clusterHosts(replica);
- },
+      await currentState(replica);
+      return clusterHosts(replica);
+    },
     getCertificate: async (request, { access }) => {
       const name = secretName(request.name);
       access.check('certificate.serve', { secret: name });

@@ -207,7 +207,12 @@ export const SERVICES: readonly ServiceRow[] = [
     removeBackups: 'backup.configure',
   }),
   row(relayService, { callAgent: 'agent.call' }),
-  row(discoveryService, { list: 'service.read', watch: 'service.read', listHosts: 'state.read', getCertificate: 'certificate.serve' }),
+  row(discoveryService, {
+    list: 'service.read',
+    watch: 'service.read',
+    listHosts: 'state.read',
+    getCertificate: 'certificate.serve',
+  }),
 ];
 
 /** Joins a service of the table with its handlers. Both listeners call handlers only through the result. */

@@ -46,7 +46,15 @@ export {
   missingAccess,
   type HostAccess,
 } from './host-access.js';
-export { FLOATING_LABELS, vrrpRouterId, ipv4ToNumber, numberToIpv4, parseSubnet, subnetHas, subnetsOverlap } from './ipv4.js';
+export {
+  FLOATING_LABELS,
+  vrrpRouterId,
+  ipv4ToNumber,
+  numberToIpv4,
+  parseSubnet,
+  subnetHas,
+  subnetsOverlap,
+} from './ipv4.js';
 export {
   CONTAINER_HOSTNAME,
   DEFAULT_CAPABILITIES,

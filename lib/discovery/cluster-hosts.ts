@@ -14,7 +14,11 @@ export function clusterHosts(replica: Replica): api.ListHostsReply {
   const agents = replica.machine.agents
     .list()
     .filter(({ status }) => status.kind !== 'removed')
-    .flatMap((agent) => [agentAddressOf(agent), agentInfoExtension.decode(agent.spec).ip ?? '', reports.get(agent.agentId)?.address ?? '']);
+    .flatMap((agent) => [
+      agentAddressOf(agent),
+      agentInfoExtension.decode(agent.spec).ip ?? '',
+      reports.get(agent.agentId)?.address ?? '',
+    ]);
   return {
     hosts: [...new Set([...masters, ...agents])].filter((host) => host !== ''),
     unknown_masters: members.flatMap(({ id, hello }) => (hello === null && id !== self.memberId ? id : [])),

@@ -53,7 +53,12 @@ function valueOf(key: string, parameter: Parameter, text: string): Value {
     if (values !== undefined && !values.includes(one))
       invalid(key, `must be one of ${values.join(', ')}, not ${JSON.stringify(one)}`);
     if (!new RegExp(`^(?:${pattern})$`).test(one))
-      invalid(key, expected === undefined ? `must match ${pattern}, which ${JSON.stringify(one)} does not` : `must be ${expected}, not ${JSON.stringify(one)}`);
+      invalid(
+        key,
+        expected === undefined
+          ? `must match ${pattern}, which ${JSON.stringify(one)} does not`
+          : `must be ${expected}, not ${JSON.stringify(one)}`,
+      );
     return one;
   };
   if (type === 'string') return checked(text);

@@ -32,15 +32,22 @@ type Chat = grpc.ClientDuplexStream<string, string>;
 
 describe('protocols through a real HAProxy', () => {
   const grpcServer = new grpc.Server();
-  const webServer = createServer((request, response) => response.end(`client ${request.headersDistinct['x-forwarded-for']!.join()}`));
+  const webServer = createServer((request, response) =>
+    response.end(`client ${request.headersDistinct['x-forwarded-for']!.join()}`),
+  );
   const clients: grpc.Client[] = [];
   let haproxy: Haproxy;
   let balancer: Balancer;
   let [port, httpsPort, grpcPort, webPort] = [0, 0, 0, 0];
 
   const echo = (http2: boolean, more: Partial<api.DiscoveredService> = {}) =>
-    routed('echo', { hosts: ['echo.test'], http2, tls: TLS }, { instances: [instance('127.0.0.1', grpcPort)], ...more });
-  const web = () => routed('web', { hosts: ['web.test'], tls: TLS }, { instances: [instance('127.0.0.1', webPort)] });
+    routed(
+      'echo',
+      { hosts: ['echo.test'], http2, tls: TLS },
+      { instances: [instance('127.0.0.1', grpcPort)], ...more },
+    );
+  const web = () =>
+    routed('web', { hosts: ['web.test'], tls: TLS }, { instances: [instance('127.0.0.1', webPort)] });
 
   function newClient(isSecure: boolean): grpc.Client {
     const credentials = isSecure ? grpc.credentials.createSsl(CA.cert) : grpc.credentials.createInsecure();
@@ -54,7 +61,8 @@ describe('protocols through a real HAProxy', () => {
     return client;
   }
 
-  const chat = (client: grpc.Client): Chat => client.makeBidiStreamRequest<string, string>(CHAT.path, encode, String);
+  const chat = (client: grpc.Client): Chat =>
+    client.makeBidiStreamRequest<string, string>(CHAT.path, encode, String);
 
   async function say(stream: Chat, message: string): Promise<unknown> {
     stream.write(message);
@@ -76,13 +84,21 @@ describe('protocols through a real HAProxy', () => {
 
   before(async () => {
     debianPackages('haproxy');
-    grpcServer.addService({ chat: CHAT }, {
-      chat: (stream: grpc.ServerDuplexStream<string, string>) =>
-        void stream.on('data', (message: string) =>
-          message === 'fail' ? stream.emit('error', { code: grpc.status.NOT_FOUND, details: 'in the trailers' }) : stream.write(message.toUpperCase()),
-        ),
-    });
-    grpcPort = await promisify(grpcServer.bindAsync.bind(grpcServer))('127.0.0.1:0', grpc.ServerCredentials.createInsecure());
+    grpcServer.addService(
+      { chat: CHAT },
+      {
+        chat: (stream: grpc.ServerDuplexStream<string, string>) =>
+          void stream.on('data', (message: string) =>
+            message === 'fail'
+              ? stream.emit('error', { code: grpc.status.NOT_FOUND, details: 'in the trailers' })
+              : stream.write(message.toUpperCase()),
+          ),
+      },
+    );
+    grpcPort = await promisify(grpcServer.bindAsync.bind(grpcServer))(
+      '127.0.0.1:0',
+      grpc.ServerCredentials.createInsecure(),
+    );
     await once(webServer.listen(0, '127.0.0.1'), 'listening');
     webPort = (webServer.address() as AddressInfo).port;
     [port, httpsPort] = [await freePort(11), await freePort(11)];
@@ -96,7 +112,13 @@ describe('protocols through a real HAProxy', () => {
       onFetched: () => {},
     });
     const https = { port: httpsPort, certificates };
-    balancer = new Balancer({ haproxy, listen: `127.0.0.1:${port}`, https, proxies: [PROXY, 'fd00::/8'], onApplied: () => {} });
+    balancer = new Balancer({
+      haproxy,
+      listen: `127.0.0.1:${port}`,
+      https,
+      proxies: [PROXY, 'fd00::/8'],
+      onApplied: () => {},
+    });
   });
 
   after(async () => {
@@ -135,7 +157,9 @@ describe('protocols through a real HAProxy', () => {
 
   it('speaks HTTP/1 to the old instances while a version with lb.http2 rolls out', async () => {
     const instances = [instance('127.0.0.1', webPort, { earlier: 0 })];
-    await balancer.apply([routed('web', { hosts: ['web.test'], http2: true }, { instances, earlier: [web()] })]);
+    await balancer.apply([
+      routed('web', { hosts: ['web.test'], http2: true }, { instances, earlier: [web()] }),
+    ]);
     assert.match(await request('127.0.0.1', ''), /client 127.0.0.1$/);
   });
 

@@ -24,12 +24,31 @@ export interface EntryFlags extends ClientFlags {
 
 export function addEntryFlags(command: Command): Command {
   return command
-    .option('--proxy-from <subnet>', 'connections from this address or subnet begin with a PROXY header; may be repeated', collect)
-    .option('--floating-address <ip>', 'an IPv4 address that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $TEPUI_FLOATING_PASSWORD')
-    .option('--floating-peers <service|ips>', "the service that runs those load balancers, or all their hosts' addresses with commas")
-    .option('--floating-interface <name>', "the interface for that address (default: the one in its subnet, else that of the host's address)")
-    .option('--floating-status-file <file>', 'keep a line there that says whether this host holds the address')
-    .option('--move-command <command>', 'a shell command that makes a provider route $FLOATING_ADDRESS to this host')
+    .option(
+      '--proxy-from <subnet>',
+      'connections from this address or subnet begin with a PROXY header; may be repeated',
+      collect,
+    )
+    .option(
+      '--floating-address <ip>',
+      'an IPv4 address that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $TEPUI_FLOATING_PASSWORD',
+    )
+    .option(
+      '--floating-peers <service|ips>',
+      "the service that runs those load balancers, or all their hosts' addresses with commas",
+    )
+    .option(
+      '--floating-interface <name>',
+      "the interface for that address (default: the one in its subnet, else that of the host's address)",
+    )
+    .option(
+      '--floating-status-file <file>',
+      'keep a line there that says whether this host holds the address',
+    )
+    .option(
+      '--move-command <command>',
+      'a shell command that makes a provider route $FLOATING_ADDRESS to this host',
+    )
     .option('--move-timeout <duration>', 'the time limit of that command', '30s');
 }
 
@@ -42,9 +61,13 @@ export function checkEntryFlags(flags: EntryFlags): void {
   const { floatingAddress: address, floatingPeers: peers, floatingInterface: device, moveCommand } = flags;
   for (const source of flags.proxyFrom ?? []) {
     if (!isAddressOrSubnet(source))
-      refuse(`--proxy-from must be an IP address or a subnet, such as 10.0.0.0/24, not ${JSON.stringify(source)}`);
+      refuse(
+        `--proxy-from must be an IP address or a subnet, such as 10.0.0.0/24, not ${JSON.stringify(source)}`,
+      );
     if (source.endsWith('/0'))
-      refuse(`--proxy-from ${source} would let every client forge its address; name the load balancer in front`);
+      refuse(
+        `--proxy-from ${source} would let every client forge its address; name the load balancer in front`,
+      );
   }
   if (address === undefined) {
     if ((peers ?? device ?? moveCommand ?? flags.floatingStatusFile) !== undefined)
@@ -52,16 +75,23 @@ export function checkEntryFlags(flags: EntryFlags): void {
     return;
   }
   if (!isIPv4(address) || /^(?:0|127|22[4-9]|2[3-5]\d)\./.test(address))
-    refuse(`--floating-address must be an IPv4 address that clients can reach, such as 203.0.113.10, not ${JSON.stringify(address)}`);
+    refuse(
+      `--floating-address must be an IPv4 address that clients can reach, such as 203.0.113.10, not ${JSON.stringify(address)}`,
+    );
   if (peers === undefined || !(peers.split(',').every(isIPv4) || /^(?=.*[a-z])[a-z\d./-]+$/.test(peers)))
-    refuse('--floating-address needs --floating-peers with a service or with IPv4 addresses, such as 10.0.0.1,10.0.0.2');
-  if (!flags.listen.startsWith('0.0.0.0:')) refuse('--floating-address needs --listen on all addresses, such as 0.0.0.0:80');
+    refuse(
+      '--floating-address needs --floating-peers with a service or with IPv4 addresses, such as 10.0.0.1,10.0.0.2',
+    );
+  if (!flags.listen.startsWith('0.0.0.0:'))
+    refuse('--floating-address needs --listen on all addresses, such as 0.0.0.0:80');
   if (device !== undefined && !/^(?!lo$)\w[\w.-]{0,14}$/.test(device))
     refuse(`--floating-interface must be an interface such as eth0, not ${JSON.stringify(device)}`);
   if (device !== undefined && moveCommand !== undefined)
     refuse('--floating-interface does not go with --move-command, which puts the address on loopback');
-  if (durationFlag('--move-timeout', flags.moveTimeout) === 0) refuse('--move-timeout must be above 0, such as 30s');
-  if (process.getuid?.() !== 0) refuse("--floating-address changes the host's addresses; run the load balancer as root");
+  if (durationFlag('--move-timeout', flags.moveTimeout) === 0)
+    refuse('--move-timeout must be above 0, such as 30s');
+  if (process.getuid?.() !== 0)
+    refuse("--floating-address changes the host's addresses; run the load balancer as root");
 }
 
 /** Null without --floating-address. */
@@ -71,7 +101,13 @@ export function newFloatingAddress(
   haproxy: Haproxy,
   findService: (name: string) => api.DiscoveredService | undefined,
 ): FloatingAddress | null {
-  const { floatingAddress: address, floatingPeers: peers = '', floatingInterface, moveCommand, moveTimeout } = context.flags;
+  const {
+    floatingAddress: address,
+    floatingPeers: peers = '',
+    floatingInterface,
+    moveCommand,
+    moveTimeout,
+  } = context.flags;
   if (address === undefined) return null;
   const { TEPUI_TOKEN: _, TEPUI_FLOATING_PASSWORD: password = '', ...env } = context.io.env;
   let members = peers.split(',').filter(isIPv4);
@@ -80,7 +116,10 @@ export function newFloatingAddress(
     address,
     device: floatingInterface,
     password,
-    move: moveCommand === undefined ? undefined : { command: moveCommand, timeoutMs: durationFlag('--move-timeout', moveTimeout), env },
+    move:
+      moveCommand === undefined
+        ? undefined
+        : { command: moveCommand, timeoutMs: durationFlag('--move-timeout', moveTimeout), env },
     haproxy,
     members: () => {
       const instances = (isService && findService(peers)?.instances) || [];

@@ -146,7 +146,7 @@ function lb(context: Context<LbFlags>): Promise<number> {
         planOf(services, { host, sharedPort: port, onDemand }),
         listen.replace(/:\d+$/, ''),
         null,
- context.flags.proxyFrom,
+        context.flags.proxyFrom,
       );
       context.print({ config }, () => config);
       return EXIT.done;
@@ -277,7 +277,7 @@ async function serve(
     listen: flags.listen,
     https,
     onDemand: flags.onDemand,
- proxies: flags.proxyFrom,
+    proxies: flags.proxyFrom,
     onApplied: reporter(context, warn),
   });
   const { delayMs, graceMs, readyPort } = stopSettings(flags);

@@ -43,12 +43,16 @@ export class NameService {
   }
 
   /** Serves DNS until the result is called. Rejects with PORT_IN_USE or CONFIG. */
-  async listen({ maxStaleSeconds, clients, allow, ...options }: DnsOptions, timers: Timers): Promise<() => void> {
+  async listen(
+    { maxStaleSeconds, clients, allow, ...options }: DnsOptions,
+    timers: Timers,
+  ): Promise<() => void> {
     const lookup = async (name: string): Promise<readonly Endpoint[] | null> => {
       const found = this.freshness.ageMs > maxStaleSeconds * 1000 ? null : await this.lookup(name);
       return found ?? this.lookupCurrent(name);
     };
-    const admits = clients === 'cluster' ? clusterClients(() => clusterHosts(this.replica), allow) : () => true;
+    const admits =
+      clients === 'cluster' ? clusterClients(() => clusterHosts(this.replica), allow) : () => true;
     const stops = [await listenForDns({ ...options, lookup, admits }), this.freshness.start(timers)];
     return () => stops.forEach((stop) => stop());
   }

@@ -36,11 +36,19 @@ const zone = {
     .describe('How long clients may cache an answer.'),
 };
 
-const subnets = z.array(z.string().refine(isSubnet, 'must be a subnet, such as 10.90.0.0/20')).max(256).default([]);
+const subnets = z
+  .array(z.string().refine(isSubnet, 'must be a subnet, such as 10.90.0.0/20'))
+  .max(256)
+  .default([]);
 
 export const dnsSchema: z.ZodType<DnsConfig> = z.strictObject({
   ...zone,
-  clients: z.enum(['any', 'cluster']).default('any').describe("Who is answered: `any` client, or only the hosts and tasks of the `cluster`. `tepui init` sets `cluster`, and `tepui join` copies the setting."),
+  clients: z
+    .enum(['any', 'cluster'])
+    .default('any')
+    .describe(
+      'Who is answered: `any` client, or only the hosts and tasks of the `cluster`. `tepui init` sets `cluster`, and `tepui join` copies the setting.',
+    ),
   allow: subnets.describe('Further subnets that are answered with `clients: cluster`.'),
   maxStaleSeconds: z
     .number()
@@ -82,7 +90,7 @@ export const agentDnsSchema: z.ZodType<AgentDnsSettings> = z.strictObject({
     .describe(
       'The resolvers for all other names. With an empty list, those are refused. Default: the ones in `/etc/resolv.conf`.',
     ),
-  allow: subnets    .describe(
-      'Subnets that may ask, besides this host and `containers.bridgeSubnet`. List those of further CNI networks.',
-    ),
+  allow: subnets.describe(
+    'Subnets that may ask, besides this host and `containers.bridgeSubnet`. List those of further CNI networks.',
+  ),
 });

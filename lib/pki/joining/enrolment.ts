@@ -191,8 +191,8 @@ export class Enrolment {
       member_token: isMember ? '' : await memberToken(replica, id),
       keys: formatKeySet(ring.add([])),
       peers: [...peers].map(([id, address]) => ({ id, address })),
- dns_clients: this.options.dns?.clients ?? '',
- dns_allow: this.options.dns?.allow ?? [],
+      dns_clients: this.options.dns?.clients ?? '',
+      dns_allow: this.options.dns?.allow ?? [],
     };
   }
 }

@@ -18,7 +18,11 @@ function onPort(protocol: Claim['protocol'], port: number, details: Details): Cl
   return { protocol, first: port, last: port, ...details };
 }
 
-function listener(listen: string | null | undefined, details: Details, protocols: readonly Claim['protocol'][] = ['tcp']): Claim[] {
+function listener(
+  listen: string | null | undefined,
+  details: Details,
+  protocols: readonly Claim['protocol'][] = ['tcp'],
+): Claim[] {
   if (!listen || listen === OFF) return [];
   const { host, port } = parseAddress(listen.replace(/^localhost:/, '127.0.0.1:'));
   const address = isIP(host) === 0 || /^[0.:]+$/.test(host) ? null : host;
@@ -32,10 +36,17 @@ export function masterClaims(config: MasterConfig): Claim[] {
   const { clients, allow } = config.dns;
   return [
     ...listener(grpc, { use: 'master: gRPC, for agents and the CLI', serves }),
-    ...listener(peer, { use: 'master: replication', serves: config.tls === undefined ? 'anyone' : 'credentials' }),
+    ...listener(peer, {
+      use: 'master: replication',
+      serves: config.tls === undefined ? 'anyone' : 'credentials',
+    }),
     ...listener(http, { use: 'master: web UI and HTTP APIs', serves }),
     ...listener(zookeeper, { use: 'master: ZooKeeper', serves }),
-    ...listener(config.listen.dns, { use: 'master: DNS', serves: clients === 'any' ? 'anyone' : 'cluster', alsoFrom: allow }, BOTH),
+    ...listener(
+      config.listen.dns,
+      { use: 'master: DNS', serves: clients === 'any' ? 'anyone' : 'cluster', alsoFrom: allow },
+      BOTH,
+    ),
   ];
 }
 
@@ -51,7 +62,11 @@ export function agentClaims({ listen, dns, tls }: AgentConfig, networkPort: numb
   return [
     onPort('tcp', 9, { use: 'probes, which the kernel refuses', serves: 'anyone', owns: () => false }),
     ...listener(listen.http ?? '127.0.0.1:5051', { use: 'agent: HTTP', serves }),
-    ...listener(listen.copies ?? '0.0.0.0:5056', { use: 'agent: copies of volumes', serves, owns: isOfTepui }),
+    ...listener(listen.copies ?? '0.0.0.0:5056', {
+      use: 'agent: copies of volumes',
+      serves,
+      owns: isOfTepui,
+    }),
     ...listener(listen.dns, { use: 'agent: DNS', serves: 'cluster', alsoFrom: dns.allow }, BOTH),
     ...(networkPort === 0 ? [] : ofNetwork),
   ];
@@ -64,20 +79,34 @@ function portResources(resources: AgentSummary['totalNonScalar'], details: Detai
   );
 }
 
-export function taskClaims(agent: AgentSummary, services: readonly Service[], tasks: readonly TaskSummary[]): Claim[] {
-  const ofServices = new Set(services.flatMap(({ instances }) => instances.flatMap(({ taskIds }) => taskIds)));
+export function taskClaims(
+  agent: AgentSummary,
+  services: readonly Service[],
+  tasks: readonly TaskSummary[],
+): Claim[] {
+  const ofServices = new Set(
+    services.flatMap(({ instances }) => instances.flatMap(({ taskIds }) => taskIds)),
+  );
   const others = tasks.filter(({ id }) => !ofServices.has(id));
   return [
-    ...portResources(agent.totalNonScalar, { use: 'the ports that tasks are given', serves: 'anyone', owns: () => false }),
+    ...portResources(agent.totalNonScalar, {
+      use: 'the ports that tasks are given',
+      serves: 'anyone',
+      owns: () => false,
+    }),
     ...services.flatMap((service) => serviceClaims(service, agent.id)),
-    ...others.flatMap(({ name, nonScalar }) => portResources(nonScalar, { use: `task ${name}`, serves: 'anyone' })),
+    ...others.flatMap(({ name, nonScalar }) =>
+      portResources(nonScalar, { use: `task ${name}`, serves: 'anyone' }),
+    ),
   ];
 }
 
 /** A fixed host port counts on every agent, since its instance may move here. */
 function serviceClaims({ name, spec, instances }: Service, agentId: string): Claim[] {
   const { ports, network } = spec!;
-  const assigned = instances.flatMap((one) => (one.agentId === agentId && network !== 'cluster' ? one.ports : []));
+  const assigned = instances.flatMap((one) =>
+    one.agentId === agentId && network !== 'cluster' ? one.ports : [],
+  );
   return ports.flatMap(({ name: portName, protocol, hostPort }) => {
     const here = assigned.filter((one) => one.name === portName).map(({ port }) => port);
     return [...new Set([...here, hostPort ?? []].flat())].map((port) =>
@@ -93,20 +122,32 @@ function serviceClaims({ name, spec, instances }: Service, agentId: string): Cla
 }
 
 /** `installed` has the parameters of each installation of the package lb. A load balancer that was started by hand has only sockets. */
-export function balancerClaims(installed: readonly Installation['params'][], services: readonly Service[], sockets: readonly Socket[]): Claim[] {
+export function balancerClaims(
+  installed: readonly Installation['params'][],
+  services: readonly Service[],
+  sockets: readonly Socket[],
+): Claim[] {
   const claims = new Map<number, Claim>();
   const add = (port: number, use: string, details: Partial<Details>): void => {
     if (!(port > 0) || claims.has(port)) return;
-    const usual = { serves: 'anyone', isPublic: WEB_PORTS.includes(port), owns: (one: Socket) => one.isBalancer } as const;
+    const usual = {
+      serves: 'anyone',
+      isPublic: WEB_PORTS.includes(port),
+      owns: (one: Socket) => one.isBalancer,
+    } as const;
     claims.set(port, onPort('tcp', port, { use: `load balancer: ${use}`, ...usual, ...details }));
   };
   for (const { httpPort, httpsPort, readyPort, address, proxyFrom } of installed) {
-    const common = { address: address === '127.0.0.1' ? address : null, alsoFrom: typeof proxyFrom === 'object' ? proxyFrom : [] };
+    const common = {
+      address: address === '127.0.0.1' ? address : null,
+      alsoFrom: typeof proxyFrom === 'object' ? proxyFrom : [],
+    };
     add(Number(httpPort), 'HTTP', { ...common, isPublic: true });
     add(Number(httpsPort), 'HTTPS', { ...common, isPublic: true });
     add(Number(readyPort), 'readiness', { ...common, owns: isOfTepui });
     for (const { name, spec } of services)
-      for (const { lb } of spec!.ports) add(lb?.port ?? 0, name, { ...common, address: lb?.address ?? common.address });
+      for (const { lb } of spec!.ports)
+        add(lb?.port ?? 0, name, { ...common, address: lb?.address ?? common.address });
   }
   for (const { port, address, isBalancer } of sockets) if (isBalancer) add(port, 'a route', { address });
   return [...claims.values()];

@@ -34,7 +34,11 @@ export interface Exposure extends PortRange {
 }
 
 /** Ports that Tepui uses or may use. */
-export interface Claim extends PortRange, Pick<Exposure, 'use' | 'serves'>, Partial<Pick<Exposure, 'address' | 'forwarded' | 'alsoFrom'>> {
+export interface Claim
+  extends
+    PortRange,
+    Pick<Exposure, 'use' | 'serves'>,
+    Partial<Pick<Exposure, 'address' | 'forwarded' | 'alsoFrom'>> {
   readonly isPublic?: boolean;
   /** Whether a socket on one of these ports is Tepui's. Absent: each is. */
   readonly owns?: (socket: Socket) => boolean;
@@ -50,7 +54,10 @@ export interface HostExposure {
   readonly vrrp: { readonly floatingAddresses: readonly string[] } | null;
 }
 
-export function hasPort({ protocol, first, last }: PortRange, one: Pick<Socket, 'protocol' | 'port'>): boolean {
+export function hasPort(
+  { protocol, first, last }: PortRange,
+  one: Pick<Socket, 'protocol' | 'port'>,
+): boolean {
   return protocol === one.protocol && first <= one.port && one.port <= last;
 }
 
@@ -67,23 +74,47 @@ export function listExposures(
 ): Exposure[] {
   const isSsh = ({ protocol, port }: Socket): boolean => protocol === 'tcp' && sshPorts.includes(port);
   const isOwn = (socket: Socket): boolean =>
-    !isSsh(socket) && claims.some((one) => one.forwarded !== true && mayMeet(one, socket) && (one.owns?.(socket) ?? true));
+    !isSsh(socket) &&
+    claims.some((one) => one.forwarded !== true && mayMeet(one, socket) && (one.owns?.(socket) ?? true));
   const foreign = sockets.filter((one) => !isLoopbackAddress(one.address ?? '') && !isOwn(one));
   const own = claims.flatMap((claim) => {
     const { protocol, use, serves, address = null, forwarded = false, alsoFrom = [] } = claim;
     const isLocal = isLoopbackAddress(address ?? '');
-    const taken = new Set([...foreign.filter((one) => mayMeet(claim, one)).map(({ port }) => port), ...(protocol === 'tcp' ? sshPorts : [])]);
+    const taken = new Set([
+      ...foreign.filter((one) => mayMeet(claim, one)).map(({ port }) => port),
+      ...(protocol === 'tcp' ? sshPorts : []),
+    ]);
     const ruleAt = (port: number): Exposure['rule'] | null => {
       if (isLocal) return 'untouched';
       if (!forwarded && taken.has(port)) return null;
-      return claim.isPublic === true || publicPorts.some((one) => hasPort(one, { protocol, port })) ? 'anyone' : 'cluster';
+      return claim.isPublic === true || publicPorts.some((one) => hasPort(one, { protocol, port }))
+        ? 'anyone'
+        : 'cluster';
     };
-    return splitByRule(claim, ruleAt).map((part): Exposure => ({ protocol, ...part, address, use, serves: isLocal ? 'host' : serves, forwarded, alsoFrom }));
+    return splitByRule(claim, ruleAt).map((part): Exposure => ({
+      protocol,
+      ...part,
+      address,
+      use,
+      serves: isLocal ? 'host' : serves,
+      forwarded,
+      alsoFrom,
+    }));
   });
   const others = foreign.map((socket): Exposure => {
     const { protocol, port, address, program } = socket;
     const use = isSsh(socket) ? 'SSH' : `another program${program === '' ? '' : `: ${program}`}`;
-    return { protocol, first: port, last: port, rule: 'untouched', address, use, serves: 'anyone', forwarded: false, alsoFrom: [] };
+    return {
+      protocol,
+      first: port,
+      last: port,
+      rule: 'untouched',
+      address,
+      use,
+      serves: 'anyone',
+      forwarded: false,
+      alsoFrom: [],
+    };
   });
   const distinct = new Map([...own, ...others].map((one) => [JSON.stringify(one), one]));
   return [...distinct.values()].sort((a, b) => a.first - b.first);
@@ -94,7 +125,10 @@ function mayMeet(claim: Claim, socket: Socket): boolean {
   return hasPort(claim, socket) && (address === null || socket.address === address);
 }
 
-function splitByRule({ first, last }: PortRange, ruleAt: (port: number) => Exposure['rule'] | null): Pick<Exposure, 'first' | 'last' | 'rule'>[] {
+function splitByRule(
+  { first, last }: PortRange,
+  ruleAt: (port: number) => Exposure['rule'] | null,
+): Pick<Exposure, 'first' | 'last' | 'rule'>[] {
   const parts: { first: number; last: number; rule: Exposure['rule'] }[] = [];
   for (let port = first; port <= last; port++) {
     const [rule, before] = [ruleAt(port), parts.at(-1)];

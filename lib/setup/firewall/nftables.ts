@@ -26,7 +26,12 @@ export function nftablesRules({ hosts, allowed, items, vrrp }: HostExposure): st
     const elements = members.length === 0 ? [] : [`elements = { ${members.join(', ')} }`];
     return block(`set trusted_${name}`, [`type ${type}; flags interval; auto-merge`, ...elements]);
   });
-  const trusted = ['ct direction reply accept', 'iifname "tepui*" accept', 'ip saddr @trusted_ip accept', 'ip6 saddr @trusted_ip6 accept'];
+  const trusted = [
+    'ct direction reply accept',
+    'iifname "tepui*" accept',
+    'ip saddr @trusted_ip accept',
+    'ip6 saddr @trusted_ip6 accept',
+  ];
   const open = items.filter(({ rule }) => rule === 'anyone');
   const closed = items.filter(({ rule, forwarded }) => rule === 'cluster' && !forwarded);
   const input = block('chain input', [
@@ -34,9 +39,16 @@ export function nftablesRules({ hosts, allowed, items, vrrp }: HostExposure): st
     'iifname "lo" accept',
     ...trusted,
     ...open.filter(({ forwarded }) => !forwarded).map((one) => `${destination(one)} accept`),
-    ...closed.flatMap((one) => one.alsoFrom.map((source) => `${family(source)} saddr ${source} ${destination({ ...one, address: null })} accept`)),
+    ...closed.flatMap((one) =>
+      one.alsoFrom.map(
+        (source) => `${family(source)} saddr ${source} ${destination({ ...one, address: null })} accept`,
+      ),
+    ),
     ...closed.map((one) => `${destination(one)} drop`),
-    ...(vrrp?.floatingAddresses ?? []).map((one) => `ip protocol 112 ip daddr != 224.0.0.18 @nh,168,8 ${vrrpRouterId(one)} drop comment "VRRP for ${one}"`),
+    ...(vrrp?.floatingAddresses ?? []).map(
+      (one) =>
+        `ip protocol 112 ip daddr != 224.0.0.18 @nh,168,8 ${vrrpRouterId(one)} drop comment "VRRP for ${one}"`,
+    ),
   ]);
   const forward = block('chain forward', [
     'type filter hook forward priority filter - 2',

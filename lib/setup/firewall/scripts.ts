@@ -120,7 +120,10 @@ function firewalldLines(exposure: HostExposure): string[] {
     ...elements,
     ...vrrpSources(exposure).map((host) => accept(host, '<protocol value="112"/>')),
   ];
-  return [writeFile('/etc/firewalld/policies/tepui.xml', `${policy.join('\n  ')}\n</policy>\n`), 'firewall-cmd --reload'];
+  return [
+    writeFile('/etc/firewalld/policies/tepui.xml', `${policy.join('\n  ')}\n</policy>\n`),
+    'firewall-cmd --reload',
+  ];
 }
 
 export type Firewall = 'nftables' | 'ufw' | 'firewalld';

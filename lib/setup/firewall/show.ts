@@ -17,7 +17,12 @@ export interface FirewallFlags extends ClientFlags {
   readonly dir?: string;
 }
 
-const SERVED = { anyone: 'anyone', credentials: 'anyone with credentials', cluster: 'the cluster', host: 'this host' };
+const SERVED = {
+  anyone: 'anyone',
+  credentials: 'anyone with credentials',
+  cluster: 'the cluster',
+  host: 'this host',
+};
 const ADMITTED = { anyone: 'anyone', cluster: 'the cluster', untouched: '(no rule)' };
 
 export async function showFirewall(context: Context<FirewallFlags>): Promise<number> {
@@ -25,15 +30,29 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
   const allowed = flags.allow ?? [];
   const wrong = allowed.find((one) => !isAddressOrSubnet(one));
   if (wrong !== undefined)
-    throw new TepuiError('USAGE', `--allow must be an IP address or a subnet, such as 198.51.100.0/24, not ${JSON.stringify(wrong)}`);
+    throw new TepuiError(
+      'USAGE',
+      `--allow must be an IP address or a subnet, such as 198.51.100.0/24, not ${JSON.stringify(wrong)}`,
+    );
   const publicPorts = (flags.public ?? []).map(parsePorts);
   const configs = readConfigs(context);
   const sockets = listSockets();
-  const { claims, hosts, vrrp, warnings } = await withOperator(context, (operator) => surveyHost(operator, configs, sockets));
+  const { claims, hosts, vrrp, warnings } = await withOperator(context, (operator) =>
+    surveyHost(operator, configs, sockets),
+  );
   const items = listExposures(claims, sockets, findSshPorts(sockets, io.env), publicPorts);
   const unused = publicPorts
-    .filter(({ protocol, first, last }) => !items.some((one) => one.rule === 'anyone' && one.protocol === protocol && one.first <= last && first <= one.last))
-    .map((one) => `--public ${portsText(one)}/${one.protocol} has no effect, since Tepui does not expose that port on this host`);
+    .filter(
+      ({ protocol, first, last }) =>
+        !items.some(
+          (one) =>
+            one.rule === 'anyone' && one.protocol === protocol && one.first <= last && first <= one.last,
+        ),
+    )
+    .map(
+      (one) =>
+        `--public ${portsText(one)}/${one.protocol} has no effect, since Tepui does not expose that port on this host`,
+    );
   for (const warning of [...warnings, ...unused]) io.err(`tepui: warning: ${printable(warning)}\n`);
   const exposure = { hosts, allowed, items, vrrp };
   const script = flags.rules && firewallScript(flags.rules, exposure);
@@ -44,15 +63,22 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
 function parsePorts(text: string): PortRange {
   const [, from, to = from, protocol = 'tcp'] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp))?$/.exec(text) ?? [];
   const [first, last] = [Number(from), Number(to)];
-  if (first >= 1 && first <= last && last <= 65_535) return { protocol: protocol as PortRange['protocol'], first, last };
-  throw new TepuiError('USAGE', `--public must be a port or a range, such as 8080 or 7000-7010/udp, not ${JSON.stringify(text)}`);
+  if (first >= 1 && first <= last && last <= 65_535)
+    return { protocol: protocol as PortRange['protocol'], first, last };
+  throw new TepuiError(
+    'USAGE',
+    `--public must be a port or a range, such as 8080 or 7000-7010/udp, not ${JSON.stringify(text)}`,
+  );
 }
 
 function readConfigs({ flags, io }: Context<FirewallFlags>): HostConfigs {
   const master = layoutOf('master', flags, io.env).configFile;
   const agent = layoutOf('agent', flags, io.env).configFile;
   if (!existsSync(master) && !existsSync(agent))
-    throw new TepuiError('CONFIG', `neither ${master} nor ${agent} exists; run this as root on a host of the cluster, or give --dir`);
+    throw new TepuiError(
+      'CONFIG',
+      `neither ${master} nor ${agent} exists; run this as root on a host of the cluster, or give --dir`,
+    );
   return {
     master: existsSync(master) ? loadConfig(masterSchema, master, {}, surroundingsOf(io)) : null,
     agent: existsSync(agent) ? loadConfig(agentSchema, agent, {}, surroundingsOf(io)) : null,
@@ -69,7 +95,9 @@ function exposureText({ hosts, allowed, items, vrrp }: HostExposure): string {
   ]);
   for (const address of vrrp?.floatingAddresses ?? [])
     rows.push(['VRRP', '*', `floating address ${address}`, SERVED.credentials, ADMITTED.cluster]);
-  const columns = ['PORT', 'ADDRESS', 'USED FOR', 'SERVES WITHOUT A FIREWALL', 'THE RULES ADMIT'].map((title) => ({ title }));
+  const columns = ['PORT', 'ADDRESS', 'USED FOR', 'SERVES WITHOUT A FIREWALL', 'THE RULES ADMIT'].map(
+    (title) => ({ title }),
+  );
   return `${table(columns, rows)}
 The cluster is its tasks and ${[...hosts, ...allowed].join(', ') || 'this host'}.
 To set the rules, run \`tepui firewall --rules nftables | sh\`, or name ufw or firewalld.

@@ -15,8 +15,11 @@ function output(program: string, ...args: string[]): string | null {
 /** Throws CONFIG. */
 export function listSockets(): Socket[] {
   const listing = output('ss', '--no-header', '--listening', '--numeric', '--tcp', '--udp', '--processes');
-  if (listing === null) throw new TepuiError('CONFIG', "cannot list this host's sockets with `ss`; install iproute2");
-  const lines = listing.matchAll(/^(tcp|udp) +\S+ +\d+ +\d+ +(\S+):(\d+) +\S+(?: +users:\(\("(.*?)",pid=(\d+))?/gm);
+  if (listing === null)
+    throw new TepuiError('CONFIG', "cannot list this host's sockets with `ss`; install iproute2");
+  const lines = listing.matchAll(
+    /^(tcp|udp) +\S+ +\d+ +\d+ +(\S+):(\d+) +\S+(?: +users:\(\("(.*?)",pid=(\d+))?/gm,
+  );
   return [...lines].map(([, protocol, host, port, program = '', pid]) => {
     const address = host!.replaceAll(/%.*|[[\]]|::ffff:/g, '');
     return {
@@ -39,7 +42,9 @@ function commandLine(pid: string): string {
 
 /** Where an SSH server listens, is configured to listen, or has accepted the caller's connection. */
 export function findSshPorts(sockets: readonly Socket[], env: CliIo['env']): number[] {
-  const listening = sockets.filter(({ program }) => /^(?:sshd|dropbear)/.test(program)).map(({ port }) => port);
+  const listening = sockets
+    .filter(({ program }) => /^(?:sshd|dropbear)/.test(program))
+    .map(({ port }) => port);
   const configured = (output('sshd', '-T') ?? '').match(/(?<=^listenaddress \S+:)\d+\b(?![\w:\]])/gm) ?? [];
   return [22, ...listening, ...configured.map(Number), Number(env['SSH_CONNECTION']?.split(' ')[3] ?? 22)];
 }

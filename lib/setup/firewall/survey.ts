@@ -20,19 +20,33 @@ interface Survey extends Pick<HostExposure, 'hosts' | 'vrrp'> {
   readonly warnings: readonly string[];
 }
 
-export async function surveyHost(operator: Operator, { master, agent }: HostConfigs, sockets: readonly Socket[]): Promise<Survey> {
+export async function surveyHost(
+  operator: Operator,
+  { master, agent }: HostConfigs,
+  sockets: readonly Socket[],
+): Promise<Survey> {
   const cluster = await operator.invoke(discoveryService.methods.listHosts, {});
-  const services = (await operator.services.list({ details: true, withoutVolumes: true })).items.filter(({ spec }) => spec);
+  const services = (await operator.services.list({ details: true, withoutVolumes: true })).items.filter(
+    ({ spec }) => spec,
+  );
   const balancers = agent === null ? [] : installedBalancers(services);
-  const claims = [...(master === null ? [] : masterClaims(master)), ...balancerClaims(balancers, services, sockets)];
+  const claims = [
+    ...(master === null ? [] : masterClaims(master)),
+    ...balancerClaims(balancers, services, sockets),
+  ];
   if (agent !== null) {
     const own = (await operator.agents()).items.findLast(({ name }) => name === agent.id);
     if (own === undefined)
-      throw new TepuiError('UNKNOWN_AGENT', `the masters know no agent ${agent.id}; start this host's agent, or name its cluster with --context`);
+      throw new TepuiError(
+        'UNKNOWN_AGENT',
+        `the masters know no agent ${agent.id}; start this host's agent, or name its cluster with --context`,
+      );
     const tasks = (await operator.tasks({ agentId: own.id })).items;
     claims.push(...agentClaims(agent, cluster.network_port), ...taskClaims(own, services, tasks));
   }
-  const resolved = await Promise.all(cluster.hosts.map((host) => lookup(host, { all: true }).catch(() => [])));
+  const resolved = await Promise.all(
+    cluster.hosts.map((host) => lookup(host, { all: true }).catch(() => [])),
+  );
   const unknown = [...cluster.unknown_masters, ...cluster.hosts.filter((_, i) => resolved[i]!.length === 0)];
   const addresses = resolved.flat().map(({ address }) => address);
   const floatingAddresses = balancers.map(({ floatingAddress }) => String(floatingAddress)).filter(isIPv4);
@@ -41,7 +55,9 @@ export async function surveyHost(operator: Operator, { master, agent }: HostConf
     claims: claims.map((one) => ({ ...one, alsoFrom: one.alsoFrom?.filter(isAddressOrSubnet) ?? [] })),
     hosts: [...new Set(addresses)].filter((one) => isAddressOrSubnet(one) && !isLoopbackAddress(one)).sort(),
     vrrp: agent === null ? null : { floatingAddresses },
-    warnings: unknown.map((name) => `the address of ${name} is not known, so the rules may shut it out; name it with --allow`),
+    warnings: unknown.map(
+      (name) => `the address of ${name} is not known, so the rules may shut it out; name it with --allow`,
+    ),
   };
 }
 

@@ -9,10 +9,14 @@ export async function holds(host: Host, address: string = FLOATING): Promise<boo
 
 /** Resolves with the host that alone has the address, once a client is served there. */
 export function soleHolder(...hosts: readonly Host[]): Promise<Host> {
-  return until('one host serves the floating address', async () => {
-    const held = await Promise.all(hosts.map((host) => holds(host)));
-    const options = { signal: AbortSignal.timeout(2000) };
-    const reply = await fetch(`http://${FLOATING}/.well-known/tepui/ready`, options).catch(() => null);
-    return reply?.ok === true && held.filter(Boolean).length === 1 && hosts[held.indexOf(true)];
-  }, 500);
+  return until(
+    'one host serves the floating address',
+    async () => {
+      const held = await Promise.all(hosts.map((host) => holds(host)));
+      const options = { signal: AbortSignal.timeout(2000) };
+      const reply = await fetch(`http://${FLOATING}/.well-known/tepui/ready`, options).catch(() => null);
+      return reply?.ok === true && held.filter(Boolean).length === 1 && hosts[held.indexOf(true)];
+    },
+    500,
+  );
 }

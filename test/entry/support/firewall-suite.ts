@@ -9,7 +9,18 @@ import type { Host } from '../../outages/support/host.js';
 import { NetworkSite, until } from '../../root/network/site.js';
 import { FLOATING, soleHolder } from './addresses.js';
 
-const PORTS = { grpc: 5060, ui: 5050, task: 31_001, forwarded: 8080, balanced: 5432, public: 8081, http: 80, ssh: 31_022, foreign: 31_500, docker: 9090 };
+const PORTS = {
+  grpc: 5060,
+  ui: 5050,
+  task: 31_001,
+  forwarded: 8080,
+  balanced: 5432,
+  public: 8081,
+  http: 80,
+  ssh: 31_022,
+  foreign: 31_500,
+  docker: 9090,
+};
 const OWN = ['grpc', 'ui', 'task', 'forwarded', 'balanced', 'public', 'http'];
 const DIG = 'dig +tries=1 +time=3 -p 5053 @10.49.0.1 leader.tepui';
 
@@ -45,14 +56,32 @@ describe('a cluster that is closed to strangers', () => {
   /** Resolves with the script's file. */
   async function setRules(firewall: string, ...flags: string[]): Promise<string> {
     const file = path.join(site.dir, `${firewall}.sh`);
-    writeFileSync(file, await tepui(first, 'firewall', '--dir', first.dir, '--rules', firewall, '--allow', BRIDGE_ADDRESS, '--public', '8081', ...flags));
+    writeFileSync(
+      file,
+      await tepui(
+        first,
+        'firewall',
+        '--dir',
+        first.dir,
+        '--rules',
+        firewall,
+        '--allow',
+        BRIDGE_ADDRESS,
+        '--public',
+        '8081',
+        ...flags,
+      ),
+    );
     await first.sh(`cat ${file} | sh`);
     return file;
   }
 
   async function openTo(client: Host): Promise<string[]> {
     const tries = Object.entries(PORTS).map(([name, port]) =>
-      client.sh(`timeout 8 bash -c ': < /dev/tcp/${first.address}/${port}'`).then(() => [name], () => []),
+      client.sh(`timeout 8 bash -c ': < /dev/tcp/${first.address}/${port}'`).then(
+        () => [name],
+        () => [],
+      ),
     );
     return (await Promise.all(tries)).flat();
   }
@@ -90,13 +119,25 @@ describe('a cluster that is closed to strangers', () => {
       ip netns exec docker sh -ec 'ip address add 172.17.0.2/24 dev eth0; ip link set eth0 up; ip route add default via 172.17.0.1; busybox ${httpd(80)}'
       iptables -t nat -A PREROUTING -p tcp --dport ${PORTS.docker} -j DNAT --to 172.17.0.2:80
       iptables -I FORWARD -o docker0 -j ACCEPT`);
-    const ports = [{ hostPort: PORTS.forwarded }, { hostPort: PORTS.public }, { lb: {} }, { lb: { mode: 'tcp' as const, port: PORTS.balanced } }];
+    const ports = [
+      { hostPort: PORTS.forwarded },
+      { hostPort: PORTS.public },
+      { lb: {} },
+      { lb: { mode: 'tcp' as const, port: PORTS.balanced } },
+    ];
     await site.operator.services.apply([
-      service('web', 80, { network: 'cluster', ports: ports.map((one, i) => ({ name: `p${i}`, containerPort: 80, ...one })) }),
+      service('web', 80, {
+        network: 'cluster',
+        ports: ports.map((one, i) => ({ name: `p${i}`, containerPort: 80, ...one })),
+      }),
       service('plain', PORTS.task, { ports: [{ name: 'http', hostPort: PORTS.task }] }),
     ]);
     await tepui(first, 'install', 'lb', '--floating-address', FLOATING);
-    await until('a stranger reaches every port', async () => (await openTo(stranger)).length === Object.keys(PORTS).length, 2000);
+    await until(
+      'a stranger reaches every port',
+      async () => (await openTo(stranger)).length === Object.keys(PORTS).length,
+      2000,
+    );
     hasFailed = false;
   });
 
@@ -107,12 +148,21 @@ describe('a cluster that is closed to strangers', () => {
   after(() => site.close(hasFailed));
 
   it('answers DNS for its hosts and for dns.allow, and refuses others without any firewall', async () => {
-    assert.deepEqual(await Promise.all([first, office, second, stranger].map(rcode)), ['NOERROR', 'NOERROR', 'REFUSED', 'REFUSED']);
+    assert.deepEqual(await Promise.all([first, office, second, stranger].map(rcode)), [
+      'NOERROR',
+      'NOERROR',
+      'REFUSED',
+      'REFUSED',
+    ]);
   });
 
   it('lists what a host exposes', async () => {
-    const { items, hosts, vrrp } = JSON.parse(await tepui(first, 'firewall', '--dir', first.dir, '--json')) as HostExposure;
-    const rows = items.map((one) => `${one.first}/${one.protocol} ${one.use}, ${one.rule}${one.forwarded ? ', forwarded' : ''}`);
+    const { items, hosts, vrrp } = JSON.parse(
+      await tepui(first, 'firewall', '--dir', first.dir, '--json'),
+    ) as HostExposure;
+    const rows = items.map(
+      (one) => `${one.first}/${one.protocol} ${one.use}, ${one.rule}${one.forwarded ? ', forwarded' : ''}`,
+    );
     const expected = [
       '80/tcp load balancer: HTTP, anyone',
       '5056/tcp agent: copies of volumes, cluster',
@@ -121,8 +171,18 @@ describe('a cluster that is closed to strangers', () => {
       '8080/tcp service web: p0, cluster, forwarded',
       '31001/tcp service plain: http, cluster',
     ];
-    assert.deepEqual(rows.filter((row) => expected.includes(row)), expected);
-    assert.deepEqual(rows.filter((row) => row.endsWith('untouched')), ['5051/tcp agent: HTTP, untouched', '31022/tcp SSH, untouched', '31500/tcp another program: busybox, untouched']);
+    assert.deepEqual(
+      rows.filter((row) => expected.includes(row)),
+      expected,
+    );
+    assert.deepEqual(
+      rows.filter((row) => row.endsWith('untouched')),
+      [
+        '5051/tcp agent: HTTP, untouched',
+        '31022/tcp SSH, untouched',
+        '31500/tcp another program: busybox, untouched',
+      ],
+    );
     assert.deepEqual([hosts, vrrp], [[first.address], { floatingAddresses: [FLOATING] }]);
   });
 
@@ -136,10 +196,17 @@ describe('a cluster that is closed to strangers', () => {
 
   it('lets a host of --allow join, which then needs no flag', async () => {
     site.joinAgent(second);
-    await until('its load balancer serves', async () => {
-      const { instances } = await site.operator.services.get('lb/proxy');
-      return instances.filter(({ ready }) => ready).length === 2 && (await second.sh(`curl -s --noproxy '*' 127.0.0.1 || true`)) === 'hello';
-    }, 2000);
+    await until(
+      'its load balancer serves',
+      async () => {
+        const { instances } = await site.operator.services.get('lb/proxy');
+        return (
+          instances.filter(({ ready }) => ready).length === 2 &&
+          (await second.sh(`curl -s --noproxy '*' 127.0.0.1 || true`)) === 'hello'
+        );
+      },
+      2000,
+    );
     await setRules('nftables');
     // The first host stays a standby only while VRRP passes its rules.
     await first.sh('kill $(pidof keepalived)');
@@ -172,7 +239,11 @@ describe('a cluster that is closed to strangers', () => {
       firewalld --nofork --nopid --log-target=console > ${site.dir}/firewalld.log 2>&1 &`);
     await until('firewalld runs', () => first.sh('firewall-cmd --state').then(Boolean, () => false), 2000);
     await setRules('firewalld');
-    await until('the agent has trusted its interface again', async () => (await first.sh('nft list table inet firewalld')).includes('iifname "tepui-'), 2000);
+    await until(
+      'the agent has trusted its interface again',
+      async () => (await first.sh('nft list table inet firewalld')).includes('iifname "tepui-'),
+      2000,
+    );
     assert.deepEqual(await openTo(stranger), ['public', 'http', 'ssh', 'docker']);
     await assertClusterWorks();
   });

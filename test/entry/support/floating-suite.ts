@@ -18,15 +18,33 @@ describe('a floating address, while no master answers', () => {
   const otherThan = (host: Host): Host => hosts.find((one) => one !== host)!;
   // The bridge answers probes, as a third host would.
   const peers = [...hosts.map(({ address }) => address), BRIDGE_ADDRESS].join();
-  const common = ['lb', '--masters', '127.0.0.1:5060', '--state-file', file('routes'), '--stop-delay', '0s', '--floating-peers', peers];
+  const common = [
+    'lb',
+    '--masters',
+    '127.0.0.1:5060',
+    '--state-file',
+    file('routes'),
+    '--stop-delay',
+    '0s',
+    '--floating-peers',
+    peers,
+  ];
 
   function start(host: Host, ...flags: string[]): void {
     rmSync(file(`${host.name}.status`), { force: true });
-    const own = ['--listen', '0.0.0.0:80', '--floating-address', FLOATING, '--floating-status-file', file(`${host.name}.status`)];
+    const own = [
+      '--listen',
+      '0.0.0.0:80',
+      '--floating-address',
+      FLOATING,
+      '--floating-status-file',
+      file(`${host.name}.status`),
+    ];
     balancers.set(host, host.start('lb', [...common, ...own, ...flags]));
   }
 
-  const read = (name: string): string => (existsSync(file(name)) ? readFileSync(file(name), 'utf8').trim() : '');
+  const read = (name: string): string =>
+    existsSync(file(name)) ? readFileSync(file(name), 'utf8').trim() : '';
   const reports = (host: Host, status: RegExp) =>
     until(`${host.name} reports ${status}`, () => {
       assert.ok(!balancers.get(host)!.hasEnded, balancers.get(host)!.stderr);
@@ -44,7 +62,8 @@ describe('a floating address, while no master answers', () => {
   });
 
   afterEach(function () {
-    if (this.currentTest?.state === 'failed') for (const [{ name }, { stderr }] of balancers) console.error(name, stderr);
+    if (this.currentTest?.state === 'failed')
+      for (const [{ name }, { stderr }] of balancers) console.error(name, stderr);
   });
 
   after(async () => {
@@ -70,7 +89,13 @@ describe('a floating address, while no master answers', () => {
         ip route add 192.0.2.0/24 dev eth0; ip route get 192.0.2.1`);
       assert.match(route, /src 10\.49\.0\.1 /);
       const holder = await soleHolder(...hosts);
-      const { stdout, stderr } = await holder.start('init', ['init', '--no-start', '--json', '--dir', holder.dir]).whenEnded;
+      const { stdout, stderr } = await holder.start('init', [
+        'init',
+        '--no-start',
+        '--json',
+        '--dir',
+        holder.dir,
+      ]).whenEnded;
       assert.ok(stdout.includes(`"${holder.address}:5060"`), stderr);
       const certificate = await holder.sh(`openssl x509 -noout -text -in ${holder.dir}/master-keys/cert.pem`);
       assert.ok(certificate.includes(holder.address) && !certificate.includes(FLOATING));
@@ -135,13 +160,17 @@ describe('a floating address, while no master answers', () => {
 
   describe('of a provider, on hosts that share no link', () => {
     const moves = (): string[] => read('moves').split('\n');
-    const routedTo = (): Host | undefined => hosts.find(({ address }) => moves().at(-1) === `${FLOATING} ${address}`);
+    const routedTo = (): Host | undefined =>
+      hosts.find(({ address }) => moves().at(-1) === `${FLOATING} ${address}`);
     const cutOff = (host: Host) =>
-      host.sh(`nft 'table ip cut { chain in { type filter hook input priority 0; iif eth0 drop; }; chain out { type filter hook output priority 0; oif eth0 drop; }; }'`);
+      host.sh(
+        `nft 'table ip cut { chain in { type filter hook input priority 0; iif eth0 drop; }; chain out { type filter hook output priority 0; oif eth0 drop; }; }'`,
+      );
 
     before(async () => {
       writeFileSync('/proc/sys/net/ipv4/ip_forward', '1');
-      for (const device of ['all', 'hub']) writeFileSync(`/proc/sys/net/ipv4/conf/${device}/send_redirects`, '0');
+      for (const device of ['all', 'hub'])
+        writeFileSync(`/proc/sys/net/ipv4/conf/${device}/send_redirects`, '0');
       process.env['PROVIDER_TOKEN'] = 'hunter2';
       const command = `. ${folder.path}/$(hostname).fault; echo $FLOATING_ADDRESS $TEPUI_HOST_IP >> ${file('moves')}`;
       for (const host of hosts) {

@@ -11,15 +11,21 @@ describe('the package lb with a floating address', () => {
   let hasFailed = false;
   const run = (...args: string[]) => site.control.start('command', args).whenEnded;
   const untilReady = (count: number) =>
-    until(`${count} load balancers are ready`, async () => {
-      const { instances } = await site.operator.services.get('lb/proxy');
-      return instances.filter(({ ready }) => ready).length === count;
-    }, 1000);
+    until(
+      `${count} load balancers are ready`,
+      async () => {
+        const { instances } = await site.operator.services.get('lb/proxy');
+        return instances.filter(({ ready }) => ready).length === count;
+      },
+      1000,
+    );
 
   before(async () => {
     weighBox();
     await site.setUp({ agents: 1 });
-    await site.operator.services.apply([{ name: 'web', instances: 0, command: 'true', ports: [{ name: 'http', lb: {} }] }]);
+    await site.operator.services.apply([
+      { name: 'web', instances: 0, command: 'true', ports: [{ name: 'http', lb: {} }] },
+    ]);
   });
 
   afterEach(function () {
@@ -53,13 +59,27 @@ describe('the package lb with a floating address', () => {
     await site.tepui(`secrets set cloud --file ${token}`);
     const text = '{{ x }} ${{ y }} "$(z)", #';
     const command = `test -e ${token} &&\necho '${text}' $PROVIDER_TOKEN "<$TEPUI_TOKEN>" > ${moved}`;
-    const { code, stdout, stderr } = await run('upgrade', 'lb', '--set', `moveCommand=${command}`, '--set', 'moveSecret=cloud');
+    const { code, stdout, stderr } = await run(
+      'upgrade',
+      'lb',
+      '--set',
+      `moveCommand=${command}`,
+      '--set',
+      'moveSecret=cloud',
+    );
     assert.equal(code, 0, stdout + stderr);
-    const written = await until('the command has run', () => (existsSync(moved) && readFileSync(moved, 'utf8')) || false);
+    const written = await until(
+      'the command has run',
+      () => (existsSync(moved) && readFileSync(moved, 'utf8')) || false,
+    );
     assert.equal(written, `${text} hunter2 <>\n`);
     await second.sh(`rm ${token}`);
     await untilReady(0);
-    await until('the doctor reports it', async () => /Service lb\/proxy is/.test((await run('doctor')).stdout), 3000);
+    await until(
+      'the doctor reports it',
+      async () => /Service lb\/proxy is/.test((await run('doctor')).stdout),
+      3000,
+    );
     assert.match(await site.tepui('logs lb/proxy --stderr'), /the move command exited with 1/);
   });
 

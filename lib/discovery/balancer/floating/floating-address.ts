@@ -106,7 +106,8 @@ export class FloatingAddress {
     const others = members.filter((one) => one !== placement.source);
     this.peers = [...new Set([...others, ...this.peers])].slice(0, others.length + MOST_FORMER_PEERS);
     const obstacle = this.checkFitness(others);
-    if (obstacle === null) this.keepalived.keepRunning({ ...placement, address, password, peers: this.peers.toSorted() });
+    if (obstacle === null)
+      this.keepalived.keepRunning({ ...placement, address, password, peers: this.peers.toSorted() });
     const isElected = obstacle === null && this.keepalived.state === 'master';
     this.followElection(isElected ? placement : null);
     if (obstacle !== null) await this.keepalived.stop();
@@ -123,7 +124,8 @@ export class FloatingAddress {
       () => {},
     );
     const isCutOff = move !== undefined && !this.majority.tick(others);
-    if (!haproxy.running || this.ticks - this.haproxyTick > HAPROXY_SILENCE_TICKS) return 'HAProxy does not answer';
+    if (!haproxy.running || this.ticks - this.haproxyTick > HAPROXY_SILENCE_TICKS)
+      return 'HAProxy does not answer';
     if (isCutOff) return 'this host reaches neither the leader nor most load balancers (on TCP port 9)';
     return this.ticks < this.restUntilTick ? this.moveFailure : null;
   }
@@ -131,8 +133,10 @@ export class FloatingAddress {
   /** `elected` is null unless this host is the holder. */
   private followElection(elected: Placement | null): void {
     const { address, move } = this.options;
-    if (this.move?.failure) [this.moveFailure, this.moveFailureTick] = [`the move command ${this.move.failure}`, this.ticks];
-    else if (this.move?.hasSucceeded === true || this.ticks - this.moveFailureTick > FAILURE_TICKS) this.moveFailure = null;
+    if (this.move?.failure)
+      [this.moveFailure, this.moveFailureTick] = [`the move command ${this.move.failure}`, this.ticks];
+    else if (this.move?.hasSucceeded === true || this.ticks - this.moveFailureTick > FAILURE_TICKS)
+      this.moveFailure = null;
     if (this.move?.hasGivenUp === true) this.restUntilTick = this.ticks + REST_TICKS;
     if (elected === null) {
       this.move?.stop();
@@ -159,7 +163,8 @@ export class FloatingAddress {
     const { state, failure } = this.keepalived;
     // The first probes are still on their way.
     if (this.ticks === 1) return { state: 'starting' };
-    const reason = obstacle ?? failure ?? this.moveFailure ?? (state === 'fault' ? 'its interface is down' : null);
+    const reason =
+      obstacle ?? failure ?? this.moveFailure ?? (state === 'fault' ? 'its interface is down' : null);
     if (reason !== null) return { state: 'failed', reason };
     if (state === 'master' && this.move?.hasSucceeded !== false) return { state: 'holder' };
     return { state: state === 'backup' || state === 'master' ? 'standby' : 'starting' };

@@ -83,7 +83,14 @@ export class Keepalived {
       rmSync(`${file}.${flag}`, { force: true });
       return `--${flag}=${file}.${flag}`;
     });
-    const flags = ['--vrrp', '--dont-fork', '--dont-respawn', '--log-console', '--no-syslog', `--use-file=${file}`];
+    const flags = [
+      '--vrrp',
+      '--dont-fork',
+      '--dont-respawn',
+      '--log-console',
+      '--no-syslog',
+      `--use-file=${file}`,
+    ];
     const child = spawn('bash', ['--norc', '-c', WATCHDOG, 'watchdog', ...flags, ...pidFiles], {
       env: toolEnv(),
       stdio: ['pipe', 'ignore', 'pipe'],
@@ -95,7 +102,8 @@ export class Keepalived {
     child.on('error', ({ message }) => lastLines.push(message));
     child.on('exit', (_, signal) => signal !== null && signalIfAlive(-child.pid!, 'SIGTERM'));
     createInterface(child.stderr).on('line', (line) => {
-      if (!/Stopped|Start|CPU usage|[pP]id \d/.test(line)) lastLines = [...lastLines.slice(-2), line.replace(/^.*? \d{4}: /, '')];
+      if (!/Stopped|Start|CPU usage|[pP]id \d/.test(line))
+        lastLines = [...lastLines.slice(-2), line.replace(/^.*? \d{4}: /, '')];
       const [, state] = /Entering (BACKUP|MASTER|FAULT) STATE/i.exec(line) ?? [];
       if (state === undefined) return;
       [this.state, this.failure] = [state.toLowerCase() as Keepalived['state'], null];

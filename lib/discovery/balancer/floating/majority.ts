@@ -27,11 +27,15 @@ export class Majority {
     const peers = [...this.peers.values()];
     for (const { probe } of peers) probe.send();
     const hadMajority = (withinTicks: number): boolean =>
-      2 * (1 + peers.filter(({ answeredTick }) => this.ticks - answeredTick <= withinTicks).length) > 1 + peers.length;
+      2 * (1 + peers.filter(({ answeredTick }) => this.ticks - answeredTick <= withinTicks).length) >
+      1 + peers.length;
     if (!hadMajority(1) && !this.isAsking) {
       this.isAsking = true;
       void this.askLeader()
-        .then(() => (this.leaderTick = this.ticks), () => {})
+        .then(
+          () => (this.leaderTick = this.ticks),
+          () => {},
+        )
         .finally(() => (this.isAsking = false));
     }
     return hadMajority(VALID_TICKS) || this.ticks - this.leaderTick <= VALID_TICKS;

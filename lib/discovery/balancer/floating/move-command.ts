@@ -51,12 +51,18 @@ export class MoveCommand {
 
   private async runOnce(): Promise<string | null> {
     const { command, timeoutMs, env } = this.settings;
-    const child = spawn('/bin/sh', ['-c', command], { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+    const child = spawn('/bin/sh', ['-c', command], {
+      env,
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached: true,
+    });
     await once(child, 'spawn');
     const streams = [child.stdout, child.stderr];
     let output = '';
     for (const stream of streams)
-      stream.setEncoding('utf8').on('data', (text: string) => (output = (output + text).slice(-OUTPUT_LIMIT)));
+      stream
+        .setEncoding('utf8')
+        .on('data', (text: string) => (output = (output + text).slice(-OUTPUT_LIMIT)));
     let isKilled = false;
     const kill = (): void => {
       isKilled = true;
@@ -71,7 +77,9 @@ export class MoveCommand {
     if (child.exitCode === 0) return null;
     const token = env['PROVIDER_TOKEN']?.trim();
     const shown = (token ? output.replaceAll(token, '[token]') : output).replaceAll(/\s+/g, ' ').trim();
-    const how = isKilled ? `did not finish in ${timeoutMs / 1000} s` : `exited with ${child.exitCode ?? child.signalCode}`;
+    const how = isKilled
+      ? `did not finish in ${timeoutMs / 1000} s`
+      : `exited with ${child.exitCode ?? child.signalCode}`;
     return shown === '' ? how : `${how}: ${shown.slice(-SHOWN_CHARACTERS)}`;
   }
 }

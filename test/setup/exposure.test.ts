@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { balancerClaims } from '../../lib/setup/firewall/claims.js';
+import {
+  listExposures,
+  portsText,
+  type Claim,
+  type Exposure,
+  type Socket,
+} from '../../lib/setup/firewall/exposure.js';
+
+const RANGE: Claim = {
+  protocol: 'tcp',
+  first: 20,
+  last: 30,
+  use: 'tasks',
+  serves: 'anyone',
+  owns: () => false,
+};
+
+const socket = (port: number, more: Partial<Socket> = {}): Socket => ({
+  protocol: 'tcp',
+  port,
+  address: null,
+  program: 'nginx',
+  isBalancer: false,
+  ...more,
+});
+const rules = (items: readonly Exposure[]): string[] => items.map((one) => `${portsText(one)} ${one.rule}`);
+
+describe('what a host exposes', () => {
+  it('has no rule for a port of SSH, even while SSH is down or the port is named as public', () => {
+    const items = listExposures([RANGE], [], [22], [{ protocol: 'tcp', first: 22, last: 23 }]);
+    assert.deepEqual(rules(items), ['20-21 cluster', '23 anyone', '24-30 cluster']);
+  });
+
+  it("has no rule for another program's port, unless that is on loopback or of the other protocol", () => {
+    const sockets = [socket(25), socket(26, { address: '127.0.0.1' }), socket(27, { protocol: 'udp' })];
+    assert.deepEqual(rules(listExposures([RANGE], sockets, [], [])), [
+      '20-24 cluster',
+      '25 untouched',
+      '26-30 cluster',
+      '27 untouched',
+    ]);
+  });
+
+  it("does not open the load balancer's port where another program has it", () => {
+    const sockets = [socket(80), socket(443, { isBalancer: true })];
+    const claims = balancerClaims([{ httpPort: 80, httpsPort: 443 }], [], sockets);
+    assert.deepEqual(rules(listExposures(claims, sockets, [], [])), ['80 untouched', '443 anyone']);
+  });
+});
