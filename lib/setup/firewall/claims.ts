@@ -115,7 +115,8 @@ function serviceClaims({ name, spec, instances }: Service, agentId: string): Cla
         serves: 'anyone',
         forwarded: network !== 'host',
         isPublic: WEB_PORTS.includes(port),
-        owns: () => here.includes(port),
+        // The agent reserves a forwarded port with a socket.
+        owns: network === 'host' ? () => here.includes(port) : isOfTepui,
       }),
     );
   });
