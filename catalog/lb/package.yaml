@@ -134,7 +134,7 @@ services:
         ${% if params.moveCommand != '' %}--move-command="$TEPUI_MOVE_COMMAND" --move-timeout ${{ params.moveTimeout }}${% endif %} \
         ${% for group in params.groups %}--group='${{ group }}' ${% endfor %}--no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
     ready:
-      command: test -e status.json${% if params.floatingAddress != '' %} && cat floating && grep -qx -e holder -e standby floating${% endif %}
+      command: test -e status.json${% if params.floatingAddress != '' %} && cat floating && grep -qx -e active -e standby floating${% endif %}
 
 commands:
   floating:

@@ -76,7 +76,7 @@ describe('a floating address, while no master answers', () => {
 
     it('stays with its holder when another load balancer starts', async () => {
       start(first);
-      await reports(first, /holder/);
+      await reports(first, /active/);
       start(second);
       await reports(second, /standby/);
       assert.equal(await soleHolder(...hosts), first);
@@ -123,7 +123,7 @@ describe('a floating address, while no master answers', () => {
     it('moves when `tepui lb` alone is killed', async () => {
       const holder = await soleHolder(...hosts);
       await holder.stop('lb', 'SIGKILL');
-      await reports(otherThan(holder), /holder/);
+      await reports(otherThan(holder), /active/);
       assert.equal(await soleHolder(...hosts), otherThan(holder));
       start(holder);
       await reports(holder, /standby/);
@@ -177,7 +177,7 @@ describe('a floating address, while no master answers', () => {
         await host.sh(`ip route add ${otherThan(host).address} via ${BRIDGE_ADDRESS}`);
         writeFileSync(file(`${host.name}.fault`), '');
         start(host, '--move-command', command, '--move-timeout', '5s');
-        await reports(host, host === hosts[0] ? /holder/ : /standby/);
+        await reports(host, host === hosts[0] ? /active/ : /standby/);
       }
     });
 
@@ -191,7 +191,7 @@ describe('a floating address, while no master answers', () => {
       await cutOff(first);
       await reports(first, /failed: this host reaches neither/);
       const count = moves().length;
-      await reports(second, /holder/);
+      await reports(second, /active/);
       await first.sh('nft delete table ip cut');
       await reports(first, /standby/);
       assert.ok(!moves().slice(count).includes(`${FLOATING} ${first.address}`));
@@ -204,7 +204,7 @@ describe('a floating address, while no master answers', () => {
       await reports(second, /failed: the move command did not finish in 5 s/);
       writeFileSync(file('host2.fault'), 'echo "bad token $PROVIDER_TOKEN" >&2; exit 22');
       await reports(second, /failed: the move command exited with 22: bad token \[token\]$/);
-      await reports(first, /holder/);
+      await reports(first, /active/);
       assert.equal(routedTo(), first);
       assert.equal(await second.sh('pidof sleep || true'), '');
     });

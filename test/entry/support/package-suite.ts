@@ -43,7 +43,7 @@ describe('the package lb with a floating address', () => {
     site.joinAgent(second);
     await untilReady(2);
     const lines = (await site.tepui('catalog run lb floating')).trim().split('\n');
-    assert.deepEqual(lines.sort(), ['10.49.0.1 holder', '10.49.0.2 standby']);
+    assert.deepEqual(lines.sort(), ['10.49.0.1 active', '10.49.0.2 standby']);
   });
 
   it('moves it off a host that is drained', async () => {

@@ -5,7 +5,7 @@ import { Majority } from './majority.js';
 import { MoveCommand, type MoveSettings } from './move-command.js';
 
 export interface FloatingStatus {
-  readonly state: 'starting' | 'holder' | 'standby' | 'failed';
+  readonly state: 'starting' | 'active' | 'standby' | 'failed';
   readonly reason?: string;
 }
 
@@ -166,7 +166,7 @@ export class FloatingAddress {
     const reason =
       obstacle ?? failure ?? this.moveFailure ?? (state === 'fault' ? 'its interface is down' : null);
     if (reason !== null) return { state: 'failed', reason };
-    if (state === 'master' && this.move?.hasSucceeded !== false) return { state: 'holder' };
+    if (state === 'master' && this.move?.hasSucceeded !== false) return { state: 'active' };
     return { state: state === 'backup' || state === 'master' ? 'standby' : 'starting' };
   }
 }
