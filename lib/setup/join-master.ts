@@ -11,7 +11,15 @@ import {
 } from '../node/index.js';
 import { masterSchema, type MasterConfig } from '../node/config/index.js';
 import { callJoin, contactOf, finishJoin, type Contact, type Joined, type JoinFlags } from './join-call.js';
-import { checked, earlierConfig, layoutOf, withAssignments, withSections, writeConfig, type Layout } from './layout.js';
+import {
+  checked,
+  earlierConfig,
+  layoutOf,
+  withAssignments,
+  withSections,
+  writeConfig,
+  type Layout,
+} from './layout.js';
 import { masterSettings, type MasterSetupFlags } from './master-settings.js';
 import { isRunning } from './start.js';
 
