@@ -18,3 +18,4 @@ export { removeNetworkOf } from './network/driver.js';
 export { findTool, runTool } from './images/tools.js';
 export { installedInit } from './images/runtime/options.js';
 export { kernelHasBtrfs } from './copies/obstacle.js';
+export { removeAgentFromHost, stopProcess } from './removal.js';

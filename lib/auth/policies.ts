@@ -11,6 +11,9 @@ export interface Policy {
   readonly rules: readonly Rule[];
 }
 
+/** Names a client certificate that a master's host signed with the CA's key. The API issues no name with a colon. */
+export const HOST_PRINCIPAL_PREFIX = 'host:';
+
 export const BUILT_IN_POLICIES: readonly Policy[] = [
   {
     name: 'read-only',

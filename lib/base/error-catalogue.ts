@@ -49,6 +49,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'A configuration key, file or address is invalid.',
     remedy: 'Correct the configuration; docs/reference/configuration.md lists every key.',
   },
+  HOST_BLOCKED: {
+    certainty: 'not-done',
+    meaning: '`tepui upgrade-host` or `tepui leave` cannot go on safely.',
+    remedy: 'Remove the cause, and run the command again. It is safe to repeat.',
+  },
   BUILD_FAILED: {
     certainty: 'not-done',
     meaning: 'An image could not be built, pushed, or looked up in its registry.',

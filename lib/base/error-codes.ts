@@ -6,6 +6,7 @@ export type ErrorCode =
   | 'CONFIG'
   | 'BAD_SPEC'
   | 'BUILD_FAILED'
+  | 'HOST_BLOCKED'
   | 'USAGE'
   | 'NO_LEADER'
   | 'NOT_LEADER'

@@ -26,6 +26,7 @@ const BY_CODE: Partial<Record<ErrorCode, number>> = {
   BAD_SPEC: EXIT.usage,
   HOST_NOT_READY: EXIT.endedBadly,
   BUILD_FAILED: EXIT.endedBadly,
+  HOST_BLOCKED: EXIT.endedBadly,
   USAGE: EXIT.usage,
   TLS: EXIT.usage,
   PORT_IN_USE: EXIT.usage,

@@ -24,6 +24,10 @@ export {
   wholeNumber,
 } from './context.js';
 export { lifetimeFlag, pastTimeFlag } from './durations.js';
+export { followDrain } from './commands/agents-drain.js';
+export { masterTrouble, upgradePlan, type UpgradePlan } from './upgrade-plan.js';
+export { askOnTerminal, describeVolume, volumesWithData } from './volumes/confirm.js';
+export { followMoves } from './volumes/moves.js';
 export { ProgressBar } from './progress.js';
 export { release } from './release.js';
 export { checkContextName, readContexts, type SavedContext, writeContexts } from './saved-contexts.js';

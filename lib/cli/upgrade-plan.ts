@@ -9,6 +9,8 @@ export interface Expectations {
   readonly voters?: number;
   /** The name or id of an agent that must be registered. */
   readonly agent?: string;
+  /** The master that is about to stop, and so need not be serving. */
+  readonly stopping?: string;
 }
 
 export interface AgentState {
@@ -40,7 +42,7 @@ export function upgradePlan(
   const blockers = [
     ...(agents === null ? ['no leader with a quorum answers; see `tepui status`'] : []),
     ...status.alarms.map(({ kind }) => `the alarm "${kind}" is raised; see \`tepui doctor\``),
-    ...voters.flatMap((member) => troubleOf(member, committed)),
+    ...voters.filter(({ id }) => id !== expected.stopping).flatMap((member) => masterTrouble(member, committed)),
     ...(voters.length < (expected.voters ?? 0)
       ? [`only ${voters.length} of ${expected.voters} masters are voters; see \`tepui members\``]
       : []),
@@ -52,7 +54,7 @@ export function upgradePlan(
     ...(voters.length < 3 ? ['with fewer than three voters, the cluster pauses while one restarts'] : []),
     ...oldMasters(members, expected.to),
     ...oldAgent(agents ?? [], expected),
-    ...learners.flatMap((member) => troubleOf(member, committed)),
+    ...learners.flatMap((member) => masterTrouble(member, committed)),
     ...(away > 0 ? [`agents that are not connected: ${away}; see \`tepui agents\``] : []),
   ];
   const masters = members
@@ -61,7 +63,7 @@ export function upgradePlan(
   return { ready: blockers.length === 0, leader, masters, blockers, warnings };
 }
 
-function troubleOf({ id, role, healthy, appliedIndex }: MemberStatus, committed: number): string[] {
+export function masterTrouble({ id, role, healthy, appliedIndex }: MemberStatus, committed: number): string[] {
   if (role === 'unreachable') return [`master ${id} does not answer; start it, or remove it`];
   if (!healthy) return [`master ${id} is not serving yet; see \`tepui status\``];
   const lag = committed - appliedIndex;

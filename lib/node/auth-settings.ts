@@ -9,11 +9,12 @@ export const NO_AUTH_WARNING: string =
   '`auth` is not set, so whoever reaches this master can run any command on every agent; see docs/guides/secure-a-cluster.md';
 
 /** Reads the files that `auth` names. Throws CONFIG. */
-export function authSettingsOf({ auth, modules }: MasterConfig): AuthSettings {
+export function authSettingsOf({ auth, modules, tls }: MasterConfig): AuthSettings {
   if (auth === undefined) return { mode: 'off' };
   return {
     ...auth,
     ...loadAuthModules(modules),
+    ownsCa: tls?.managed === true && tls.agentCa === undefined,
     passwords: auth.credentialsFile === undefined ? undefined : readPasswords(auth.credentialsFile),
   };
 }

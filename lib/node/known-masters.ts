@@ -13,11 +13,11 @@ export class KnownMasters {
   private readonly file: string | null;
   private readonly logger: Logger;
 
-  constructor({ masters, tls }: AgentConfig, logger: Logger) {
-    this.configured = masters;
-    this.file = tls?.managed === true ? path.join(path.dirname(tls.cert), 'masters.json') : null;
+  constructor(config: AgentConfig, logger: Logger) {
+    this.configured = config.masters;
+    this.file = learnedFile(config);
     this.logger = logger;
-    this.adopt(this.file === null ? [] : remembered(this.file));
+    this.adopt(mastersKnownTo(config));
   }
 
   learn(addresses: readonly string[]): void {
@@ -37,6 +37,16 @@ export class KnownMasters {
     const former = this.addresses.splice(0, Infinity, ...new Set([...this.configured, ...learned]));
     return former.join() !== this.addresses.join();
   }
+}
+
+/** The configured addresses, then those that the agent has saved. */
+export function mastersKnownTo(config: AgentConfig): string[] {
+  const file = learnedFile(config);
+  return [...config.masters, ...(file === null ? [] : remembered(file))];
+}
+
+function learnedFile({ tls }: AgentConfig): string | null {
+  return tls?.managed === true ? path.join(path.dirname(tls.cert), 'masters.json') : null;
 }
 
 function remembered(file: string): string[] {

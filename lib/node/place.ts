@@ -42,14 +42,19 @@ export function freeStamp(folders: readonly string[], wallMs: number): string {
  *   building-STAMP  ─ old data moves to before-STAMP ─►  placing-STAMP  ─ new data moves into the folder ─►  gone
  */
 export async function exchange(folder: string, stamp: string): Promise<void> {
+  await setDataAside(folder, stamp);
+  await rename(path.join(folder, `building-${stamp}`), path.join(folder, `placing-${stamp}`));
+  await sync(folder);
+  await moveIn(folder, stamp);
+}
+
+/** Moves a stopped master's data into `folder/before-STAMP`. */
+export async function setDataAside(folder: string, stamp: string): Promise<void> {
   const aside = path.join(folder, `before-${stamp}`);
   const old = await dataIn(folder);
   if (old.length > 0) await mkdir(aside, { recursive: true, mode: 0o700 });
   for (const name of identityFirst(old)) await rename(path.join(folder, name), path.join(aside, name));
   await sync(folder);
-  await rename(path.join(folder, `building-${stamp}`), path.join(folder, `placing-${stamp}`));
-  await sync(folder);
-  await moveIn(folder, stamp);
 }
 
 async function moveIn(folder: string, stamp: string): Promise<void> {

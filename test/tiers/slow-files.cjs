@@ -84,6 +84,7 @@ const NIGHTLY_ONLY = [
   'processes/halted',
   'processes/handshake-flood',
   'processes/host-health',
+  'processes/host-lifecycle',
   'processes/jobs-access',
   'processes/joining',
   'processes/key-rotation',

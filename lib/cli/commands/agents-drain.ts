@@ -82,7 +82,7 @@ function drain(context: Context<DrainFlags>, agent: string): Promise<number> {
     if (!markGone && !context.json) await warnOfVolumes(context, operator, id, moves);
     const moved = detach === true ? EXIT.done : await followMoves(context, operator, moves);
     if (moved !== EXIT.done) return moved;
-    if (detach !== true) return follow(context, agent, () => progress(operator, id), markGone);
+    if (detach !== true) return followDrain(context, operator, agent, id, markGone);
     report(context, agent, await progress(operator, id));
     return EXIT.done;
   });
@@ -139,11 +139,11 @@ function report(context: Context, agent: string, now: Progress, last: Progress |
 }
 
 /** Prints each change until the drain is over. The cluster drains on without this command. */
-async function follow(
+export async function followDrain(
   context: Context,
-  agent: string,
-  look: () => Promise<Progress>,
-  markGone: boolean,
+ operator: Operator,  agent: string,
+  id: string,
+  markGone: boolean = false,
 ): Promise<number> {
   const { io } = context;
   const { timers } = io.ports(context.connection).world;
@@ -154,7 +154,7 @@ async function follow(
   let last = null as Progress | null;
   try {
     while (!interruption.signal.aborted) {
-      const now: Progress | null = await look().catch(duringOutage);
+      const now: Progress | null = await progress(operator, id).catch(duringOutage);
       most = Math.max(most, now?.tasks ?? 0);
       const hasBar = now?.mode === 'draining' && bar.visible;
       const hasMoved = now?.mode !== last?.mode || now?.tasks !== last?.tasks;

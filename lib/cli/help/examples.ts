@@ -122,6 +122,8 @@ export const EXAMPLES: readonly string[] = [
   'tepui members policy --remove-dead-after 1h',
   'tepui members transfer m3',
   'tepui upgrade-check --wait 5m',
+  'tepui upgrade-host ./tepui_1.2.3_amd64.deb',
+  'tepui leave --deadline 10m',
 
   'tepui volumes list',
   'tepui volumes show db:0/data',

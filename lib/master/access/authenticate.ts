@@ -1,6 +1,7 @@
 import type { PeerCertificate } from 'node:tls';
 import {
   ANONYMOUS,
+  HOST_PRINCIPAL_PREFIX,
   hasHash,
   hashOf,
   newToken,
@@ -46,7 +47,7 @@ export class Authenticators {
     const found = this.settings.authenticator && (await this.askModule(credentials));
     if (found !== undefined) return found;
     if (authorization === null)
-      return certificate === null ? this.anonymous : certificateIdentity(certificate);
+      return certificate === null ? this.anonymous : certificateIdentity(certificate, this.settings);
     const presented = parseAuthorization(authorization);
     if (presented.scheme === 'basic') return this.basic(presented.user, presented.password, freshness);
     const { token } = presented;
@@ -100,7 +101,7 @@ export class Authenticators {
  * Whoever runs a CA or joins an agent chooses the names in its certificates. So all but the cluster's own client certificates get a
  * prefix, and cannot pose as the principal of a token.
  */
-function certificateIdentity(certificate: PeerCertificate): Identity {
+function certificateIdentity(certificate: PeerCertificate, { ownsCa }: AuthSettings): Identity {
   const { subject, valid_to } = certificate;
   const { kind, name: own } = identityOf(certificate) ?? {};
   const name =
@@ -108,9 +109,10 @@ function certificateIdentity(certificate: PeerCertificate): Identity {
   const groups = own === undefined ? texts(subject?.O).map((group) => `cert:${group}`) : [];
   // The agent service decides which certificates are agents'. It renews them without ending their streams.
   const expiresMs = kind === 'agent' ? null : Date.parse(valid_to);
+  const clientPolicies = ownsCa === true && name.startsWith(HOST_PRINCIPAL_PREFIX) ? ['admin'] : [];
   return {
     principal: { name, kind: 'certificate', groups },
-    policies: kind === 'client' ? [] : ['agent'],
+    policies: kind === 'client' ? clientPolicies : ['agent'],
     expiresMs,
   };
 }

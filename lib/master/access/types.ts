@@ -27,6 +27,8 @@ export interface AuthSettings {
   readonly anonymous?: readonly string[];
   /** The hashes of secrets, by principal. */
   readonly passwords?: ReadonlyMap<string, Uint8Array> | undefined;
+  /** Only the masters' hosts can sign a certificate that this master accepts. */
+  readonly ownsCa?: boolean;
   readonly oidc?: OidcSettings | undefined;
   readonly authenticator?: Authenticator | undefined;
   readonly authorizer?: Authorizer | undefined;

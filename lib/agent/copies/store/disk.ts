@@ -150,6 +150,11 @@ export class SetDisk {
   }
 }
 
+/** For an agent that is not running. */
+export async function unmountCopySetsOf(dataDir: string): Promise<void> {
+  for (const directory of foldersIn(path.join(dataDir, COPIES))) await new SetDisk(directory, {}).unmount();
+}
+
 /** Unmounts and deletes the sets in the data directory of an agent that is not running. */
 export async function removeCopySetsOf(dataDir: string): Promise<void> {
   for (const directory of foldersIn(path.join(dataDir, COPIES))) await new SetDisk(directory, {}).destroy();

@@ -1,0 +1,65 @@
+// Takes an agent off its host, from outside the agent's process.
+import fs from 'node:fs';
+import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { removeTree } from './confined/index.js';
+import { unmountCopySetsOf } from './copies/store/disk.js';
+import { COPIES } from './copies/store/layout.js';
+import { resolverFile } from './dns/resolver/protocol.js';
+import { killProcess } from './holder/signals.js';
+import { BRIDGE_DEVICE } from './images/network/networks.js';
+import { findTool } from './images/tools.js';
+import { LeaseFiles } from './leases/files.js';
+import { lockOwner } from './lock.js';
+import { FORMER_SUPERVISOR, agentFolder } from './names.js';
+import { removeNetworkOf } from './network/driver.js';
+import { setBridgePortsOpen } from './network/firewall/forward-chain.js';
+import { toolOutput } from './network/firewall/tools.js';
+import { identityOf, isAlive, thisPlatform } from './platform/index.js';
+import { SecretDirectories } from './secrets/directories.js';
+
+const POLL_MS = 50;
+const EXIT_LIMIT_MS = 60_000;
+
+/** Ends the agent's processes and tasks, and removes its devices, rules, mounts and identity. Volumes and sandboxes stay. */
+export async function removeAgentFromHost(dataDir: string): Promise<void> {
+  const { meta, agentLock, holderLock } = agentFolder(dataDir);
+  if (!fs.existsSync(meta)) return;
+  const platform = thisPlatform();
+  const stop = (lock: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> => stopProcess(lockOwner(lock, platform)?.pid, signal);
+  // A task supervisor ends its tasks before it exits.
+  for (const lock of [agentLock, holderLock, agentFolder(dataDir, FORMER_SUPERVISOR).holderLock]) await stop(lock, 'SIGTERM');
+  await stop(new LeaseFiles(dataDir, platform.bootId).guardLock, 'SIGKILL');
+  for (const kind of ['host', 'cluster'] as const) await stop(resolverFile(meta, kind, 'lock'), 'SIGKILL');
+  await removeNetworkOf(dataDir);
+  if (fs.existsSync(path.join(meta, 'containers'))) await removeIdleBridge();
+  await unmountCopySetsOf(dataDir);
+  for (const links of ['secrets', 'launchers']) {
+    const directories = new SecretDirectories(path.join(meta, links));
+    for (const id of directories.list()) directories.remove(id);
+  }
+  fs.rmSync(path.join(dataDir, COPIES, 'identity.pem'), { force: true });
+  // `volumes` describes the volumes that stay.
+  for (const name of fs.readdirSync(meta)) if (name !== 'volumes') await removeTree(path.join(meta, name));
+}
+
+/** Resolves once the process has exited. */
+export async function stopProcess(pid: number | undefined, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  const platform = thisPlatform();
+  const identity = pid === undefined ? undefined : identityOf(platform, pid);
+  if (identity === undefined) return;
+  killProcess(identity.pid, signal);
+  for (let waitedMs = 0; isAlive(platform, identity); waitedMs += POLL_MS) {
+    if (waitedMs >= EXIT_LIMIT_MS) throw new Error(`process ${pid} has not exited after ${signal}`);
+    await pause(POLL_MS);
+  }
+}
+
+/** All agents of a host share the bridge, so it stays while any container is attached. */
+async function removeIdleBridge(): Promise<void> {
+  if (process.getuid?.() !== 0 || findTool('ip') === undefined) return;
+  const links = JSON.parse(await toolOutput('ip', ['-json', 'link', 'show'])) as { ifname: string; master?: string }[];
+  if (!links.some(({ ifname }) => ifname === BRIDGE_DEVICE) || links.some(({ master }) => master === BRIDGE_DEVICE)) return;
+  await setBridgePortsOpen(false);
+  await toolOutput('ip', ['link', 'delete', BRIDGE_DEVICE]);
+}

@@ -1,0 +1,73 @@
+// Gets the tasks and volumes off the agent of a host that leaves.
+import { TepuiError } from '../../base/index.js';
+import { EXIT, describeVolume, followDrain, followMoves, volumesWithData } from '../../cli/index.js';
+import type { NamedVolume, Operator, StoredVolume } from '../../client/index.js';
+import type { HostContext } from './connection.js';
+
+export interface EvacuationFlags {
+  readonly deadline?: number;
+  readonly abandonVolumes?: boolean;
+}
+
+/** Resolves with an exit code. Throws HOST_BLOCKED if the cluster would lose data: before the drain, where that is foreseeable. */
+export async function evacuate(context: HostContext, operator: Operator, name: string, flags: EvacuationFlags): Promise<number> {
+  const { items: agents } = await operator.agents();
+  const own = agents.filter((one) => one.name === name);
+  const running = own.find(({ state }) => state === 'registered');
+  if (running === undefined && own.some(({ tasks }) => tasks > 0))
+    throw new TepuiError('HOST_BLOCKED', `agent ${name} is not connected, so its tasks cannot move: start it, or give them up with \`tepui agents remove ${name}\``);
+  const hasTarget = agents.some((one) => one.name !== name && one.state === 'registered' && one.mode === 'active');
+  const movable = running !== undefined && hasTarget ? await findMovable(operator, running.id) : [];
+  const refuseLoss = async (moving: readonly Holder[]): Promise<void> => {
+    if (flags.abandonVolumes === true) return;
+    const lost = (await volumesNeeding(operator, name)).filter(
+      ({ service, ordinal }) => !moving.some((one) => one.holder === service && one.ordinal === ordinal),
+    );
+    if (lost.length > 0) throw lossError(lost);
+  };
+  await refuseLoss(movable);
+  if (running === undefined) return EXIT.done;
+
+  const progress = context.forProgress();
+  context.note(`draining agent ${name}; to stay instead, interrupt this and run \`tepui agents reactivate ${name}\``);
+  if (running.mode === 'active') await operator.deactivateAgent(running.id);
+  // One at a time, so that each is down only for its own copy. It takes along the volumes that are mounted beside it.
+  for (const { holder, ordinal } of movable) {
+    if (!(await findMovable(operator, running.id)).some((one) => one.holder === holder && one.ordinal === ordinal)) continue;
+    const code = await followMoves(progress, operator, [await operator.volumeData.move(holder, ordinal)]);
+    if (code === EXIT.interrupted) return code;
+  }
+  await refuseLoss([]);
+  await operator.drainAgent(running.id, { deadlineMs: flags.deadline ?? 0 });
+  const code = await followDrain(progress, operator, name, running.id);
+  if (code === EXIT.done) await refuseLoss([]);
+  return code;
+}
+
+type Holder = Pick<NamedVolume, 'holder' | 'ordinal'>;
+
+/** Only volumes that a spec asks for can move. */
+async function findMovable(operator: Operator, agentId: string): Promise<Holder[]> {
+  return (await operator.namedVolumes.list()).filter((one) => one.agentId === agentId && one.declared);
+}
+
+/** Those with data on this agent, and those of a silent agent whose best copy is on this one. */
+async function volumesNeeding(operator: Operator, name: string): Promise<StoredVolume[]> {
+  const { items: agents } = await operator.agents();
+  const own: string[] = agents.filter((one) => one.name === name).map(({ id }) => id);
+  const isSilent = (agentId: string): boolean => !agents.some(({ id, state }) => id === agentId && state === 'registered');
+  const originals = await Promise.all(own.map((agentId) => volumesWithData(operator, { agentId })));
+  const copies = (await operator.volumeData.list()).filter(
+    ({ agentId, copies }) => isSilent(agentId) && own.includes(copies?.failoverAgentId ?? ''),
+  );
+  return [...originals.flat(), ...copies];
+}
+
+function lossError(volumes: readonly StoredVolume[]): TepuiError {
+  const lines = [
+    'the cluster would lose these volumes, whose data cannot move off this host:',
+    ...volumes.map((one) => `  ${describeVolume(one)}`),
+    'Move, fail over or export them with `tepui volumes`, or add --abandon-volumes, which leaves their files on this host',
+  ];
+  return new TepuiError('HOST_BLOCKED', lines.join('\n'));
+}

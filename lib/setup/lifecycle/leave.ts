@@ -1,0 +1,99 @@
+// `tepui leave`. Each step finds out whether it is done already, so the command can be repeated.
+import { TepuiError } from '../../base/index.js';
+import { Context, EXIT, askOnTerminal, type CliIo } from '../../cli/index.js';
+import type { Operator } from '../../client/index.js';
+import { keysService } from '../../wire/index.js';
+import { eraseFiles, retire } from './clean-up.js';
+import { connect, type HostContext } from './connection.js';
+import { evacuate, type EvacuationFlags } from './evacuate.js';
+import { LEFT_SUFFIX, describeProcesses, exclusively, findProcesses, notConfiguredError, type HostFlags, type LocalProcess } from './local-host.js';
+import { Turn, planStop } from './turn.js';
+import { unlessCode } from './unless-code.js';
+
+export interface LeaveFlags extends HostFlags, EvacuationFlags {
+  readonly deleteData?: boolean;
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
+export async function leave(flags: LeaveFlags, io: CliIo): Promise<number> {
+  const members = findProcesses(flags, io);
+  const known = members.length > 0 ? members : findProcesses(flags, io, LEFT_SUFFIX);
+  if (known[0] === undefined) throw notConfiguredError(flags, io);
+  const foreign = known.find(({ config }) => config.tls?.managed !== true);
+  if (foreign !== undefined)
+    throw new TepuiError('USAGE', `${foreign.configFile} is not from \`tepui init\` or \`tepui join\`: remove this host by hand, as in docs/operations/maintenance.md`);
+  const output = new Context(io, flags);
+  if (members.length > 0 || flags.deleteData === true) await askOnTerminal(output, describeLeave(known, flags));
+  return exclusively(known[0], async () => {
+    if (members.length > 0 && flags.force !== true) {
+      const code = await connect(members, flags, io, (context, operator) => leaveInTurn(context, operator, flags));
+      if (code !== EXIT.done) return code;
+    }
+    // The master's configuration goes last, since a second run needs its credential.
+    for (const one of members.toReversed()) await retire(one);
+    const kept: string[] = [];
+    for (const one of findProcesses(flags, io, LEFT_SUFFIX)) kept.push(...(await eraseFiles(one, flags.deleteData === true)));
+    const lines = [
+      members.length > 0 ? `This host no longer runs ${describeProcesses(members)}, and its keys are deleted.` : 'This host has already left its cluster.',
+      kept.length > 0 ? `Its data stays in ${kept.join(' and ')}; \`tepui leave --delete-data\` deletes it.` : 'Its data is deleted.',
+      ...(flags.force === true && members.length > 0 ? ['If the cluster still exists, run this on another host:', ...members.flatMap(removalCommands)] : []),
+    ];
+    output.print({ changed: members.length > 0, kept }, () => `${lines.join('\n')}\n`);
+    return EXIT.done;
+  });
+}
+
+function describeLeave(processes: readonly LocalProcess[], { force, deleteData }: LeaveFlags): string {
+  return [
+    `This removes ${describeProcesses(processes)} from this host, and deletes the host's keys.\n`,
+    force === true ? 'Its tasks are killed, and no volume is moved. Without the keys of a master, no secret can be read.\n' : '',
+    deleteData === true ? `It also deletes all data in ${processes.map(({ config }) => config.dataDir).join(' and ')}.\n` : '',
+  ].join('');
+}
+
+function removalCommands({ role, config: { id } }: LocalProcess): string[] {
+  return (role === 'master' ? ['members'] : ['agents', 'certificates']).map((noun) => `  tepui ${noun} remove ${id}`);
+}
+
+async function leaveInTurn(context: HostContext, operator: Operator, flags: LeaveFlags): Promise<number> {
+  const turn = new Turn(context);
+  let code: number | undefined;
+  try {
+    await turn.take(async () => (context.idOf('master') === undefined ? [] : (await planStop(context, operator)).blockers));
+    try {
+      code = await leaveCluster(context, operator, flags);
+      return code;
+    } finally {
+      // The lock of a failed upgrade stays for as long as this host does.
+      if (code === EXIT.done || !turn.isResumed) await turn.release();
+    }
+  } finally {
+    await turn.close();
+  }
+}
+
+async function leaveCluster(context: HostContext, operator: Operator, flags: LeaveFlags): Promise<number> {
+  // Only an admin may ask this, so a token that could drain the agent but not revoke its certificate fails here.
+  const { voters, learners } = await operator.changeMembers({ kind: 'show', value: true });
+  const member = [...voters, ...learners].find((id) => id === context.idOf('master'));
+  if (member !== undefined && voters.every((id) => id === member))
+    throw new TepuiError('HOST_BLOCKED', `${member} is the last voting master, so the cluster would end. Add another master first. To end the cluster, save its keys with \`tepui keys export FILE\`, and run \`tepui leave --force\``);
+  const name = context.idOf('agent');
+  if (name !== undefined) {
+    const code = await evacuate(context, operator, name, flags);
+    if (code !== EXIT.done) return code;
+    await removeAgent(operator, name);
+  }
+  if (member === undefined) return EXIT.done;
+  const { voters: remaining } = await operator.changeMembers({ kind: 'remove', value: member });
+  if (remaining.length < 3)
+    context.note(`warning: the cluster now stops if ${remaining.join(' or ')} fails; add masters until there are three`);
+  return EXIT.done;
+}
+
+/** The certificate goes first, or the agent could register again under a new id. */
+async function removeAgent(operator: Operator, name: string): Promise<void> {
+  await operator.invoke(keysService.methods.revokeAgent, { name }).catch(unlessCode('UNKNOWN_AGENT'));
+  for (const agent of (await operator.agents()).items) if (agent.name === name) await operator.removeAgent(agent.id);
+}
