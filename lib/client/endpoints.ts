@@ -101,6 +101,13 @@ export class Endpoints {
     return delayMs;
   }
 
+  /** Whether another address may serve: it has neither failed TLS nor refused the connection at its last attempt. */
+  hasAlternativeTo(door: Door): boolean {
+    return this.places.some(
+      ({ address, trouble }) => address !== door.address && trouble?.code !== 'TLS' && reasonOf(trouble) !== 'refused',
+    );
+  }
+
   /** How long no member has served, in ms; 0 while one does. */
   troubledMs(): number {
     return this.lostAt === null ? 0 : this.world.clock.monotonicMs() - this.lostAt;
@@ -117,7 +124,7 @@ export class Endpoints {
     const denial = troubles.find((trouble) => trouble !== null && isDenial(trouble));
     if (denial) return denial;
     const answered = troubles.some((trouble) => trouble !== null && wasReached(trouble));
-    const untrusted = troubles.every((trouble) => trouble?.code === 'TLS');
+    const untrusted = troubles.some((trouble) => trouble?.code === 'TLS');
     const diverged = troubles.some((trouble) => trouble?.code === 'DIVERGED');
     const code = diverged ? 'DIVERGED' : answered ? 'NO_LEADER' : untrusted ? 'TLS' : 'UNREACHABLE';
     return new TepuiError(code, this.trouble(), {

@@ -12,7 +12,6 @@ import {
 import { TepuiError, randomHex, type ErrorCode, type MemberId } from '../base/index.js';
 import { clusterStatus, type ClusterStatus } from './cluster-status.js';
 import { checkAddresses, systemPorts, type ConnectionOptions, type Ports } from './connection.js';
-import type { Door } from './door.js';
 import { Endpoints } from './endpoints.js';
 import { EventFeed, type EventHandlers } from './events.js';
 import { ExecSession, type ExecOptions } from './exec.js';
@@ -43,7 +42,7 @@ import {
   type RestoreStep,
 } from './operator-requests.js';
 import { operatorSubscription, type SubscriptionHandlers } from './operator-subscription.js';
-import { isRepeatable, memberAnswered } from './refusals.js';
+import { READ_TIMEOUT_MS, Requests } from './requests.js';
 import { Services } from './services.js';
 import { isRead } from './sharing/calls.js';
 import { drainCall, type DrainOptions } from './sharing/drain.js';
@@ -52,7 +51,7 @@ import { Reservations } from './sharing/reservations.js';
 import { toExplainReply, toRoleStatus, type ExplainReply, type RoleStatus } from './sharing/roles.js';
 import { Volumes } from './sharing/volumes.js';
 import { Weights } from './sharing/weights.js';
-import { receiveSnapshot, type SnapshotSink } from './snapshot.js';
+import type { SnapshotSink } from './snapshot.js';
 import { NamedVolumes } from './named-volumes.js';
 import { TaskFiles, type AskAgent } from './task-files.js';
 import { VolumeData } from './volume-data.js';
@@ -98,7 +97,7 @@ export class Operator {
   );
   readonly jobs: Jobs = new Jobs(
     this,
-    (ms) => this.pause(ms),
+    (ms) => this.requests.pause(ms),
     (frameworkId, taskId, endedOn, timeoutMs = this.timeoutMs) =>
       this.askAgentOf(frameworkId, taskId, timeoutMs, endedOn),
   );
@@ -118,13 +117,14 @@ export class Operator {
   private readonly doors: MemberDoors;
   private readonly timeoutMs: number;
   private readonly feeds: Set<{ stop(): void }> = new Set();
-  private closed = false;
+  private readonly requests: Requests;
 
   constructor(options: OperatorOptions, ports: Ports = systemPorts(options)) {
     checkAddresses(options.addresses);
     this.ports = ports;
     this.timeoutMs = options.timeoutMs ?? 10_000;
     this.endpoints = new Endpoints(options.addresses, ports.dial, ports.world);
+    this.requests = new Requests(this.endpoints, ports.world, this.timeoutMs);
     this.doors = new MemberDoors(ports.dial);
   }
 
@@ -140,24 +140,24 @@ export class Operator {
     for (;;) {
       const status = await this.status();
       if (status.leader !== null || clock.monotonicMs() + STATUS_RETRY_MS >= deadlineAt) return status;
-      await this.pause(STATUS_RETRY_MS);
+      await this.requests.pause(STATUS_RETRY_MS);
     }
   }
 
   async agents({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<AgentSummary>> {
-    const { index, items } = await this.ask(methods.listAgents, { consistency }, true);
+    const { index, items } = await this.requests.ask(methods.listAgents, { consistency }, true);
     return { index, items: items.map(toAgentSummary) };
   }
 
   async frameworks({ consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<ListReply<FrameworkSummary>> {
-    return released(await this.ask(methods.listFrameworks, { consistency }, true));
+    return released(await this.requests.ask(methods.listFrameworks, { consistency }, true));
   }
 
   async tasks({ consistency, frameworkId, agentId, completed }: ListTasksOptions = {}): Promise<
     ListReply<TaskSummary>
   > {
     const request = { consistency, framework_id: frameworkId, agent_id: agentId, completed };
-    return released(await this.ask(methods.listTasks, request, true));
+    return released(await this.requests.ask(methods.listTasks, request, true));
   }
 
   /** `graceMs`: time between SIGTERM and SIGKILL; default: the task's own. */
@@ -167,21 +167,21 @@ export class Operator {
       task_id: taskId,
       grace_ms: wholeMs('graceMs', graceMs ?? 0),
     };
-    return await this.ask(methods.killTask, request, false);
+    return await this.requests.ask(methods.killTask, request, false);
   }
 
   teardownFramework(frameworkId: string): Promise<{ readonly index: number }> {
-    return this.ask(methods.teardownFramework, { framework_id: frameworkId }, false);
+    return this.requests.ask(methods.teardownFramework, { framework_id: frameworkId }, false);
   }
 
   /** The agent is gone for good: its tasks end, and what it had is forgotten. */
   removeAgent(agentId: string): Promise<{ readonly index: number }> {
-    return this.ask(methods.removeAgent, { agent_id: agentId }, false);
+    return this.requests.ask(methods.removeAgent, { agent_id: agentId }, false);
   }
 
   /** Any call of Mesos's operator API but SUBSCRIBE. A change resolves with null once it is committed. */
   async call(call: master.Call): Promise<master.Response | null> {
-    const response = await this.ask(mesosOperatorService.methods.call, call, isRead(call));
+    const response = await this.requests.ask(mesosOperatorService.methods.call, call, isRead(call));
     return response.type === 'UNKNOWN' ? null : response;
   }
 
@@ -192,13 +192,13 @@ export class Operator {
 
   /** Every role that has a weight, a quota, a reservation or a framework. A parent precedes its children. */
   async roles(): Promise<ListReply<RoleStatus>> {
-    const { index, items } = await this.ask(mesosOperatorService.methods.listRoles, {}, true);
+    const { index, items } = await this.requests.ask(mesosOperatorService.methods.listRoles, {}, true);
     return { index, items: items.map(toRoleStatus) };
   }
 
   /** Why there are no more offers. `name` is the framework's or the agent's id, or the role. */
   async explain(kind: 'framework' | 'role' | 'agent', name: string): Promise<ExplainReply> {
-    return toExplainReply(await this.ask(mesosOperatorService.methods.explain, { kind, name }, true));
+    return toExplainReply(await this.requests.ask(mesosOperatorService.methods.explain, { kind, name }, true));
   }
 
   /** Stops the agent's offers and kills its tasks. Resolves when the drain has begun; `agents` shows its end. */
@@ -220,7 +220,7 @@ export class Operator {
   async changeMembers(change: ChangeMembersRequest): Promise<ChangeMembersReply> {
     const request = changeMembersRequest(change);
     if (change.kind === 'show')
-      return toChangeMembersReply(await this.ask(methods.changeMembers, request, true));
+      return toChangeMembersReply(await this.requests.ask(methods.changeMembers, request, true));
     const { clock } = this.ports.world;
     const deadlineAt = clock.monotonicMs() + this.timeoutMs;
     // Each is harmless to repeat. A member that was removed cannot tell that it was: another one can.
@@ -228,17 +228,17 @@ export class Operator {
       try {
         const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
         return toChangeMembersReply(
-          await this.ask(methods.changeMembers, request, false, Math.min(leftMs, CHANGE_TIMEOUT_MS)),
+          await this.requests.ask(methods.changeMembers, request, false, Math.min(leftMs, CHANGE_TIMEOUT_MS)),
         );
       } catch (cause) {
         const error = asTepuiError(cause);
         lost ||= error.certainty === 'unknown';
         if (lost && error.code === 'UNKNOWN_MEMBER' && takesOut(change)) break;
         if (!lost || !(error.certainty === 'unknown' || UNDECIDED.has(error.code))) throw error;
-        if (this.closed || clock.monotonicMs() + CHANGE_RETRY_MS >= deadlineAt) {
+        if (this.requests.isClosed || clock.monotonicMs() + CHANGE_RETRY_MS >= deadlineAt) {
           throw new TepuiError('OUTCOME_UNKNOWN', error.message, { cause: error });
         }
-        await this.pause(CHANGE_RETRY_MS);
+        await this.requests.pause(CHANGE_RETRY_MS);
       }
     }
     const now = await this.changeMembers({ kind: 'show', value: true });
@@ -259,7 +259,7 @@ export class Operator {
    */
   async restoreStep(restore: string, step: RestoreStep): Promise<RestoreReply> {
     try {
-      return await this.ask(methods.restore, restoreRequest(restore, step), true);
+      return await this.requests.ask(methods.restore, restoreRequest(restore, step), true);
     } catch (cause) {
       const error = asTepuiError(cause);
       if (step.kind !== 'commit' || REFUSED_RESTORE.has(error.code)) throw error;
@@ -299,14 +299,14 @@ export class Operator {
   async callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
     const request = { agent_id: agentId, call };
     return (
-      (await this.ask(relayService.methods.callAgent, request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type)))
+      (await this.requests.ask(relayService.methods.callAgent, request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type)))
         .response ?? null
     );
   }
 
   /** Without `to`: to the most up-to-date voter. */
   async transferLeadership(to?: string): Promise<TransferLeadershipReply> {
-    const { leader, term } = await this.ask(methods.transferLeadership, { to }, false);
+    const { leader, term } = await this.requests.ask(methods.transferLeadership, { to }, false);
     return { leader: (leader as MemberId) || null, term };
   }
 
@@ -323,30 +323,7 @@ export class Operator {
    * breaks off is begun anew. What has arrived says itself whether it is whole: see docs/operations/backup.md.
    */
   async saveSnapshot(sink: SnapshotSink, { consistency = 'LINEARIZABLE' }: ListOptions = {}): Promise<void> {
-    const { clock } = this.ports.world;
-    let deadlineAt = clock.monotonicMs() + this.timeoutMs;
-    for (let lost = 0; ;) {
-      const door = this.door();
-      let connected = false;
-      try {
-        await ready(door, this.endpoints.connectTimeoutMs());
-        connected = true;
-        sink.begin(door.address);
-        await receiveSnapshot(door, this.ports.world, { consistency }, sink);
-        return;
-      } catch (cause) {
-        const error = asTepuiError(cause);
-        if (!isRepeatable(error)) throw error;
-        const answered = memberAnswered(error);
-        const delayMs = this.endpoints.failed(door, error, answered);
-        // A transfer takes as long as it takes: who is lost in the middle leaves the next one all the time to begin.
-        if (connected && !answered && ++lost < this.endpoints.addresses.length) {
-          deadlineAt = clock.monotonicMs() + this.timeoutMs;
-        }
-        if (clock.monotonicMs() + delayMs >= deadlineAt) throw this.endpoints.troubleError();
-        await this.pause(delayMs);
-      }
-    }
+    await this.requests.saveSnapshot(sink, consistency);
   }
 
   /**
@@ -360,7 +337,7 @@ export class Operator {
     attemptMs: number = READ_TIMEOUT_MS,
   ): Promise<Reply> {
     const changesNothing = method.readOnly === true || (request as { dry_run?: boolean }).dry_run === true;
-    return await this.ask(
+    return await this.requests.ask(
       method,
       request,
       method.repeatable === true && (changesNothing || 'changes-once'),
@@ -379,7 +356,7 @@ export class Operator {
 
   /** What is under way ends: as SHUTTING_DOWN where it surely was not done. */
   close(): void {
-    this.closed = true;
+    this.requests.close();
     for (const feed of this.feeds) feed.stop();
     this.endpoints.close();
     this.doors.close();
@@ -394,52 +371,6 @@ export class Operator {
     };
   }
 
-  private door(): Door {
-    if (this.closed) throw new TepuiError('SHUTTING_DOWN', 'the client is closed');
-    return this.endpoints.current();
-  }
-
-  private async ask<Request, Reply>(
-    method: Unary<Request, Reply>,
-    request: Given<Request>,
-    harmless: boolean | 'changes-once',
-    timeoutMs: number = this.timeoutMs,
-    attemptMs: number = READ_TIMEOUT_MS,
-  ): Promise<Reply> {
-    const { clock } = this.ports.world;
-    const deadlineAt = clock.monotonicMs() + timeoutMs;
-    let mayBeDone = false;
-    for (;;) {
-      const door = this.door();
-      const leftMs = Math.max(1, deadlineAt - clock.monotonicMs());
-      try {
-        await ready(door, Math.min(leftMs, this.endpoints.connectTimeoutMs()));
-        const reply = await door.call(method, request, harmless ? Math.min(leftMs, attemptMs) : leftMs);
-        this.endpoints.serving(door);
-        return reply;
-      } catch (cause) {
-        const error = asTepuiError(cause);
-        // An alarm stands for minutes at least: whoever asked is told at once.
-        const patient = isRepeatable(error) && error.code !== 'DIVERGED';
-        const again = patient && (harmless || error.certainty === 'not-done');
-        if (!again) {
-          // What comes next goes to another member.
-          if (error.certainty === 'unknown') this.endpoints.failed(door, error, false);
-          throw error;
-        }
-        const delayMs = this.endpoints.failed(door, error, memberAnswered(error));
-        // The master may only be slow, and then the next one is too.
-        if (error.code === 'DEADLINE') attemptMs *= 2;
-        mayBeDone ||= harmless === 'changes-once' && error.certainty === 'unknown';
-        if (clock.monotonicMs() + delayMs >= deadlineAt) {
-          const trouble = this.endpoints.troubleError();
-          throw mayBeDone ? new TepuiError('OUTCOME_UNKNOWN', trouble.message, { cause: trouble }) : trouble;
-        }
-        await this.pause(delayMs);
-      }
-    }
-  }
-
   /** `endedOn` is the agent of a task that has ended, in case that the masters no longer know the task. */
   private askAgentOf(frameworkId: string, taskId: string, timeoutMs: number, endedOn = ''): AskAgent {
     const { clock } = this.ports.world;
@@ -448,7 +379,7 @@ export class Operator {
       const deadlineAt = clock.monotonicMs() + timeoutMs;
       for (;;) {
         try {
-          return await this.ask(
+          return await this.requests.ask(
             relayService.methods.callAgent,
             { agent_id: endedOn, task, ...request },
             true,
@@ -457,18 +388,12 @@ export class Operator {
         } catch (error) {
           if (asTepuiError(error).code !== 'AGENT_UNREACHABLE' || clock.monotonicMs() >= deadlineAt)
             throw error;
-          await this.pause(AGENT_RETRY_MS);
+          await this.requests.pause(AGENT_RETRY_MS);
         }
       }
     };
   }
 
-  private async pause(delayMs: number): Promise<void> {
-    if (delayMs === 0) return;
-    await new Promise<void>((resolve) => {
-      this.ports.world.timers.after(delayMs, resolve);
-    });
-  }
 }
 
 /** What the group itself answers to a commit that did nothing. */
@@ -494,14 +419,3 @@ function takesOut({ kind }: ChangeMembersRequest): boolean {
   return kind === 'remove' || kind === 'replace';
 }
 
-/** One member has this long to answer a read before the next is asked. */
-const READ_TIMEOUT_MS = 3000;
-
-function ready(door: Door, timeoutMs: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    door.ready(timeoutMs, (error) => {
-      if (error === null) resolve();
-      else reject(error);
-    });
-  });
-}

@@ -39,6 +39,27 @@ describe('the operator client', () => {
     assert.equal(group.network.doors.size, 0, 'a closed client leaves no connection');
   });
 
+  /** The addresses that got a change, or the error's code. */
+  async function changeWithBadCertificates(bad: readonly string[]): Promise<string[] | string> {
+    const served: string[] = [];
+    const dial: typeof group.network.dial = (address) =>
+      Object.assign(group.network.dial(address), {
+        ready: (_timeoutMs: number, done: (error: TepuiError | null) => void) =>
+          done(bad.includes(address) ? new TepuiError('TLS', 'the certificate is for another name') : null),
+        call: () => Promise.resolve({ index: served.push(address) }),
+      });
+    operator = new Operator({ addresses: ADDRESSES }, { dial, world });
+    return operator.removeAgent('a1').then(() => served, (error: TepuiError) => error.code);
+  }
+
+  it('goes on to the next master when a certificate is not valid', async () => {
+    assert.deepEqual(await changeWithBadCertificates(ADDRESSES.slice(0, 1)), [ADDRESSES[1]]);
+  });
+
+  it('fails without waiting when no certificate is valid', async () => {
+    assert.equal(await changeWithBadCertificates(ADDRESSES), 'TLS');
+  });
+
   it('gives one master the time that a large apply needs, and so does not send it again and again', async () => {
     const attemptsMs: number[] = [];
     const dial: typeof group.network.dial = (address) =>

@@ -1,6 +1,7 @@
+import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { TepuiError, shellWord, type ErrorCode, type MemberId } from '../../base/index.js';
-import type { ChangeMembersReply, ChangeMembersRequest, Operator } from '../../client/index.js';
+import type { ChangeMembersReply, ChangeMembersRequest, MemberStatus, Operator } from '../../client/index.js';
 import { keysService } from '../../wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -109,13 +110,13 @@ function invite(context: Context, id: string | undefined, replaces: string | und
     const contacts = members.flatMap(({ peer, role }) =>
       peer === null || role === 'unreachable' ? [] : [peer],
     );
-    const isDown = members.some((one) => one.id === replaces && one.role === 'unreachable');
+    const down = members.find((one) => one.id === replaces && one.role === 'unreachable');
     const command =
-      isDown && context.tls !== null && id === undefined ? await rejoinCommand(operator, replaces!) : null;
+      down !== undefined && context.tls !== null && id === undefined ? await rejoinCommand(operator, down) : null;
     const item = { index, token, expiresAtMs: tokenExpiresMs, members: contacts };
     context.print(command === null ? item : { ...item, command }, () => {
       if (command !== null)
-        return `Run this on the new host within an hour. It takes the id and the vote of ${replaces}:\n\n  ${command}\n`;
+        return `Run this on the new host within an hour. It takes the id and the vote of ${replaces}:\n\n  ${command}\n\nIts certificate is for the host's own addresses and for --advertise. Change or add that flag if others reach the host by another name or address.\n`;
       const where = contacts[0] ?? 'HOST:5070';
       return (
         'This token lets one new master join within an hour:\n\n' +
@@ -131,15 +132,21 @@ function invite(context: Context, id: string | undefined, replaces: string | und
 }
 
 /** Null unless the cluster is one of `tepui init`, and the caller may create join tokens. */
-async function rejoinCommand(operator: Operator, id: string): Promise<string | null> {
+async function rejoinCommand(operator: Operator, { id, grpc }: MemberStatus): Promise<string | null> {
   try {
     const request = { role: 'master', description: `replaces ${id}` };
     const { token, masters } = await operator.invoke(keysService.methods.createJoinToken, request);
-    return `${joinCommand('master', token, masters)} --id ${shellWord(id)}`;
+    return `${joinCommand('master', token, masters)} --id ${shellWord(id)}${advertiseFlag(grpc)}`;
   } catch (error) {
     if (error instanceof TepuiError && NO_JOIN_TOKENS.includes(error.code)) return null;
     throw error;
   }
+}
+
+/** Clients know the master by this name, so its successor's certificate needs it. A new host finds its own IP address by itself. */
+function advertiseFlag(address: string | null): string {
+  const host = address?.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+  return host === undefined || isIP(host) !== 0 ? '' : ` --advertise ${shellWord(host)}`;
 }
 
 function whoIsIn({ voters, learners }: ChangeMembersReply): string {
