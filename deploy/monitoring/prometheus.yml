@@ -17,10 +17,9 @@ scrape_configs:
       - targets: ['127.0.0.1:5050', '127.0.0.1:5150', '127.0.0.1:5250']
         labels: { cluster: main }
   - job_name: tepui-agent
-    # With TLS and `auth`, add these. The cluster's own CA gives every agent that server name.
-    #   scheme: https
-    #   tls_config: { ca_file: /etc/prometheus/tepui-ca.pem, server_name: agent.tepui.internal }
-    #   authorization: { credentials_file: /etc/prometheus/tepui-token }
-    static_configs:
-      - targets: ['127.0.0.1:5051']
-        labels: { cluster: main }
+    # A master lists the agents and relays their metrics. With TLS and `auth`, add the three keys above here too,
+    # write https in `url`, and repeat `tls_config` and `authorization` beside it.
+    http_sd_configs:
+      - url: http://127.0.0.1:5050/discovery/agents
+    relabel_configs:
+      - { target_label: cluster, replacement: main }

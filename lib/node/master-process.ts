@@ -462,6 +462,7 @@ export class MasterProcess {
       services: grpc.served,
       directory: orchestrator.directory,
       metrics: () => this.observer.metrics.families(),
+      agentMetrics: (agentId, withTasks) => this.observer.agentMetrics(agentId, withTasks),
       jsonp: this.config.http.jsonp,
       access: { ...this.config.http, loopback: isLoopback(listen) },
       tls,

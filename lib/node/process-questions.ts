@@ -16,7 +16,7 @@ export interface ProcessSource {
 /** The answer travels beside consensus, or beside an agent's status updates. */
 const LOG_TAIL_BYTES = 256 << 10;
 
-/** Answers what `tepui log-level` and `tepui debug` ask of a master or an agent. */
+/** Answers what `tepui log-level`, `tepui debug` and a scrape ask of a master or an agent. */
 export function processAnswers({ dataDir, config, logger }: ProcessSource): AnswerProcess {
   return async (question, metrics) => {
     switch (question.kind) {
@@ -24,12 +24,14 @@ export function processAnswers({ dataDir, config, logger }: ProcessSource): Answ
         if (question.level !== '')
           logger.setLevel(question.level === 'default' ? null : question.level, question.durationMs);
         return logger.levels();
+      case 'metrics':
+        return metrics(question.withTasks);
       case 'support-files':
         return {
           files: [
             { name: 'config.json', text: `${scrubbedJson(config(), 2)}\n` },
             { name: 'host.json', text: `${JSON.stringify(hostJson(), null, 2)}\n` },
-            { name: 'metrics.txt', text: await metrics() },
+            { name: 'metrics.txt', text: await metrics(false) },
             { name: 'log.jsonl', text: await recentLog(logFileOf(dataDir)) },
           ],
         };

@@ -67,6 +67,11 @@ export class Observer {
     };
   }
 
+  /** An agent of 0.2.0 answers UNSUPPORTED. */
+  agentMetrics(agent: string, withTasks: boolean): Promise<string> {
+    return this.askProcess({ master: '', agent }, { kind: 'metrics', withTasks });
+  }
+
   notifier(secrets: SecretStore): Notifier {
     const { options, peers, timeline } = this;
     const { agentTimeoutMs } = options.timing;

@@ -15,7 +15,7 @@ import { HealthChecks, runCommand, type HostCheckSettings } from './health-check
 export interface HostMonitorOptions extends HostSource {
   readonly checks: Readonly<Record<string, HostCheckSettings>>;
   /** Answers a master's question about this process; both are JSON. */
-  readonly diagnose: (question: string, metrics: () => Promise<string>) => Promise<string>;
+  readonly diagnose: (question: string, metrics: (withTasks: boolean) => Promise<string>) => Promise<string>;
   readonly timers: Timers;
   readonly logger: Logger;
 }

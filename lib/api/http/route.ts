@@ -22,6 +22,8 @@ export interface HttpSource {
   readonly directory?: ServiceDirectory;
   /** What `/metrics` shows besides the metrics of the process, of Raft and of the ZooKeeper port. */
   readonly metrics?: () => Promise<readonly Family[]>;
+  /** What an agent's own `/metrics` shows. */
+  readonly agentMetrics?: (agentId: string, withTasks: boolean) => Promise<string>;
   /** The configuration key `http.jsonp`. */
   readonly jsonp?: boolean;
 }

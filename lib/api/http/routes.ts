@@ -1,4 +1,5 @@
 import { serveCommands } from './admin/page.js';
+import { AGENT_METRICS_ROUTES } from './agent-metrics.js';
 import { CHRONOS_ROUTES } from './chronos/routes.js';
 import { DISCOVERY_ROUTES } from './discovery.js';
 import { serveGateway } from './gateway.js';
@@ -35,6 +36,7 @@ export const ROUTES: readonly Route[] = [
   },
   { ...OPERATOR_API, path: '/api/v1', match: 'mesos', action: 'operator.call', serve: serveOperator },
   { ...OPERATOR_API, path: '/api/tepui/v1', match: 'prefix', action: 'api.call', serve: serveGateway },
+  ...AGENT_METRICS_ROUTES,
   ...CHRONOS_ROUTES,
   ...DISCOVERY_ROUTES,
   ...LEGACY_ROUTES,

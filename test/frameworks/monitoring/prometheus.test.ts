@@ -46,7 +46,7 @@ describe('monitoring a secure cluster', () => {
   before(async () => {
     debianPackages('prometheus', 'nagios4-core');
     dev = await DevCluster.start({ secure: true, agents: 1, sample: true });
-    const { masters, agents, ca } = dev.announcement;
+    const { masters, ca } = dev.announcement;
     tokenFile = path.join(dev.dir, 'monitoring-token');
     const created = await tepui(['tokens', 'create', 'monitoring', '--policy', 'read-only', '--json'], {
       env: dev.env,
@@ -54,12 +54,10 @@ describe('monitoring a secure cluster', () => {
     writeFileSync(tokenFile, (JSON.parse(created.stdout) as { token: string }).token);
     const config = parse(shipped('prometheus.yml')) as { scrape_configs: object[] };
     const secure = { tls_config: { ca_file: ca }, authorization: { credentials_file: tokenFile } };
-    const jobs = [masters, agents].map((processes, i) => ({
-      ...config.scrape_configs[i],
-      ...secure,
-      scheme: processes === masters ? 'https' : 'http',
-      static_configs: [{ targets: processes.map(({ http }) => http), labels: { cluster: 'main' } }],
-    }));
+    const jobs = [
+      { static_configs: [{ targets: masters.map(({ http }) => http), labels: { cluster: 'main' } }] },
+      { http_sd_configs: [{ url: `https://${masters[0]!.http}/discovery/agents`, ...secure }] },
+    ].map((targets, i) => ({ ...config.scrape_configs[i], ...secure, scheme: 'https', ...targets }));
     const file = path.join(dev.dir, 'prometheus.yml');
     writeFileSync(
       file,
