@@ -14,6 +14,9 @@ export interface Policy {
 /** Names a client certificate that a master's host signed with the CA's key. The API issues no name with a colon. */
 export const HOST_PRINCIPAL_PREFIX = 'host:';
 
+/** No custom policy has a colon in its name, so this takes the name of none that an earlier release stored. */
+export const DEPLOY_POLICY = 'tepui:deploy';
+
 export const BUILT_IN_POLICIES: readonly Policy[] = [
   {
     name: 'read-only',
@@ -31,6 +34,15 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
     rules: [
       { actions: ['framework'], owners: [SELF] },
       { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read', 'role.read'] },
+    ],
+  },
+  {
+    name: DEPLOY_POLICY,
+    description: 'Build and deploy images with their volumes and secrets, but run nothing on a host itself.',
+    rules: [
+      { actions: ['task.launch', 'sandbox.read'], users: ['-*'], rootInImages: true },
+      { actions: ['service.*', 'job.*', 'task.read', 'framework.read', 'agent.read', 'role.read', 'volume.import', 'registry.push'] },
+      { actions: ['secret.*'], secrets: ['*', '-packages/*'] },
     ],
   },
   {

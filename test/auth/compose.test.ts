@@ -165,6 +165,20 @@ services:
     await run('delete', admin, project('own'));
   });
 
+  it("is updated from CI with the built-in policy, which gives neither the host nor a package's secrets", async () => {
+    const ci = await cluster.token('ci', ['tepui:deploy']);
+    const file = FILE.replace('shop', 'piped');
+    await apply(cluster.bootstrap.token, file);
+    for (const text of [file.replaceAll('app', 'app:2'), FILE.replace('shop', 'fresh')]) {
+      const { code, stderr } = await apply(ci, text);
+      assert.equal(code, 0, stderr);
+    }
+    assert.match((await apply(ci, file.replace('data:/data', '/etc:/data'))).stderr, /PERMISSION_DENIED/);
+    const denied = { code: 'PERMISSION_DENIED' };
+    await assert.rejects(cluster.operator(ci).services.apply([{ name: 'x', user: 'nobody', command: 'id' }]), denied);
+    await assert.rejects(cluster.operator(ci).invoke(secretsService.methods.compareSecret, { name: 'packages/lb/token' }), denied);
+  });
+
   it('is refused at once if no agent can run images', async () => {
     await cluster.admin.services.apply([], { prune: true, manager: 'compose:shop' });
     await cluster.startAgent({ PATH: '/no-tools' });

@@ -10,10 +10,12 @@ import {
 } from '../../auth/index.js';
 import { TepuiError, repeat } from '../../base/index.js';
 import type { Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
 import type { MasterContext } from '../context.js';
 import { Authenticators } from './authenticate.js';
 import { CallerAccess, type AccessSource, type Strictness } from './caller-access.js';
-import { POLICY_NAMESPACE, TOKEN_NAMESPACE, allPolicies } from './records.js';
+import { POLICY_NAMESPACE, TOKEN_NAMESPACE, allPolicies, storedTokens } from './records.js';
+import { TokenUse } from './token-use.js';
 import { TokenVerifier, type Freshness } from './token-verifier.js';
 import type {
   AccessHooks,
@@ -41,6 +43,7 @@ export class Authority implements AccessSource {
   private readonly tokens: TokenVerifier;
   private readonly authenticators: Authenticators;
   private readonly wouldRefuse: WouldRefuse;
+  private readonly tokenUse: TokenUse;
   private readonly hooks: AccessHooks[] = [];
   private readonly reviews: Set<() => void> = new Set();
   private readonly permissions: Map<string, Permissions> = new Map();
@@ -54,6 +57,8 @@ export class Authority implements AccessSource {
     this.tokens = new TokenVerifier(context, settings.bootstrapToken);
     this.authenticators = new Authenticators(context, settings, this.tokens);
     this.wouldRefuse = new WouldRefuse(context);
+    this.tokenUse = new TokenUse(context.clock);
+    this.addHooks(this.tokenUse);
     const { authorizer } = settings;
     this.authorize =
       authorizer === undefined ? null : (...question) => this.askModule(authorizer, ...question);
@@ -85,6 +90,11 @@ export class Authority implements AccessSource {
 
   addHooks(hooks: AccessHooks): void {
     this.hooks.push(hooks);
+  }
+
+  /** At this master. */
+  tokensInUse(): api.TokenInfo[] {
+    return storedTokens(this.context.replica.machine).flatMap(({ info }) => (this.tokenUse.isInUse(info.id) ? info : []));
   }
 
   warnings(): string[] {

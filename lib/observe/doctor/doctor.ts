@@ -34,6 +34,7 @@ import { observedServices } from '../services.js';
 import { hidesOtherDiagnoses, serviceFindings } from './services.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
+import { tokenFindings } from './tokens.js';
 import { copyFindings, keptWritesFindings } from './copies.js';
 
 /** The newest events in which loops and flapping are looked for. */
@@ -114,6 +115,7 @@ async function examineFully(
   const diagnosed = new Set(
     ofServices.flatMap(({ code, subject }) => (code === 'crash-loop' ? subject : [])),
   );
+  const expiringTokens = masters.flatMap(({ report }) => report?.expiringTokens ?? []).filter(({ id }) => id === access.principal.tokenId || access.allows('token.read'));
   const all = [
     ...quorumFindings(masters, status),
     ...duplicateFindings(masters),
@@ -123,6 +125,7 @@ async function examineFully(
     ...backupFindings(masters, nowMs, backups.enabled),
     ...repositoryFindings(backups, nowMs),
     ...authFindings(masters),
+    ...tokenFindings(expiringTokens, nowMs),
     ...stateFindings(machine),
     ...missingKeyFindings(missingKeys),
     ...ofRebuild,

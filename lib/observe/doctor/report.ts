@@ -3,6 +3,7 @@ import { formatDuration } from '../../base/index.js';
 import type { AuthMode } from '../../master/index.js';
 import { hostFacts } from '../../metrics/index.js';
 import type { Duplicate } from '../../replica/index.js';
+import type { api } from '../../wire/index.js';
 import { agentName, frameworkName } from '../names.js';
 import type { BackupFacts, ObservedMaster } from '../source.js';
 import { argument } from '../words.js';
@@ -11,11 +12,14 @@ import { firewallFindings } from './firewall.js';
 import { certificateFindings, clockFindings, diskFindings, type Host } from './hosts.js';
 import { agentAheadFindings } from './restores.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
+import { isNearExpiry } from './tokens.js';
 
 /** Releases may differ, so fields are only ever added. */
 export interface MasterReport {
   readonly findings: readonly Finding[];
   readonly duplicates?: readonly Duplicate[];
+  /** Those that its clients use. */
+  readonly expiringTokens?: readonly api.TokenInfo[];
   readonly appliedIndex: number;
   /** On the leader: the masters that keep up with its log. */
   readonly synced: readonly string[] | null;
@@ -27,6 +31,7 @@ export interface MasterReport {
   readonly agentReleases: readonly (readonly [release: string, agents: number])[];
 }
 
+const MOST_TOKENS = 100;
 /** A heartbeat's time on its way counts as skew. */
 const HEARTBEAT_ERROR_MS = 1000;
 /** Agents of that release send no report. */
@@ -62,6 +67,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
   return {
     findings: ranked(findings),
     duplicates: source.duplicates(),
+    expiringTokens: master.authority.tokensInUse().filter((one) => isNearExpiry(one, clock.wallMs())).slice(0, MOST_TOKENS),
     appliedIndex,
     synced: role === 'leader' ? synced : null,
     auth: master.authority.mode,

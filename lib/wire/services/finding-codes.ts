@@ -11,6 +11,7 @@ export const FINDING_CODES = [
   'low-disk',
   'memory-budget',
   'certificate-expiry',
+  'token-expiry',
   'key-missing',
   'rehearsal',
   'rebuilding',
