@@ -1,3 +1,4 @@
+import fs from 'node:fs';
 import { TepuiError, assert, randomHex, type Timers } from '../base/index.js';
 import type { CallContext } from './calls/context.js';
 import { RelayedCalls } from './calls/relayed.js';
@@ -215,12 +216,19 @@ export class Agent {
     state.parts.copySets.start();
     state.parts.fitness.start();
     state.parts.oversubscription.start();
-    state.session.start();
+    this.connect();
     this.settleStart?.resolve();
   }
 
   // -------------------------------------------------------------------------------------------------------
   // Masters
+
+  private connect(): void {
+    if (this.state.kind !== 'running') return;
+    const { removalMark } = this.state.parts.folder;
+    if (!fs.existsSync(removalMark)) return this.state.session.start();
+    this.options.logger.warn({}, `this agent was removed, and stays out: run \`tepui leave\`, or delete ${removalMark} and restart it`);
+  }
 
   private makeSession(parts: AgentParts): Session {
     const { connector, masters, clock, timers, random, logger } = this.options;
@@ -293,7 +301,7 @@ export class Agent {
   }
 
   /** Nothing of the old agent may use what the new one is going to offer: it registers when all tasks ended. */
-  private removed({ checkpoint, table, network }: AgentParts, code: string, message: string): void {
+  private removed({ checkpoint, table, network, folder }: AgentParts, code: string, message: string): void {
     this.options.logger.warn(
       { code, message, tasks: table.size },
       'removed from the cluster: killing all tasks',
@@ -302,8 +310,9 @@ export class Agent {
     this.incarnation = randomHex(this.options.random, 8);
     void network.leave();
     table.abandonAll(() => {
+      if (this.options.rejoinAfterRemoval === false) fs.writeFileSync(folder.removalMark, '');
       checkpoint.write({ op: 'identity', agentId: null, clusterId: checkpoint.model.clusterId });
-      if (this.state.kind === 'running') this.state.session.start();
+      this.connect();
     });
   }
 }

@@ -44,6 +44,8 @@ export interface AgentFolder {
   readonly httpAddress: string;
   readonly catalogue: string;
   readonly networkPlan: string;
+  /** While it exists, the agent does not register. */
+  readonly removalMark: string;
   readonly fetcherCache: string;
   readonly tasks: string;
 }
@@ -66,6 +68,7 @@ export function agentFolder(root: string, supervisor = 'supervisor'): AgentFolde
     httpAddress: path.join(meta, 'http-address'),
     catalogue: path.join(meta, 'catalogue'),
     networkPlan: path.join(meta, 'network.json'),
+    removalMark: path.join(meta, 'removed'),
     fetcherCache: path.join(meta, 'fetcher-cache'),
     tasks: path.join(root, 'tasks'),
   };

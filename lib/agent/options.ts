@@ -112,6 +112,8 @@ export interface AgentOptions {
   readonly diskPressure?: DiskPressureSettings;
   /** Absent: no task is evicted. */
   readonly eviction?: EvictionSettings;
+  /** Default: true. */
+  readonly rejoinAfterRemoval?: boolean;
   readonly startTimeoutMs?: number;
   readonly volumes?: Partial<VolumeSettings>;
   /** For the name server of the cluster network. */

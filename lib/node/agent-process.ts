@@ -71,6 +71,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     sandboxes: config.sandboxes,
     diskPressure: config.diskPressure,
     eviction: config.eviction,
+    rejoinAfterRemoval: config.rejoinAfterRemoval,
     startTimeoutMs: config.startTimeoutMs,
     volumes: config.volumes,
     copiesListen: config.listen.copies,

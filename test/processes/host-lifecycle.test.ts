@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -62,8 +62,8 @@ describe('`tepui upgrade-host` and `tepui leave`', function () {
     assert.equal(code, exitCode, stderr);
   }
 
-  async function join(id: string): Promise<void> {
-    await cluster.join(roleOf(id), id);
+  async function join(id: string, ...more: string[]): Promise<void> {
+    await cluster.join(roleOf(id), id, ...more);
     cluster.start(roleOf(id), id);
     if (roleOf(id) === 'agent') await cluster.agentState(id, 'registered');
   }
@@ -78,7 +78,7 @@ describe('`tepui upgrade-host` and `tepui leave`', function () {
     await once(supervisor.listen(0, '127.0.0.1'), 'listening');
     await cluster.init();
     cluster.start('master', 'm1');
-    for (const id of ['m2', 'm3', 'a2']) await join(id);
+    await Promise.all([join('m2'), join('m3', '--advertise', 'localhost', '--listen', '127.0.0.1'), join('a2')]);
     await cluster.voters(3);
     const { token, ca } = cluster.initialized;
     const addresses = ['m1', 'm2', 'm3'].map((id) => cluster.address(id));
@@ -161,6 +161,26 @@ describe('`tepui upgrade-host` and `tepui leave`', function () {
     for (const id of ['m2', 'a2']) await join(id);
     await cluster.voters(3);
     assert.deepEqual(await agents(), ['a2 active']);
+  });
+
+  it('keeps a removed agent out across a restart, until its mark is deleted', async () => {
+    await join('a4', '--set', 'rejoinAfterRemoval=false');
+    const staysOut = () => cluster.waitFor('a4 stays out', () => Promise.resolve(cluster.processes.get('a4')!.stderr.includes('stays out')));
+    assertEnding(await cluster.cli('agents', 'drain', 'a4', '--mark-gone'), 0, /removed/);
+    await staysOut();
+    await restart('a4');
+    await staysOut();
+    assert.deepEqual(await agents(), ['a2 active']);
+    rmSync(at('a4/agent/meta/removed'));
+    await restart('a4');
+    await cluster.agentState('a4', 'registered');
+  });
+
+  it("names a dead master's advertised name in the command for its successor", async () => {
+    await cluster.stop('m3');
+    assertEnding(await cluster.cli('members', 'replace', 'm3'), 0, /--id m3 --advertise localhost\n/);
+    cluster.start('master', 'm3');
+    await cluster.voters(3);
   });
 
   it('lets two masters leave at once, and the last one only by force', async () => {

@@ -141,6 +141,7 @@ export interface AgentConfig {
   readonly diskPressure: DiskPressureSettings;
   readonly eviction: EvictionSettings;
   readonly systemReserved: SystemReserved;
+  readonly rejoinAfterRemoval: boolean;
   readonly startTimeoutMs: number;
   readonly volumes: VolumeSettings;
   readonly executors: ExecutorTiming;
@@ -467,6 +468,7 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .describe(
       'What the agent leaves to the system, a master and itself. An amount in `resources` overrides it.',
     ),
+  rejoinAfterRemoval: z.boolean().default(true).describe('Whether an agent that was removed from the cluster registers again under a new id. `init --host` and `join host` turn it off.'),
   startTimeoutMs: z
     .number()
     .int()
