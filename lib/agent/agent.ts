@@ -227,7 +227,10 @@ export class Agent {
     if (this.state.kind !== 'running') return;
     const { removalMark } = this.state.parts.folder;
     if (!fs.existsSync(removalMark)) return this.state.session.start();
-    this.options.logger.warn({}, `this agent was removed, and stays out: run \`tepui leave\`, or delete ${removalMark} and restart it`);
+    this.options.logger.warn(
+      {},
+      `this agent was removed, and stays out: run \`tepui leave\`, or delete ${removalMark} and restart it`,
+    );
   }
 
   private makeSession(parts: AgentParts): Session {

@@ -26,9 +26,11 @@ export async function removeAgentFromHost(dataDir: string): Promise<void> {
   const { meta, agentLock, holderLock } = agentFolder(dataDir);
   if (!fs.existsSync(meta)) return;
   const platform = thisPlatform();
-  const stop = (lock: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> => stopProcess(lockOwner(lock, platform)?.pid, signal);
+  const stop = (lock: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> =>
+    stopProcess(lockOwner(lock, platform)?.pid, signal);
   // A task supervisor ends its tasks before it exits.
-  for (const lock of [agentLock, holderLock, agentFolder(dataDir, FORMER_SUPERVISOR).holderLock]) await stop(lock, 'SIGTERM');
+  for (const lock of [agentLock, holderLock, agentFolder(dataDir, FORMER_SUPERVISOR).holderLock])
+    await stop(lock, 'SIGTERM');
   await stop(new LeaseFiles(dataDir, platform.bootId).guardLock, 'SIGKILL');
   for (const kind of ['host', 'cluster'] as const) await stop(resolverFile(meta, kind, 'lock'), 'SIGKILL');
   await removeNetworkOf(dataDir);
@@ -58,8 +60,15 @@ export async function stopProcess(pid: number | undefined, signal: 'SIGTERM' | '
 /** All agents of a host share the bridge, so it stays while any container is attached. */
 async function removeIdleBridge(): Promise<void> {
   if (process.getuid?.() !== 0 || findTool('ip') === undefined) return;
-  const links = JSON.parse(await toolOutput('ip', ['-json', 'link', 'show'])) as { ifname: string; master?: string }[];
-  if (!links.some(({ ifname }) => ifname === BRIDGE_DEVICE) || links.some(({ master }) => master === BRIDGE_DEVICE)) return;
+  const links = JSON.parse(await toolOutput('ip', ['-json', 'link', 'show'])) as {
+    ifname: string;
+    master?: string;
+  }[];
+  if (
+    !links.some(({ ifname }) => ifname === BRIDGE_DEVICE) ||
+    links.some(({ master }) => master === BRIDGE_DEVICE)
+  )
+    return;
   await setBridgePortsOpen(false);
   await toolOutput('ip', ['link', 'delete', BRIDGE_DEVICE]);
 }

@@ -1,7 +1,13 @@
 export { ANONYMOUS, FULL_ACCESS, texts, type Access, type Principal } from './access.js';
 export { ACTION_NAMES, ACTIONS, isAction, targetKindsOf, type Action } from './actions.js';
 export { parseAuthorization, type Presented } from './authorization-header.js';
-export { BUILT_IN_POLICIES, DEPLOY_POLICY, HOST_PRINCIPAL_PREFIX, isBoundTo, type Policy } from './policies.js';
+export {
+  BUILT_IN_POLICIES,
+  DEPLOY_POLICY,
+  HOST_PRINCIPAL_PREFIX,
+  isBoundTo,
+  type Policy,
+} from './policies.js';
 export type {
   AccessQuestion,
   Authenticated,

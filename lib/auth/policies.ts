@@ -41,7 +41,18 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
     description: 'Build and deploy images with their volumes and secrets, but run nothing on a host itself.',
     rules: [
       { actions: ['task.launch', 'sandbox.read'], users: ['-*'], rootInImages: true },
-      { actions: ['service.*', 'job.*', 'task.read', 'framework.read', 'agent.read', 'role.read', 'volume.import', 'registry.push'] },
+      {
+        actions: [
+          'service.*',
+          'job.*',
+          'task.read',
+          'framework.read',
+          'agent.read',
+          'role.read',
+          'volume.import',
+          'registry.push',
+        ],
+      },
       { actions: ['secret.*'], secrets: ['*', '-packages/*'] },
     ],
   },

@@ -42,7 +42,9 @@ export function upgradePlan(
   const blockers = [
     ...(agents === null ? ['no leader with a quorum answers; see `tepui status`'] : []),
     ...status.alarms.map(({ kind }) => `the alarm "${kind}" is raised; see \`tepui doctor\``),
-    ...voters.filter(({ id }) => id !== expected.stopping).flatMap((member) => masterTrouble(member, committed)),
+    ...voters
+      .filter(({ id }) => id !== expected.stopping)
+      .flatMap((member) => masterTrouble(member, committed)),
     ...(voters.length < (expected.voters ?? 0)
       ? [`only ${voters.length} of ${expected.voters} masters are voters; see \`tepui members\``]
       : []),
@@ -63,7 +65,10 @@ export function upgradePlan(
   return { ready: blockers.length === 0, leader, masters, blockers, warnings };
 }
 
-export function masterTrouble({ id, role, healthy, appliedIndex }: MemberStatus, committed: number): string[] {
+export function masterTrouble(
+  { id, role, healthy, appliedIndex }: MemberStatus,
+  committed: number,
+): string[] {
   if (role === 'unreachable') return [`master ${id} does not answer; start it, or remove it`];
   if (!healthy) return [`master ${id} is not serving yet; see \`tepui status\``];
   const lag = committed - appliedIndex;

@@ -104,7 +104,8 @@ export class Endpoints {
   /** Whether another address may serve: it has neither failed TLS nor refused the connection at its last attempt. */
   hasAlternativeTo(door: Door): boolean {
     return this.places.some(
-      ({ address, trouble }) => address !== door.address && trouble?.code !== 'TLS' && reasonOf(trouble) !== 'refused',
+      ({ address, trouble }) =>
+        address !== door.address && trouble?.code !== 'TLS' && reasonOf(trouble) !== 'refused',
     );
   }
 

@@ -198,7 +198,9 @@ export class Operator {
 
   /** Why there are no more offers. `name` is the framework's or the agent's id, or the role. */
   async explain(kind: 'framework' | 'role' | 'agent', name: string): Promise<ExplainReply> {
-    return toExplainReply(await this.requests.ask(mesosOperatorService.methods.explain, { kind, name }, true));
+    return toExplainReply(
+      await this.requests.ask(mesosOperatorService.methods.explain, { kind, name }, true),
+    );
   }
 
   /** Stops the agent's offers and kills its tasks. Resolves when the drain has begun; `agents` shows its end. */
@@ -299,8 +301,13 @@ export class Operator {
   async callAgent(agentId: string, call: agent.Call): Promise<agent.Response | null> {
     const request = { agent_id: agentId, call };
     return (
-      (await this.requests.ask(relayService.methods.callAgent, request, !/^(?:KILL|REMOVE|WAIT)_/.test(call.type)))
-        .response ?? null
+      (
+        await this.requests.ask(
+          relayService.methods.callAgent,
+          request,
+          !/^(?:KILL|REMOVE|WAIT)_/.test(call.type),
+        )
+      ).response ?? null
     );
   }
 
@@ -393,7 +400,6 @@ export class Operator {
       }
     };
   }
-
 }
 
 /** What the group itself answers to a commit that did nothing. */
@@ -418,4 +424,3 @@ const UNDECIDED: ReadonlySet<ErrorCode> = new Set([
 function takesOut({ kind }: ChangeMembersRequest): boolean {
   return kind === 'remove' || kind === 'replace';
 }
-

@@ -45,7 +45,8 @@ export class Requests {
         const again = patient && (harmless || error.certainty === 'not-done');
         if (!again) {
           // What comes next goes to another member.
-          if (error.certainty === 'unknown' || error.code === 'TLS') this.endpoints.failed(door, error, false);
+          if (error.certainty === 'unknown' || error.code === 'TLS')
+            this.endpoints.failed(door, error, false);
           throw error;
         }
         const delayMs = this.endpoints.failed(door, error, memberAnswered(error));
@@ -108,7 +109,6 @@ export class Requests {
     if (this.isClosed) throw new TepuiError('SHUTTING_DOWN', 'the client is closed');
     return this.endpoints.current();
   }
-
 }
 
 /** One member has this long to answer a read before the next is asked. */

@@ -175,8 +175,14 @@ services:
     }
     assert.match((await apply(ci, file.replace('data:/data', '/etc:/data'))).stderr, /PERMISSION_DENIED/);
     const denied = { code: 'PERMISSION_DENIED' };
-    await assert.rejects(cluster.operator(ci).services.apply([{ name: 'x', user: 'nobody', command: 'id' }]), denied);
-    await assert.rejects(cluster.operator(ci).invoke(secretsService.methods.compareSecret, { name: 'packages/lb/token' }), denied);
+    await assert.rejects(
+      cluster.operator(ci).services.apply([{ name: 'x', user: 'nobody', command: 'id' }]),
+      denied,
+    );
+    await assert.rejects(
+      cluster.operator(ci).invoke(secretsService.methods.compareSecret, { name: 'packages/lb/token' }),
+      denied,
+    );
   });
 
   it('is refused at once if no agent can run images', async () => {

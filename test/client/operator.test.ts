@@ -49,7 +49,10 @@ describe('the operator client', () => {
         call: () => Promise.resolve({ index: served.push(address) }),
       });
     operator = new Operator({ addresses: ADDRESSES }, { dial, world });
-    return operator.removeAgent('a1').then(() => served, (error: TepuiError) => error.code);
+    return operator.removeAgent('a1').then(
+      () => served,
+      (error: TepuiError) => error.code,
+    );
   }
 
   it('goes on to the next master when a certificate is not valid', async () => {

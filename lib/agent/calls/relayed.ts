@@ -145,7 +145,9 @@ async function diagnose(question: string, context: CallContext): Promise<api.Age
     return wholeOutput(Buffer.from(JSON.stringify((await context.network?.probe()) ?? null)));
   if (context.monitor === undefined)
     throw new TepuiError('UNSUPPORTED', 'this agent does not watch its host');
-  const answer = await context.monitor.diagnose(question, (withTasks) => exposeAgent(context, withTasks ? context : null));
+  const answer = await context.monitor.diagnose(question, (withTasks) =>
+    exposeAgent(context, withTasks ? context : null),
+  );
   return wholeOutput(Buffer.from(answer));
 }
 

@@ -23,13 +23,21 @@ function serveTargets(exchange: Exchange, { replica }: HttpSource): void {
   sendJsonText(exchange, 200, JSON.stringify(groups));
 }
 
-async function serveAgentMetrics(exchange: Exchange, { replica: { machine }, agentMetrics }: HttpSource): Promise<void> {
+async function serveAgentMetrics(
+  exchange: Exchange,
+  { replica: { machine }, agentMetrics }: HttpSource,
+): Promise<void> {
   const wanted = exchange.rest.slice(1);
   try {
     if (agentMetrics === undefined) throw new TepuiError('UNSUPPORTED', 'this master cannot ask agents');
-    const agent = machine.agents.get(wanted as AgentId) ?? currentAgents(machine).find((one) => agentName(one) === wanted);
+    const agent =
+      machine.agents.get(wanted as AgentId) ??
+      currentAgents(machine).find((one) => agentName(one) === wanted);
     if (agent === undefined)
-      throw new TepuiError('UNKNOWN_AGENT', `no agent has the id or name ${JSON.stringify(wanted.slice(0, 100))}`);
+      throw new TepuiError(
+        'UNKNOWN_AGENT',
+        `no agent has the id or name ${JSON.stringify(wanted.slice(0, 100))}`,
+      );
     const withTasks = exchange.query.get('tasks') !== 'false' && exchange.access.allows('task.read', {});
     exchange.takeTime();
     exchange.send(200, { 'content-type': METRICS_TYPE }, await agentMetrics(agent.agentId, withTasks));

@@ -141,7 +141,8 @@ function report(context: Context, agent: string, now: Progress, last: Progress |
 /** Prints each change until the drain is over. The cluster drains on without this command. */
 export async function followDrain(
   context: Context,
- operator: Operator,  agent: string,
+  operator: Operator,
+  agent: string,
   id: string,
   markGone: boolean = false,
 ): Promise<number> {

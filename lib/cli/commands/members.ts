@@ -112,7 +112,9 @@ function invite(context: Context, id: string | undefined, replaces: string | und
     );
     const down = members.find((one) => one.id === replaces && one.role === 'unreachable');
     const command =
-      down !== undefined && context.tls !== null && id === undefined ? await rejoinCommand(operator, down) : null;
+      down !== undefined && context.tls !== null && id === undefined
+        ? await rejoinCommand(operator, down)
+        : null;
     const item = { index, token, expiresAtMs: tokenExpiresMs, members: contacts };
     context.print(command === null ? item : { ...item, command }, () => {
       if (command !== null)

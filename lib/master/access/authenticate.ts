@@ -101,7 +101,7 @@ export class Authenticators {
  * Whoever runs a CA or joins an agent chooses the names in its certificates. So all but the cluster's own client certificates get a
  * prefix, and cannot pose as the principal of a token.
  */
-function certificateIdentity(certificate: PeerCertificate, { ownsCa }: AuthSettings): Identity {
+export function certificateIdentity(certificate: PeerCertificate, { ownsCa }: AuthSettings): Identity {
   const { subject, valid_to } = certificate;
   const { kind, name: own } = identityOf(certificate) ?? {};
   const name =

@@ -94,7 +94,9 @@ export class Authority implements AccessSource {
 
   /** At this master. */
   tokensInUse(): api.TokenInfo[] {
-    return storedTokens(this.context.replica.machine).flatMap(({ info }) => (this.tokenUse.isInUse(info.id) ? info : []));
+    return storedTokens(this.context.replica.machine).flatMap(({ info }) =>
+      this.tokenUse.isInUse(info.id) ? info : [],
+    );
   }
 
   warnings(): string[] {

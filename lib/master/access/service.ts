@@ -35,7 +35,10 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
       const { token, stored } = mintToken(request, access.principal.name, nowMs());
       checkWrite(access, 'token.write', `${stored.info.id} of ${stored.info.principal}`);
       if (request.policies.includes(DEPLOY_POLICY) && !replica.allKnow(LEVEL_OF_ROOT_IN_IMAGES))
- throw new TepuiError('UNSUPPORTED', `not every master knows the policy ${DEPLOY_POLICY}; upgrade the masters`);
+        throw new TepuiError(
+          'UNSUPPORTED',
+          `not every master knows the policy ${DEPLOY_POLICY}; upgrade the masters`,
+        );
       return {
         index: await updateRecords(replica, (machine) => addToken(machine, stored)),
         info: stored.info,

@@ -468,7 +468,12 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .describe(
       'What the agent leaves to the system, a master and itself. An amount in `resources` overrides it.',
     ),
-  rejoinAfterRemoval: z.boolean().default(true).describe('Whether an agent that was removed from the cluster registers again under a new id. `init --host` and `join host` turn it off.'),
+  rejoinAfterRemoval: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Whether an agent that was removed from the cluster registers again under a new id. `init --host` and `join host` turn it off.',
+    ),
   startTimeoutMs: z
     .number()
     .int()

@@ -115,7 +115,9 @@ async function examineFully(
   const diagnosed = new Set(
     ofServices.flatMap(({ code, subject }) => (code === 'crash-loop' ? subject : [])),
   );
-  const expiringTokens = masters.flatMap(({ report }) => report?.expiringTokens ?? []).filter(({ id }) => id === access.principal.tokenId || access.allows('token.read'));
+  const expiringTokens = masters
+    .flatMap(({ report }) => report?.expiringTokens ?? [])
+    .filter(({ id }) => id === access.principal.tokenId || access.allows('token.read'));
   const all = [
     ...quorumFindings(masters, status),
     ...duplicateFindings(masters),

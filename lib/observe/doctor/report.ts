@@ -67,7 +67,10 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
   return {
     findings: ranked(findings),
     duplicates: source.duplicates(),
-    expiringTokens: master.authority.tokensInUse().filter((one) => isNearExpiry(one, clock.wallMs())).slice(0, MOST_TOKENS),
+    expiringTokens: master.authority
+      .tokensInUse()
+      .filter((one) => isNearExpiry(one, clock.wallMs()))
+      .slice(0, MOST_TOKENS),
     appliedIndex,
     synced: role === 'leader' ? synced : null,
     auth: master.authority.mode,

@@ -42,7 +42,7 @@ export function planAgent(
 }
 
 export function agentFlags(flags: HostFlags): AgentSetupFlags {
-  return { ...flags, set: [...AGENT_DEFAULTS, ...(flags.setAgent ?? [])] };
+  return { ...flags, set: [...AGENT_DEFAULTS, 'rejoinAfterRemoval=false', ...(flags.setAgent ?? [])] };
 }
 
 /**

@@ -11,7 +11,11 @@ import { LEFT_SUFFIX, hasUnit, type LocalProcess } from './local-host.js';
 
 /** Stops the process for good, and leaves its data directory fit for another join. */
 export async function retire(process: LocalProcess): Promise<void> {
-  const { role, configFile, config: { dataDir } } = process;
+  const {
+    role,
+    configFile,
+    config: { dataDir },
+  } = process;
   if (await hasUnit(process)) {
     await controlUnit('disable', role);
     await controlUnit('stop', role);
@@ -19,7 +23,8 @@ export async function retire(process: LocalProcess): Promise<void> {
   await reportingFailure(dataDir, async () => {
     if (role === 'agent') await removeAgentFromHost(dataDir);
     else if (existsSync(dataDir)) {
-      if (await isRunning({ role, configFile, dataDir })) await stopProcess(livingPid(dataDir) ?? undefined, 'SIGTERM');
+      if (await isRunning({ role, configFile, dataDir }))
+        await stopProcess(livingPid(dataDir) ?? undefined, 'SIGTERM');
       await setDataAside(dataDir, freeStamp([dataDir], Date.now()));
     }
     renameSync(configFile, configFile + LEFT_SUFFIX);

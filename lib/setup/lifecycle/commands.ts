@@ -7,8 +7,13 @@ import type { UpgradeFlags } from './upgrade.js';
 export const addLifecycleCommands: AddCommands = (program, run) => {
   const upgrade = program
     .command('upgrade-host')
-    .description('Wait until it is safe, install a release on this host, and wait until the host serves again')
-    .argument('[package]', 'the .deb or .rpm file to install (default: only restart the master and the agent)')
+    .description(
+      'Wait until it is safe, install a release on this host, and wait until the host serves again',
+    )
+    .argument(
+      '[package]',
+      'the .deb or .rpm file to install (default: only restart the master and the agent)',
+    )
     .option('--run <command>', 'a shell command that installs the release, instead of a file');
   withHostFlags(upgrade).action((file: string | undefined, flags: UpgradeFlags) =>
     run(flags, async ({ io }) => (await import('./upgrade.js')).upgradeHost(file, flags, io)),
@@ -36,6 +41,9 @@ function withHostFlags(command: Command): Command {
     .option('--take-over-from <host>', 'go on although that host has not finished its upgrade or leave')
     .option('--dir <dir>', 'the directory with master.yaml and agent.yaml (default: /etc/tepui for root)')
     .option('--masters <host:port,…>', "gRPC addresses of masters (default: from this host's configuration)")
-    .option('--token <token|@file>', 'your token; a host with a master of `init` or `join` needs none [TEPUI_TOKEN]')
+    .option(
+      '--token <token|@file>',
+      'your token; a host with a master of `init` or `join` needs none [TEPUI_TOKEN]',
+    )
     .option('--json', 'print JSON');
 }

@@ -2,7 +2,15 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { HOST_PRINCIPAL_PREFIX } from '../../auth/index.js';
 import { TepuiError, formatDuration } from '../../base/index.js';
-import { Context, printable, read, readContexts, tokenOptions, withOperator, type CliIo } from '../../cli/index.js';
+import {
+  Context,
+  printable,
+  read,
+  readContexts,
+  tokenOptions,
+  withOperator,
+  type CliIo,
+} from '../../cli/index.js';
 import type { Operator, TlsOptions } from '../../client/index.js';
 import { isRepeatable } from '../../client/internal/index.js';
 import { listenOf, type MasterConfig } from '../../node/config/index.js';
@@ -56,7 +64,10 @@ export class HostContext extends Context<HostFlags> {
       });
       if (obstacles.length === 0) return;
       if (performance.now() >= deadlineMs)
-        throw new TepuiError('HOST_BLOCKED', `gave up after ${formatDuration(waitMs)}: ${printable(obstacles.join('; '))}. ${consequence}`);
+        throw new TepuiError(
+          'HOST_BLOCKED',
+          `gave up after ${formatDuration(waitMs)}: ${printable(obstacles.join('; '))}. ${consequence}`,
+        );
       for (const one of obstacles) if (!shown.includes(one)) this.note(`waiting: ${one}`);
       shown = obstacles;
     }
@@ -77,16 +88,23 @@ export async function connect<T>(
   };
   const configured = flags.masters?.split(',') ?? processes.flatMap(masterAddresses);
   const first = contextAt(configured);
-  const { members } = await withOperator(first, (operator) => operator.status(first.timeoutMs)).catch(explainDenial);
+  const { members } = await withOperator(first, (operator) => operator.status(first.timeoutMs)).catch(
+    explainDenial,
+  );
   if (members.length === 0)
-    throw new TepuiError('HOST_BLOCKED', `no master answers at ${first.flags.masters}: start one, or name another with --masters. If the cluster no longer exists, \`tepui leave --force\` cleans up this host`);
+    throw new TepuiError(
+      'HOST_BLOCKED',
+      `no master answers at ${first.flags.masters}: start one, or name another with --masters. If the cluster no longer exists, \`tepui leave --force\` cleans up this host`,
+    );
   const context = contextAt([...configured, ...members.flatMap(({ grpc }) => grpc ?? [])]);
   return withOperator(context, (operator) => action(context, operator));
 }
 
 function explainDenial(cause: unknown): never {
-  if (!(cause instanceof TepuiError) || !['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(cause.code)) throw cause;
-  const remedy = 'This host needs --token; `tepui tokens create ops --policy admin --ttl 1d` on another host prints one';
+  if (!(cause instanceof TepuiError) || !['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(cause.code))
+    throw cause;
+  const remedy =
+    'This host needs --token; `tepui tokens create ops --policy admin --ttl 1d` on another host prints one';
   throw new TepuiError(cause.code, `${cause.message}. ${remedy}`, { cause });
 }
 
@@ -103,7 +121,8 @@ async function findCredential(
   if (config.tls === undefined) return { tls: null };
   const ca = read('tls.ca', config.tls.ca);
   if (tokenOptions(flags, io).token !== undefined) return { tls: { ca } };
-  if (role === 'master' && config.tls.managed === true) return { tls: { ca, ...(await signHostCertificate(config)) } };
+  if (role === 'master' && config.tls.managed === true)
+    return { tls: { ca, ...(await signHostCertificate(config)) } };
   // A CA of the operator's own may serve several clusters.
   const saved = config.tls.managed === true ? [...readContexts(io.env).contexts.values()] : [];
   return { tls: { ca }, token: saved.find((one) => one.ca === ca)?.token };

@@ -9,14 +9,26 @@ export interface EvacuationFlags {
   readonly abandonVolumes?: boolean;
 }
 
+const PLACEMENT_MS = 60_000;
+
 /** Resolves with an exit code. Throws HOST_BLOCKED if the cluster would lose data: before the drain, where that is foreseeable. */
-export async function evacuate(context: HostContext, operator: Operator, name: string, flags: EvacuationFlags): Promise<number> {
+export async function evacuate(
+  context: HostContext,
+  operator: Operator,
+  name: string,
+  flags: EvacuationFlags,
+): Promise<number> {
   const { items: agents } = await operator.agents();
   const own = agents.filter((one) => one.name === name);
   const running = own.find(({ state }) => state === 'registered');
   if (running === undefined && own.some(({ tasks }) => tasks > 0))
-    throw new TepuiError('HOST_BLOCKED', `agent ${name} is not connected, so its tasks cannot move: start it, or give them up with \`tepui agents remove ${name}\``);
-  const hasTarget = agents.some((one) => one.name !== name && one.state === 'registered' && one.mode === 'active');
+    throw new TepuiError(
+      'HOST_BLOCKED',
+      `agent ${name} is not connected, so its tasks cannot move: start it, or give them up with \`tepui agents remove ${name}\``,
+    );
+  const hasTarget = agents.some(
+    (one) => one.name !== name && one.state === 'registered' && one.mode === 'active',
+  );
   const movable = running !== undefined && hasTarget ? await findMovable(operator, running.id) : [];
   const refuseLoss = async (moving: readonly Holder[]): Promise<void> => {
     if (flags.abandonVolumes === true) return;
@@ -29,15 +41,25 @@ export async function evacuate(context: HostContext, operator: Operator, name: s
   if (running === undefined) return EXIT.done;
 
   const progress = context.forProgress();
-  context.note(`draining agent ${name}; to stay instead, interrupt this and run \`tepui agents reactivate ${name}\``);
+  context.note(
+    `draining agent ${name}; to stay instead, interrupt this and run \`tepui agents reactivate ${name}\``,
+  );
   if (running.mode === 'active') await operator.deactivateAgent(running.id);
   // One at a time, so that each is down only for its own copy. It takes along the volumes that are mounted beside it.
   for (const { holder, ordinal } of movable) {
-    if (!(await findMovable(operator, running.id)).some((one) => one.holder === holder && one.ordinal === ordinal)) continue;
-    const code = await followMoves(progress, operator, [await operator.volumeData.move(holder, ordinal)]);
+    if (
+      !(await findMovable(operator, running.id)).some(
+        (one) => one.holder === holder && one.ordinal === ordinal,
+      )
+    )
+      continue;
+    const code = await tryMove(progress, operator, { holder, ordinal });
     if (code === EXIT.interrupted) return code;
   }
-  await refuseLoss([]);
+  await refuseLoss([]).catch(async (error: unknown) => {
+    if (running.mode === 'active') await operator.reactivateAgent(running.id);
+    throw error;
+  });
   await operator.drainAgent(running.id, { deadlineMs: flags.deadline ?? 0 });
   const code = await followDrain(progress, operator, name, running.id);
   if (code === EXIT.done) await refuseLoss([]);
@@ -45,6 +67,30 @@ export async function evacuate(context: HostContext, operator: Operator, name: s
 }
 
 type Holder = Pick<NamedVolume, 'holder' | 'ordinal'>;
+
+/** The cluster would look for an agent for ever, so a move that has found none in time is cancelled. */
+async function tryMove(
+  context: HostContext,
+  operator: Operator,
+  { holder, ordinal }: Holder,
+): Promise<number> {
+  const { volumeData } = operator;
+  const move = await volumeData.move(holder, ordinal).catch((error: unknown) => {
+    if (!(error instanceof TepuiError) || error.code !== 'INVALID_ARGUMENT') throw error;
+    context.note(`${holder} cannot move: ${error.message}`);
+    return null;
+  });
+  if (move === null) return EXIT.endedBadly;
+  const cancelIfUnplaced = async (): Promise<void> => {
+    const now = (await volumeData.moves()).find(({ id }) => id === move.id);
+    if (now?.state === 'placing' && now.toAgentId === '') await volumeData.cancelMove(holder, ordinal);
+  };
+  const timer = setInterval(
+    () => void cancelIfUnplaced().catch((error: Error) => context.note(error.message)),
+    Math.min(PLACEMENT_MS, context.flags.wait ?? Infinity),
+  );
+  return followMoves(context, operator, [move]).finally(() => clearInterval(timer));
+}
 
 /** Only volumes that a spec asks for can move. */
 async function findMovable(operator: Operator, agentId: string): Promise<Holder[]> {
@@ -55,7 +101,8 @@ async function findMovable(operator: Operator, agentId: string): Promise<Holder[
 async function volumesNeeding(operator: Operator, name: string): Promise<StoredVolume[]> {
   const { items: agents } = await operator.agents();
   const own: string[] = agents.filter((one) => one.name === name).map(({ id }) => id);
-  const isSilent = (agentId: string): boolean => !agents.some(({ id, state }) => id === agentId && state === 'registered');
+  const isSilent = (agentId: string): boolean =>
+    !agents.some(({ id, state }) => id === agentId && state === 'registered');
   const originals = await Promise.all(own.map((agentId) => volumesWithData(operator, { agentId })));
   const copies = (await operator.volumeData.list()).filter(
     ({ agentId, copies }) => isSilent(agentId) && own.includes(copies?.failoverAgentId ?? ''),

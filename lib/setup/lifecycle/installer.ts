@@ -9,7 +9,8 @@ const FORMATS: Readonly<Record<string, { readonly readName: string; readonly ins
   '.deb': {
     readName: "dpkg-deb --showformat='${Package}' --show",
     // needrestart would restart other services of the host.
-    install: 'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --reinstall --no-remove -o DPkg::Lock::Timeout=300',
+    install:
+      'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get install --yes --reinstall --no-remove -o DPkg::Lock::Timeout=300',
   },
   '.rpm': { readName: "rpm --query --queryformat '%{NAME}' --package", install: 'dnf upgrade --assumeyes' },
 };
@@ -20,9 +21,15 @@ export function installCommand(file: string | undefined, run: string | undefined
   if (run !== undefined) throw new TepuiError('USAGE', 'give either a package or --run, not both');
   const format = FORMATS[path.extname(file)];
   if (format === undefined)
-    throw new TepuiError('USAGE', `${file} is not a .deb or .rpm file; to install a release in another way, use --run`);
+    throw new TepuiError(
+      'USAGE',
+      `${file} is not a .deb or .rpm file; to install a release in another way, use --run`,
+    );
   const word = shellWord(path.resolve(file));
-  const { status, stdout, stderr } = spawnSync(`${format.readName} ${word}`, { shell: true, encoding: 'utf8' });
+  const { status, stdout, stderr } = spawnSync(`${format.readName} ${word}`, {
+    shell: true,
+    encoding: 'utf8',
+  });
   if (status !== 0) throw new TepuiError('USAGE', `${file} cannot be read as a package: ${stderr.trim()}`);
   if (stdout !== 'tepui') throw new TepuiError('USAGE', `${file} is the package ${stdout}, not tepui`);
   return `${format.install} ${word}`;

@@ -6,7 +6,15 @@ import { keysService } from '../../wire/index.js';
 import { eraseFiles, retire } from './clean-up.js';
 import { connect, type HostContext } from './connection.js';
 import { evacuate, type EvacuationFlags } from './evacuate.js';
-import { LEFT_SUFFIX, describeProcesses, exclusively, findProcesses, notConfiguredError, type HostFlags, type LocalProcess } from './local-host.js';
+import {
+  LEFT_SUFFIX,
+  describeProcesses,
+  exclusively,
+  findProcesses,
+  notConfiguredError,
+  type HostFlags,
+  type LocalProcess,
+} from './local-host.js';
 import { Turn, planStop } from './turn.js';
 import { unlessCode } from './unless-code.js';
 
@@ -22,22 +30,35 @@ export async function leave(flags: LeaveFlags, io: CliIo): Promise<number> {
   if (known[0] === undefined) throw notConfiguredError(flags, io);
   const foreign = known.find(({ config }) => config.tls?.managed !== true);
   if (foreign !== undefined)
-    throw new TepuiError('USAGE', `${foreign.configFile} is not from \`tepui init\` or \`tepui join\`: remove this host by hand, as in docs/operations/maintenance.md`);
+    throw new TepuiError(
+      'USAGE',
+      `${foreign.configFile} is not from \`tepui init\` or \`tepui join\`: remove this host by hand, as in docs/operations/maintenance.md`,
+    );
   const output = new Context(io, flags);
-  if (members.length > 0 || flags.deleteData === true) await askOnTerminal(output, describeLeave(known, flags));
+  if (members.length > 0 || flags.deleteData === true)
+    await askOnTerminal(output, describeLeave(known, flags));
   return exclusively(known[0], async () => {
     if (members.length > 0 && flags.force !== true) {
-      const code = await connect(members, flags, io, (context, operator) => leaveInTurn(context, operator, flags));
+      const code = await connect(members, flags, io, (context, operator) =>
+        leaveInTurn(context, operator, flags),
+      );
       if (code !== EXIT.done) return code;
     }
     // The master's configuration goes last, since a second run needs its credential.
     for (const one of members.toReversed()) await retire(one);
     const kept: string[] = [];
-    for (const one of findProcesses(flags, io, LEFT_SUFFIX)) kept.push(...(await eraseFiles(one, flags.deleteData === true)));
+    for (const one of findProcesses(flags, io, LEFT_SUFFIX))
+      kept.push(...(await eraseFiles(one, flags.deleteData === true)));
     const lines = [
-      members.length > 0 ? `This host no longer runs ${describeProcesses(members)}, and its keys are deleted.` : 'This host has already left its cluster.',
-      kept.length > 0 ? `Its data stays in ${kept.join(' and ')}; \`tepui leave --delete-data\` deletes it.` : 'Its data is deleted.',
-      ...(flags.force === true && members.length > 0 ? ['If the cluster still exists, run this on another host:', ...members.flatMap(removalCommands)] : []),
+      members.length > 0
+        ? `This host no longer runs ${describeProcesses(members)}, and its keys are deleted.`
+        : 'This host has already left its cluster.',
+      kept.length > 0
+        ? `Its data stays in ${kept.join(' and ')}; \`tepui leave --delete-data\` deletes it.`
+        : 'Its data is deleted.',
+      ...(flags.force === true && members.length > 0
+        ? ['If the cluster still exists, run this on another host:', ...members.flatMap(removalCommands)]
+        : []),
     ];
     output.print({ changed: members.length > 0, kept }, () => `${lines.join('\n')}\n`);
     return EXIT.done;
@@ -47,20 +68,28 @@ export async function leave(flags: LeaveFlags, io: CliIo): Promise<number> {
 function describeLeave(processes: readonly LocalProcess[], { force, deleteData }: LeaveFlags): string {
   return [
     `This removes ${describeProcesses(processes)} from this host, and deletes the host's keys.\n`,
-    force === true ? 'Its tasks are killed, and no volume is moved. Without the keys of a master, no secret can be read.\n' : '',
-    deleteData === true ? `It also deletes all data in ${processes.map(({ config }) => config.dataDir).join(' and ')}.\n` : '',
+    force === true
+      ? 'Its tasks are killed, and no volume is moved. Without the keys of a master, no secret can be read.\n'
+      : '',
+    deleteData === true
+      ? `It also deletes all data in ${processes.map(({ config }) => config.dataDir).join(' and ')}.\n`
+      : '',
   ].join('');
 }
 
 function removalCommands({ role, config: { id } }: LocalProcess): string[] {
-  return (role === 'master' ? ['members'] : ['agents', 'certificates']).map((noun) => `  tepui ${noun} remove ${id}`);
+  return (role === 'master' ? ['members'] : ['agents', 'certificates']).map(
+    (noun) => `  tepui ${noun} remove ${id}`,
+  );
 }
 
 async function leaveInTurn(context: HostContext, operator: Operator, flags: LeaveFlags): Promise<number> {
   const turn = new Turn(context);
   let code: number | undefined;
   try {
-    await turn.take(async () => (context.idOf('master') === undefined ? [] : (await planStop(context, operator)).blockers));
+    await turn.take(async () =>
+      context.idOf('master') === undefined ? [] : (await planStop(context, operator)).blockers,
+    );
     try {
       code = await leaveCluster(context, operator, flags);
       return code;
@@ -78,7 +107,10 @@ async function leaveCluster(context: HostContext, operator: Operator, flags: Lea
   const { voters, learners } = await operator.changeMembers({ kind: 'show', value: true });
   const member = [...voters, ...learners].find((id) => id === context.idOf('master'));
   if (member !== undefined && voters.every((id) => id === member))
-    throw new TepuiError('HOST_BLOCKED', `${member} is the last voting master, so the cluster would end. Add another master first. To end the cluster, save its keys with \`tepui keys export FILE\`, and run \`tepui leave --force\``);
+    throw new TepuiError(
+      'HOST_BLOCKED',
+      `${member} is the last voting master, so the cluster would end. Add another master first. To end the cluster, save its keys with \`tepui keys export FILE\`, and run \`tepui leave --force\``,
+    );
   const name = context.idOf('agent');
   if (name !== undefined) {
     const code = await evacuate(context, operator, name, flags);
@@ -88,12 +120,15 @@ async function leaveCluster(context: HostContext, operator: Operator, flags: Lea
   if (member === undefined) return EXIT.done;
   const { voters: remaining } = await operator.changeMembers({ kind: 'remove', value: member });
   if (remaining.length < 3)
-    context.note(`warning: the cluster now stops if ${remaining.join(' or ')} fails; add masters until there are three`);
+    context.note(
+      `warning: the cluster now stops if ${remaining.join(' or ')} fails; add masters until there are three`,
+    );
   return EXIT.done;
 }
 
 /** The certificate goes first, or the agent could register again under a new id. */
 async function removeAgent(operator: Operator, name: string): Promise<void> {
   await operator.invoke(keysService.methods.revokeAgent, { name }).catch(unlessCode('UNKNOWN_AGENT'));
-  for (const agent of (await operator.agents()).items) if (agent.name === name) await operator.removeAgent(agent.id);
+  for (const agent of (await operator.agents()).items)
+    if (agent.name === name) await operator.removeAgent(agent.id);
 }

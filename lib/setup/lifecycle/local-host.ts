@@ -5,7 +5,14 @@ import { acquireLock } from '../../agent/index.js';
 import { thisPlatform } from '../../agent/platform/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
-import { agentSchema, loadConfig, masterSchema, surroundingsOf, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
+import {
+  agentSchema,
+  loadConfig,
+  masterSchema,
+  surroundingsOf,
+  type AgentConfig,
+  type MasterConfig,
+} from '../../node/config/index.js';
 import { unitState } from '../host/units.js';
 import { layoutOf } from '../layout.js';
 

@@ -46,13 +46,17 @@ export class Turn {
     this.isResumed = holder?.name === this.name;
     if (this.isResumed) return findBlockers();
     if (holder !== null && holder.name !== this.context.flags.takeOverFrom)
-      return [`the host of ${holder.name} is upgrading or leaving (if its command was interrupted, repeat it there, or add --take-over-from ${shellWord(holder.name)} here)`];
+      return [
+        `the host of ${holder.name} is upgrading or leaving (if its command was interrupted, repeat it there, or add --take-over-from ${shellWord(holder.name)} here)`,
+      ];
     // A host that waits must not hold the lock, since the host that it waits for may need it.
     const before = await findBlockers();
     if (before.length > 0) return before;
     const data = utf8Encode(this.name);
-    const writing = holder === null ? this.tree.create(LOCK, data) : this.tree.set(LOCK, data, holder.version);
-    if ((await writing.catch(unlessCode('NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'))) === null) return this.attempt(findBlockers);
+    const writing =
+      holder === null ? this.tree.create(LOCK, data) : this.tree.set(LOCK, data, holder.version);
+    if ((await writing.catch(unlessCode('NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'))) === null)
+      return this.attempt(findBlockers);
     const after = await findBlockers();
     if (after.length > 0) await this.release();
     return after;

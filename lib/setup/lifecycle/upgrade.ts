@@ -6,7 +6,15 @@ import { livingPid } from '../../node/index.js';
 import { controlUnit } from '../host/units.js';
 import { connect, type HostContext } from './connection.js';
 import { installCommand, runInstaller } from './installer.js';
-import { describeProcesses, exclusively, findProcesses, hasUnit, notConfiguredError, type HostFlags, type LocalProcess } from './local-host.js';
+import {
+  describeProcesses,
+  exclusively,
+  findProcesses,
+  hasUnit,
+  notConfiguredError,
+  type HostFlags,
+  type LocalProcess,
+} from './local-host.js';
 import { Turn, planStop } from './turn.js';
 import { unlessCode } from './unless-code.js';
 
@@ -23,7 +31,10 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
   if (processes[0] === undefined) throw notConfiguredError(flags, io);
   for (const one of processes)
     if (flags.run === undefined && !(await hasUnit(one)))
-      throw new TepuiError('USAGE', `no unit of the package runs ${one.configFile}: give --run with a command that installs the release and restarts the ${one.role}`);
+      throw new TepuiError(
+        'USAGE',
+        `no unit of the package runs ${one.configFile}: give --run with a command that installs the release and restarts the ${one.role}`,
+      );
   await exclusively(processes[0], () =>
     connect(processes, flags, io, async (context, operator) => {
       const turn = new Turn(context);
@@ -33,18 +44,27 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
   return EXIT.done;
 }
 
-async function upgradeInTurn(context: HostContext, operator: Operator, turn: Turn, command: string | undefined): Promise<void> {
+async function upgradeInTurn(
+  context: HostContext,
+  operator: Operator,
+  turn: Turn,
+  command: string | undefined,
+): Promise<void> {
   const { processes } = context;
   await turn.take(async () => (await planStop(context, operator)).blockers);
   await handOverLeadership(context, operator);
   const formerPids = new Map(processes.map((one) => [one, livingPid(one.config.dataDir)]));
   const isUntouched = (one: LocalProcess): boolean => livingPid(one.config.dataDir) === formerPids.get(one);
-  const isRestarted = (one: LocalProcess): boolean => !isUntouched(one) && livingPid(one.config.dataDir) !== null;
+  const isRestarted = (one: LocalProcess): boolean =>
+    !isUntouched(one) && livingPid(one.config.dataDir) !== null;
 
   if (command !== undefined && !(await runInstaller(command))) {
     const isHarmless = !turn.isResumed && processes.every(isUntouched);
     if (isHarmless) await turn.release();
-    throw new TepuiError('HOST_BLOCKED', `\`${command}\` failed. ${isHarmless ? 'Nothing was restarted' : OTHERS_WAIT}`);
+    throw new TepuiError(
+      'HOST_BLOCKED',
+      `\`${command}\` failed. ${isHarmless ? 'Nothing was restarted' : OTHERS_WAIT}`,
+    );
   }
   for (const one of processes)
     if (!isRestarted(one) && (await hasUnit(one)))
@@ -77,7 +97,9 @@ async function masterAbsence(context: HostContext, operator: Operator): Promise<
   const { members } = await operator.status(context.timeoutMs);
   const own = members.find((one) => one.id === id);
   const committed = Math.max(0, ...members.map(({ commitIndex }) => commitIndex));
-  return own !== undefined && masterTrouble(own, committed).length === 0 ? [] : [`master ${id} has not caught up`];
+  return own !== undefined && masterTrouble(own, committed).length === 0
+    ? []
+    : [`master ${id} has not caught up`];
 }
 
 /** The list may still show the former process as registered, so the agent must answer too. */
@@ -85,7 +107,8 @@ async function agentAbsence(context: HostContext, operator: Operator): Promise<s
   const name = context.idOf('agent');
   if (name === undefined) return [];
   const own = findRegistered((await operator.agents()).items, name);
-  const answer = own && (await operator.callAgent(own.id, { type: 'GET_VERSION' }).catch(unlessCode('AGENT_UNREACHABLE')));
+  const answer =
+    own && (await operator.callAgent(own.id, { type: 'GET_VERSION' }).catch(unlessCode('AGENT_UNREACHABLE')));
   return answer ? [] : [`agent ${name} has not registered`];
 }
 
@@ -96,20 +119,27 @@ function findRegistered(agents: readonly AgentSummary[], name: string | undefine
 async function report(context: HostContext, operator: Operator): Promise<void> {
   const { members } = await operator.status(context.timeoutMs);
   const { items: agents } = await operator.agents();
-  const own = members.find(({ id }) => id === context.idOf('master')) ?? findRegistered(agents, context.idOf('agent'));
+  const own =
+    members.find(({ id }) => id === context.idOf('master')) ?? findRegistered(agents, context.idOf('agent'));
   const release = own?.release ?? '';
   const remaining = {
     masters: members.filter((one) => one.release !== release).map(({ id }) => id),
     agents: agents.filter((one) => one.release !== release).map(({ name }) => name),
   };
   const commandLevel = Math.min(...members.map((one) => one.commandLevel));
-  const listed = (names: readonly string[]): string => names.slice(0, NAMES_SHOWN).join(', ') + (names.length > NAMES_SHOWN ? ', …' : '');
+  const listed = (names: readonly string[]): string =>
+    names.slice(0, NAMES_SHOWN).join(', ') + (names.length > NAMES_SHOWN ? ', …' : '');
   const lines = [
     `This host serves again, with release ${release}.`,
     remaining.masters.length === 0
       ? `All masters run that release, and use its command level ${commandLevel}.`
       : `Masters with another release: ${listed(remaining.masters)}. Some new features wait until all masters are upgraded.`,
-    remaining.agents.length === 0 ? 'All agents run that release.' : `Agents with another release: ${listed(remaining.agents)}.`,
+    remaining.agents.length === 0
+      ? 'All agents run that release.'
+      : `Agents with another release: ${listed(remaining.agents)}.`,
   ];
-  context.print({ release, commandLevel, remaining }, () => `${lines.map((line) => printable(line)).join('\n')}\n`);
+  context.print(
+    { release, commandLevel, remaining },
+    () => `${lines.map((line) => printable(line)).join('\n')}\n`,
+  );
 }
