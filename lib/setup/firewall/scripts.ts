@@ -73,6 +73,11 @@ function withoutCovered(items: readonly Exposure[]): Exposure[] {
   return kept;
 }
 
+/** As ufw lists it. */
+function ufwSource(source: string): string {
+  return source.replace(source.includes(':') ? /\/128$/ : /\/32$/, '');
+}
+
 /** Application profiles keep these rules apart from the operator's for the same ports. Only stale rules are deleted. */
 function ufwLines(exposure: HostExposure): string[] {
   const openings = listOpenings(exposure);
@@ -81,10 +86,10 @@ function ufwLines(exposure: HostExposure): string[] {
     return `[${name}]\ntitle=${name}\ndescription=From tepui firewall\nports=${ports.join('|')}\n`;
   });
   const rules = openings.flatMap(({ name, sources }) => [
-    ...(sources?.map((source) => `allow from ${source} to any app ${name}`) ?? [`allow ${name}`]),
+    ...(sources?.map((source) => `allow from ${ufwSource(source)} to any app ${name}`) ?? [`allow ${name}`]),
     ...(name === 'tepui-cluster' ? [`allow in on tepui+ to any app ${name}`] : []),
   ]);
-  const ofVrrp = vrrpSources(exposure).map((host) => `allow from ${host} proto vrrp`);
+  const ofVrrp = vrrpSources(exposure).map((host) => `allow from ${ufwSource(host)} proto vrrp`);
   return [
     `wanted='${[...rules, ...ofVrrp].join('\n')}'`,
     `ufw show added | sed -n "s/^ufw \\(.*\\) comment 'tepui firewall'$/\\1/p" | grep -vxF "$wanted" | xargs -r -L 1 ufw delete`,

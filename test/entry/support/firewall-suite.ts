@@ -101,7 +101,10 @@ describe('a cluster that is closed to strangers', () => {
     assert.equal(await second.sh(`curl -fsS --noproxy '*' http://127.0.0.1/`), 'hello');
     await assert.rejects(second.sh(`timeout 8 bash -c ': < /dev/tcp/${first.address}/9'`), /refused/);
     assert.deepEqual([await rcode(second), await rcode(office)], ['NOERROR', 'NOERROR']);
-    assert.match(await tepui(first, 'exec', 'web', '--', ...DIG.split(' ')), /NOERROR/);
+    assert.match(
+      await tepui(first, 'exec', 'web', '--', 'sh', '-ec', `${DIG} +tcp; dig web`),
+      /NOERROR.*NOERROR/s,
+    );
     assert.equal(await soleHolder(first, second), second);
   }
 

@@ -46,6 +46,20 @@ describe('the package lb with a floating address', () => {
     assert.deepEqual(lines.sort(), ['10.49.0.1 active', '10.49.0.2 standby']);
   });
 
+  it('reaches an HTTP/2 server through it, with lb.http2', async () => {
+    const server =
+      "require('http2').createServer((_, reply) => reply.end('over h2')).listen(process.env.PORT)";
+    const ports = [{ name: 'grpc', lb: { hosts: ['api.test'], http2: true } }];
+    await site.apply({
+      name: 'api',
+      command: [process.execPath, '-e', server],
+      ports,
+      constraints: ['hostname IS host2'],
+    });
+    const curl = `curl -s --noproxy '*' -H 'Host: api.test' ${FLOATING} || true`;
+    await until('it answers', async () => (await site.control.sh(curl)) === 'over h2', 1000);
+  });
+
   it('moves it off a host that is drained', async () => {
     assert.equal(await soleHolder(first, second), first);
     await site.tepui('agents drain host1');

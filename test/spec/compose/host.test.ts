@@ -101,6 +101,13 @@ describe("Traefik's labels", () => {
     assert.deepEqual([warnings, notes], ['', '']);
   });
 
+  it('are answered with lb.http2 for a gRPC server', () => {
+    const web = routed('Host(`a.test`)', 'traefik.http.services.web.loadbalancer.server.scheme=h2c');
+    const advised = parse(/`(x-tepui: .*?)`/.exec(read({ web }).notes)![1]!) as object;
+    const { specs } = read({ web: { ...web, ...advised } });
+    assert.deepEqual(specs[0]!.ports[0]!.lb, { mode: 'http', hosts: ['a.test'], http2: true });
+  });
+
   it('cause no warning, which --strict would refuse', () => {
     assert.equal(read({ web: routed('Host(`a.test`)') }).warnings, '');
   });
