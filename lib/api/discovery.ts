@@ -1,7 +1,7 @@
 import type { Access } from '../auth/index.js';
-import { TepuiError } from '../base/index.js';
-import { clusterHosts, normalizedPem, type ServiceDirectory } from '../discovery/index.js';
-import type { SecretStore } from '../master/secrets/index.js';
+import { ACME_CERTIFICATES, TepuiError } from '../base/index.js';
+import { acmeHosts, clusterHosts, normalizedPem, type ServiceDirectory } from '../discovery/index.js';
+import { hasSecret, type SecretStore } from '../master/secrets/index.js';
 import { currentState, type Replica } from '../replica/index.js';
 import { asTepuiError, type Handlers, type ServerStream } from '../net/index.js';
 import { secretName, type DiscoveryMethods, type api } from '../wire/index.js';
@@ -14,6 +14,8 @@ const HEARTBEAT_MS = 5000;
 const CHECK_MS = 250;
 /** Changes that a watcher has not read yet. One that falls further behind starts anew. */
 const BACKLOG_LIMIT = 100;
+/** More than any host name needs. It bounds what goes into errors and the audit log. */
+const LONGEST_ACME_SECRET = 300;
 
 /** Which services the caller asked for and may see. */
 export function wantedBy(access: Access, only: string): Wanted {
@@ -40,15 +42,18 @@ export function discoveryHandlers(
       return clusterHosts(replica);
     },
     getCertificate: async (request, { access }) => {
-      const name = secretName(request.name);
+      const isAcme = request.name.startsWith(ACME_CERTIFICATES);
+      const name = isAcme ? request.name.slice(0, LONGEST_ACME_SECRET) : secretName(request.name);
       access.check('certificate.serve', { secret: name });
       await currentState(replica);
       await directory.refreshFully();
-      const ports = [...directory.services.values()]
-        .flatMap((one) => [one, ...one.earlier])
-        .flatMap((one) => one.ports);
-      if (!ports.some(({ lb }) => lb?.tls?.secret === name))
-        throw new TepuiError('PERMISSION_DENIED', `no service names the secret ${name} in lb.certificate`);
+      if (![...directory.services.values()].some((service) => isServedWith(service, name)))
+        throw new TepuiError(
+          'PERMISSION_DENIED',
+          `no service names the secret ${name} in ${isAcme ? 'lb.acme' : 'lb.certificate'}`,
+        );
+      if (isAcme && !hasSecret(replica.machine, name))
+        throw new TepuiError('UNKNOWN_SECRET', 'the CA has not issued it yet; see `tepui acme status`');
       return { pem: normalizedPem((await secrets.valueOf(name)).toString()) };
     },
     watch: ({ service }, stream) => {
@@ -57,6 +62,14 @@ export function discoveryHandlers(
       );
     },
   };
+}
+
+function isServedWith(service: Service, secret: string): boolean {
+  if (secret.startsWith(ACME_CERTIFICATES))
+    return acmeHosts(service).has(secret.slice(ACME_CERTIFICATES.length));
+  return [service, ...service.earlier].some(({ ports }) =>
+    ports.some(({ lb }) => lb?.tls?.secret === secret),
+  );
 }
 
 async function watch(

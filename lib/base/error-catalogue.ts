@@ -318,6 +318,11 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'A receiver of notifications did not accept a test.',
     remedy: 'Check its address and password, and that the masters can reach it.',
   },
+  ACME_FAILED: {
+    certainty: 'not-done',
+    meaning: 'The ACME account was not registered, or a certificate cannot be ordered now.',
+    remedy: 'Take the step that the message names. `tepui acme status` shows what each host name waits for.',
+  },
   SECRET_IN_USE: {
     certainty: 'not-done',
     meaning: 'A service or job refers to the secret.',

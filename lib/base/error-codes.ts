@@ -54,6 +54,7 @@ export type ErrorCode =
   | 'UNKNOWN_SECRET'
   | 'UNKNOWN_RECEIVER'
   | 'NOT_DELIVERED'
+  | 'ACME_FAILED'
   | 'SECRET_IN_USE'
   | 'UNKNOWN_UPLOAD'
   | 'UPLOADS_FULL'

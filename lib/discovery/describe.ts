@@ -1,5 +1,6 @@
 // A service's entry in the catalogue.
 import { isDeepStrictEqual } from 'node:util';
+import { ACME_CERTIFICATES, acmeSecret } from '../base/index.js';
 import {
   ServiceRecords,
   instancesInTraffic,
@@ -11,13 +12,14 @@ import {
 import { keyed, labelRoutes, type ServiceSpec } from '../spec/index.js';
 import { CLUSTER_NETWORK, type api } from '../wire/index.js';
 
-export function describeService(world: World, name: string): api.DiscoveredService | null {
+/** `thumbprint` is that of the ACME account. */
+export function describeService(world: World, name: string, thumbprint = ''): api.DiscoveredService | null {
   const view = serviceView(world, name);
   if (view === null) return null;
   const { spec, status } = view;
   const records = new ServiceRecords(world, name);
-  const current = declaredIn(world, records, spec);
-  const { earlier, indexes } = earlierVersions(world, records, view, current);
+  const current = declaredIn(world, records, spec, thumbprint);
+  const { earlier, indexes } = earlierVersions(world, records, view, current, thumbprint);
   const network = networkOf(records, view);
   const order = records.desired()?.claimOrder;
   const inTraffic = new Set(instancesInTraffic(world, records).map(({ id }) => id));
@@ -92,7 +94,12 @@ function networkOf(
   };
 }
 
-function declaredIn(world: World, records: ServiceRecords, spec: ServiceSpec): api.DiscoveredServiceEarlier {
+function declaredIn(
+  world: World,
+  records: ServiceRecords,
+  spec: ServiceSpec,
+  thumbprint: string,
+): api.DiscoveredServiceEarlier {
   const { labels, ports } = spec;
   const labelled = labelRoutes(spec, records.desired()?.servicePorts).map(
     (one) =>
@@ -110,7 +117,7 @@ function declaredIn(world: World, records: ServiceRecords, spec: ServiceSpec): a
       labels,
       ...(labelled[i] && { labelled: labelled[i] }),
       ...(lb?.address === undefined
-        ? lb && { lb: { ...routeOf(world, lb), ...(lb.http2 === true && { http2: true }) } }
+        ? lb && { lb: { ...routeOf(world, lb, thumbprint), ...(lb.http2 === true && { http2: true }) } }
         : { address_lb: { address: lb.address, port: lb.port! } }),
     })),
   };
@@ -119,8 +126,19 @@ function declaredIn(world: World, records: ServiceRecords, spec: ServiceSpec): a
 function routeOf(
   world: World,
   lb: NonNullable<ServiceSpec['ports'][number]['lb']>,
+  thumbprint: string,
 ): api.DiscoveredServiceRoute {
   const { mode, port = 0, hosts, path = '', allowHttp = false } = lb;
+  if (lb.acme === true) {
+    const acme = { thumbprint, versions: hosts.map((host) => world.secretVersion(acmeSecret(host)) ?? 0) };
+    return {
+      mode,
+      port,
+      hosts,
+      path,
+      tls: { secret: ACME_CERTIFICATES, version: 0, allow_http: allowHttp, acme },
+    };
+  }
   const secret = lb.certificate?.replace(/^\//, '');
   if (secret === undefined) return { mode, port, hosts, path };
   return {
@@ -138,6 +156,7 @@ function earlierVersions(
   records: ServiceRecords,
   { status }: ServiceView,
   current: api.DiscoveredServiceEarlier,
+  thumbprint: string,
 ): { earlier: api.DiscoveredServiceEarlier[]; indexes: Map<string, number> } {
   const earlier: api.DiscoveredServiceEarlier[] = [];
   const indexes = new Map<string, number>();
@@ -146,7 +165,7 @@ function earlierVersions(
   const instances = records.instances();
   for (const { hash, spec } of records.versions()) {
     const own = instances.filter((one) => one.hash === hash && old.delete(one.id));
-    const declared = declaredIn(world, records, spec);
+    const declared = declaredIn(world, records, spec, thumbprint);
     if (own.length === 0 || isDeepStrictEqual(declared, current)) continue;
     for (const { id } of own) indexes.set(id, earlier.length);
     earlier.push(declared);

@@ -28,14 +28,16 @@ export class ServiceDirectory {
   index = 0;
   readonly services: Map<string, Service> = new Map();
   private readonly view: OrchestratorView;
+  private readonly acmeThumbprint: () => string;
   private readonly watchers: Set<(change: DirectoryChange) => void> = new Set();
   private readonly stale: Set<string> = new Set();
   private following = false;
   private timer: NodeJS.Timeout | null = null;
   private refreshing: Promise<void> | null = null;
 
-  constructor(view: OrchestratorView) {
+  constructor(view: OrchestratorView, acmeThumbprint: () => string = () => '') {
     this.view = view;
+    this.acmeThumbprint = acmeThumbprint;
   }
 
   /** Resolves when `services` has the changes that the orchestrator's view had reported at the call. */
@@ -79,8 +81,9 @@ export class ServiceDirectory {
     const due = [...this.stale];
     this.stale.clear();
     const read = new Map<string, Service | null>();
+    const thumbprint = this.acmeThumbprint();
     for (const name of due) {
-      read.set(name, describeService(this.view.world(), name));
+      read.set(name, describeService(this.view.world(), name, thumbprint));
       if (read.size % SERVICES_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
     }
     this.publish(read);

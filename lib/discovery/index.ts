@@ -4,3 +4,4 @@ export { prometheusTargets } from './prometheus.js';
 export { normalizedPem } from './balancer/pem.js';
 export { certificateWarnings } from './certificate-warnings.js';
 export { clusterHosts } from './cluster-hosts.js';
+export { acmeHosts } from './balancer/challenges.js';

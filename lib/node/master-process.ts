@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { Issuer, hostStatuses, type AcmeParts } from '../acme/index.js';
 import { TepuiError, repeat, type MemberId } from '../base/index.js';
 import {
   GrpcDoor,
@@ -91,6 +92,7 @@ export class MasterProcess {
   private transport: NetworkTransport | null = null;
   private stops: (() => Promise<void> | void)[] = [];
   private stopping = false;
+  private acme!: AcmeParts;
   private protection!: Protection;
   private readonly timings = new MasterTimings(SYSTEM.clock);
   private observer!: Observer;
@@ -201,6 +203,7 @@ export class MasterProcess {
     );
     const repositories = new Repositories(protection.secrets, path.join(config.dataDir, 'restic'));
     const orchestrator = makeOrchestrator(replica, master, agents, repositories, logger);
+    this.acme = { ...context, replica, directory: orchestrator.directory, secrets: protection.secrets };
     const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
     const copies: CopyPlanFeed = new CopyPlanFeed(orchestrator);
     const names: NameService = new NameService(replica, orchestrator.directory, orchestrator.view);
@@ -221,6 +224,7 @@ export class MasterProcess {
         ...(await storedWarnings(orchestrator.view, replica.machine, access)),
         ...(await protection.certificateWarnings(orchestrator.directory, access)),
       ],
+      acmeHosts: (access) => hostStatuses(this.acme, access),
       claimConflicts: (access) => storedConflicts(replica, orchestrator.view.claims, access),
       schedule: () => this.schedule,
     });
@@ -245,7 +249,7 @@ export class MasterProcess {
     agents.start();
     this.stops.push(() => agents.stop());
     this.stops.push(orchestrator.start(), this.repositoryBackups.start());
-    this.stops.push(this.observer.notifier(protection.secrets).start());
+    this.stops.push(this.observer.notifier(protection.secrets).start(), new Issuer(this.acme).start());
     const { secrets, registries } = protection;
     this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
     this.stops.push(new RegistryFollower({ ...orchestrator, secrets, registries }, logger).start());
@@ -391,6 +395,7 @@ export class MasterProcess {
         orchestrator,
         protection: this.protection,
         backups: this.repositoryBackups.service,
+        acme: this.acme,
         ring: this.keys.ring,
         observer: this.observer,
         logger: this.logger,

@@ -28,6 +28,7 @@ type MasterParts = Pick<
   | 'missingKeys'
   | 'specWarnings'
   | 'claimConflicts'
+  | 'acmeHosts'
 > & {
   readonly schedule: () => BackupSchedule | null;
 };

@@ -1,3 +1,4 @@
+import { accountThumbprint } from '../acme/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
 import { ServiceDirectory } from '../discovery/index.js';
@@ -51,7 +52,7 @@ export function makeOrchestrator(
     replica,
     view,
     repositories,
-    directory: new ServiceDirectory(view),
+    directory: new ServiceDirectory(view, () => accountThumbprint(replica.machine)),
     clock,
     timers,
     start() {

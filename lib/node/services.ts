@@ -1,3 +1,4 @@
+import { acmeHandlers, type AcmeParts } from '../acme/index.js';
 import { discoveryHandlers, serve, type ServedService } from '../api/index.js';
 import { specsHandlers } from '../api/specs/index.js';
 import { viewsHandlers } from '../api/views/index.js';
@@ -19,6 +20,7 @@ import {
   catalogService,
   diagnosticsService,
   discoveryService,
+  acmeService,
   jobsService,
   orchestratorService,
   specsService,
@@ -40,6 +42,7 @@ export interface ServiceSource {
   readonly master: Master;
   readonly agents: AgentService;
   readonly protection: Protection;
+  readonly acme: AcmeParts;
   readonly backups: ServedService;
   readonly orchestrator: Orchestrator;
   readonly ring: KeyRing;
@@ -67,6 +70,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
       discoveryService,
       discoveryHandlers(replica, source.orchestrator.directory, source.protection.secrets),
     ),
+    serve(acmeService, acmeHandlers(source.acme)),
     serve(diagnosticsService, source.observer.handlers()),
     ...source.protection.services(source.orchestrator.view),
   ];

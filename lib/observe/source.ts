@@ -39,6 +39,7 @@ export interface ObservedMaster extends MasterContext {
   readonly missingKeys: () => Promise<readonly string[]>;
   /** Of the stored services and jobs that the caller may read. */
   readonly specWarnings: (access: Access) => Promise<readonly api.SpecWarning[]>;
+  readonly acmeHosts: (access: Access) => Promise<readonly api.AcmeHost[]>;
   readonly claimConflicts: (access: Access) => Promise<readonly api.SpecWarning[]>;
 }
 

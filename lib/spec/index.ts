@@ -23,7 +23,13 @@ export {
 export { specRefusals } from './refusals.js';
 export { describeSchedule, type ScheduleDescription } from './schedules/describe.js';
 export { pastScheduleWarnings, specWarnings } from './warnings.js';
-export { certificateSecrets, describeSecretUsers, secretReferences, usesSecret } from './secrets.js';
+export {
+  acmeSecrets,
+  certificateSecrets,
+  describeSecretUsers,
+  secretReferences,
+  usesSecret,
+} from './secrets.js';
 export { RENDER_LIMIT_MS, renderSpec, type Endpoint } from './templates.js';
 export {
   containersOf,

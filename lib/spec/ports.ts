@@ -2,9 +2,18 @@ import { z } from 'zod';
 import { label, labels, line, portNumber, withShortForm } from './fields.js';
 
 export const MOST_PORTS = 256;
+/** Each has a record, and a share of the CA's rate limits. */
+export const MOST_ACME_HOSTS = 100;
 
 export const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[a-z\d-]*[a-z\d])?)*$/;
 export const URL_PATH = /^\/[\w.~%/@:+=-]*$/;
+
+function acmeFault(host: string): string | null {
+  if (host.startsWith('*'))
+    return 'a wildcard needs a DNS challenge. List each name, or store a certificate and use lb.certificate';
+  if (/^[\d.]+$/.test(host)) return 'it is an IP address. Use a DNS name';
+  return host.includes('.') ? null : 'it has no domain. Use a full name such as shop.example.com';
+}
 
 const loadBalancer = z
   .strictObject({
@@ -44,20 +53,33 @@ const loadBalancer = z
       .describe(
         'The secret with the certificate of `hosts`, its chain and its key, in PEM. They are then served over HTTPS.',
       ),
+    acme: z
+      .boolean()
+      .optional()
+      .describe(
+        'With `true`, the cluster orders and renews a certificate for each of `hosts`, which are then served over HTTPS.',
+      ),
     allowHttp: z
       .boolean()
       .optional()
       .describe('With `true`, plain HTTP is served too. Default: it is redirected to HTTPS.'),
   })
-  .superRefine(({ mode, port, address, hosts, path, http2, certificate, allowHttp }, context) => {
+  .superRefine(({ mode, port, address, hosts, path, http2, certificate, acme, allowHttp }, context) => {
     const refuse = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
-    if (certificate === undefined) {
+    const tlsKey = acme === true ? 'acme' : 'certificate';
+    if (certificate === undefined && acme !== true) {
       if (allowHttp !== undefined) refuse('allowHttp', 'needs a certificate');
-    } else if (mode === 'tcp') refuse('certificate', 'needs mode http');
+    } else if (mode === 'tcp') refuse(tlsKey, 'needs mode http');
     else if (port !== undefined)
-      refuse('certificate', "does not go with port: HTTPS is served on the load balancer's --https-port");
-    else if (hosts.length === 0) refuse('certificate', 'needs hosts, the names that it is served for');
+      refuse(tlsKey, "does not go with port: HTTPS is served on the load balancer's --https-port");
+    else if (hosts.length === 0) refuse(tlsKey, 'needs hosts, the names that it is served for');
+    if (acme === true && certificate !== undefined)
+      refuse('acme', 'does not go with certificate; remove one of them');
+    for (const host of acme === true ? hosts : []) {
+      const fault = acmeFault(host);
+      if (fault !== null) refuse('acme', `cannot get a certificate for ${host}: ${fault}`);
+    }
     if (address !== undefined && mode !== 'tcp') refuse('address', 'needs mode tcp');
     if (address !== undefined && /^[0.:]+$/.test(address))
       refuse('address', 'must be one address; leave it out for all');
@@ -95,3 +117,7 @@ export const port = withShortForm(
 );
 
 export type PortSpec = z.output<typeof port>;
+
+export function acmeHostNames(ports: readonly PortSpec[]): string[] {
+  return [...new Set(ports.flatMap(({ lb }) => (lb?.acme === true ? lb.hosts : [])))];
+}

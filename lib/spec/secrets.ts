@@ -1,3 +1,4 @@
+import { ACME_ACCOUNT_SECRET, acmeSecret } from '../base/index.js';
 import type { KeyPath } from '../documents/index.js';
 import type { Spec } from './parse.js';
 
@@ -18,6 +19,13 @@ export function certificateSecrets({ ports }: Spec): SecretReference[] {
     lb?.certificate === undefined
       ? []
       : { secret: lb.certificate.replace(/^\//, ''), path: ['ports', i, 'lb', 'certificate'] },
+  );
+}
+
+/** The cluster's own secrets on which the routes with `lb.acme` depend. */
+export function acmeSecrets({ ports }: Spec): string[] {
+  return ports.flatMap(({ lb }) =>
+    lb?.acme === true ? [ACME_ACCOUNT_SECRET, ...lb.hosts.map(acmeSecret)] : [],
   );
 }
 

@@ -9,7 +9,7 @@ import { labels, line, text } from './fields.js';
 import { lookups } from './lookups.js';
 import { placement } from './placement.js';
 import { sharedVolumes } from './shared-volumes.js';
-import { MOST_PORTS, port } from './ports.js';
+import { MOST_ACME_HOSTS, MOST_PORTS, acmeHostNames, port } from './ports.js';
 import { templateFault } from './templates.js';
 
 export const workloadFields = {
@@ -38,6 +38,10 @@ export const workloadFields = {
   ports: z
     .array(port)
     .max(MOST_PORTS)
+    .refine(
+      (ports) => acmeHostNames(ports).length <= MOST_ACME_HOSTS,
+      `may have at most ${MOST_ACME_HOSTS} host names with lb.acme`,
+    )
     .default([])
     .describe('Named ports. A name alone asks for any free port.'),
   portVariables: z

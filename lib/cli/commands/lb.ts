@@ -8,6 +8,7 @@ import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { CatalogueCopy, SYSTEM } from '../../client/internal/index.js';
 import {
+  Announcer,
   Balancer,
   Certificates,
   ServerHosts,
@@ -25,7 +26,7 @@ import {
   type Plan,
 } from '../../discovery/balancer/index.js';
 import { parseAddress } from '../../net/index.js';
-import { authService, discoveryService, type api } from '../../wire/index.js';
+import { acmeService, authService, discoveryService, type api } from '../../wire/index.js';
 import { addClientFlags, collect, type Context, type Run } from '../context.js';
 import { durationFlag } from '../durations.js';
 import { EXIT } from '../exit.js';
@@ -75,7 +76,7 @@ export function addLb(program: Command, run: Run): void {
     )
     .option(
       '--https-port <port>',
-      'also serve HTTPS on this port of the same host, with the secrets in `lb.certificate`',
+      'also serve HTTPS on this port of the same host, for routes with `lb.certificate` or `lb.acme`',
     )
     .option('--label <key=value>', 'only services with this label; may be repeated', collect)
     .option(
@@ -281,6 +282,10 @@ async function serve(
     onApplied: reporter(context, warn),
   });
   const { delayMs, graceMs, readyPort } = stopSettings(flags);
+  const announcer = new Announcer(
+    (names) => operator.invoke(acmeService.methods.announceAcmeHosts, { hosts: names }),
+    warn,
+  );
   const readiness = new Readiness(haproxy);
   const floating = newFloatingAddress(context, operator, haproxy, (name) => copy.services.get(name));
   let delay: NodeJS.Timeout | undefined;
@@ -340,6 +345,7 @@ async function serve(
     floating?.start();
     isInCharge ||= state.failure === null;
     while (!state.stopped) {
+      void announcer.update(balancer.waitingHosts);
       if (!state.due) await new Promise<void>((resolve) => (state.wake = resolve));
       state.due = false;
       if (!state.stopped) await balancer.apply(services()).catch((error: Error) => warn(error.message));

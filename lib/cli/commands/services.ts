@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import type { Services } from '../../client/index.js';
+import type { Operator, Services } from '../../client/index.js';
 import {
   addClientFlags,
   addListingFlags,
@@ -11,6 +11,7 @@ import {
 } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList } from '../nouns.js';
+import { showCertificates } from '../services/certificates.js';
 import { warnOfConflicts } from '../services/conflicts.js';
 import { instances } from '../services/progress.js';
 import { describeService, servicesTable, versionsTable } from '../services/views.js';
@@ -30,12 +31,12 @@ export function addServices(program: Command, run: Run): void {
   const noun = program.command('services').description('List the services');
   const reading = (
     verb: Command,
-    read: (context: Context<ShowFlags>, services: Services, name: string) => Promise<void>,
+    read: (context: Context<ShowFlags>, operator: Operator, name: string) => Promise<void>,
   ): void => {
     verb.action(() =>
       run(verb.optsWithGlobals<ShowFlags>(), (context) =>
-        withOperator(context, async ({ services }) => {
-          await read(context, services, String(verb.processedArgs[0]));
+        withOperator(context, async (operator) => {
+          await read(context, operator, String(verb.processedArgs[0]));
           return EXIT.done;
         }),
       ),
@@ -57,17 +58,19 @@ export function addServices(program: Command, run: Run): void {
   addMoveVerb(noun, run);
 }
 
-export async function printVersions(context: Context, services: Services, name: string): Promise<void> {
+export async function printVersions(context: Context, { services }: Operator, name: string): Promise<void> {
   const items = await services.versions(name);
   context.print({ items }, () => versionsTable(items, Date.now()));
 }
 
-async function show(context: Context<ShowFlags>, services: Services, name: string): Promise<void> {
+async function show(context: Context<ShowFlags>, operator: Operator, name: string): Promise<void> {
+  const { services } = operator;
   const { spec: wantsSpec, at } = context.flags;
   const service = await services.get(name);
   if (wantsSpec !== true && at === undefined) {
     context.print(service, () => describeService(service, Date.now()));
     await warnOfConflicts(context, services, name);
+    if (service.spec && !context.json) await showCertificates(context, operator, [service.spec], false);
     // Marathon's API has no place for warnings. The schemas take long to load, so other services do without.
     if (service.spec?.annotations['marathon'] === undefined || context.json) return;
     const [{ keyed, specWarnings }, { warningLines }] = await Promise.all([

@@ -19,6 +19,7 @@ import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import type { ApplyFlags } from './apply-flags.js';
+import { showCertificates } from './certificates.js';
 import { describeChanges, describeSteps, isDifference, scheduleLines } from './diff.js';
 import { follow } from './follow.js';
 import { checkInitSupport } from './init-support.js';
@@ -83,6 +84,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     if (files.compose !== undefined) sayHints(context, newJobHints(changes));
     const code = detach === true ? EXIT.done : await follow(context, operator, awaited, jobs);
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
+    if (code === EXIT.done) await showCertificates(context, operator, specs, detach !== true);
     const { compose } = files;
     if (compose === undefined || context.json) return code;
     const hints = [...pullHints(changes), ...clientAddressHints(changes)];

@@ -46,6 +46,11 @@ export class Balancer {
     this.options = options;
   }
 
+  /** The hosts whose ACME challenges HAProxy answers now, and that have no certificate yet. */
+  get waitingHosts(): readonly string[] {
+    return this.applied?.challenges?.waiting ?? [];
+  }
+
   async apply(services: readonly api.DiscoveredService[]): Promise<void> {
     const { haproxy, hosts } = this.options;
     const lost = hosts?.takeLost();
@@ -172,8 +177,8 @@ export class Balancer {
   }
 }
 
-function routesOf({ frontends, https }: Plan): string {
-  return JSON.stringify([frontends, https?.rules]);
+function routesOf({ frontends, https, challenges }: Plan): string {
+  return JSON.stringify([frontends, https?.rules, challenges?.thumbprint, challenges?.hosts]);
 }
 
 function listenersOf({ frontends, https }: Plan): Listener[] {

@@ -1,4 +1,5 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
+import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
 import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 
 export type Listener = Pick<Frontend, 'port' | 'address'>;
@@ -6,6 +7,7 @@ export type Listener = Pick<Frontend, 'port' | 'address'>;
 interface Listening {
   readonly bind: string;
   readonly proxies: readonly string[];
+  readonly acmeHosts: readonly string[];
 }
 
 /** Finds an instance that has died on a host that the masters do not hear, and a dead host whose firewall drops probes. */
@@ -67,16 +69,17 @@ export const REPLACED = 'tepui-worker/replaced';
  * whose connections begin with a PROXY header.
  */
 export function renderConfig(
-  { frontends, backends, https, isEdge }: Plan,
+  { frontends, backends, https, challenges, isEdge }: Plan,
   bind: string,
   sockets: string | null,
   proxies: readonly string[] = [],
 ): string {
-  const listening = { bind, proxies };
+  const listening = { bind, proxies, acmeHosts: challenges?.hosts ?? [] };
   const sections = [
     ...(https === undefined || sockets === null ? [] : httpsSections(https, listening, sockets)),
     ...frontends.flatMap((one) => frontendSections(one, listening, sockets, isEdge ? 'http' : undefined)),
     ...backends.map(backendLines),
+    ...(challenges === undefined ? [] : [challengeBackend(challenges)]),
     // HAProxy does not start without a listener.
     ...(frontends.length > 0 || sockets === null
       ? []
@@ -112,7 +115,7 @@ function httpsSections({ port, rules }: Https, listening: Listening, directory: 
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
-  { bind, proxies }: Listening,
+  { bind, proxies, acmeHosts }: Listening,
   sockets: string | null,
   scheme?: 'http' | 'https',
 ): string[][] {
@@ -132,6 +135,7 @@ function frontendSections(
   const routes = joinHosts(rules).map(
     ({ rule, hosts }) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule, hosts)}`,
   );
+  if (mode === 'http') routes.unshift(...challengeRules(acmeHosts));
   if (sockets === null) return [[...head, ...routes]];
   const socket = quoted(`unix@${sockets}/${port}`);
   head.push(`bind ${socket} mode 600 accept-proxy`);
@@ -150,6 +154,18 @@ function frontendSections(
       `server worker ${socket} send-proxy-v2`,
     ],
   ];
+}
+
+/** They go before every route and redirect. */
+function challengeRules(hosts: readonly string[]): string[] {
+  const rules: string[] = [];
+  for (let at = 0; at < hosts.length; at += HOSTS_PER_LINE) {
+    const names = hosts.slice(at, at + HOSTS_PER_LINE).join(' ');
+    rules.push(
+      `use_backend ${CHALLENGE_BACKEND} if { path_beg ${CHALLENGE_PATH} } { ${HOST} -m str ${names} }`,
+    );
+  }
+  return rules;
 }
 
 /** Of a configuration that `renderConfig` wrote. */

@@ -1,6 +1,7 @@
 /** The load balancer, which runs in the CLI and needs nothing of a master. */
 export { Balancer, listenFault } from './balancer.js';
 export { Certificates } from './certificates.js';
+export { Announcer } from './challenges.js';
 export { inGroups, labelWarnings, ungroupedWarnings } from './groups.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';

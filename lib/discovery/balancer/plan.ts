@@ -1,6 +1,7 @@
 import { isIP, isIPv6 } from 'node:net';
 import { index, remembered } from '../../base/index.js';
 import { CLAIM_IDS, type api } from '../../wire/index.js';
+import { planChallenges, type Challenges } from './challenges.js';
 import { decideOwnership, inClaimOrder, listenerKey, type PlanOptions } from './ownership.js';
 import { RouteIndex } from './route-index.js';
 import { backendName, bySpecificity, type Route } from './routes.js';
@@ -66,6 +67,7 @@ export interface Outcome {
 
 export interface Plan {
   readonly https?: Https;
+  readonly challenges?: Challenges;
   /** Nothing ends TLS in front of it, so what clients say about forwarding is not passed on. */
   readonly isEdge: boolean;
   readonly frontends: readonly Frontend[];
@@ -101,7 +103,9 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
     rules: rulesOf(routes.sort(bySpecificity), backends, hasHttps),
   }));
   const frontends = all.filter((one) => options.obstacles?.has(listenerKey(one)) !== true);
+  const challenges = planChallenges(faults, hasHttps);
   const plan = {
+    ...(challenges && { challenges }),
     isEdge: options.httpsPort !== undefined,
     frontends,
     backends: [...backends.values()],

@@ -53,7 +53,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
       const [port, path] = [lb.port || sharedPort, lb.path.replace(/\/+$/, '')];
       if (!addresses.has(port)) addresses.set(port, narrow?.address);
       const hosts = lb.hosts.length === 0 ? [''] : lb.hosts;
-      return hosts.map((host) => ({
+      return hosts.map((host, i) => ({
         service,
         version,
         portName,
@@ -64,7 +64,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
         http2: lb.http2 === true,
         host,
         path,
-        tls: lb.tls,
+        tls: lb.tls && hostTls(lb.tls, host, i),
         redirects: lb.redirect === true || lb.tls?.allow_http === false,
         isSafe,
         isLabelled: labelled?.routes.includes(lb) === true,
@@ -79,6 +79,13 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
       service.instances.filter(({ ready, earlier = -1 }) => ready && earlier + 1 === version).length,
   );
   return routes.sort((a, b) => readyCounts[b.version]! - readyCounts[a.version]!);
+}
+
+/** With `lb.acme`, each host has a secret of its own. */
+function hostTls(tls: api.DiscoveredServiceTls, host: string, index: number): api.DiscoveredServiceTls {
+  return tls.acme === undefined
+    ? tls
+    : { ...tls, secret: tls.secret + host, version: tls.acme.versions[index] ?? 0 };
 }
 
 export function matchKey({ host, path }: Match): string {

@@ -8,6 +8,7 @@ import type { Peers } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
 import type { Timeline } from '../timeline/timeline.js';
 import { visibleTo } from '../timeline/visibility.js';
+import { acmeFindings } from './acme.js';
 import { agentFindings } from './agents.js';
 import { repositoryFindings } from './backups.js';
 import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } from './cluster.js';
@@ -103,6 +104,7 @@ async function examineFully(
   const backups = await backupStatus({ replica, clock, view: source.orchestrator }, access);
   const warnings = await source.specWarnings(access);
   const conflicts = await source.claimConflicts(access);
+  const acmeHosts = await source.acmeHosts(access);
   const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
   const services = await observedServices(source, access);
   const { machine } = replica;
@@ -142,6 +144,7 @@ async function examineFully(
       ({ subject_kind: kind, subject }) => kind !== 'service' || !diagnosed.has(subject),
     ),
     ...jobFindings(lastRuns, nowMs),
+    ...acmeFindings(acmeHosts, nowMs),
     ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),

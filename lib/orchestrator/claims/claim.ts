@@ -1,4 +1,5 @@
 // What a spec claims of the things that teams share: ports, routes and certificates of the load balancer, and names.
+import { ACME_CERTIFICATES } from '../../base/index.js';
 import {
   groupOf,
   inGroup,
@@ -42,7 +43,8 @@ export function* claimsOf(spec: ServiceSpec, assigned: AssignedPorts | undefined
   yield* nameClaims(spec);
   const labelled = labelRoutes(spec, assigned);
   for (const [i, { lb }] of spec.ports.entries()) {
-    if (lb !== undefined) yield* routeClaims(lb, ['ports', i, 'lb'], lb.certificate);
+    if (lb !== undefined)
+      yield* routeClaims(lb, ['ports', i, 'lb'], lb.acme === true ? ACME_CERTIFICATES : lb.certificate);
     for (const route of labelled[i]?.routes ?? []) yield* routeClaims(route, ['ports', i]);
   }
 }

@@ -1,7 +1,7 @@
 // What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
 import { index, unindex, type HostAccess } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
-import { secretReferences, type Spec } from '../../spec/index.js';
+import { acmeSecrets, secretReferences, type Spec } from '../../spec/index.js';
 import type { Silence, api, mesos } from '../../wire/index.js';
 import { decodeRecord, ownerOfKey, type Owner } from './records.js';
 import { Stopwatch } from './stopwatch.js';
@@ -311,7 +311,9 @@ export class Mirror implements World {
     }
     if (changed.size === 0) return [];
     const uses = ({ value: { spec } }: StoredRecord<{ readonly spec?: Spec }>): boolean =>
-      spec !== undefined && secretReferences(spec).some(({ secret }) => changed.has(secret));
+      spec !== undefined &&
+      (secretReferences(spec).some(({ secret }) => changed.has(secret)) ||
+        acmeSecrets(spec).some((secret) => changed.has(secret)));
     return [...this.records].flatMap(([owner, all]) =>
       ([...all.values()] as StoredRecord[]).some(uses) ? owner : [],
     );

@@ -140,4 +140,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['volumes', '*', 'maxLoss'], level: 14 },
   { kind: 'service', path: ['ports', '*', 'lb', 'http2'], level: 14 },
   { kind: 'job', path: ['ports', '*', 'lb', 'http2'], level: 14 },
+  { kind: 'service', path: ['ports', '*', 'lb', 'acme'], level: 14 },
+  { kind: 'job', path: ['ports', '*', 'lb', 'acme'], level: 14 },
 ];

@@ -45,6 +45,8 @@ export const FINDING_CODES = [
   'deployment-stuck',
   'job-failed',
   'job-missed',
+  'acme-not-renewed',
+  'acme-not-issued',
   'receiver-failing',
   'offer-hoarding',
   'spec-warning',

@@ -108,6 +108,16 @@ describe("Traefik's labels", () => {
     assert.deepEqual(specs[0]!.ports[0]!.lb, { mode: 'http', hosts: ['a.test'], http2: true });
   });
 
+  it('are answered with lb.acme where Traefik orders the certificate', () => {
+    const web = routed('Host(`a.test`)', 'traefik.http.routers.Web.tls.certResolver=public');
+    const advised = parse(/`(x-tepui: .*?)`.*tepui acme configure/.exec(read({ web }).notes)![1]!) as object;
+    assert.deepEqual(read({ web: { ...web, ...advised } }).specs[0]!.ports[0]!.lb, {
+      mode: 'http',
+      hosts: ['a.test'],
+      acme: true,
+    });
+  });
+
   it('cause no warning, which --strict would refuse', () => {
     assert.equal(read({ web: routed('Host(`a.test`)') }).warnings, '');
   });

@@ -10,6 +10,8 @@ interface Route {
   readonly hosts: readonly string[];
   readonly path: string | undefined;
   readonly isSecure: boolean;
+  /** Traefik would order its certificate. */
+  readonly isAcme: boolean;
   readonly http2: boolean;
 }
 
@@ -56,7 +58,9 @@ function adviceFor(workload: Workload, labels: Labels): string {
     sentences.push(
       `Add \`x-tepui: {ports: [${ports.join(', ')}]}\` to the service, and run \`tepui install lb\``,
     );
-  if ([...routes.values()].some(({ isSecure }) => isSecure))
+  if ([...routes.values()].some(({ isAcme }) => isAcme))
+    sentences.push('An admin names the account for certificates with `tepui acme configure`');
+  if ([...routes.values()].some(({ isSecure, isAcme }) => isSecure && !isAcme))
     sentences.push(`Store the certificate with its key by \`tepui secrets set ${secret}\``);
   if (untranslated.length > 0)
     sentences.push(
@@ -99,15 +103,20 @@ function parseRouter({ service }: Workload, labels: Labels, router: string): Rou
       value === 'h2c' &&
       (backend === undefined || name.includes(`.services.${backend}.`)),
   );
-  return { port, hosts, path, http2, isSecure: isSecure && hosts.length > 0 };
+  const isAcme = labels.has(`${router}.tls.certresolver`) && hosts.length > 0;
+  return { port, hosts, path, http2, isSecure: isSecure && hosts.length > 0, isAcme };
 }
 
-function portText({ port, hosts, path, http2, isSecure }: Route, index: number, secret: string): string {
+function portText(
+  { port, hosts, path, http2, isSecure, isAcme }: Route,
+  index: number,
+  secret: string,
+): string {
   const keys = [
     ...(hosts.length > 0 ? [`hosts: [${hosts.join(', ')}]`] : []),
     ...(path === undefined ? [] : [`path: ${path}`]),
     ...(http2 ? ['http2: true'] : []),
-    ...(isSecure ? [`certificate: ${secret}`] : []),
+    ...(isSecure ? [isAcme ? 'acme: true' : `certificate: ${secret}`] : []),
   ];
   return `{name: http${index === 0 ? '' : `-${index + 1}`}, containerPort: ${port}, lb: {${keys.join(', ')}}}`;
 }

@@ -1,0 +1,50 @@
+// Requests to the CA. Each runs in a thread of its own, so the library never loads on the consensus thread.
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import type { Problem } from './problems.js';
+import type { Settings } from './records.js';
+
+const DEADLINE_MS = { register: 30_000, order: 180_000 } as const;
+const HEAP_MB = 128;
+
+export interface Registration {
+  readonly kind: 'register';
+  readonly settings: Settings;
+  /** In PEM. Without it, a new key is made. */
+  readonly key: string | undefined;
+}
+
+export interface Order {
+  readonly kind: 'order';
+  readonly settings: Settings;
+  readonly key: string;
+  readonly accountUrl: string;
+  readonly host: string;
+}
+
+export interface Results {
+  readonly register: { readonly key: string; readonly url: string; readonly thumbprint: string };
+  readonly order: { readonly pem: string; readonly expiresMs: number };
+}
+
+export type Reply<Result> = Result | { readonly problem: Problem };
+
+export async function askCa<Request extends Registration | Order>(
+  request: Request,
+): Promise<Reply<Results[Request['kind']]>> {
+  const deadlineMs = DEADLINE_MS[request.kind];
+  const signal = AbortSignal.timeout(deadlineMs);
+  const worker = new Worker(new URL('./client-main.js', import.meta.url), {
+    workerData: request,
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
+  });
+  try {
+    const [reply] = (await once(worker, 'message', { signal })) as [Reply<Results[Request['kind']]>];
+    return reply;
+  } catch (error) {
+    const detail = signal.aborted ? `it did not finish in ${deadlineMs / 1000} s` : (error as Error).message;
+    return { problem: { stage: 'exchange', type: '', detail, retryAfterMs: 0 } };
+  } finally {
+    await worker.on('error', () => {}).terminate();
+  }
+}

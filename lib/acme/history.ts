@@ -1,0 +1,90 @@
+// The record of a host name, and how orders change it. It outlives the route, so that applying a service again resets nothing.
+
+export const HOUR_MS = 3_600_000;
+export const WEEK_MS: number = 7 * 24 * HOUR_MS;
+/** The period in which Let's Encrypt counts an account's orders. */
+export const ORDER_WINDOW_MS: number = 3 * HOUR_MS;
+const ATTEMPTS_KEPT = 120;
+
+export interface HostRecord {
+  /** When a load balancer first announced that it answers the challenge. */
+  readonly announcedMs: number;
+  readonly certificate?: Certificate;
+  readonly orders?: Orders;
+  /** By `tepui acme renew`. */
+  readonly requested?: boolean;
+}
+
+export interface Certificate {
+  readonly directory: string;
+  readonly issuedMs: number;
+  readonly expiresMs: number;
+}
+
+/** At one CA. */
+export interface Orders {
+  readonly directory: string;
+  /** Those that still count against a limit, oldest first. */
+  readonly attempts: readonly Attempt[];
+  /** The number of attempts since the last certificate. */
+  readonly tries: number;
+  readonly failure?: Failure;
+}
+
+export interface Attempt {
+  readonly atMs: number;
+  /** The top-level role that it counts against. */
+  readonly team: string;
+  /** The host had no certificate from this CA. */
+  readonly isFirst: boolean;
+  /** It stays `unknown` if the leader dies during the order. */
+  readonly outcome: 'unknown' | 'issued' | 'failed';
+}
+
+export interface Failure {
+  readonly message: string;
+  /** From the CA's Retry-After; 0 without one. */
+  readonly notBeforeMs: number;
+}
+
+export function ordersAt({ orders }: HostRecord, directory: string): Orders {
+  return orders?.directory === directory ? orders : { directory, attempts: [], tries: 0 };
+}
+
+export function withAttempt(record: HostRecord, directory: string, team: string, nowMs: number): HostRecord {
+  const orders = ordersAt(record, directory);
+  const isFirst = record.certificate?.directory !== directory;
+  const attempts: Attempt[] = [
+    ...orders.attempts.filter((one) => stillCounts(one, nowMs)).slice(-ATTEMPTS_KEPT),
+    { atMs: nowMs, team, isFirst, outcome: 'unknown' },
+  ];
+  return { ...record, requested: false, orders: { ...orders, attempts, tries: orders.tries + 1 } };
+}
+
+/** `atMs` identifies the attempt. */
+export function withCertificate(record: HostRecord, atMs: number, certificate: Certificate): HostRecord {
+  const { directory } = certificate;
+  const attempts = withOutcome(ordersAt(record, directory), atMs, 'issued');
+  return { ...record, certificate, requested: false, orders: { directory, attempts, tries: 0 } };
+}
+
+/** A former leader's failure is ignored once a later attempt has begun. */
+export function withFailure(record: HostRecord, atMs: number, failure: Failure): HostRecord {
+  const { orders } = record;
+  if (orders?.attempts.at(-1)?.atMs !== atMs || orders.tries === 0) return record;
+  return { ...record, orders: { ...orders, attempts: withOutcome(orders, atMs, 'failed'), failure } };
+}
+
+/** Whether the record of a host without a route can be deleted. */
+export function isSpent({ certificate, orders }: HostRecord, nowMs: number): boolean {
+  if (Math.max(certificate?.expiresMs ?? 0, orders?.failure?.notBeforeMs ?? 0) > nowMs) return false;
+  return orders === undefined || !orders.attempts.some((one) => stillCounts(one, nowMs));
+}
+
+function stillCounts({ atMs, outcome }: Attempt, nowMs: number): boolean {
+  return nowMs - atMs < (outcome === 'failed' ? ORDER_WINDOW_MS : WEEK_MS);
+}
+
+function withOutcome({ attempts }: Orders, atMs: number, outcome: Attempt['outcome']): Attempt[] {
+  return attempts.map((one) => (one.atMs === atMs ? { ...one, outcome } : one));
+}

@@ -1,0 +1,179 @@
+import { isDeepStrictEqual } from 'node:util';
+import { ACME_ACCOUNT_SECRET, acmeSecret, repeat, type TimerHandle } from '../base/index.js';
+import { acmeHosts } from '../discovery/index.js';
+import { mapInSlices } from '../offload/index.js';
+import { updateRecords } from '../replica/index.js';
+import type { Machine, RecordWrite, StateEvent } from '../state/index.js';
+import { askCa, type Reply, type Results } from './client.js';
+import { isSpent, withAttempt, withCertificate, withFailure, type HostRecord } from './history.js';
+import { explainProblem } from './problems.js';
+import { NAMESPACE, hostWrite, readHost, recordedHosts, secretDeletion, type Account } from './records.js';
+import { Schedule, nextOrder, type Situation, type Wanted } from './schedule.js';
+import { readRoutedHosts, readSituation, type AcmeParts } from './status.js';
+
+const TICK_MS = 500;
+const LONGEST_PAUSE_MS = 60_000;
+const RETRY_MS = 5000;
+const STORE_ATTEMPTS = 12;
+const DELETIONS_PER_COMMIT = 200;
+
+/** Orders certificates while this master leads. Until a load balancer has announced a host, it has no timer. */
+export class Issuer {
+  private readonly parts: AcmeParts;
+  /** The team of each host whose order is under way. */
+  private readonly running: Map<string, string> = new Map();
+  private timer: TimerHandle | null = null;
+  /** On the monotonic clock. */
+  private nextStepMs = 0;
+  private hasNews = false;
+  private isStepping = false;
+
+  constructor(parts: AcmeParts) {
+    this.parts = parts;
+  }
+
+  /** Returns what stops it. */
+  start(): () => void {
+    const forget = this.parts.replica.listen({
+      leadership: () => this.wake(),
+      applied: (events) => {
+        if (events.some(concernsAcme)) this.wake();
+      },
+    });
+    const unwatch = this.parts.directory.watch(({ changed }) => {
+      if (this.timer !== null) this.hasNews ||= changed.some((service) => acmeHosts(service).size > 0);
+    });
+    this.wake();
+    return () => {
+      forget();
+      unwatch();
+      this.sleep();
+    };
+  }
+
+  private wake(): void {
+    this.hasNews = true;
+    this.timer ??= repeat(this.parts.timers, TICK_MS, () => void this.tick());
+  }
+
+  private sleep(): void {
+    this.timer?.cancel();
+    this.timer = null;
+  }
+
+  private async tick(): Promise<void> {
+    const { replica, clock, logger } = this.parts;
+    if (this.isStepping || (!this.hasNews && clock.monotonicMs() < this.nextStepMs)) return;
+    const view = replica.leadership();
+    if (view.kind !== 'leading' || recordedHosts(replica.machine).length === 0) return this.sleep();
+    this.isStepping = true;
+    this.hasNews = false;
+    const pauseMs = await this.step(view.term).catch((error: Error) => {
+      logger.warn({ reason: error.message }, 'cannot plan the orders of certificates');
+      return RETRY_MS;
+    });
+    this.nextStepMs = clock.monotonicMs() + pauseMs;
+    this.isStepping = false;
+  }
+
+  /** Begins at most one order, so that the next step counts it. Resolves with the time until another is due. */
+  private async step(term: number): Promise<number> {
+    const hosts = await readRoutedHosts(this.parts);
+    const situation = await readSituation(this.parts);
+    const { records, nowMs } = situation;
+    const schedule = new Schedule(situation);
+    const plans = await mapInSlices([...hosts.values()], (host) => schedule.plan(host));
+    const spent = [...records].filter(([host, record]) => !hosts.has(host) && isSpent(record, nowMs));
+    if (spent.length > 0)
+      await this.commit(term, (machine) =>
+        spent
+          .slice(0, DELETIONS_PER_COMMIT)
+          .flatMap(([host, { certificate }]) => [
+            hostWrite(machine, host, null),
+            ...(certificate === undefined ? [] : [secretDeletion(acmeSecret(host))]),
+          ]),
+      );
+    const next = nextOrder(plans, this.running, nowMs);
+    if (next !== undefined) await this.begin(term, next, situation);
+    return plans
+      .filter(({ orderMs }) => orderMs > nowMs)
+      .reduce((pauseMs, { orderMs }) => Math.min(pauseMs, orderMs - nowMs), LONGEST_PAUSE_MS);
+  }
+
+  private async begin(term: number, { host, team }: Wanted, situation: Situation): Promise<void> {
+    const [account, before] = [situation.account!, situation.records.get(host)!];
+    const begun = withAttempt(before, account.directory, team, situation.nowMs);
+    // An order may have ended while the step was reading.
+    let isCurrent = false as boolean;
+    await this.commit(term, (machine) => {
+      isCurrent = isDeepStrictEqual(readHost(machine, host), before);
+      return isCurrent ? [hostWrite(machine, host, begun)] : [];
+    });
+    if (!isCurrent) return;
+    this.running.set(host, team);
+    void this.order(account, host, situation.nowMs).finally(() => {
+      this.running.delete(host);
+      this.hasNews = true;
+    });
+  }
+
+  /** The result is stored even if this master no longer leads, since the CA has counted it. */
+  private async order(account: Account, host: string, atMs: number): Promise<void> {
+    const { secrets, timers, logger } = this.parts;
+    const reply = await secrets
+      .valueOf(ACME_ACCOUNT_SECRET)
+      .then((key) =>
+        askCa({ kind: 'order', settings: account, key: key.toString(), accountUrl: account.url, host }),
+      )
+      .catch((error: Error): Reply<never> => ({
+        problem: { stage: 'exchange', type: '', detail: error.message, retryAfterMs: 0 },
+      }));
+    for (let attempt = 0; attempt < STORE_ATTEMPTS; attempt++) {
+      try {
+        return await this.store(account, host, atMs, reply);
+      } catch (error) {
+        logger.warn({ host, reason: (error as Error).message }, 'cannot store the result of an order');
+        await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve));
+      }
+    }
+  }
+
+  private async store(
+    { directory }: Account,
+    host: string,
+    atMs: number,
+    reply: Reply<Results['order']>,
+  ): Promise<void> {
+    const { replica, secrets, clock, logger } = this.parts;
+    const nowMs = clock.wallMs();
+    const current = (machine: Machine): HostRecord => readHost(machine, host) ?? { announcedMs: atMs };
+    if ('problem' in reply) {
+      const { retryAfterMs } = reply.problem;
+      const failure = {
+        message: explainProblem(reply.problem),
+        notBeforeMs: retryAfterMs && nowMs + retryAfterMs,
+      };
+      await updateRecords(replica, (machine) => [
+        hostWrite(machine, host, withFailure(current(machine), atMs, failure)),
+      ]);
+      return logger.warn({ host, reason: failure.message }, 'the order of a certificate failed');
+    }
+    const certificate = { directory, issuedMs: nowMs, expiresMs: reply.expiresMs };
+    await secrets.set(acmeSecret(host), Buffer.from(reply.pem), 'acme', (machine) => [
+      hostWrite(machine, host, withCertificate(current(machine), atMs, certificate)),
+    ]);
+    logger.info({ host, expiresMs: reply.expiresMs }, 'stored a new certificate');
+  }
+
+  private commit(term: number, writes: (machine: Machine) => RecordWrite[]): Promise<number> {
+    return updateRecords(this.parts.replica, (machine) => ({
+      kind: 'records-write',
+      term,
+      writes: writes(machine),
+    }));
+  }
+}
+
+function concernsAcme(event: StateEvent): boolean {
+  return event.kind === 'restored' || (event.kind === 'record-changed' && event.namespace === NAMESPACE);
+}

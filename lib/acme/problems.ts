@@ -1,0 +1,46 @@
+// Why a request to the CA failed, and what to do about it.
+import { WEEK_MS } from './history.js';
+
+const LONGEST_DETAIL = 400;
+
+export interface Problem {
+  /** The CA could not validate the name, it refused a request, or it gave no usable answer. */
+  readonly stage: 'challenge' | 'refusal' | 'exchange';
+  /** The last part of an error type of RFC 8555, section 6.7. Empty without one. */
+  readonly type: string;
+  readonly detail: string;
+  readonly retryAfterMs: number;
+}
+
+/** From a problem document, or from whatever a proxy has sent in its place. */
+export function readProblem(document: unknown): Pick<Problem, 'type' | 'detail'> {
+  const { type, detail } = (document ?? {}) as Record<string, unknown>;
+  return {
+    type: typeof type === 'string' ? type.split(':').at(-1)! : '',
+    detail: typeof detail === 'string' ? detail : '',
+  };
+}
+
+/** The header has seconds or a date. The wait is at most a week, so that one wrong header cannot end a name's renewals. */
+export function parseRetryAfter(header: string, nowMs: number): number {
+  const waitMs = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - nowMs;
+  return waitMs > 0 ? Math.min(waitMs, WEEK_MS) : 0;
+}
+
+export function explainProblem({ stage, type, detail: raw }: Problem): string {
+  const detail = raw.slice(0, LONGEST_DETAIL).replaceAll(/\p{C}/gu, ' ');
+  if (stage === 'exchange') return `the request to the CA failed: ${detail}`;
+  if (type === 'rateLimited') return `a rate limit of the CA is reached: ${detail}`;
+  if (type === 'accountDoesNotExist')
+    return 'the CA does not know the account; an admin registers it again with `tepui acme configure`';
+  if (type === 'caa') return `a CAA record of the name forbids this CA (${detail}); change that record`;
+  if (stage === 'refusal') return `the CA refused the request: ${detail}`;
+  const remedy = "Point all of the name's A and AAAA records at the load balancers";
+  if (type === 'dns') return `the CA found no address for the name (${detail}). ${remedy}`;
+  if (type === 'connection')
+    return `the CA reached no load balancer at the name's address (${detail}). ${remedy}, and open port 80`;
+  // The CA quotes the server's answer, and a private CA may reach servers that the service's owner cannot.
+  if (type === 'unauthorized' || type === 'incorrectResponse')
+    return `another server answered the CA's challenge (${detail.split('"')[0]!.trim()}). ${remedy}`;
+  return `the CA could not validate the name (${detail}). ${remedy}`;
+}

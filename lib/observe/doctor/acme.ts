@@ -1,0 +1,32 @@
+import type { api } from '../../wire/index.js';
+import type { Finding } from './finding.js';
+
+const HARMLESS: ReadonlySet<string> = new Set(['valid', 'ordering', 'suspended']);
+const CRITICAL_SHARE = 0.1;
+
+export function acmeFindings(hosts: readonly api.AcmeHost[], nowMs: number): Finding[] {
+  return hosts.flatMap(
+    ({ host, service, state, reason, issued_ms: issuedMs, expires_ms: expiresMs }): Finding[] => {
+      const hasCertificate = expiresMs > 0;
+      const isCritical = hasCertificate && expiresMs - nowMs < (expiresMs - issuedMs) * CRITICAL_SHARE;
+      // An order that the leader cannot even record has no failure to show.
+      if (HARMLESS.has(state) && !(state === 'ordering' && isCritical)) return [];
+      const expiry = `the certificate ${expiresMs < nowMs ? 'expired' : 'expires'} at ${new Date(expiresMs).toISOString()}`;
+      return [
+        {
+          code: hasCertificate ? 'acme-not-renewed' : 'acme-not-issued',
+          severity: isCritical ? 'critical' : 'warning',
+          subject_kind: 'service',
+          subject: service,
+          identity: host,
+          summary: hasCertificate
+            ? `The certificate for ${host} is not being renewed`
+            : `${host} has no certificate, and so no HTTPS`,
+          evidence: hasCertificate ? [reason, expiry] : [reason],
+          remedy: `Remove the cause. The leader keeps trying, and \`tepui acme renew ${host}\` makes it try sooner.`,
+          command: 'tepui acme status',
+        },
+      ];
+    },
+  );
+}

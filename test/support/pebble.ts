@@ -1,0 +1,139 @@
+// Debian's Pebble as an ACME CA, with a DNS server of its own. It resolves only the names that a test has given it.
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { freePort } from '../../chaos/cluster/ports.js';
+import { authority, certificate } from './certificates.js';
+import { debianPackages } from './debian-packages.js';
+import { eventually } from './eventually.js';
+
+export interface PebbleOptions {
+  /** For its files. It is created. */
+  readonly dir: string;
+  /** Where it listens. Default: 127.0.0.1. */
+  readonly address?: string;
+  /** Where it fetches the answers to challenges. Default: 80. */
+  readonly httpPort?: number;
+  /** Of its certificates. Default: 90 days. */
+  readonly lifetimeSeconds?: number;
+}
+
+/** Call it before entering a network namespace that has no way out. */
+export function installPebble(): void {
+  debianPackages('pebble', 'curl');
+}
+
+export class Pebble {
+  readonly directory: string;
+  /** What the directory's URL is trusted by. */
+  readonly caFile: string;
+  /** What the certificates that it issues are trusted by. */
+  readonly rootFile: string;
+  private readonly logFile: string;
+  private readonly listen: Readonly<Record<'acme' | 'management' | 'dns' | 'dnsManagement', string>>;
+  private readonly children: ChildProcess[] = [];
+
+  private constructor(dir: string, address: string, port: number) {
+    const local = (offset: number): string => `127.0.0.1:${port + offset}`;
+    this.listen = {
+      acme: `${address}:${port}`,
+      management: local(1),
+      dns: local(2),
+      dnsManagement: local(3),
+    };
+    this.directory = `https://${this.listen.acme}/dir`;
+    this.caFile = path.join(dir, 'ca.pem');
+    this.rootFile = path.join(dir, 'root.pem');
+    this.logFile = path.join(dir, 'pebble.log');
+  }
+
+  static async start({
+    dir,
+    address = '127.0.0.1',
+    httpPort = 80,
+    lifetimeSeconds = 90 * 86_400,
+  }: PebbleOptions): Promise<Pebble> {
+    const pebble = new Pebble(dir, address, await freePort(4));
+    const { acme, management, dns, dnsManagement } = pebble.listen;
+    const write = (name: string, content: string | Buffer): string => {
+      fs.writeFileSync(path.join(dir, name), content);
+      return path.join(dir, name);
+    };
+    const ca = authority('pebble-ca');
+    const { cert, key } = certificate('pebble', [address, '127.0.0.1'], ca, 'pebble-ca');
+    fs.mkdirSync(dir, { recursive: true });
+    fs.writeFileSync(pebble.caFile, ca.cert);
+    const config = {
+      listenAddress: acme,
+      managementListenAddress: management,
+      certificate: write('cert.pem', cert),
+      privateKey: write('key.pem', key),
+      httpPort,
+      certificateValidityPeriod: lifetimeSeconds,
+    };
+    const off = ['defaultIPv4', 'defaultIPv6', 'http01', 'https01', 'tlsalpn01'].map((flag) => `-${flag}=`);
+    pebble.run('pebble-challtestsrv', [...off, '-dns01', dns, '-management', dnsManagement]);
+    pebble.run('pebble', [
+      '-config',
+      write('pebble.json', JSON.stringify({ pebble: config })),
+      '-dnsserver',
+      dns,
+    ]);
+    const answers = async (): Promise<boolean> => {
+      await pebble.curl('-o', pebble.rootFile, `https://${management}/roots/0`);
+      await pebble.curl(pebble.directory);
+      await pebble.point('ready.test', '127.0.0.1');
+      return true;
+    };
+    await eventually(answers, 120_000, 'Pebble answers', 250).catch(async (error: unknown) => {
+      await pebble.stop();
+      throw error;
+    });
+    return pebble;
+  }
+
+  /** For `tepui acme configure`, which without them would turn to Let's Encrypt. */
+  get flags(): string[] {
+    return ['--directory', this.directory, '--directory-ca', this.caFile];
+  }
+
+  get orderCount(): number {
+    return this.countInLog('Added order');
+  }
+
+  get certificateCount(): number {
+    return this.countInLog('Issued certificate serial');
+  }
+
+  /** Sets a name's A record. */
+  async point(host: string, address: string): Promise<void> {
+    for (const verb of ['clear-a', 'add-a'])
+      await this.curl(
+        '-d',
+        JSON.stringify({ host, addresses: [address] }),
+        `http://${this.listen.dnsManagement}/${verb}`,
+      );
+  }
+
+  async stop(): Promise<void> {
+    for (const child of this.children) if (child.kill('SIGKILL')) await once(child, 'exit');
+  }
+
+  private countInLog(text: string): number {
+    return fs.readFileSync(this.logFile, 'utf8').split(text).length - 1;
+  }
+
+  private async curl(...args: string[]): Promise<void> {
+    await promisify(execFile)('curl', ['-fsS', '--noproxy', '*', '--cacert', this.caFile, ...args]);
+  }
+
+  /** Every order is validated anew, and at once. */
+  private run(program: string, args: readonly string[]): void {
+    const log = fs.openSync(this.logFile, 'a');
+    const env = { PATH: process.env['PATH'], PEBBLE_VA_NOSLEEP: '1', PEBBLE_AUTHZREUSE: '0' };
+    this.children.push(spawn(program, args, { env, stdio: ['ignore', log, log] }));
+    fs.closeSync(log);
+  }
+}
