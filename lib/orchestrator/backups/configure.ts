@@ -5,7 +5,14 @@ import { checkStorage, clusterAccess } from '../../restic/index.js';
 import { parseSchedule } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import { checkLevel, mastersBelowIn } from '../api/levels.js';
-import { newHistory, updateHistories, withoutResults } from './history.js';
+import {
+  WRITES_PER_COMMIT,
+  historyWrites,
+  newHistory,
+  updateHistories,
+  withoutResults,
+  type HistoryChange,
+} from './history.js';
 import { BACKUPS_LEVEL, SETTINGS_KEY, backupsWrite, readSettings, type Settings } from './records.js';
 import { StorageCheck, type CheckParts } from './storage-check.js';
 import { isMaintenance, isWanted, listSubjects } from './subjects.js';
@@ -51,15 +58,20 @@ export class BackupConfigurer {
       new Promise<void>((resolve) => timers.after(LIMITS.callMs, resolve)),
     ]);
     if (hasBackups !== undefined) {
-      await repositories.store(access, principal);
       // Everything is saved at once. The records must not claim backups that this storage does not have.
       const nowMs = clock.wallMs();
-      await updateHistories(replica, await listSubjects(this.parts), (before, subject) => {
+      const restart: HistoryChange = (before, subject) => {
         const history = hasBackups ? before : withoutResults(before);
         if (isMaintenance(subject) || !isWanted(subject)) return history;
         return { ...(history ?? newHistory(subject, nowMs)), running: undefined, requested: true };
-      });
-      await store();
+      };
+      const subjects = await listSubjects(this.parts);
+      // In one commit, so that a call through another master cannot pair its secret with these settings.
+      await repositories.store(access, principal, (machine) => [
+        backupsWrite(machine, SETTINGS_KEY, settle()),
+        ...historyWrites(machine, subjects.slice(0, WRITES_PER_COMMIT), restart),
+      ]);
+      await updateHistories(replica, subjects.slice(WRITES_PER_COMMIT), restart);
     }
     return {
       done: hasBackups !== undefined,

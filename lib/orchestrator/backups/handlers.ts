@@ -8,13 +8,13 @@ import { BackupConfigurer } from './configure.js';
 import { newHistory, updateHistories, withoutResults } from './history.js';
 import type { BackupParts } from './parts.js';
 import { REHEARSAL_KEY, SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } from './records.js';
-import { notConfigured } from './repositories.js';
+import { accessDeletion, notConfigured } from './repositories.js';
 import { backupStatus, findSubjects } from './status.js';
 import type { CheckParts } from './storage-check.js';
 import { isMaintenance, isWanted, listSubjects, type Subject } from './subjects.js';
 
 export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
-  const { replica, repositories } = parts;
+  const { replica } = parts;
   const configurer = new BackupConfigurer(parts);
   return {
     configureBackups: (wanted, { access }) => configurer.configure(wanted, access.principal.name),
@@ -31,9 +31,11 @@ export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
         const settings = readSettings(machine);
         return settings === undefined
           ? []
-          : [backupsWrite(machine, SETTINGS_KEY, { ...settings, enabled: false })];
+          : [
+              backupsWrite(machine, SETTINGS_KEY, { ...settings, enabled: false }),
+              ...accessDeletion(machine),
+            ];
       });
-      await repositories.forget();
       return { index, names: [] };
     },
     async getBackupStatus({ name }, { access }) {

@@ -1,9 +1,10 @@
 // How runs change a subject's record.
 import { updateRecords, type Replica } from '../../replica/index.js';
+import type { Machine, RecordWrite } from '../../state/index.js';
 import { backupsWrite, readHistory, type Completed, type History, type Running } from './records.js';
 import type { Subject } from './subjects.js';
 
-const WRITES_PER_COMMIT = 500;
+export const WRITES_PER_COMMIT = 500;
 const LONGEST_MESSAGE = 1_000;
 
 /** Both are present if the files were saved and the dump was not. */
@@ -49,22 +50,33 @@ export function ended({ running, ...history }: History, { saved, failure }: Outc
   };
 }
 
-/** `change` returns undefined to delete a record, or its argument to leave it. With a `term`, only that term's leader can commit. */
+/** It returns undefined to delete a record, or its argument to leave it. */
+export type HistoryChange = (history: History | undefined, subject: Subject) => History | undefined;
+
+export function historyWrites(
+  machine: Machine,
+  subjects: readonly Subject[],
+  change: HistoryChange,
+): RecordWrite[] {
+  return subjects.flatMap((subject) => {
+    const before = readHistory(machine, subject.key);
+    const after = change(before, subject);
+    return after === before ? [] : backupsWrite(machine, subject.key, after ?? null);
+  });
+}
+
+/** With a `term`, only that term's leader can commit. */
 export async function updateHistories(
   replica: Replica,
   subjects: readonly Subject[],
-  change: (history: History | undefined, subject: Subject) => History | undefined,
+  change: HistoryChange,
   term = 0,
 ): Promise<number> {
   for (let at = 0; at < subjects.length; at += WRITES_PER_COMMIT)
     await updateRecords(replica, (machine) => ({
       kind: 'records-write',
       term,
-      writes: subjects.slice(at, at + WRITES_PER_COMMIT).flatMap((subject) => {
-        const before = readHistory(machine, subject.key);
-        const after = change(before, subject);
-        return after === before ? [] : backupsWrite(machine, subject.key, after ?? null);
-      }),
+      writes: historyWrites(machine, subjects.slice(at, at + WRITES_PER_COMMIT), change),
     }));
   return replica.machine.revision;
 }

@@ -1,8 +1,8 @@
 import { TepuiError } from '../../base/index.js';
-import { secretWrite, type SecretStore } from '../../master/secrets/index.js';
+import { SECRETS_NAMESPACE, secretWrite, type SecretStore } from '../../master/secrets/index.js';
 import type { KeySet } from '../../pki/index.js';
 import { Repository, resticCause, roleAccess, type StoredBackup } from '../../restic/index.js';
-import type { RecordWrite } from '../../state/index.js';
+import type { Machine, RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches it. */
@@ -21,6 +21,13 @@ export function accessWrite(keys: KeySet, cluster: api.RepositoryAccess, nowMs: 
   return secretWrite(keys, ACCESS_SECRET, ACCESS.encode(cluster), nowMs);
 }
 
+/** Empty if no access is stored. */
+export function accessDeletion({ store }: Machine): RecordWrite[] {
+  const record = store.get(SECRETS_NAMESPACE, ACCESS_SECRET);
+  if (record === null) return [];
+  return [{ namespace: SECRETS_NAMESPACE, key: ACCESS_SECRET, expectedVersion: record.version, value: null }];
+}
+
 /** A master's access to the repositories. The role '' stands for the repository of the state and the keys. */
 export class Repositories {
   readonly workDir: string;
@@ -35,12 +42,13 @@ export class Repositories {
     this.workDir = workDir;
   }
 
-  async store(cluster: api.RepositoryAccess, principal: string): Promise<void> {
-    await this.secrets.set(ACCESS_SECRET, ACCESS.encode(cluster), principal);
-  }
-
-  async forget(): Promise<void> {
-    if ((await this.secrets.list(ACCESS_SECRET)).secrets.length > 0) await this.secrets.delete(ACCESS_SECRET);
+  /** `alongside` gives other writes for the same commit. */
+  async store(
+    cluster: api.RepositoryAccess,
+    principal: string,
+    alongside: (machine: Machine) => RecordWrite[],
+  ): Promise<void> {
+    await this.secrets.set(ACCESS_SECRET, ACCESS.encode(cluster), principal, alongside);
   }
 
   /** Takes about 50 ms off the event loop. An agent may get that of a role, and never that of ''. */
