@@ -48,6 +48,7 @@ async function parseFault(line: string): Promise<string[]> {
 
 /** The verbs that a noun lacks, and why. */
 const LACKING: Readonly<Record<string, readonly [verbs: string, reason: string]>> = {
+  acme: ['list show remove', 'a cluster has one account, and routes decide which certificates exist'],
   catalog: ['remove', 'its packages come with Tepui'],
   certificates: ['list show', 'the masters keep no copy of a certificate'],
   chaos: ['show remove', 'its scenarios are files'],
