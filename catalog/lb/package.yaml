@@ -109,9 +109,9 @@ services:
       TEPUI_MASTERS: "${{ params.masters | join: ',' }}"
       TEPUI_TIMEOUT: 60s
       TEPUI_PROGRAM: ${{ params.program }}
-      TEPUI_MOVE_COMMAND: ${{ params.moveCommand }}
+      MOVE_COMMAND: ${{ params.moveCommand }}
     secrets:
-      TEPUI_FLOATING_PASSWORD: ${% if params.floatingAddress != '' %}packages/${{ name }}/vrrp${% endif %}
+      VRRP_PASSWORD: ${% if params.floatingAddress != '' %}packages/${{ name }}/vrrp${% endif %}
       PROVIDER_TOKEN: ${{ params.moveSecret }}
       TEPUI_TOKEN: ${{ params.tokenSecret }}
     # Another HOME hides the saved contexts of the host's user, which may hold an admin token.
@@ -131,7 +131,7 @@ services:
         ${% for source in params.proxyFrom %}--proxy-from ${{ source }} ${% endfor %} \
         ${% if params.floatingAddress != '' %}--floating-address ${{ params.floatingAddress }} --floating-peers ${{ name }}/proxy --floating-status-file floating${% endif %} \
         ${% if params.floatingInterface != '' %}--floating-interface ${{ params.floatingInterface }}${% endif %} \
-        ${% if params.moveCommand != '' %}--move-command="$TEPUI_MOVE_COMMAND" --move-timeout ${{ params.moveTimeout }}${% endif %} \
+        ${% if params.moveCommand != '' %}--move-command="$MOVE_COMMAND" --move-timeout ${{ params.moveTimeout }}${% endif %} \
         ${% for group in params.groups %}--group='${{ group }}' ${% endfor %}--no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
     ready:
       command: test -e status.json${% if params.floatingAddress != '' %} && cat floating && grep -qx -e active -e standby floating${% endif %}

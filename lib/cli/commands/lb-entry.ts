@@ -31,7 +31,7 @@ export function addEntryFlags(command: Command): Command {
     )
     .option(
       '--floating-address <ip>',
-      'an IPv4 address that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $TEPUI_FLOATING_PASSWORD',
+      'an IPv4 address that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $VRRP_PASSWORD',
     )
     .option(
       '--floating-peers <service|ips>',
@@ -109,7 +109,7 @@ export function newFloatingAddress(
     moveTimeout,
   } = context.flags;
   if (address === undefined) return null;
-  const { TEPUI_TOKEN: _, TEPUI_FLOATING_PASSWORD: password = '', ...env } = context.io.env;
+  const { TEPUI_TOKEN: _, VRRP_PASSWORD: password = '', ...env } = context.io.env;
   let members = peers.split(',').filter(isIPv4);
   const isService = members.length === 0;
   return new FloatingAddress({

@@ -78,7 +78,7 @@ describe('a cluster that is closed to strangers', () => {
 
   async function openTo(client: Host): Promise<string[]> {
     const tries = Object.entries(PORTS).map(([name, port]) =>
-      client.sh(`timeout 8 bash -c ': < /dev/tcp/${first.address}/${port}'`).then(
+      client.sh(`timeout 8 bash --norc -c ': < /dev/tcp/${first.address}/${port}'`).then(
         () => [name],
         () => [],
       ),
@@ -99,7 +99,7 @@ describe('a cluster that is closed to strangers', () => {
     await first.sh('conntrack -F');
     assert.deepEqual((await openTo(second)).slice(0, OWN.length), OWN);
     assert.equal(await second.sh(`curl -fsS --noproxy '*' http://127.0.0.1/`), 'hello');
-    await assert.rejects(second.sh(`timeout 8 bash -c ': < /dev/tcp/${first.address}/9'`), /refused/);
+    await assert.rejects(second.sh(`timeout 8 bash --norc -c ': < /dev/tcp/${first.address}/9'`), /refused/);
     assert.deepEqual([await rcode(second), await rcode(office)], ['NOERROR', 'NOERROR']);
     assert.match(
       await tepui(first, 'exec', 'web', '--', 'sh', '-ec', `${DIG} +tcp; dig web`),
@@ -138,7 +138,10 @@ describe('a cluster that is closed to strangers', () => {
     await tepui(first, 'install', 'lb', '--floating-address', FLOATING);
     await until(
       'a stranger reaches every port',
-      async () => (await openTo(stranger)).length === Object.keys(PORTS).length,
+      async () => {
+        assert.deepEqual(await openTo(stranger), Object.keys(PORTS));
+        return true;
+      },
       2000,
     );
     hasFailed = false;
