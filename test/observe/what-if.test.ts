@@ -4,6 +4,7 @@ import { findHost, groupHosts, type HostAgent, type HostMaster } from '../../lib
 import { runningWorkload } from '../../lib/orchestrator/forecast/index.js';
 import { parseResources } from '../../lib/resources/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
+import type { api } from '../../lib/wire/index.js';
 import { ModelCluster } from '../orchestrator/support/model-cluster.js';
 
 const master = (id: string, address: string, up = true): HostMaster => ({ id, address, up, voter: true });
