@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { eventually } from '../../support/eventually.js';
 import { AcmeCluster, site, until } from './cluster.js';
 
-const LIFETIME_SECONDS = 150;
+/** Its last third must hold an election and two orders, also on a busy host. */
+const LIFETIME_SECONDS = 360;
 
 describe('a certificate of lb.acme on three masters', () => {
   let cluster: AcmeCluster;
@@ -22,7 +23,8 @@ describe('a certificate of lb.acme on three masters', () => {
     const first = await until(() => cluster.secure('shop.test', ca));
     const firstOrders = ca.orderCount;
     const killLeader = async (): Promise<void> => {
-      await until(async () => (await cluster.host('shop.test')).state === 'ordering');
+      const isDue = async (): Promise<boolean> => (await cluster.host('shop.test')).state === 'ordering';
+      await eventually(isDue, 1000 * LIFETIME_SECONDS, 'the renewal is due', 250);
       const leader = await until(async () => (await cluster.admin.status()).leader ?? undefined);
       await eventually(() => ca.orderCount > firstOrders, 60_000);
       await cluster.kill(leader);
