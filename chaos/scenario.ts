@@ -47,11 +47,11 @@ export type Scenario = z.output<typeof schema> & { readonly name: string };
 /** It has no file and no drawn plan: `chaos/host-loss` has its cases. */
 export const HOST_LOSS: Scenario = {
   name: 'host-loss',
-  description: "Hosts die, fall silent, drain and fill up under an application's clients; needs root",
+  description: 'Hosts die, fall silent, drain and fill up under an application and two databases; needs root',
   masters: 3,
   agents: 3,
   cores: 2,
-  seconds: 600,
+  seconds: 1500,
   overlap: false,
   workloads: [],
   faults: [],

@@ -6,6 +6,7 @@ import { judgeRegisters, judgeWire, type Judgement } from '../judges/judge.js';
 import { judgeTasks } from '../judges/tasks.js';
 import { checkTraffic } from '../judges/traffic.js';
 import { checkApplication } from './application.js';
+import { checkFailovers } from './failovers.js';
 import { checkFramework, taskKillers } from './framework.js';
 import { checkService, checkUsage, checkVolume } from './ledgers.js';
 
@@ -45,6 +46,7 @@ const BY_NAME = {
   services: (events) => named('service', evidenceOf(events, 'service').flatMap(checkService)),
   traffic: (events) => evidenceOf(events, 'traffic').flatMap(checkTraffic),
   application: checkApplication,
+  failovers: checkFailovers,
 } satisfies Record<string, Checker>;
 
 export type CheckerName = keyof typeof BY_NAME;

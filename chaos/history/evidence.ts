@@ -1,4 +1,4 @@
-import type { ClientRequest, Excuse, Expectation } from '../host-loss/evidence.js';
+import type { ClientRequest, Excuse, Expectation, Failover } from '../host-loss/evidence.js';
 import type { JobEvidence } from '../judges/jobs.js';
 import type { Register } from '../judges/register.js';
 import type { Traces } from '../judges/tasks.js';
@@ -42,6 +42,7 @@ export type Evidence =
   | ClientRequest
   | Excuse
   | Expectation
+  | Failover
   | {
       readonly kind: 'service';
       readonly name: string;

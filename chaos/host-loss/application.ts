@@ -42,7 +42,6 @@ export class Application {
 
   async deploy(): Promise<void> {
     const { site } = this;
-    await site.tepui('install', 'registry');
     const [registry] = await site.instances('registry/server');
     this.registryHost = site.hosts.find(({ name }) => name === registry!.host)!;
     [this.databaseHost, this.statelessHost] = site.othersThan(this.registryHost) as [Server, Server];
@@ -66,6 +65,12 @@ export class Application {
   close(): void {
     this.outside?.stop();
     this.clients.close();
+  }
+
+  /** Leaves the hosts to the databases. */
+  async remove(): Promise<void> {
+    await this.site.tepui('services', 'remove', 'client', 'web', 'db');
+    await this.site.tepui('uninstall', 'lb');
   }
 
   /** Brings about the state from which each case starts: every client is served by a web server on every host. */

@@ -2,13 +2,15 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { findObstacle } from '../../lib/agent/copies/obstacle.js';
 import { TepuiError } from '../../lib/base/index.js';
 import { EXIT, type CliIo } from '../../lib/cli/index.js';
 import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
 import { canUnshare } from '../cluster/namespaces.js';
 import { runInBox } from '../hosts/box.js';
+import { fetchSoftware } from '../postgres/software.js';
 import { prepareReport } from '../report/publish.js';
-import { CASE_NAMES, type CaseName } from './evidence.js';
+import { CASE_NAMES, DATABASE_CASES, type CaseName } from './evidence.js';
 
 const MAIN = fileURLToPath(new URL('box-main.js', import.meta.url));
 const CNI_DIRS = ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'];
@@ -35,10 +37,18 @@ export async function runHostLoss(flags: ChaosFlags, io: CliIo): Promise<number>
   }
   const cases = chosenCases(flags);
   checkHost();
+  const hasDatabases = DATABASE_CASES.some((name) => cases.includes(name));
+  const obstacle = hasDatabases ? await findObstacle(tmpdir()) : '';
+  if (obstacle !== '')
+    throw new TepuiError(
+      'USAGE',
+      `the database cases need an agent that can hold copies, but ${obstacle}, or choose other cases with --only`,
+    );
   prepareReport(flags);
+  const software = hasDatabases ? fetchSoftware() : null;
   const interrupt = new AbortController();
   const release = io.onInterrupt(() => interrupt.abort());
-  const command = [process.execPath, MAIN, JSON.stringify({ cases, flags })];
+  const command = [process.execPath, MAIN, JSON.stringify({ cases, software, flags })];
   return (
     (await runInBox(command, { TMPDIR: tmpdir() }, interrupt.signal).finally(release)) ?? EXIT.endedBadly
   );

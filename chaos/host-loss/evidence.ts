@@ -1,4 +1,4 @@
-export const CASE_NAMES = [
+export const APPLICATION_CASES = [
   'first-service',
   'silent-death',
   'frozen-agent',
@@ -11,7 +11,18 @@ export const CASE_NAMES = [
   'full-disk',
 ] as const;
 
-export type CaseName = (typeof CASE_NAMES)[number];
+export const DATABASE_CASES = ['database-death', 'database-partition'] as const;
+
+export type ApplicationCase = (typeof APPLICATION_CASES)[number];
+export type DatabaseCase = (typeof DATABASE_CASES)[number];
+export type CaseName = ApplicationCase | DatabaseCase;
+
+export const CASE_NAMES: readonly CaseName[] = [...APPLICATION_CASES, ...DATABASE_CASES];
+
+/** A plain PostgreSQL on a volume with copies, and the package `postgres`. */
+export const DATABASE_KINDS = ['volume', 'package'] as const;
+
+export type DatabaseKind = (typeof DATABASE_KINDS)[number];
 
 /** The ways in which clients reach the application. */
 export const ROUTES = {
@@ -50,6 +61,24 @@ export interface Expectation {
   readonly problem: string | null;
   /** From the fault or its repair until the claim held; null for a claim that is not awaited. */
   readonly afterMs: number | null;
+}
+
+/** What the loss of its primary's host did to a database. Moments count from the fault. */
+export interface Failover {
+  readonly kind: 'failover';
+  readonly number: number;
+  readonly case: CaseName;
+  readonly database: DatabaseKind;
+  readonly from: string;
+  readonly to: string;
+  /** The longest wait of a writer on another host, until after the old host's return. */
+  readonly pauseMs: number;
+  /** The new primary's first acknowledgement. */
+  readonly resumedMs: number;
+  /** When each missing row was acknowledged, in order. */
+  readonly lostAtMs: readonly number[];
+  /** Rows of this period may be missing. It begins with the copy that Tepui showed just before the fault. */
+  readonly window: { readonly fromMs: number; readonly toMs: number } | null;
 }
 
 /** TCP repeats a lost SYN after a second, so a connection whose first attempt failed takes at least this long. */

@@ -3,13 +3,16 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { checkHistory } from '../checkers/check.js';
 import { History } from '../history/history.js';
 import { watchStarvation } from '../history/starvation.js';
+import { faultsOf } from '../history/windows.js';
 import { createBridge } from '../hosts/host.js';
 import { Site } from '../hosts/site.js';
 import { watchLeaders } from '../leaders.js';
+import type { Software } from '../postgres/software.js';
 import type { Finished, Surroundings } from '../run-scenario.js';
 import { Application } from './application.js';
 import { registryDeath, silentDeath } from './cases/deaths.js';
 import { drain } from './cases/drain.js';
+import { death, onNextHost, partition, type HostFault } from './cases/failovers.js';
 import { fullDisk } from './cases/full-disk.js';
 import {
   agentRestart,
@@ -19,8 +22,15 @@ import {
   oneWayPartition,
 } from './cases/silences.js';
 import { REQUEST_TIMEOUT_MS } from './clients.js';
-import type { CaseName } from './evidence.js';
-import { Trial, replacingNothing, type Case } from './trial.js';
+import { Databases } from './databases.js';
+import {
+  APPLICATION_CASES,
+  DATABASE_CASES,
+  type ApplicationCase,
+  type CaseName,
+  type DatabaseCase,
+} from './evidence.js';
+import { Trial, replacingNothing, type Case, type Subject } from './trial.js';
 
 const firstService: Case = async (trial, { site, firstHosts }) => {
   trial.begin(...site.hosts);
@@ -33,7 +43,7 @@ const firstService: Case = async (trial, { site, firstHosts }) => {
   trial.repaired('no service had used the network before');
 };
 
-const CASES: Readonly<Record<CaseName, Case>> = {
+const CASES: Readonly<Record<ApplicationCase, Case>> = {
   'first-service': firstService,
   'silent-death': silentDeath,
   'frozen-agent': replacingNothing(frozenAgent),
@@ -46,55 +56,107 @@ const CASES: Readonly<Record<CaseName, Case>> = {
   'full-disk': replacingNothing(fullDisk),
 };
 
-/** Takes an application on three hosts through the cases. It needs `runInBox`, and rejects when interrupted. */
+const HOST_FAULTS: Readonly<Record<DatabaseCase, HostFault>> = {
+  'database-death': death,
+  'database-partition': partition,
+};
+
+type Progress = Surroundings['progress'];
+
+export interface Selection {
+  readonly cases: readonly CaseName[];
+  /** Null without a database case. */
+  readonly software: Software | null;
+}
+
+/** Takes three hosts through the cases. It needs `runInBox`, and rejects when interrupted. */
 export async function runCases(
-  names: readonly CaseName[],
+  { cases, software }: Selection,
   { dir, signal, progress }: Surroundings,
 ): Promise<Finished> {
   createBridge();
   const site = new Site(dir, signal);
   const history = new History(path.join(dir, 'history.jsonl'));
-  const application = new Application(site, history);
   try {
     await site.start();
-    progress(`three hosts serve in ${dir}; deploying the application`);
-    await application.deploy();
-    await application.restore();
+    progress(`three hosts serve in ${dir}`);
+    await site.tepui('install', 'registry', '--set', 'disk=1G');
     const fromNs = history.now();
     const stopWatching = watchLeaders(() => site.operator.status(), history);
     const stopMeasuring = watchStarvation(site.clock, history);
-    const failures = await tryEach(names, application, progress);
+    const failures: string[] = [];
+    try {
+      await tryApplication(cases, new Application(site, history), progress);
+      if (software !== null) await tryDatabases(cases, new Databases(site, history, software), progress);
+    } catch (error) {
+      // A case that breaks off may leave its fault behind, so no other follows it.
+      failures.push((error as Error).message);
+    }
     const toNs = history.now();
     stopMeasuring();
     await stopWatching();
-    // Requests that hang must have time to fail.
-    await pause(REQUEST_TIMEOUT_MS, undefined, { signal });
-    application.close();
+    signal.throwIfAborted();
     failures.push(...site.hosts.flatMap(({ unexpectedExits }) => unexpectedExits));
     history.add({ type: 'evidence', data: { kind: 'end', fromNs, toNs, failures } });
     return { events: history.events, judgement: checkHistory(history.events), notes: [] };
   } finally {
-    application.close();
     history.close();
     await site.stop();
   }
 }
 
-/** Resolves with the failures of the run. A case that breaks off may leave its fault behind, so no other follows it. */
-async function tryEach(
-  names: readonly CaseName[],
+async function tryApplication(
+  cases: readonly CaseName[],
   application: Application,
-  progress: Surroundings['progress'],
-): Promise<string[]> {
-  for (const [i, name] of names.entries()) {
-    const trial = new Trial(i + 1, name, application, progress);
-    try {
-      await CASES[name](trial, application);
-      await application.restore();
-      trial.end();
-    } catch (error) {
-      return [`${name} broke off: ${(error as Error).message}`];
-    }
+  progress: Progress,
+): Promise<void> {
+  const names = APPLICATION_CASES.filter((name) => cases.includes(name));
+  if (names.length === 0) return;
+  progress('deploying the application');
+  try {
+    await application.deploy();
+    await application.restore();
+    for (const name of names)
+      await tryCase(name, (trial) => CASES[name](trial, application), application, progress);
+    // Requests that hang must have time to fail.
+    await pause(REQUEST_TIMEOUT_MS, undefined, { signal: application.site.signal });
+  } finally {
+    application.close();
   }
-  return [];
+  if (names.length < cases.length) await application.remove();
+}
+
+async function tryDatabases(
+  cases: readonly CaseName[],
+  databases: Databases,
+  progress: Progress,
+): Promise<void> {
+  progress('deploying the databases');
+  try {
+    await databases.deploy();
+    await databases.restore();
+    for (const name of DATABASE_CASES.filter((one) => cases.includes(one))) {
+      const run = onNextHost(HOST_FAULTS[name], databases);
+      for (let left = databases.site.hosts.length; left > 0; left--)
+        await tryCase(name, run, databases, progress);
+    }
+  } finally {
+    await databases.close();
+  }
+}
+
+async function tryCase(
+  name: CaseName,
+  run: (trial: Trial) => Promise<void>,
+  subject: Subject,
+  progress: Progress,
+): Promise<void> {
+  const trial = new Trial(faultsOf(subject.history.events).length + 1, name, subject, progress);
+  try {
+    await run(trial);
+    await subject.restore();
+    trial.end();
+  } catch (cause) {
+    throw new Error(`${name} broke off: ${(cause as Error).message}`, { cause });
+  }
 }

@@ -1,20 +1,23 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Server } from '../hosts/server.js';
 import type { Application } from './application.js';
-import type { CaseName, ROUTES } from './evidence.js';
+import type { CaseName, Failover, ROUTES } from './evidence.js';
 
 /** Injects a fault, states what must happen, and repairs the fault. It throws only if it cannot go on. */
 export type Case = (trial: Trial, application: Application) => Promise<void>;
+
+/** What a case runs on: the application or the databases. */
+export type Subject = Pick<Application, 'site' | 'history' | 'restore'>;
 
 /** Records one case in the history. A request that fails is a violation, unless the case excuses it. */
 export class Trial {
   /** When the fault was injected, or repaired. */
   changedNs = 0;
   private readonly fault: { readonly number: number; readonly kind: CaseName };
-  private readonly application: Application;
+  private readonly application: Subject;
   private readonly progress: (line: string) => void;
 
-  constructor(number: number, kind: CaseName, application: Application, progress: (line: string) => void) {
+  constructor(number: number, kind: CaseName, application: Subject, progress: (line: string) => void) {
     this.fault = { number, kind };
     this.application = application;
     this.progress = (line) => progress(`${number} ${kind}: ${line}`);
@@ -64,6 +67,14 @@ export class Trial {
       () => this.record(claim, null, this.elapsedMs),
       (error: Error) => this.record(claim, error.message, null),
     );
+  }
+
+  recordFailover(seen: Omit<Failover, 'kind' | 'number' | 'case'>): void {
+    const { number, kind } = this.fault;
+    this.application.history.add({
+      type: 'evidence',
+      data: { kind: 'failover', number, case: kind, ...seen },
+    });
   }
 
   private get elapsedMs(): number {

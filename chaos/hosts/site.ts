@@ -20,7 +20,7 @@ import { waitFor } from '../cluster/wait.js';
 import { weighBox } from './box.js';
 import { Server } from './server.js';
 
-const TEPUI = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
+export const TEPUI: string = fileURLToPath(new URL('../../../bin/tepui', import.meta.url));
 const ROLES = ['master', 'agent'] as const;
 /** Each disk is a sparse file. */
 const DISK_BYTES = 16 * 2 ** 30;

@@ -1,41 +1,43 @@
 // A Compose project with psql on each host, so that writers use the names, routes and secrets of a real application.
-import { execFileSync } from 'node:child_process';
-import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { create } from 'tar';
 import { stringify } from 'yaml';
 import { pushImage } from '../host-loss/image.js';
 import type { Site } from '../hosts/site.js';
+import { PROGRAMS_DIR, writePostgresLayer, type Software } from './software.js';
 import type { Psql } from './writer.js';
 
-/** Where Debian's postgresql-client has its programs, by version. */
-const VERSIONS = '/usr/lib/postgresql';
+export const PSQL: readonly string[] = ['psql', '-XAtw', '--set=ON_ERROR_STOP=1'];
 
-/** It needs the cluster's registry. */
-export async function deployClients(site: Site, passwordSecret: string): Promise<void> {
-  const image = await pushImage(site, 'psql', writePsqlLayer);
+/** Applies a Compose project, whose secret `password` is that of the package. */
+export async function applyProject(site: Site, name: string, project: object): Promise<void> {
+  const secrets = { password: { external: true, name: 'packages/postgres/password' } };
+  const file = path.join(site.dir, `compose.${name}.yaml`);
+  writeFileSync(file, stringify({ name, ...project, secrets }));
+  await site.tepui('apply', '--file', file);
+}
+
+/** It needs the cluster's registry and the package. Each client first runs `script`. */
+export async function deployClients(site: Site, software: Software, script: string = ''): Promise<void> {
+  const image = await pushImage(site, 'psql', (file) => writePostgresLayer(software, file));
   const services = site.hosts.map(
     ({ name }) =>
       [
         `on-${name}`,
         {
           image,
-          command: ['/sleep', 'infinity'],
+          command: ['/bin/sh', '-c', `${script}\nPSQL_CLIENT=${name} exec sleep infinity`],
           stop_grace_period: '1s',
-          environment: { PSQL_CLIENT: name },
           secrets: ['password'],
           deploy: { placement: { constraints: [`node.hostname == ${name}`] } },
         },
       ] as const,
   );
-  const secrets = { password: { external: true, name: passwordSecret } };
-  const file = path.join(site.dir, 'compose.yaml');
-  writeFileSync(file, stringify({ name: 'clients', services: Object.fromEntries(services), secrets }));
-  await site.tepui('apply', '--file', file);
+  await applyProject(site, 'clients', { services: Object.fromEntries(services) });
 }
 
 /** Enters the host's client without a master or an agent. Null if that container does not run. */
-export function psqlOn(host: string, server: string): Psql | null {
+export function clientOn(host: string, server: string, [program, ...args]: readonly string[]): Psql | null {
   const pid = readdirSync('/proc').find(
     (one) =>
       readOfProcess(one, 'comm') === 'sleep\n' &&
@@ -44,7 +46,7 @@ export function psqlOn(host: string, server: string): Psql | null {
   if (pid === undefined) return null;
   return {
     program: 'nsenter',
-    args: ['--target', pid, '--net', '--mount', '--pid', '/psql', '-XAtw', '--set=ON_ERROR_STOP=1'],
+    args: ['--target', pid, '--net', '--mount', '--pid', `${PROGRAMS_DIR}/${program}`, ...args],
     env: {
       PATH: process.env['PATH'],
       PGHOST: server,
@@ -62,16 +64,4 @@ function readOfProcess(pid: string, file: string): string {
     // It has exited, or is no process.
     return '';
   }
-}
-
-async function writePsqlLayer(file: string): Promise<void> {
-  const root = `${file}.files`;
-  const copy = (from: string, to: string) => cpSync(from, path.join(root, to), { dereference: true });
-  for (const program of [path.join(VERSIONS, readdirSync(VERSIONS)[0]!, 'bin/psql'), '/bin/sleep']) {
-    copy(program, path.basename(program));
-    for (const [library] of execFileSync('ldd', [program], { encoding: 'utf8' }).matchAll(/\/\S+/g))
-      copy(library, library);
-  }
-  await create({ cwd: root, file, portable: true }, ['.']);
-  rmSync(root, { recursive: true });
 }

@@ -10,6 +10,7 @@ import {
   type ClientRequest,
   type Expectation,
 } from '../host-loss/evidence.js';
+import { failoverReports, type FailoverReport } from './failovers.js';
 
 /** Requests that were answered within a second, that were answered later, and that failed. */
 export type Counts = Readonly<Record<ReturnType<typeof gradeOf>, number>>;
@@ -36,6 +37,7 @@ export interface CaseReport extends Counts {
 export interface ApplicationReport extends Counts {
   readonly routes: readonly RouteReport[];
   readonly cases: readonly CaseReport[];
+  readonly failovers: readonly FailoverReport[];
 }
 
 export function applicationReport(
@@ -44,7 +46,7 @@ export function applicationReport(
   toNs: number,
 ): ApplicationReport | null {
   const requests = evidenceOf(events, 'request');
-  if (requests.length === 0) return null;
+  if (requests.length === 0 && evidenceOf(events, 'expectation').length === 0) return null;
   const routes = Object.entries(ROUTES).map(([name, description]) => {
     const seconds = Array.from({ length: Math.floor((toNs - fromNs) / 1e9) }, (): ClientRequest[] => []);
     for (const request of requests)
@@ -55,7 +57,12 @@ export function applicationReport(
     }));
     return { name, description, series };
   });
-  return { ...countsOf(requests), routes, cases: caseReports(events, requests) };
+  return {
+    ...countsOf(requests),
+    routes,
+    cases: caseReports(events, requests),
+    failovers: failoverReports(events),
+  };
 }
 
 function caseReports(events: readonly HistoryEvent[], requests: readonly ClientRequest[]): CaseReport[] {
@@ -73,7 +80,7 @@ function caseReports(events: readonly HistoryEvent[], requests: readonly ClientR
         beginNs,
       ),
       expectations: evidenceOf(events, 'expectation')
-        .filter((expectation) => expectation.case === name)
+        .filter(({ ns }) => ns >= beginNs && ns < nextNs)
         .map(({ claim, problem, afterMs }) => ({ claim, problem, afterMs })),
     };
   });
@@ -87,4 +94,9 @@ function countsOf(requests: readonly ClientRequest[]): Counts {
 
 export function describeCounts({ prompt, slow, failed }: Counts): string {
   return `${prompt} answered within a second, ${slow} slower, ${failed} failed`;
+}
+
+/** The database cases make none. */
+export function hasRequests({ prompt, slow, failed }: Counts): boolean {
+  return prompt + slow + failed > 0;
 }

@@ -1,5 +1,5 @@
 import { describeStarvation, percent } from '../history/starvation.js';
-import { describeCounts } from './application.js';
+import { describeCounts, hasRequests, type ApplicationReport } from './application.js';
 import { latencyChart, leadersChart, requestsChart, throughputChart, timelineChart } from './charts.js';
 import { Markup, markup } from './markup.js';
 import type { Outage, Report } from './report.js';
@@ -40,7 +40,10 @@ export function describeHost({ host }: Report): string | null {
 }
 
 export function describeWork({ application, operations }: Report): string {
-  if (application !== null) return `Requests: ${describeCounts(application)}.`;
+  if (application !== null)
+    return hasRequests(application)
+      ? `Requests: ${describeCounts(application)}.`
+      : `Failovers: ${application.failovers.length}.`;
   return `Operations: ${operations.acknowledged} acknowledged, ${operations.refused} refused, ${operations.unknown} unknown.`;
 }
 
@@ -85,15 +88,7 @@ ${throughputChart(report)}
 
 function applicationSections(report: Report): Markup | '' {
   if (report.application === null) return '';
-  const { routes, cases } = report.application;
-  const charts = routes.map(
-    (route) => markup`<p><b>${route.name}</b>: ${route.description}.</p>${requestsChart(report, route)}`,
-  );
-  const counts = cases.map(({ number, name, prompt, slow, failed, excused, disturbedMs }) => [
-    `${number} ${name}`,
-    ...[prompt + slow + failed, slow, failed, excused].map(String),
-    disturbedMs === 0 ? '' : seconds(disturbedMs),
-  ]);
+  const { cases } = report.application;
   const expectations = cases.flatMap((each) =>
     each.expectations.map(({ claim, problem, afterMs }) => [
       `${each.number} ${each.name}`,
@@ -102,13 +97,46 @@ function applicationSections(report: Report): Markup | '' {
       claim,
     ]),
   );
+  return markup`${requestSections(report, report.application)}${failoverSection(report.application)}
+<h2>Expectations</h2><p>Times count from the fault, or from the host's return.</p>${table(['Case', 'Met', 'After', 'Expectation'], expectations)}`;
+}
+
+function failoverSection({ failovers }: ApplicationReport): Markup | '' {
+  if (failovers.length === 0) return '';
+  const rows = failovers.map((each) => [
+    `${each.number} ${each.case}`,
+    each.database,
+    `${each.from} to ${each.to}`,
+    seconds(each.pauseMs),
+    String(each.lostRows),
+    seconds(each.lostMs),
+    seconds(each.allowedMs),
+  ]);
+  return markup`<h2>Databases</h2><p><b>volume</b> is a plain PostgreSQL image on a volume with copies, and <b>package</b> is the package postgres.
+The pause is the longest wait of a writer on another host. The volume may lose the rows from the copy that Tepui showed before the fault
+until the old primary must have stopped.</p>
+${table(['Case', 'Database', 'Primary', 'Pause', 'Lost rows', 'Lost time', 'Allowed'], rows)}`;
+}
+
+function requestSections(report: Report, application: ApplicationReport): Markup | '' {
+  if (!hasRequests(application)) return '';
+  const { routes, cases } = application;
+  const charts = routes.map(
+    (route) => markup`<p><b>${route.name}</b>: ${route.description}.</p>${requestsChart(report, route)}`,
+  );
+  const counts = cases
+    .filter(hasRequests)
+    .map(({ number, name, prompt, slow, failed, excused, disturbedMs }) => [
+      `${number} ${name}`,
+      ...[prompt + slow + failed, slow, failed, excused].map(String),
+      disturbedMs === 0 ? '' : seconds(disturbedMs),
+    ]);
   return markup`<h2>Requests</h2><p>The requests that began in each second: <b class="first">answered within a second</b>,
 <b class="second">slower</b> and <b class="violated">failed</b>. Each has a new connection, and is not repeated. A dark band is a fault; a light one lasts until
 all hosts serve again. A dead or drained host has no client.</p>${charts}
 <h2>Cases</h2><p>A case excuses failures only until a dead host or link can be known, and while packets are lost at random.
 The last column is the time from the fault to the start of its last slow or failed request.</p>
-${table(['Case', 'Requests', 'Slow', 'Failed', 'Of those, excused', 'Disturbed for'], counts)}
-<h2>Expectations</h2><p>Times count from the fault, or from the host's return.</p>${table(['Case', 'Met', 'After', 'Expectation'], expectations)}`;
+${table(['Case', 'Requests', 'Slow', 'Failed', 'Of those, excused', 'Disturbed for'], counts)}`;
 }
 
 function unavailability(report: Report): Markup | '' {

@@ -4,7 +4,7 @@ import { TepuiError } from '../../lib/base/index.js';
 import { EXIT, type CliIo } from '../../lib/cli/index.js';
 import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
 import { describeStarvation } from '../history/starvation.js';
-import { describeCounts } from './application.js';
+import { describeCounts, hasRequests } from './application.js';
 import { VERDICTS, describeFaults, describeHost, describeWork, pageOf, seconds } from './page.js';
 import type { Report } from './report.js';
 
@@ -54,9 +54,15 @@ function summaryOf(report: Report): string[] {
     ...listed('violation', violations),
     ...listed('failure', failures),
     `Faults: ${faults.length}. ${describeWork(report)}`,
-    ...(application?.cases ?? []).map(
-      (each) =>
-        `  ${each.name}: ${describeCounts(each)}${each.excused === 0 ? '' : ` (${each.excused} excused)`}`,
+    ...(application?.cases ?? [])
+      .filter(hasRequests)
+      .map(
+        (each) =>
+          `  ${each.name}: ${describeCounts(each)}${each.excused === 0 ? '' : ` (${each.excused} excused)`}`,
+      ),
+    ...(application?.failovers ?? []).map(
+      ({ case: name, from, database, pauseMs, lostRows, lostMs }) =>
+        `  ${name} of ${from}: the ${database} paused for ${seconds(pauseMs)}, and lost ${lostRows === 0 ? 'nothing' : `${seconds(lostMs)} of writes`}`,
     ),
     ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
     ...longest.map(

@@ -54,8 +54,7 @@ async function passes(name: string, flags: readonly string[]): Promise<boolean> 
   const mocha = [process.execPath, 'node_modules/mocha/bin/mocha.js', ...options, ...flags, file];
   if (ON_HOSTS.test(name)) {
     debianPackages('iproute2');
-    if (name.startsWith('postgres'))
-      debianPackages(...Object.keys(HOST_PACKAGES), 'postgresql-client', 'restic');
+    if (name.startsWith('postgres')) debianPackages(...Object.keys(HOST_PACKAGES), 'restic');
     const { HOME, USER, TEST_REPORT } = process.env;
     return (await runInBox(mocha, { HOME, USER, TEST_REPORT })) === 0;
   }

@@ -5,14 +5,15 @@ import { SERVICE, usePostgresSite } from './postgres-site.js';
 
 describe('postgres on three hosts of init and join', function () {
   const site = usePostgresSite(this);
+  const { database } = site;
   const run = (command: string, ...args: string[]) =>
     site.tepui('catalog', 'run', 'postgres', command, '--', ...args);
   const python = (script: string) =>
     site.inMember(0, 'env', 'PYTHONPATH=patroni', 'postgres/bin/python3', '-c', script);
-  const isStandby = (PGHOST: string) => site.sql('SELECT pg_is_in_recovery()', { PGHOST });
+  const isStandby = (PGHOST: string) => database.sql('SELECT pg_is_in_recovery()', { PGHOST });
 
   async function assertSwitchesOver(action: () => Promise<unknown>): Promise<void> {
-    const { host, ordinal } = await site.primary();
+    const { host, ordinal } = await database.primary();
     const { id } = (await site.instances(SERVICE)).find((one) => one.ordinal === ordinal)!;
     await action();
     const log = await host.sh(`find ${host.dir} -path '*${id}*' -name stderr -exec cat {} +`);
@@ -29,18 +30,18 @@ describe('postgres on three hosts of init and join', function () {
 
   it('has time zones, extensions and commands', async () => {
     assert.equal(
-      await site.sql("SELECT '2020-01-01Z'::timestamptz AT TIME ZONE 'Asia/Tokyo'"),
+      await database.sql("SELECT '2020-01-01Z'::timestamptz AT TIME ZONE 'Asia/Tokyo'"),
       '2020-01-01 09:00:00',
     );
-    await site.sql('CREATE EXTENSION pgcrypto; CREATE EXTENSION "uuid-ossp"; CREATE EXTENSION xml2');
+    await database.sql('CREATE EXTENSION pgcrypto; CREATE EXTENSION "uuid-ossp"; CREATE EXTENSION xml2');
     assert.match(await run('members'), /^server-\d +sync_standby +streaming/m);
     assert.match(await run('dump'), /CREATE TABLE public.written/);
     await run('configure', 'work_mem=9MB');
-    await until('the parameter is set', async () => (await site.sql('SHOW work_mem')) === '9MB');
+    await until('the parameter is set', async () => (await database.sql('SHOW work_mem')) === '9MB');
   });
 
   it('needs passwords for SQL, replication and changes through Patroni', async () => {
-    await assert.rejects(site.sql('SELECT 1', { PGPASSWORD: 'wrong' }), /password authentication failed/);
+    await assert.rejects(database.sql('SELECT 1', { PGPASSWORD: 'wrong' }), /password authentication failed/);
     await assert.rejects(
       site.inMember(0, './run', 'psql', 'user=replicator replication=true', '-c', 'IDENTIFY_SYSTEM'),
       /password authentication failed/,
@@ -58,7 +59,7 @@ describe('postgres on three hosts of init and join', function () {
   });
 
   it("loses no acknowledged row when the primary's host dies with the leading master, and returns", async () => {
-    const { host } = await site.primary();
+    const { host } = await database.primary();
     await site.makeLeader(host);
     await site.reportPause('death', site.othersThan(host), () => host.dieSilently());
     await site.revive(host);
@@ -66,7 +67,7 @@ describe('postgres on three hosts of init and join', function () {
   });
 
   it("loses no acknowledged row when the primary's host is cut off with a writer, and returns", async () => {
-    const { host } = await site.primary();
+    const { host } = await database.primary();
     const others = site.othersThan(host);
     await site.makeLeader(others[0]!);
     await site.reportPause('partition', others, () =>
@@ -85,7 +86,7 @@ describe('postgres on three hosts of init and join', function () {
       await site.hosts[0]!.stop('agent', 'SIGTERM');
       site.startDaemon(site.hosts[0]!, 'agent');
       // So many writes outlast the leader's lock.
-      await site.untilWritten(site.hosts, 300);
+      await database.untilWritten(site.hosts, 300);
     });
     assert.deepEqual([await isStandby('primary.postgres'), await isStandby('replicas.postgres')], ['f', 't']);
     await site.reportPause('return of the masters', site.hosts, async () => {
@@ -95,7 +96,7 @@ describe('postgres on three hosts of init and join', function () {
   });
 
   it('switches over before a drain stops the primary', async () => {
-    const { host } = await site.primary();
+    const { host } = await database.primary();
     await assertSwitchesOver(() =>
       site.reportPause('drain', site.othersThan(host), async () => {
         await site.tepui('agents', 'drain', host.name, '--detach');
@@ -111,6 +112,6 @@ describe('postgres on three hosts of init and join', function () {
       site.reportPause('update', site.hosts, () => site.tepui('upgrade', 'postgres', '--set', 'mem=800M')),
     );
     await site.assertHealsWithoutLoss();
-    assert.equal(await site.sql('SHOW shared_buffers'), '200MB');
+    assert.equal(await database.sql('SHOW shared_buffers'), '200MB');
   });
 });

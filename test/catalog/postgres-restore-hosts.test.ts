@@ -4,14 +4,15 @@ import { PostgresSite, SERVICE, usePostgresSite } from './postgres-site.js';
 
 describe('postgres with volumes and znodes of different moments', function () {
   const site = usePostgresSite(this);
+  const { database } = site;
   let backupAccess: string[];
   const volume = (ordinal: number) => `${SERVICE}:${ordinal}/data`;
-  const notes = () => site.sql("SELECT string_agg(note, ',' ORDER BY note) FROM notes");
+  const notes = () => database.sql("SELECT string_agg(note, ',' ORDER BY note) FROM notes");
   const addNote = (note: string) =>
-    site.sql(`SET synchronous_commit = remote_apply; INSERT INTO notes VALUES ('${note}')`);
+    database.sql(`SET synchronous_commit = remote_apply; INSERT INTO notes VALUES ('${note}')`);
 
   async function standby(state: 'sync' | 'async'): Promise<number> {
-    const name = await site.sql(
+    const name = await database.sql(
       `SELECT application_name FROM pg_stat_replication WHERE sync_state = '${state}'`,
     );
     return Number(name.at(-1));
@@ -24,22 +25,22 @@ describe('postgres with volumes and znodes of different moments', function () {
     for (const PGHOST of [0, 1, 2].map((ordinal) => `server-${ordinal}.postgres`))
       await until(
         `${PGHOST} has the notes`,
-        async () => (await site.sql('SELECT count(*) FROM notes', { PGHOST })) === count,
+        async () => (await database.sql('SELECT count(*) FROM notes', { PGHOST })) === count,
       );
   }
 
   before(async () => {
-    await site.sql('CREATE TABLE notes (note text)');
+    await database.sql('CREATE TABLE notes (note text)');
     await addNote('a');
     backupAccess = await site.configureBackups();
     await site.backUp();
   });
 
   it("loses nothing when only the primary's volume is restored", async () => {
-    await site.untilWritten();
-    await site.tepui('backups', 'restore', volume((await site.primary()).ordinal), '--yes');
+    await database.untilWritten();
+    await site.tepui('backups', 'restore', volume((await database.primary()).ordinal), '--yes');
     await site.assertHealsWithoutLoss();
-    await site.stopWriters();
+    await database.stopWriters();
   });
 
   it('comes back from the latest of three backups, although the znodes are of a later timeline', async () => {
@@ -52,7 +53,7 @@ describe('postgres with volumes and znodes of different moments', function () {
     await addNote('mistake');
     await site.tepui('backups', 'restore', SERVICE, '--yes');
     await untilAllHave('a,b');
-    assert.equal((await site.primary()).ordinal, latest);
+    assert.equal((await database.primary()).ordinal, latest);
     await site.inMember(0, './run', 'pg_amcheck', '--install-missing', '--heapallindexed', 'postgres');
   });
 
@@ -69,7 +70,7 @@ describe('postgres with volumes and znodes of different moments', function () {
       'CHECKPOINT',
       'CHECKPOINT',
     ];
-    for (const statement of statements) await site.sql(statement, {}, other);
+    for (const statement of statements) await database.sql(statement, {}, other);
     await site.tepui('agents', 'reactivate', host);
     await untilAllHave('a,b,c');
     assert.match(await site.inMember(ordinal, 'cat', 'stderr'), /no longer has the WAL/);
@@ -106,7 +107,7 @@ describe('postgres with volumes and znodes of different moments', function () {
       await rebuilt.boot();
       await rebuilt.formCluster('--take-over', '--from-backup', ...backupAccess);
       await rebuilt.untilReplicating();
-      assert.equal(await rebuilt.sql('SELECT note FROM notes ORDER BY note'), 'a\nb');
+      assert.equal(await rebuilt.database.sql('SELECT note FROM notes ORDER BY note'), 'a\nb');
       hasFailed = false;
     } finally {
       await rebuilt.close(hasFailed);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { checkHistory } from '../../chaos/checkers/check.js';
 import type { Evidence } from '../../chaos/history/evidence.js';
 import type { HistoryEvent } from '../../chaos/history/history.js';
+import type { Failover } from '../../chaos/host-loss/evidence.js';
 import { pageOf } from '../../chaos/report/page.js';
 import { reportOf, type Report } from '../../chaos/report/report.js';
 
@@ -69,5 +70,51 @@ describe("the checker of an application's clients", () => {
       { kind: 'expectation', case: 'drain', claim: 'a request is answered', problem: 'reset', afterMs: null },
     );
     assert.deepEqual(violations, ['drain: expected that a request is answered, but: reset']);
+  });
+});
+
+describe('the checker of failovers', () => {
+  const reportWith = (change: Partial<Failover>): Report =>
+    reportOn(
+      { kind: 'expectation', case: 'database-partition', claim: 'it serves', problem: null, afterMs: 9 },
+      {
+        kind: 'failover',
+        number: 1,
+        case: 'database-partition',
+        database: 'volume',
+        from: 'host3',
+        to: 'host1',
+        pauseMs: 23_400,
+        resumedMs: 23_000,
+        lostAtMs: [-2000, 0, 14_000],
+        window: { fromMs: -3000, toMs: 17_000 },
+        ...change,
+      },
+    );
+  const violationsWith = (change: Partial<Failover>): string => reportWith(change).violations.join();
+
+  it('accepts a loss within the window, and reports the pause and the lost time', () => {
+    const report = reportWith({});
+    assert.equal(report.verdict, 'passed');
+    assert.match(pageOf(report).replace(/(<[^>]*>)+/g, '|'), /host3 to host1\|23.40* s\|3\|16.0+ s\|20.0+ s/);
+  });
+
+  it('finds lost rows before and after the window', () => {
+    assert.match(violationsWith({ lostAtMs: [-3001, 0, 17_001] }), /lacks 2 of the rows .* at -3001 ms/);
+  });
+
+  it('allows the package no loss', () => {
+    assert.match(
+      violationsWith({ database: 'package', window: null, lostAtMs: [0] }),
+      /package's database lacks 1 /,
+    );
+  });
+
+  it('finds two primaries at once', () => {
+    assert.match(violationsWith({ resumedMs: 13_000 }), /the new primary already served/);
+  });
+
+  it('finds a database that has not failed over', () => {
+    assert.match(violationsWith({ to: 'host3' }), /has stayed on that host/);
   });
 });

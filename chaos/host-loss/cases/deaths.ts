@@ -6,7 +6,7 @@ import type { Case, Trial } from '../trial.js';
 
 /** A host that is merely silent is replaced after 75 s. This limit shows that the quick rule applied. */
 const REPLACEMENT_LIMIT_MS = 60_000;
-const DEATH = 'the host was unplugged, and all its processes were killed';
+export const DEATH = 'the host was unplugged, and all its processes were killed';
 
 /** Requests may fail until the death is known, and no longer. */
 async function expectNoticed(trial: Trial, { site, outside }: Application, victim: Server): Promise<void> {

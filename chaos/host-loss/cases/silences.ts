@@ -12,11 +12,11 @@ const MASTER_PORTS = '{ 5060, 5070 }';
 /** Several times as long as the probes need. The report has the true figure. */
 const NOTICE_MS = 10_000;
 
-function fromHosts(hosts: readonly Server[]): string {
+export function fromHosts(hosts: readonly Server[]): string {
   return `ip saddr { ${hosts.map(({ address }) => address).join(', ')} }`;
 }
 
-async function passPackets(trial: Trial, hosts: readonly Server[]): Promise<void> {
+export async function passPackets(trial: Trial, hosts: readonly Server[]): Promise<void> {
   const counts = await Promise.all(hosts.map((host) => host.passPackets()));
   if (counts.includes(0)) throw new Error('the fault has dropped no packet');
   trial.repaired(`${counts.reduce((sum, count) => sum + count)} packets were dropped`);

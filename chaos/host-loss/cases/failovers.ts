@@ -1,0 +1,128 @@
+// Faults of the host that runs the primaries of both databases.
+import { OUTSTANDING_MS } from '../../../lib/leases/index.js';
+import { volumesService } from '../../../lib/wire/index.js';
+import type { Server } from '../../hosts/server.js';
+import type { Site } from '../../hosts/site.js';
+import type { Database } from '../../postgres/database.js';
+import { VOLUME, type Databases } from '../databases.js';
+import { DATABASE_KINDS, type Failover } from '../evidence.js';
+import type { Trial } from '../trial.js';
+import { DEATH } from './deaths.js';
+import { fromHosts, passPackets } from './silences.js';
+
+/** Null if pgbench has committed nothing. */
+const IS_BALANCED = 'SELECT (SELECT sum(abalance) FROM pgbench_accounts) = sum(delta) FROM pgbench_history';
+
+export interface HostFault {
+  /** For how long after the fault the host's database may acknowledge writes. */
+  readonly writesForMs: number;
+  inject(site: Site, victim: Server): Promise<unknown>;
+  repair(site: Site, victim: Server, trial: Trial): Promise<void>;
+}
+
+export const death: HostFault = {
+  // An acknowledgement may still be on its way through psql.
+  writesForMs: 1000,
+  inject: (_site, victim) => victim.dieSilently(),
+  async repair(site, victim, trial) {
+    await site.revive(victim);
+    trial.repaired(DEATH);
+  },
+};
+
+/** The host's own clients still reach its databases. */
+export const partition: HostFault = {
+  writesForMs: OUTSTANDING_MS,
+  inject: (site, victim) =>
+    Promise.all([
+      victim.dropPackets(''),
+      ...site.othersThan(victim).map((host) => host.dropPackets(fromHosts([victim]))),
+    ]),
+  repair: (site, _victim, trial) => passPackets(trial, site.hosts),
+};
+
+/** Each call of the result hits another host. The first of them also has the leading master. */
+export function onNextHost(fault: HostFault, databases: Databases): (trial: Trial) => Promise<void> {
+  const { site } = databases;
+  const victims: Server[] = [];
+  return async (trial) => {
+    const victim = await databases.gatherOnOneOf(site.othersThan(...victims));
+    victims.push(victim);
+    await site.makeLeader(victims[0]!);
+    for (const kind of DATABASE_KINDS) {
+      await databases[kind].untilWritten();
+      if ((await databases[kind].primary()).host !== victim)
+        throw new Error(`the ${kind}'s primary has left ${victim.name} before the fault`);
+    }
+    await failOver(trial, databases, fault, victim);
+  };
+}
+
+async function failOver(trial: Trial, databases: Databases, fault: HostFault, victim: Server): Promise<void> {
+  const { site } = databases;
+  const survivors = site.othersThan(victim);
+  const askedMs = performance.now();
+  const { copies, automatic } = await databases.copies();
+  trial.begin(victim);
+  await fault.inject(site, victim);
+  const faultMs = performance.now();
+  const sinceFault = (ms: number): number => Math.round(ms - faultMs);
+  await Promise.all(
+    DATABASE_KINDS.map((kind) =>
+      trial.expectSuccess(
+        `the ${kind}'s database serves the other hosts again`,
+        databases[kind].untilWritten(survivors),
+      ),
+    ),
+  );
+  await fault.repair(site, victim, trial);
+  await databases.restore();
+  const window: Failover['window'] = {
+    fromMs: Math.max(sinceFault(askedMs - copies[0]!.age_ms!), fault.writesForMs - automatic!.max_loss_ms),
+    toMs: fault.writesForMs,
+  };
+  for (const kind of DATABASE_KINDS) {
+    const database = databases[kind];
+    const lost = await databases.takeLosses(kind);
+    trial.recordFailover({
+      database: kind,
+      from: victim.name,
+      to: (await database.primary()).host.name,
+      pauseMs: Math.round(database.longestPauseMs(survivors, askedMs)),
+      resumedMs: sinceFault(
+        Math.min(...database.acknowledgements(survivors, faultMs).map(([first]) => first!)),
+      ),
+      lostAtMs: lost.map(({ acknowledgedMs }) => sinceFault(acknowledgedMs!)).sort((a, b) => a - b),
+      window: kind === 'volume' ? window : null,
+    });
+    const damage = await findDamage(database);
+    trial.expect(`the ${kind}'s database passes pg_amcheck, and pgbench's sums agree`, damage === '', damage);
+    if (kind === 'volume' && lost.length > 0) await expectKept(trial, site, victim);
+  }
+}
+
+/** Empty if there is none. */
+async function findDamage(database: Database): Promise<string> {
+  try {
+    await database.run(['pg_amcheck', '--install-missing', '--heapallindexed']);
+    return (await database.sql(IS_BALANCED)) === 't' ? '' : 'the balances differ from their history';
+  } catch (error) {
+    const { message, stdout = '' } = error as Error & { stdout?: string };
+    return `${message}${stdout}`.slice(0, 1000);
+  }
+}
+
+/** It purges the entry, so that the host's next fault needs a new one. */
+async function expectKept(trial: Trial, { operator }: Site, victim: Server): Promise<void> {
+  const { listTrash, purgeVolume } = volumesService.methods;
+  const kept = async () =>
+    (await operator.invoke(listTrash, {})).entries.filter(
+      (entry) => entry.name === VOLUME && entry.agent_name === victim.name && entry.cause === 'failover',
+    );
+  await trial.expectEventually(
+    "the old host keeps the volume's files in its trash",
+    async () => (await kept()).length > 0,
+  );
+  for (const entry of await kept())
+    await operator.invoke(purgeVolume, { agent_id: entry.agent_id, id: entry.id });
+}

@@ -1,0 +1,129 @@
+import { cp } from 'node:fs/promises';
+import path from 'node:path';
+import { volumesService, type api } from '../../lib/wire/index.js';
+import type { History } from '../history/history.js';
+import type { Server } from '../hosts/server.js';
+import type { Site } from '../hosts/site.js';
+import { applyProject, deployClients } from '../postgres/clients.js';
+import { Database } from '../postgres/database.js';
+import { CREATE_TABLE, type Write } from '../postgres/rows.js';
+import { DATA_DIR, PROGRAMS_DIR, writePostgresLayer, type Software } from '../postgres/software.js';
+import { DATABASE_KINDS, type DatabaseKind } from './evidence.js';
+import { pushImage } from './image.js';
+
+export const VOLUME = 'store/data';
+/** It changes pages all over a table, so a copy that is not of one moment would show. */
+const PGBENCH = `${PROGRAMS_DIR}/pgbench --no-vacuum --builtin simple-update --rate 10 --latency-limit 1000 --time 86400`;
+
+/** Both kinds of database, under load from each host. */
+export class Databases {
+  readonly site: Site;
+  readonly history: History;
+  /** A Compose project with a plain image, whose volume has a copy. */
+  readonly volume: Database;
+  readonly package: Database;
+  private readonly software: Software;
+  private readonly knownLosses = new Set<string>();
+
+  constructor(site: Site, history: History, software: Software) {
+    this.site = site;
+    this.history = history;
+    this.software = software;
+    this.volume = new Database(site, 'store/db', 'db.store');
+    this.package = new Database(site, 'postgres/server', 'primary.postgres');
+  }
+
+  async deploy(): Promise<void> {
+    const { site, software } = this;
+    const [image] = await Promise.all([
+      pushImage(site, 'postgres', (file) => writePostgresLayer(software, file)),
+      this.installPackage(),
+    ]);
+    const loops = this.both.map(
+      ({ hostName }) => `while sleep 2; do ${PGBENCH} -h ${hostName} -U postgres; done &`,
+    );
+    await Promise.all([
+      deployClients(site, software, `export PGPASSWORD=$$(cat /run/secrets/password); ${loops.join(' ')}`),
+      applyProject(site, 'store', {
+        'x-tepui': { copies: 2, failover: 'automatic' },
+        services: {
+          db: {
+            image,
+            command: ['/start'],
+            stop_signal: 'SIGINT',
+            secrets: ['password'],
+            volumes: [`data:${DATA_DIR}`],
+          },
+        },
+        volumes: { data: {} },
+      }),
+    ]);
+    for (const database of this.both) {
+      await site.until(`${database.service} answers`, () =>
+        database.sql('SELECT 1').then(Boolean, () => false),
+      );
+      await database.sql(CREATE_TABLE);
+      await database.run(['pgbench', '--initialize']);
+      database.startWriters();
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.both.map((database) => database.stopWriters()));
+  }
+
+  /** Waits until each database serves all hosts, and could lose any of them. */
+  async restore(): Promise<void> {
+    const { site } = this;
+    await site.untilWhole();
+    await site.until('the package has two standbys', () => this.package.isReplicating());
+    await site.until('the volume has a copy that could be promoted', async () => {
+      const { copies, automatic } = await this.copies();
+      return copies.length === 1 && copies[0]!.state === 'current' && automatic!.ready_agent_ids.length === 1;
+    });
+    await Promise.all(this.both.map((database) => database.untilWritten()));
+  }
+
+  /** Brings both primaries to one of these hosts. Patroni switches only to its synchronous standby, so it decides which. */
+  async gatherOnOneOf(hosts: readonly Server[]): Promise<Server> {
+    const { site } = this;
+    await site.until("the package's primary is on a host that has not had the fault", async () => {
+      if (hosts.includes((await this.package.primary()).host)) return true;
+      await site.tepui('catalog', 'run', 'postgres', 'switchover');
+      await this.restore();
+      return false;
+    });
+    const { host } = await this.package.primary();
+    if ((await this.volume.primary()).host !== host) {
+      await site.tepui('volumes', 'move', VOLUME, '--to', host.name);
+      await this.restore();
+    }
+    return host;
+  }
+
+  /** What `tepui volumes show` prints. */
+  async copies(): Promise<api.VolumeCopies> {
+    const { volumes } = await this.site.operator.invoke(volumesService.methods.listNamedVolumes, {
+      name: VOLUME,
+    });
+    return volumes[0]!.copies!;
+  }
+
+  /** The lost writes that no earlier call has returned. */
+  async takeLosses(kind: DatabaseKind): Promise<Write[]> {
+    const lost = (await this[kind].lostWrites()).filter(({ row }) => !this.knownLosses.has(`${kind} ${row}`));
+    for (const { row } of lost) this.knownLosses.add(`${kind} ${row}`);
+    return lost;
+  }
+
+  private get both(): Database[] {
+    return DATABASE_KINDS.map((kind) => this[kind]);
+  }
+
+  private async installPackage(): Promise<void> {
+    // The members do not run as root, and so may be unable to read root's cache.
+    const dir = path.join(this.site.dir, 'software');
+    for (const file of Object.values(this.software)) await cp(file, path.join(dir, path.basename(file)));
+    await this.site.tepui('install', 'postgres', '--software-dir', dir, '--set', 'disk=2G');
+  }
+}

@@ -1,0 +1,96 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import type { Server } from '../hosts/server.js';
+import type { Site } from '../hosts/site.js';
+import { PSQL, clientOn } from './clients.js';
+import { SELECT_ROWS, longestPauseMs, lostWrites, type Write } from './rows.js';
+import { Writer } from './writer.js';
+
+/** A PostgreSQL service as the clients of `deployClients` see it, with a writer on each host. */
+export class Database {
+  readonly service: string;
+  readonly hostName: string;
+  private readonly site: Site;
+  private readonly writers: readonly Writer[];
+
+  constructor(site: Site, service: string, hostName: string) {
+    this.site = site;
+    this.service = service;
+    this.hostName = hostName;
+    this.writers = site.hosts.map(({ name }) => new Writer(name, () => clientOn(name, hostName, PSQL)));
+  }
+
+  startWriters(): void {
+    for (const writer of this.writers) writer.start();
+  }
+
+  async stopWriters(): Promise<void> {
+    await Promise.all(this.writers.map((writer) => writer.stop()));
+  }
+
+  /** Runs one of PostgreSQL's programs in the host's client. */
+  async run(
+    command: readonly string[],
+    variables: NodeJS.ProcessEnv = {},
+    host: string = 'host1',
+  ): Promise<string> {
+    const find = () => clientOn(host, this.hostName, command);
+    await this.site.until(`the client on ${host} runs`, () => find() !== null);
+    const { program, args, env } = find()!;
+    const options = { env: { ...env, ...variables }, timeout: 120_000, maxBuffer: 2 ** 26 };
+    return (await promisify(execFile)(program, args, options)).stdout.trim();
+  }
+
+  sql(statement: string, variables?: NodeJS.ProcessEnv, host?: string): Promise<string> {
+    return this.run([...PSQL, '-c', statement], variables, host);
+  }
+
+  /** The instance to which the name leads. */
+  async primary(): Promise<{ host: Server; ordinal: number }> {
+    const address = await this.sql('SELECT inet_server_addr()');
+    const { host, ordinal } = (await this.site.instances(this.service)).find(
+      (one) => one.address === address,
+    )!;
+    return { host: this.site.hosts.find(({ name }) => name === host)!, ordinal: ordinal! };
+  }
+
+  /** For the package: three members are ready, and two of them stream. */
+  async isReplicating(): Promise<boolean> {
+    const standbys = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' ORDER BY 1";
+    return (
+      (await this.site.operator.services.get(this.service)).ready === 3 &&
+      (await this.sql(standbys).catch(() => '')) === 'async\nsync'
+    );
+  }
+
+  /** For each of the hosts, the times of the acknowledgements of what its writer has sent since `fromMs`. */
+  acknowledgements(hosts: readonly Server[], fromMs: number): number[][] {
+    return this.writersOn(hosts).map(({ writes }) =>
+      writes.filter(({ sentMs }) => sentMs > fromMs).flatMap(({ acknowledgedMs }) => acknowledgedMs ?? []),
+    );
+  }
+
+  /** Waits for new acknowledgements on each of the hosts. */
+  untilWritten(hosts: readonly Server[] = this.site.hosts, count: number = 20): Promise<void> {
+    const fromMs = performance.now();
+    return this.site.until(`${this.service} acknowledges more writes`, () =>
+      this.acknowledgements(hosts, fromMs).every(({ length }) => length >= count),
+    );
+  }
+
+  longestPauseMs(hosts: readonly Server[], fromMs: number): number {
+    return Math.max(
+      ...this.writersOn(hosts).map(({ writes }) => longestPauseMs(writes, fromMs, performance.now())),
+    );
+  }
+
+  async lostWrites(): Promise<Write[]> {
+    // Before the read, since the writers go on.
+    const writes = structuredClone(this.writers.flatMap((writer) => writer.writes));
+    return lostWrites(writes, (await this.sql(SELECT_ROWS)).split('\n'));
+  }
+
+  private writersOn(hosts: readonly Server[]): Writer[] {
+    return this.writers.filter((writer) => hosts.some(({ name }) => name === writer.name));
+  }
+}
