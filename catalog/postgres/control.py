@@ -3,12 +3,17 @@
 import base64
 import http.client
 import json
+import subprocess
 import sys
+import time
 from contextlib import closing
 
 import settings
+from patroni.postgresql.config import ConfigHandler
 
 PROMOTION_REQUEST = settings.PRIVATE / "promote"
+RESTART_ROUNDS = 5
+REPLAY_SECONDS = 5
 
 
 class Refused(OSError):
@@ -42,11 +47,11 @@ def list_members() -> list[dict]:
 
 
 def members() -> str:
-    columns = ("name", "role", "state", "timeline", "lag")
+    columns = ("name", "role", "state", "timeline", "lag", "pending_restart")
     rows = [[key.upper() for key in columns]] + [
         [one.get(key, "-") for key in columns] for one in list_members()
     ]
-    return "\n".join(" ".join(f"{cell:<13}" for cell in row).rstrip() for row in rows)
+    return "\n".join(" ".join(f"{cell!s:<13}" for cell in row).rstrip() for row in rows)
 
 
 def switchover() -> str:
@@ -56,17 +61,47 @@ def switchover() -> str:
     raise Refused("There is no primary to switch over from.")
 
 
+def check_parameter(name: str, value: str) -> None:
+    """Patroni stores any parameter, and later drops a wrong one with only a line in its log."""
+    trial = ["postgres", "-C", "port", "-D", settings.PGDATA, "-c", f"{name}={value}"]
+    result = subprocess.run(trial, capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        sys.exit(f"PostgreSQL refuses {name}={value}: {result.stderr.split('FATAL:')[-1].strip()}")
+    rule = ConfigHandler.CMDLINE_OPTIONS.get(name)
+    if name == "synchronous_standby_names" or (rule and not rule[1](value)):
+        sys.exit(f"Patroni would ignore {name}={value}, since it sets or limits that parameter.")
+
+
 def configure(*pairs: str) -> str:
     parameters = {}
     for pair in pairs:
         name, equals, value = pair.partition("=")
+        name = name.lower()
         if not equals:
             sys.exit(f"Write {pair}=VALUE, or {pair}= for the default.")
         if name in settings.local_parameters():
             sys.exit(f"The package sets {name}. Sizes follow its parameters mem and disk.")
+        if value:
+            check_parameter(name, value)
         parameters[name] = value or None
     config = json.loads(call("PATCH", "/config", {"postgresql": {"parameters": parameters}}))
     return "\n".join(f"{name}={value}" for name, value in config["postgresql"].get("parameters", {}).items())
+
+
+def settle() -> str:
+    """Restarts in place the servers whose settings still wait, beginning with the primary.
+
+    A standby cannot lower a limit such as max_connections before its primary has, so switchovers never do.
+    """
+    for _ in range(RESTART_ROUNDS):
+        names = [one["name"] for one in sorted(list_members(), key=lambda one: one["role"] != "leader")]
+        pending = [name for name in names if "pending_restart" in json.loads(call("GET", "/patroni", host=name))]
+        if not pending:
+            return "All settings are in effect."
+        for name in pending:
+            call("POST", "/restart", {}, host=name)
+            time.sleep(REPLAY_SECONDS)
+    raise Refused("Some settings still wait for a restart. The command members shows where.")
 
 
 def promote() -> str:
@@ -81,7 +116,7 @@ def promote() -> str:
 
 
 if __name__ == "__main__":
-    commands = {command.__name__: command for command in (members, switchover, configure, promote)}
+    commands = {command.__name__: command for command in (members, switchover, configure, settle, promote)}
     if sys.argv[1] not in commands:
         sys.exit(f"The commands are psql, {', '.join(commands)}.")
     try:

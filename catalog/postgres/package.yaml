@@ -129,6 +129,7 @@ commands:
     description: Restarts one member at a time
     steps:
       - restart: server
+      - { exec: server, command: exec ./run settle }
 
 endpoints:
   primary: primary.${{ name }}:5432

@@ -40,6 +40,13 @@ describe('postgres on three hosts of init and join', function () {
     await until('the parameter is set', async () => (await database.sql('SHOW work_mem')) === '9MB');
   });
 
+  it('refuses parameters that would have no effect, and then stores none', async () => {
+    await assert.rejects(run('configure', 'work_mem=8MB', 'shared_bufers=1GB'), /unrecognized configuration/);
+    await assert.rejects(run('configure', 'work_mem=banana'), /invalid value/);
+    await assert.rejects(run('configure', 'max_connections=20'), /Patroni would ignore/);
+    assert.match(await run('configure', 'max_connections='), /^work_mem=9MB$/m);
+  });
+
   it('needs passwords for SQL, replication and changes through Patroni', async () => {
     await assert.rejects(database.sql('SELECT 1', { PGPASSWORD: 'wrong' }), /password authentication failed/);
     await assert.rejects(
@@ -113,5 +120,14 @@ describe('postgres on three hosts of init and join', function () {
     );
     await site.assertHealsWithoutLoss();
     assert.equal(await database.sql('SHOW shared_buffers'), '200MB');
+  });
+
+  it('lowers a limit that standbys take from their primary', async () => {
+    await run('configure', 'max_connections=50');
+    await until('the restart is pending', async () => (await run('members')).includes('True'));
+    await run('restart');
+    await site.assertHealsWithoutLoss();
+    for (const PGHOST of [0, 1, 2].map((ordinal) => `server-${ordinal}.postgres`))
+      assert.equal(await database.sql('SHOW max_connections', { PGHOST }), '50');
   });
 });
