@@ -11,7 +11,7 @@ import { DATA_DIR, PROGRAMS_DIR, writePostgresLayer, type Software } from '../po
 import { DATABASE_KINDS, type DatabaseKind } from './evidence.js';
 import { pushImage } from './image.js';
 
-export const VOLUME = 'store/data';
+export const VOLUME = 'store/volumes/data';
 /** It changes pages all over a table, so a copy that is not of one moment would show. */
 const PGBENCH = `${PROGRAMS_DIR}/pgbench --no-vacuum --builtin simple-update --rate 10 --latency-limit 1000 --time 86400`;
 
@@ -40,10 +40,10 @@ export class Databases {
       this.installPackage(),
     ]);
     const loops = this.both.map(
-      ({ hostName }) => `while sleep 2; do ${PGBENCH} -h ${hostName} -U postgres; done &`,
+      ({ hostName }) => `while sleep 2; do ${PGBENCH} -h ${hostName}; done &`,
     );
     await Promise.all([
-      deployClients(site, software, `export PGPASSWORD=$$(cat /run/secrets/password); ${loops.join(' ')}`),
+      deployClients(site, software, `export PGUSER=postgres PGPASSWORD=$$(cat /run/secrets/password); ${loops.join(' ')}`),
       applyProject(site, 'store', {
         'x-tepui': { copies: 2, failover: 'automatic' },
         services: {

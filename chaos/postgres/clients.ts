@@ -9,11 +9,11 @@ import type { Psql } from './writer.js';
 
 export const PSQL: readonly string[] = ['psql', '-XAtw', '--set=ON_ERROR_STOP=1'];
 
-/** Applies a Compose project, whose secret `password` is that of the package. */
+/** Applies a Compose project, whose secret `password` is that of the package. All these projects share a network. */
 export async function applyProject(site: Site, name: string, project: object): Promise<void> {
   const secrets = { password: { external: true, name: 'packages/postgres/password' } };
   const file = path.join(site.dir, `compose.${name}.yaml`);
-  writeFileSync(file, stringify({ name, ...project, secrets }));
+  writeFileSync(file, stringify({ name, ...project, secrets, networks: { default: { name: 'databases' } } }));
   await site.tepui('apply', '--file', file);
 }
 
