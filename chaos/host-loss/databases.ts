@@ -39,11 +39,13 @@ export class Databases {
       pushImage(site, 'postgres', (file) => writePostgresLayer(software, file)),
       this.installPackage(),
     ]);
-    const loops = this.both.map(
-      ({ hostName }) => `while sleep 2; do ${PGBENCH} -h ${hostName}; done &`,
-    );
+    const loops = this.both.map(({ hostName }) => `while sleep 2; do ${PGBENCH} -h ${hostName}; done &`);
     await Promise.all([
-      deployClients(site, software, `export PGUSER=postgres PGPASSWORD=$$(cat /run/secrets/password); ${loops.join(' ')}`),
+      deployClients(
+        site,
+        software,
+        `export PGUSER=postgres PGPASSWORD=$$(cat /run/secrets/password); ${loops.join(' ')}`,
+      ),
       applyProject(site, 'store', {
         'x-tepui': { copies: 2, failover: 'automatic' },
         services: {
