@@ -140,6 +140,7 @@ export class Agent {
   private async listen(parts: AgentParts): Promise<void> {
     const { http, dns, containers, clock } = this.options;
     const { bridgeSubnet } = { ...CONTAINER_SETTINGS, ...containers };
+    if (parts.network.isEncrypted) await parts.network.restoreEncryption();
     if (parts.copySets.all().length > 0) await parts.copySets.mount();
     // An earlier configuration may have had the listener.
     if (dns === undefined) void parts.dns.stop();
@@ -314,6 +315,7 @@ export class Agent {
     void network.leave();
     table.abandonAll(() => {
       if (this.options.rejoinAfterRemoval === false) fs.writeFileSync(folder.removalMark, '');
+      void network.leaveEncryption();
       checkpoint.write({ op: 'identity', agentId: null, clusterId: checkpoint.model.clusterId });
       this.connect();
     });

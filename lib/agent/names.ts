@@ -46,6 +46,7 @@ export interface AgentFolder {
   readonly networkPlan: string;
   /** While it exists, the agent does not register. */
   readonly removalMark: string;
+  readonly wireguardKey: string;
   readonly fetcherCache: string;
   readonly tasks: string;
 }
@@ -69,6 +70,7 @@ export function agentFolder(root: string, supervisor = 'supervisor'): AgentFolde
     catalogue: path.join(meta, 'catalogue'),
     networkPlan: path.join(meta, 'network.json'),
     removalMark: path.join(meta, 'removed'),
+    wireguardKey: path.join(meta, 'wireguard.key'),
     fetcherCache: path.join(meta, 'fetcher-cache'),
     tasks: path.join(root, 'tasks'),
   };

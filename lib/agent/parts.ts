@@ -22,7 +22,6 @@ import type { Holder } from './holder/port.js';
 import { makeFitness } from './host/disk-watch.js';
 import type { Fitness } from './host/fitness.js';
 import { makeImageCache, type ImageCache } from './images/cache.js';
-import { CONTAINER_SETTINGS } from './images/settings.js';
 import { isolatorChain } from './isolation/chain.js';
 import { Containers } from './isolation/containers.js';
 import { ContainerRecords } from './isolation/records.js';
@@ -31,9 +30,9 @@ import { AgentLeases } from './leases/leases.js';
 import { acquireLock, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
 import { rotationIsolator } from './logs/rotation.js';
-import { ClusterNetwork } from './network/cluster-network.js';
+import type { ClusterNetwork } from './network/cluster-network.js';
 import { ClusterNames } from './network/names/cluster-names.js';
-import { AGENT_NETWORK_SETTINGS } from './network/settings.js';
+import { makeNetwork } from './network/make.js';
 import { NestedContainers } from './nested/containers.js';
 import { agentFolder, realPaths, type AgentFolder } from './names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from './options.js';
@@ -369,18 +368,6 @@ function makeOversubscription(
     kill: ({ name }, limitation) => supervisor.kill(name, 0, limitation),
     timers,
     logger,
-  });
-}
-
-function makeNetwork(options: AgentOptions, folder: AgentFolder, questions: Questions): ClusterNetwork {
-  return new ClusterNetwork({
-    ...(options.network ?? AGENT_NETWORK_SETTINGS),
-    dataDir: folder.root,
-    file: folder.networkPlan,
-    pluginDirs: { ...CONTAINER_SETTINGS, ...options.containers }.cniPluginDirs,
-    questions,
-    onReport: (report) => options.monitor?.setNetwork(report),
-    logger: options.logger,
   });
 }
 

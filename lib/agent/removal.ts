@@ -12,7 +12,7 @@ import { findTool } from './images/tools.js';
 import { LeaseFiles } from './leases/files.js';
 import { lockOwner } from './lock.js';
 import { FORMER_SUPERVISOR, agentFolder } from './names.js';
-import { removeNetworkOf } from './network/driver.js';
+import { removeNetworkOf } from './network/remove.js';
 import { setBridgePortsOpen } from './network/firewall/forward-chain.js';
 import { toolOutput } from './network/firewall/tools.js';
 import { identityOf, isAlive, thisPlatform } from './platform/index.js';

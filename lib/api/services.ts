@@ -11,6 +11,7 @@ import {
   discoveryService,
   diagnosticsService,
   mesosOperatorService,
+  encryptionService,
   jobsService,
   acmeService,
   notificationsService,
@@ -107,6 +108,7 @@ export const SERVICES: readonly ServiceRow[] = [
     deleteSecret: 'secret.write',
     deleteUnusedSecret: 'secret.write',
   }),
+  row(encryptionService, { getEncryption: 'agent.read', setEncryption: 'network.update' }),
   row(registriesService, {
     listRegistries: 'cluster.read',
     trustRegistry: 'registry.trust',

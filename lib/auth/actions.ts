@@ -59,6 +59,7 @@ const ROWS = {
   'agent.drain': { grant: 'operator', on: 'none', audited: true, does: 'Drain agents' },
   'agent.remove': { grant: 'operator', on: 'none', audited: true, does: 'Mark agents as gone' },
   'agent.register': { grant: 'admin', on: 'none', does: "Connect as an agent; a certificate of the agents' CA has this action" },
+  'network.update': { grant: 'admin', on: 'none', audited: true, does: 'Turn the encryption of traffic between hosts on and off' },
   'maintenance.read': { grant: 'read-only', on: 'none', does: 'Read the maintenance schedule and status' },
   'maintenance.update': { grant: 'operator', on: 'none', audited: true, does: 'Schedule, start and stop maintenance' },
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal/index.js';
-import { membershipOf, networkSettings } from '../master/network/index.js';
+import { isEncrypted, membershipOf, networkSettings, whyNotEncrypting } from '../master/network/index.js';
 import { agentName, type Machine } from '../state/index.js';
 import { keysHandlers, type JoiningAgentStatus, type KeyRing } from '../pki/index.js';
 import type { Replica } from '../replica/index.js';
@@ -52,5 +52,7 @@ function agentStatus(machine: Machine, name: string): JoiningAgentStatus {
     ...(network && { network }),
     agent_registered: agent !== undefined,
     network_fault: membership?.fault ?? '',
+    encrypted: isEncrypted(machine),
+    encryption_fault: (agent && whyNotEncrypting(machine, agent.agentId)) ?? '',
   };
 }

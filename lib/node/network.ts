@@ -9,6 +9,7 @@ import type { MasterConfig } from './config/schema.js';
 export function networkLoop(context: MasterContext, config: MasterConfig): NetworkLoop {
   return new NetworkLoop(context, {
     configured: networkSettingsOf(config.network),
+    startsEncrypted: config.network?.startEncrypted === true,
     users: { namespace: NAMESPACE, uses: usesClusterNetwork },
   });
 }

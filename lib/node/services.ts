@@ -6,6 +6,7 @@ import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
+import { encryptionHandlers } from '../master/network/index.js';
 import type { Observer } from '../observe/index.js';
 import {
   jobsHandlers,
@@ -21,6 +22,7 @@ import {
   diagnosticsService,
   discoveryService,
   acmeService,
+  encryptionService,
   jobsService,
   orchestratorService,
   specsService,
@@ -64,6 +66,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId! })),
     serve(volumesService, volumesHandlers({ ...source.orchestrator, relay: source.agents.relay })),
     source.backups,
+    serve(encryptionService, encryptionHandlers(replica, source.agents.relay)),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),
     serve(

@@ -20,6 +20,8 @@ import { addRebuildFlags } from './rebuild/flags.js';
 
 type Run = (flags: JsonFlag, action: () => Promise<void>) => Promise<void>;
 
+const WIREGUARD_GO = 'encrypt with the slower wireguard-go if the kernel has no WireGuard';
+
 /** The commands that set up masters and agents, and that handle their keys. */
 export const addSetupCommands: AddCommands = (program, _run, { io, finish }) => {
   const guarded = runner(io, finish);
@@ -38,6 +40,12 @@ function addInit(program: Command, io: CliIo, run: Run): void {
     .command('init')
     .description('Create a secure cluster, print how to join it, and run its first master');
   withMasterFlags(command)
+    .option(
+      '--encryption',
+      'encrypt traffic between hosts; every agent then needs root and WireGuard (default: with --host, if the kernel has WireGuard)',
+    )
+    .option('--no-encryption', 'do not encrypt traffic between hosts')
+    .option('--wireguard-go', WIREGUARD_GO)
     .option(
       '--keys <file>',
       'take the CA and secrets keys from a file of `tepui keys export`, to restore a backup',
@@ -79,6 +87,7 @@ function addJoin(program: Command, io: CliIo, run: Run): void {
     .option('--id <id>', "the name of this host's master and agent (default: the host's short name)")
     .option('--master', 'run a master even if the cluster has three')
     .option('--no-master', 'run only an agent')
+    .option('--wireguard-go', WIREGUARD_GO)
     .option(
       '--set <key=value>',
       "a further key of the master's configuration; may be repeated",
@@ -92,6 +101,7 @@ function addJoin(program: Command, io: CliIo, run: Run): void {
     run(flags, async () => (await import('./join-master.js')).joinMaster(flags, io)),
   );
   withSetupFlags(verb('agent'), 'agent')
+    .option('--wireguard-go', WIREGUARD_GO)
     .option('--hostname <name>', "the host name in this agent's offers")
     .option('--resources <list>', "what to offer, in Mesos's syntax (default: all that the host has)")
     .option('--attributes <list>', "labels for placing tasks, in Mesos's syntax")

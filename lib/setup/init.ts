@@ -35,6 +35,7 @@ import {
   writeFirstTokens,
 } from '../node/index.js';
 import { print } from '../offline/index.js';
+import { encryptionNotice, startsEncrypted, type EncryptionFlags } from './encryption.js';
 import {
   checked,
   earlierConfig,
@@ -51,7 +52,7 @@ import type { Inheritance } from './rebuild/from-backup.js';
 import { readReport, reportText, type RebuildReport } from './rebuild/report.js';
 import { start, startHint, type SetUp } from './start.js';
 
-export interface InitFlags extends MasterSetupFlags, RebuildFlags {
+export interface InitFlags extends MasterSetupFlags, RebuildFlags, EncryptionFlags {
   readonly keys?: string;
   readonly context?: string | false;
   readonly tokenTtl?: number;
@@ -77,6 +78,8 @@ export interface NewCluster {
   readonly token: string | null;
   readonly context: string | null;
   readonly join: Readonly<Record<JoinRole, Invitation | null>>;
+  /** Null unless the cluster was created with encryption. */
+  readonly wireguardPort: number | null;
   readonly rebuild?: RebuildReport;
 }
 
@@ -128,12 +131,14 @@ export async function setUpCluster(flags: InitFlags, io: CliIo): Promise<NewClus
     token: tokens?.admin ?? null,
     context,
     join: { master: joining('master'), agent: joining('agent') },
+    wireguardPort: config.network?.startEncrypted === true ? config.network.port + 1 : null,
     ...(rebuild && { rebuild }),
   };
 }
 
 /** All that `init` prints before the commands that join the cluster. */
-export function clusterText({ changed, config, fingerprint, token, context, rebuild }: NewCluster): string {
+export function clusterText(cluster: NewCluster): string {
+  const { changed, config, fingerprint, token, context, rebuild } = cluster;
   return [
     changed
       ? `Created a cluster${rebuild ? ' from the backup' : ''}, and wrote ${config}.\n`
@@ -142,6 +147,7 @@ export function clusterText({ changed, config, fingerprint, token, context, rebu
     ...(token === null ? [] : [`  Admin token:    ${token}`]),
     ...(context === null ? [] : [`  CLI context:    ${context}`]),
     '',
+    ...(changed && !rebuild ? [encryptionNotice(cluster.wireguardPort)] : []),
     ...(rebuild ? [reportText(rebuild)] : []),
   ].join('\n');
 }
@@ -184,7 +190,9 @@ async function create(
     // A rebuilt cluster answers the clients that it answered before.
     ...(backup === undefined && { dns: { clients: 'cluster' } }),
   };
-  const given = withAssignments(withSections(own, backup?.settings ?? {}), flags.set);
+  const chosen = withAssignments(withSections(own, backup?.settings ?? {}), flags.set);
+  const isEncrypted = await startsEncrypted(flags, checked(masterSchema, chosen, io));
+  const given = isEncrypted ? withSections(chosen, { network: { startEncrypted: true } }) : chosen;
   const settings = { members: { [base.id]: (given['advertise'] as Settings)['peer'] }, ...given };
   const config = checked(masterSchema, settings, io);
   const file = new KeyFile(keysDirOf(config));

@@ -32,6 +32,7 @@ export interface AgentSetupFlags extends SetupFlags {
   readonly hostname?: string;
   readonly resources?: string;
   readonly attributes?: string;
+  readonly wireguardGo?: boolean;
 }
 
 const PROBE_MS = 5_000;
@@ -52,7 +53,7 @@ export function agentSettings(flags: AgentSetupFlags, layout: Layout, masters: r
       attributes: flags.attributes === undefined ? undefined : attributesFlag(flags.attributes),
       systemReserved: reservationFor(measureHost(layout.dataDir)),
       eviction: { enabled: true },
-      network: { openFirewall: true },
+      network: { openFirewall: true, ...(flags.wireguardGo === true && { wireguardGo: true }) },
     },
     flags.set,
   );

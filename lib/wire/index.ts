@@ -117,7 +117,14 @@ export {
   type SchedulerRequest,
 } from './services/scheduler.js';
 export { MESOS_VERSION, mesosVersion } from './mesos/mesos-version.js';
-export { NETWORK_PLAN, NETWORK_PROBE, type NetworkProbe } from './services/network.js';
+export {
+  DEFAULT_COPIES_PORT,
+  DEFAULT_VXLAN_PORT,
+  ENCRYPTION_PROBE,
+  NETWORK_PLAN,
+  NETWORK_PROBE,
+  type NetworkProbe,
+} from './services/network.js';
 export {
   BRIDGE_NETWORK,
   CLUSTER_NETWORK,

@@ -57,6 +57,7 @@ const LACKING: Readonly<Record<string, readonly [verbs: string, reason: string]>
   files: ['remove', 'a sandbox is only read'],
   import: ['list show remove', 'it is a verb'],
   join: ['list show remove', 'it is a verb'],
+  network: ['list show remove', 'a cluster has one network'],
   reservations: ['show', 'a reservation has no name'],
   roles: ['remove', 'a role exists while something names it'],
   rollout: ['list show remove', 'it acts on a service'],

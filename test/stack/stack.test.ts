@@ -17,5 +17,10 @@ describe('the cluster network on three hosts, in namespaces of their own', funct
     return runNetworkSuite(suite('compose'), [`IMAGES=${buildImages()}`]);
   });
 
+  it('passes the tests of support/encryption-suite.ts', () => {
+    debianPackages('wireguard-go', 'wireguard-tools', 'tcpdump');
+    return runNetworkSuite(suite('encryption'));
+  });
+
   it('passes the tests of support/hosts-suite.ts', () => runNetworkSuite(suite('hosts')));
 });

@@ -4,6 +4,7 @@ import {
   agentReply,
   agentRequest,
   refusalOf,
+  ENCRYPTION_PROBE,
   IMAGE_PROBE,
   INIT_PROBE,
   NETWORK_PROBE,
@@ -143,6 +144,10 @@ async function diagnose(question: string, context: CallContext): Promise<api.Age
   if (question === INIT_PROBE) return wholeOutput(Buffer.from(JSON.stringify(initObstacle() ?? '')));
   if (question === NETWORK_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify((await context.network?.probe()) ?? null)));
+  if (question === ENCRYPTION_PROBE) {
+    const obstacle = await context.network?.encryptionObstacle(context.advertised.ip);
+    return wholeOutput(Buffer.from(JSON.stringify(obstacle ?? '')));
+  }
   if (context.monitor === undefined)
     throw new TepuiError('UNSUPPORTED', 'this agent does not watch its host');
   const answer = await context.monitor.diagnose(question, (withTasks) =>

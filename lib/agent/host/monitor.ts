@@ -38,6 +38,7 @@ export class HostMonitor {
   private images: Pick<api.HostReport, 'images'> = {};
   private copies: Pick<api.HostReport, 'copies'> = {};
   private network: Pick<api.HostReport, 'network'> = {};
+  private encryption: Pick<api.HostReport, 'encryption'> = {};
   private firewall: Pick<api.HostReport, 'firewall'> = {};
 
   constructor(options: HostMonitorOptions) {
@@ -60,6 +61,11 @@ export class HostMonitor {
 
   setNetwork(network: api.NetworkReport | undefined): void {
     this.network = network === undefined ? {} : { network };
+    this.encode();
+  }
+
+  setEncryption(encryption: api.EncryptionReport | undefined): void {
+    this.encryption = encryption === undefined ? {} : { encryption };
     this.encode();
   }
 
@@ -95,6 +101,7 @@ export class HostMonitor {
       ...this.facts,
       ...this.checks.report(),
       ...this.network,
+      ...this.encryption,
       ...this.firewall,
       ...this.images,
       ...this.copies,

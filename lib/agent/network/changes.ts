@@ -10,7 +10,7 @@ export interface Commands {
 
 /** `routerFile`: where the router's namespace is mounted. Devices take their routes and neighbours with them when they go. */
 export function deviceChanges(
-  { name, own, settings, mtu, label }: Layout,
+  { name, own, settings, mtu, uplinkMtu, label }: Layout,
   routerFile: string,
   host: Namespace,
   router: Namespace,
@@ -22,10 +22,11 @@ export function deviceChanges(
   const hasTunnel = settings.mode === 'vxlan';
   const keepsTunnel = hasTunnel && tunnel?.ifalias === label;
   const when = (condition: boolean, ...commands: string[]): string[] => (condition ? commands : []);
+  const mtuOf = (device: string): number => (device === TUNNEL ? mtu : uplinkMtu);
   const adjust = (device: string, link: Link | undefined | false, address?: string): string[] => [
     ...when(
-      !link || link.mtu !== mtu || link.ifalias !== label || !link.flags.includes('UP'),
-      `link set ${device} mtu ${mtu} alias "${label}" up`,
+      !link || link.mtu !== mtuOf(device) || link.ifalias !== label || !link.flags.includes('UP'),
+      `link set ${device} mtu ${mtuOf(device)} alias "${label}" up`,
     ),
     ...when(
       address !== undefined && !(link && link.addr_info.some(({ local }) => local === address)),
@@ -102,7 +103,7 @@ function ownRoutes(name: string, { routes }: Namespace): Route[] {
   return routes.filter(({ metric }) => metric === routeMetric(name));
 }
 
-function routeCommands(present: readonly Route[], wanted: readonly Route[]): string[] {
+export function routeCommands(present: readonly Route[], wanted: readonly Route[]): string[] {
   const identity = ({ dst, metric }: Route): string => (metric ? `${dst} metric ${metric}` : dst);
   const way = ({ type, gateway, dev, prefsrc }: Route): string =>
     type ? '' : ` dev ${dev}${gateway ? ` via ${gateway} onlink` : ''}${prefsrc ? ` src ${prefsrc}` : ''}`;

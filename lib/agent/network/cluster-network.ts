@@ -6,13 +6,14 @@ import { addressesOf, type Attachment } from '../images/network/cni.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { Questions } from '../questions.js';
 import { NetworkDriver } from './driver.js';
+import type { HostEncryption } from './encryption/host-encryption.js';
 import { droppingChains, trustInFirewalld } from './firewall/other-tables.js';
 import { RESOLVER_PORT, deviceName, layoutOf, type Layout } from './layout.js';
 import { addressObstacle, overlapObstacle, toolObstacle } from './obstacles.js';
 import { cniNetwork } from './plugins.js';
 import { probePeers, probeResolver } from './probe.js';
 import { tasksTable } from './rules.js';
-import { NO_PLAN, readPlan, writePlan, type SavedPlan } from './saved-plan.js';
+import { NO_PLAN, readPlan, withEncryption, writePlan, type SavedPlan } from './saved-plan.js';
 import type { AgentNetworkSettings } from './settings.js';
 import type { NetworkUser, Router } from './types.js';
 
@@ -22,6 +23,7 @@ export interface ClusterNetworkOptions extends AgentNetworkSettings {
   readonly pluginDirs: readonly string[];
   readonly questions: Pick<Questions, 'ask'>;
   readonly onReport: (report: api.NetworkReport | undefined) => void;
+  readonly encryption: HostEncryption;
   readonly logger: Logger;
 }
 
@@ -78,6 +80,19 @@ export class ClusterNetwork implements Isolator {
     return enabled && this.offered.plan.settings !== undefined && toolObstacle(pluginDirs) === undefined;
   }
 
+  get isEncrypted(): boolean {
+    return this.offered.plan.encryption !== undefined;
+  }
+
+  /** Before `start`, so that after a reboot no task runs without the tunnel. */
+  restoreEncryption(): Promise<void> {
+    return (this.work = this.reviewEncryption());
+  }
+
+  encryptionObstacle(connectedFrom: string): Promise<string | undefined> {
+    return this.options.encryption.obstacle(this.offered.plan.address || connectedFrom);
+  }
+
   use(user: NetworkUser): void {
     this.users.push(user);
   }
@@ -112,7 +127,13 @@ export class ClusterNetwork implements Isolator {
   /** The agent was removed. What it has on the host goes with the last container. */
   leave(): Promise<void> {
     this.disconnected();
-    this.offered = NO_PLAN;
+    this.offered = withEncryption({ ...this.offered, plan: NO_PLAN.plan }, this.offered.plan);
+    return this.review();
+  }
+
+  /** After `leave`, once no task is left that could send plain text. */
+  leaveEncryption(): Promise<void> {
+    this.offered = { ...NO_PLAN };
     return this.review();
   }
 
@@ -125,6 +146,7 @@ export class ClusterNetwork implements Isolator {
     await (mode === 'end-tasks' ? this.remove() : this.usersDown()).catch((error: Error) =>
       this.options.logger.warn({ error: error.message }, 'cannot leave the cluster network'),
     );
+    if (mode === 'end-tasks') await this.options.encryption.review(undefined, '');
   }
 
   /** How to attach the container. Throws if the agent has not joined. */
@@ -208,11 +230,20 @@ export class ClusterNetwork implements Isolator {
 
   private async reviewNow(): Promise<void> {
     clearTimeout(this.timer);
+    await this.reviewEncryption();
     const fault = await this.reconcile().catch((error: Error) => error.message);
     this.publish(fault ?? '');
     const isIdle = fault === undefined && this.layout === undefined && this.written === this.saved;
-    if (isIdle || this.phase === 'closed') return;
-    this.timer = setTimeout(() => void this.review(), fault === undefined ? REVIEW_MS : RETRY_MS).unref();
+    const { state } = this.options.encryption;
+    if ((isIdle && state === 'off') || this.phase === 'closed') return;
+    const delayMs = fault === undefined && state !== 'failing' ? REVIEW_MS : RETRY_MS;
+    this.timer = setTimeout(() => void this.review(), delayMs).unref();
+  }
+
+  /** A tunnel stays while no plan is known, as when the plan's file is lost. */
+  private async reviewEncryption(): Promise<void> {
+    const { offered } = this;
+    if (offered !== NO_PLAN) await this.options.encryption.review(offered.plan.encryption, offered.clusterId);
   }
 
   /** Returns why the agent cannot join. */
@@ -227,7 +258,7 @@ export class ClusterNetwork implements Isolator {
     const disabled = enabled ? undefined : '`network.enabled` is false in its configuration';
     const lack = (isUsed ? undefined : disabled) ?? toolObstacle(pluginDirs);
     if (lack !== undefined) return lack;
-    const { address } = this;
+    const { address, isEncrypted } = this;
     const { name } = this.driver;
     const host = await this.driver.read('host');
     const overlap = overlapObstacle(settings, { address, name, clusterId }, host);
@@ -236,7 +267,10 @@ export class ClusterNetwork implements Isolator {
     if (obstacle !== undefined && !isUsed) await this.remove();
     const own = members.find(({ agent_id }) => agent_id === plan.agent_id);
     if (obstacle !== undefined || own === undefined) return obstacle;
-    const layout = layoutOf({ name, clusterId, settings, own: { ...own, address }, members, mtu }, host);
+    const layout = layoutOf(
+      { name, clusterId, settings, own: { ...own, address }, members, mtu, isEncrypted },
+      host,
+    );
     const changes = await this.driver.apply(layout, host);
     if (changes > 0) logger.debug({ changes, peers: layout.peers.length }, 'changed the cluster network');
     this.layout = layout;
@@ -250,26 +284,26 @@ export class ClusterNetwork implements Isolator {
       : `its instances still use ${own.subnet}, which the masters have changed; stop them`;
   }
 
-  /** Puts the masters' plan in force, unless containers depend on the old one. */
+  /** Puts the masters' plan in force, unless containers depend on the old one. Its encryption never waits. */
   private async adopt(): Promise<boolean> {
     const { plan, clusterId } = this.offered;
     const before = this.saved;
-    if (plan.digest !== before.plan.digest) {
-      const isCompatible =
-        subnetIn(before.plan) === '' || isDeepStrictEqual(basisOf(plan), basisOf(before.plan));
-      if (!isCompatible && this.containers.size > 0) return false;
+    const isCompatible =
+      subnetIn(before.plan) === '' || isDeepStrictEqual(basisOf(plan), basisOf(before.plan));
+    const isHeldBack = plan.digest !== before.plan.digest && !isCompatible && this.containers.size > 0;
+    if (plan.digest !== before.plan.digest && !isHeldBack) {
       if (!isCompatible) await this.remove();
       const former = [before.plan.agent_id, before.released].find((id) => id !== '' && id !== plan.agent_id);
       this.saved = { plan, clusterId, released: former ?? '' };
     }
-    const { saved } = this;
+    const saved = (this.saved = withEncryption(this.saved, plan));
     if (this.written !== saved)
       await writePlan(this.options.file, saved).then(
         () => (this.written = saved),
         (error: Error) =>
           this.options.logger.warn({ error: error.message }, "cannot save the cluster network's plan"),
       );
-    return true;
+    return !isHeldBack;
   }
 
   private get address(): string {

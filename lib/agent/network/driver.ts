@@ -6,7 +6,7 @@ import { findTool, runTool } from '../images/tools.js';
 import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
 import { turnOnForwarding } from './firewall/tools.js';
 import type { Link, Namespace, Route, RouterNamespace } from './host.js';
-import { TUNNEL, deviceName, type Layout } from './layout.js';
+import { TUNNEL, type Layout } from './layout.js';
 import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withoutTable } from './rules.js';
 
 type Place = 'host' | 'router';
@@ -125,7 +125,7 @@ export class NetworkDriver {
   }
 
   /** Also where a firewall's reload has removed or emptied it. */
-  private async setTable(place: Place, name: string, script: string): Promise<number> {
+  async setTable(place: Place, name: string, script: string): Promise<number> {
     const list = (): Promise<string> => this.run(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');
     const last = this.tables.get(place);
     if (last?.script === script && last.listed !== '' && last.listed === (await list())) return 0;
@@ -134,14 +134,17 @@ export class NetworkDriver {
     return 1;
   }
 
-  private async setIptables(wanted: readonly string[]): Promise<number> {
+  async setIptables(
+    wanted: readonly string[],
+    isOurs: (rule: string) => boolean = (rule) => iptablesRules(this.name).includes(rule),
+  ): Promise<number> {
     if (findTool('iptables') === undefined) return 0;
     const iptables = (line: string): Promise<string> =>
       this.run('host', 'iptables', ['-w', ...line.split(' ')]);
     const present = `${await iptables('-S FORWARD')}${await iptables('-S INPUT')}`
       .split('\n')
       .map((line) => line.slice('-A '.length))
-      .filter((rule) => iptablesRules(this.name).includes(rule));
+      .filter(isOurs);
     const commands = [
       ...present.filter((rule) => !wanted.includes(rule)).map((rule) => `-D ${rule}`),
       ...wanted.filter((rule) => !present.includes(rule)).map((rule) => `-I ${rule}`),
@@ -150,19 +153,14 @@ export class NetworkDriver {
     return commands.length;
   }
 
-  private async list<T>(place: Place, tool: string, args: string): Promise<T[]> {
+  async list<T>(place: Place, tool: string, args: string): Promise<T[]> {
     return JSON.parse((await this.run(place, tool, ['-json', ...args.split(' ')])).trim() || '[]') as T[];
   }
 
-  private async batch(place: Place, tool: string, lines: readonly string[]): Promise<number> {
+  async batch(place: Place, tool: string, lines: readonly string[]): Promise<number> {
     if (lines.length > 0) await this.run(place, tool, ['-batch', '-'], `${lines.join('\n')}\n`);
     return lines.length;
   }
-}
-
-/** Removes what the agent of this data directory has left on the host. That agent must not run. */
-export async function removeNetworkOf(dataDir: string): Promise<void> {
-  if (fs.existsSync(dataDir)) await new NetworkDriver(deviceName(fs.realpathSync(dataDir))).remove();
 }
 
 function hasTunnel({ links }: Namespace): boolean {

@@ -1,10 +1,14 @@
 // What `ip`, `bridge` and `iptables` say about a network namespace.
 
+/** The agents of a host share it. It has the host's address too. */
+export const WIREGUARD_DEVICE = 'tepui-wg';
+
 export interface Link {
   readonly ifname: string;
   readonly mtu: number;
   readonly flags: readonly string[];
   readonly ifalias?: string;
+  readonly linkinfo?: { readonly info_kind?: string };
   readonly addr_info: readonly { readonly local?: string; readonly prefixlen?: number }[];
 }
 
@@ -16,6 +20,7 @@ export interface Route {
   readonly dev?: string;
   readonly prefsrc?: string;
   readonly metric?: number;
+  readonly table?: string;
 }
 
 export interface Namespace {
@@ -30,5 +35,7 @@ export interface RouterNamespace extends Namespace {
 }
 
 export function linkWith({ links }: Namespace, address: string): Link | undefined {
-  return links.find((link) => link.addr_info.some(({ local }) => local === address));
+  return links.find(
+    (link) => link.ifname !== WIREGUARD_DEVICE && link.addr_info.some(({ local }) => local === address),
+  );
 }

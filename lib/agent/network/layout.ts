@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { numberToIpv4, parseSubnet, subnetHas } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
-import { linkWith, type Namespace, type Route } from './host.js';
+import { linkWith, type Link, type Namespace, type Route } from './host.js';
 
 /** The router's devices. */
 export const UPLINK = 'uplink';
@@ -11,6 +11,7 @@ export const RESOLVER_PORT = 5055;
 export const DEVICE_PREFIX = 'tepui-';
 
 const VXLAN_BYTES = 50;
+const WIREGUARD_BYTES = 80;
 const ETHERNET_MTU = 1500;
 
 /** An agent in the network. All of it follows from its subnet and address, so agents need not exchange anything. */
@@ -34,6 +35,8 @@ export interface Layout {
   /** The peers that are reached through the tunnel. */
   readonly tunnelled: readonly Member[];
   readonly mtu: number;
+  /** Encryption does not lower it, so instances from before a switch reach other networks as they did. */
+  readonly uplinkMtu: number;
   /** The most that the host's link can carry for instances. */
   readonly linkMtu: number;
   /** The alias of the uplink: the cluster, and all that its devices were made from. */
@@ -49,6 +52,7 @@ export interface Site {
   readonly own: api.NetworkMember;
   readonly members: readonly api.NetworkMember[];
   readonly mtu: number | undefined;
+  readonly isEncrypted?: boolean;
 }
 
 /** The same for an agent with an emptied data directory, so that it finds what its predecessor left. */
@@ -91,9 +95,9 @@ export function layoutOf({ name, clusterId, settings, ...site }: Site, host: Nam
   const remote = peers.filter(({ address }) => linkWith(host, address) === undefined);
   const siblings = peers.filter((peer) => !remote.includes(peer));
   const outwards = (dst: string): Route => ({ dst, gateway: own.hostAddress, dev: UPLINK });
-  const link = linkWith(host, own.address)!;
-  const carried = link.flags.includes('LOOPBACK') ? ETHERNET_MTU : link.mtu;
-  const linkMtu = carried - (settings.mode === 'vxlan' ? VXLAN_BYTES : 0);
+  const plainMtu = carriedBy(linkWith(host, own.address)!) - (settings.mode === 'vxlan' ? VXLAN_BYTES : 0);
+  const uplinkMtu = site.mtu ?? plainMtu;
+  const overhead = site.isEncrypted === true ? WIREGUARD_BYTES : 0;
   const metric = routeMetric(name);
   const inwards = (dst: string): Route => ({
     dst,
@@ -121,8 +125,9 @@ export function layoutOf({ name, clusterId, settings, ...site }: Site, host: Nam
     own,
     peers,
     tunnelled: settings.mode === 'vxlan' ? remote : [],
-    mtu: site.mtu ?? linkMtu,
-    linkMtu,
+    mtu: uplinkMtu - overhead,
+    uplinkMtu,
+    linkMtu: plainMtu - overhead,
     label: [clusterId, own.subnet, settings.mode, settings.port, own.address].join(' '),
     hostRoutes: [inwards(own.subnet), inwards(settings.virtual_range), ...across.host].map((route) => ({
       ...route,
@@ -135,6 +140,15 @@ export function layoutOf({ name, clusterId, settings, ...site }: Site, host: Nam
       ...across.router,
     ],
   };
+}
+
+/** `configured`: the agent's `network.mtu`. */
+export function wireguardMtu(link: Link, configured: number | undefined): number {
+  return (configured === undefined ? carriedBy(link) : configured + VXLAN_BYTES) - WIREGUARD_BYTES;
+}
+
+function carriedBy({ flags, mtu }: Link): number {
+  return flags.includes('LOOPBACK') ? ETHERNET_MTU : mtu;
 }
 
 function unreachable(dst: string): Route {

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { api } from '../../wire/index.js';
 
 /** What lets an agent build its part of the network without a master. */
@@ -15,6 +16,16 @@ export const NO_PLAN: SavedPlan = {
   clusterId: '',
   released: '',
 };
+
+/** `saved` with the encryption of another plan. It is the same object if that changes nothing. */
+export function withEncryption<T extends Pick<SavedPlan, 'plan'>>(
+  saved: T,
+  { encryption }: api.NetworkPlan,
+): T {
+  const { encryption: before, ...rest } = saved.plan;
+  if (isDeepStrictEqual(before, encryption)) return saved;
+  return { ...saved, plan: { ...rest, ...(encryption && { encryption }) } };
+}
 
 /** Undefined if the file cannot be read. The masters then send the plan again. */
 export function readPlan(file: string): SavedPlan | undefined {

@@ -6,6 +6,8 @@ export interface AgentNetworkSettings {
   readonly mtu?: number | undefined;
   /** Whether the agent may overrule the defaults of the host's firewall, also for the bridge. */
   readonly openFirewall?: boolean | undefined;
+  /** Whether the agent may run wireguard-go if the kernel has no WireGuard. */
+  readonly wireguardGo?: boolean | undefined;
 }
 
 export const AGENT_NETWORK_SETTINGS: AgentNetworkSettings = { enabled: true };

@@ -116,6 +116,8 @@ export const EXAMPLES: readonly string[] = [
   'tepui agents deactivate a1',
   'tepui agents reactivate a1',
   'tepui agents remove a1',
+  'tepui network encryption',
+  'tepui network encryption on',
   'tepui members list',
   'tepui members show m1',
   'tepui members add m4',

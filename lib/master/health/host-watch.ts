@@ -3,6 +3,7 @@ import { essentialWrite } from '../../replica/index.js';
 import { LEVEL_OF_ACCEPT, type RecordWrite } from '../../state/index.js';
 import { hostReport, type api } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
+import { encryptionWrites } from '../network/encryption/records.js';
 import { reportWrites } from '../network/records.js';
 import {
   COPY_HOST,
@@ -58,6 +59,7 @@ export class HostWatch {
       // Through UTF-8, as it is stored: the cut may split a character.
       ...faultWrites(context, agentId, Buffer.from(report.fault.slice(0, FAULT_LENGTH)).toString()),
       ...reportWrites(context.replica.machine, agentId, report.network),
+      ...encryptionWrites(context.replica.machine, agentId, report.encryption),
     ];
     const { replica } = context;
     // In a command of their own, so that their refusal cannot hold up the record of a fault.

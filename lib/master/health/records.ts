@@ -3,6 +3,7 @@
 import type { AgentId } from '../../base/index.js';
 import type { Machine, StateEvent } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
+import { changedEncryption, whyNotEncrypting } from '../network/encryption/records.js';
 
 export const HEALTH_NAMESPACE = 'health';
 export const FAILING = 'failing/';
@@ -45,21 +46,25 @@ export function agentFault({ store }: Machine, agentId: string): api.AgentFaultR
   return record && faultRecord.decode(record.value);
 }
 
-/** Whether a failing health check or a fault stops the agent's offers. */
+/** Whether a failing health check, a fault or the lack of a tunnel stops the agent's offers. */
 export function isUnhealthy(machine: Machine, agentId: string): boolean {
-  return isTakenOut(machine, agentId) || machine.store.get(HEALTH_NAMESPACE, FAULT + agentId) !== null;
+  return (
+    isTakenOut(machine, agentId) ||
+    machine.store.get(HEALTH_NAMESPACE, FAULT + agentId) !== null ||
+    whyNotEncrypting(machine, agentId) !== null
+  );
 }
 
 /** The agent for which the event may have changed `isUnhealthy`. */
 export function changedHealth(event: StateEvent): AgentId | null {
-  return changedAgent(event, OUT) ?? changedAgent(event, FAULT);
+  return changedAgent(event, OUT) ?? changedAgent(event, FAULT) ?? changedEncryption(event);
 }
 
 /** Why the agent is unhealthy; null if it is not. */
 export function whyUnhealthy(machine: Machine, agentId: string): string | null {
   const fault = agentFault(machine, agentId);
   if (fault !== null) return fault.message;
-  if (!isTakenOut(machine, agentId)) return null;
+  if (!isTakenOut(machine, agentId)) return whyNotEncrypting(machine, agentId);
   const failure = failureOf(machine, agentId);
   return failure === null ? 'a health check of its host failed' : describeFailure(failure);
 }
@@ -82,6 +87,8 @@ export function describeFailure({ failing }: api.HostHealthRecord): string {
 export function healthWarnings(machine: Machine, agentId: string): string[] {
   const fault = agentFault(machine, agentId);
   const faults = fault === null ? [] : [`it cannot start tasks, and gets no offers: ${fault.message}`];
+  const unencrypted = whyNotEncrypting(machine, agentId);
+  if (unencrypted !== null) faults.push(`it gets no offers, because ${unencrypted}`);
   const failure = failureOf(machine, agentId);
   if (failure === null) return faults;
   const effect = isTakenOut(machine, agentId)

@@ -4,9 +4,18 @@ import { currentState, type Replica } from '../../replica/index.js';
 import type { StateEvent } from '../../state/index.js';
 import { NETWORK_PLAN, type api } from '../../wire/index.js';
 import { agentAddressOf } from '../agents/address.js';
+import { encryptionPlan } from './encryption/plan.js';
+import { ENCRYPTION, changedEncryption, isEncrypted, provenAddress } from './encryption/records.js';
 import { NETWORK_NAMESPACE, SETTINGS, SUBNET, WANTED, networkState } from './records.js';
 
 const OFF: api.NetworkPlan = { digest: '', wanted: false, members: [], agent_id: '', address: '' };
+const HOST_EVENTS: ReadonlySet<StateEvent['kind']> = new Set([
+  'agent-registered',
+  'agent-disconnected',
+  'agent-unreachable',
+  'agent-removed',
+  'member-changed',
+]);
 
 /** Answers the agents' question `network`. An agent whose plan is current costs one comparison. */
 export class NetworkFeed {
@@ -29,6 +38,9 @@ export class NetworkFeed {
     for (;;) {
       // An agent that comes from another master must not go back in time.
       if (this.planFor(agentId).digest !== digest) await currentState(this.replica);
+      // Its plan would be that of a cluster without encryption.
+      if (this.replica.machine.agents.get(agentId) === null)
+        throw new TepuiError('UNKNOWN_AGENT', `the masters do not know the agent ${agentId}`);
       const plan = this.planFor(agentId);
       if (plan.digest !== digest) return NETWORK_PLAN.encode(plan);
       this.waiting.get(agentId)?.(false);
@@ -43,7 +55,8 @@ export class NetworkFeed {
       this.waiting.get(event.agentId)?.(false);
       this.waiting.delete(event.agentId);
     }
-    if (events.some(concernsPlans)) this.changed();
+    const hasEncryption = this.common?.encryption !== undefined;
+    if (events.some(concernsPlans) || (hasEncryption && events.some(concernsEncryption))) this.changed();
   }
 
   private changed(): void {
@@ -57,16 +70,29 @@ export class NetworkFeed {
     const agent = this.replica.machine.agents.get(agentId);
     if (common === OFF || agent === null) return OFF;
     const address = agentAddressOf(agent);
-    return { ...common, digest: `${common.digest} ${agentId} ${address}`, agent_id: agentId, address };
+    const plan = { ...common, digest: `${common.digest} ${agentId} ${address}`, agent_id: agentId, address };
+    if (common.encryption === undefined) return plan;
+    const proven = provenAddress(agent);
+    return {
+      ...plan,
+      digest: `${plan.digest} ${proven}`,
+      encryption: { ...common.encryption, address: proven },
+    };
   }
 
   private read(): api.NetworkPlan {
-    const { settings, wanted, subnets } = networkState(this.replica.machine);
-    if (settings === null) return OFF;
+    const { machine } = this.replica;
+    const { settings, wanted, subnets } = networkState(machine);
+    const encryption = isEncrypted(machine) ? encryptionPlan(machine) : null;
+    if (settings === null && encryption === null) return OFF;
     const members = [...subnets]
       .filter(([, one]) => one.retired_ms === 0)
       .map(([agent_id, { subnet, address }]) => ({ agent_id, subnet, address }));
-    const plan = { ...OFF, settings, wanted, members };
+    const plan = {
+      ...OFF,
+      ...(settings && { settings, wanted, members }),
+      ...(encryption && { encryption }),
+    };
     return { ...plan, digest: createHash('sha256').update(NETWORK_PLAN.encode(plan)).digest('base64') };
   }
 }
@@ -74,5 +100,9 @@ export class NetworkFeed {
 function concernsPlans(event: StateEvent): boolean {
   if (event.kind === 'restored') return true;
   if (event.kind !== 'record-changed' || event.namespace !== NETWORK_NAMESPACE) return false;
-  return event.key === WANTED || event.key === SETTINGS || event.key.startsWith(SUBNET);
+  return [WANTED, SETTINGS, ENCRYPTION].includes(event.key) || event.key.startsWith(SUBNET);
+}
+
+function concernsEncryption(event: StateEvent): boolean {
+  return HOST_EVENTS.has(event.kind) || changedEncryption(event) !== null;
 }

@@ -3,12 +3,15 @@ import { ANY_VERSION, type RecordView, type StateEvent } from '../../state/index
 import type { api } from '../../wire/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import { WRITES_PER_COMMAND } from '../maintenance/inverse-offers.js';
+import { ENCRYPTION, LEVEL_OF_ENCRYPTION, encryptionChanges, isEncrypted } from './encryption/records.js';
 import { NETWORK_NAMESPACE, ROUND, networkSettings, networkState } from './records.js';
 import { isHeldBack, networkChanges, type Situation } from './subnets.js';
 
 export interface NetworkOptions {
   /** Null turns the network off. Undefined leaves it as it is recorded. */
   readonly configured: api.NetworkSettings | null | undefined;
+  /** Turns encryption on, unless the cluster has a record of that choice. */
+  readonly startsEncrypted: boolean;
   /** Where services and jobs are recorded, and which of those records need the network. */
   readonly users: { readonly namespace: string; readonly uses: (record: RecordView) => boolean };
 }
@@ -67,6 +70,8 @@ export class NetworkLoop {
       this.leading.users = null;
       this.schedule(ROUND_MS);
     }
+    if (this.leading !== null && events.some((event) => this.concernsEncryption(event)))
+      this.schedule(ROUND_MS);
     const users = this.leading?.users;
     if (!users) return;
     const { namespace, uses } = this.options.users;
@@ -83,6 +88,14 @@ export class NetworkLoop {
     if (wasUsed !== users.size > 0) this.schedule(ROUND_MS);
   }
 
+  private concernsEncryption(event: StateEvent): boolean {
+    if (event.kind === 'agent-registered') return isEncrypted(this.context.replica.machine);
+    if (event.kind === 'member-changed') return this.options.startsEncrypted;
+    return (
+      event.kind === 'record-changed' && event.namespace === NETWORK_NAMESPACE && event.key === ENCRYPTION
+    );
+  }
+
   private schedule(delayMs: number): void {
     const { leading } = this;
     if (leading === null || leading.next === 'writing' || leading.next?.isSoon === true) return;
@@ -94,9 +107,12 @@ export class NetworkLoop {
   private round(leading: Term): void {
     leading.next = null;
     const { replica, logger } = this.context;
-    const { configured } = this.options;
+    const { configured, startsEncrypted } = this.options;
+    const mayEncrypt =
+      replica.allKnow(LEVEL_OF_ENCRYPTION) && networkSettings(replica.machine)?.mode !== 'routes';
+    const ofEncryption = encryptionChanges(replica.machine, startsEncrypted && mayEncrypt);
     const isOff = !configured && leading.users === null && networkSettings(replica.machine) === null;
-    if (isOff) return;
+    if (isOff && ofEncryption.length === 0) return;
     if (!replica.allKnow(LEVEL_OF_NETWORK) || replica.machine.alarm !== null)
       return this.schedule(leading.users === null ? 5 * ROUND_MS : REVIEW_MS);
     const situation = this.situation(leading);
@@ -105,7 +121,7 @@ export class NetworkLoop {
       const message = 'the changed `network` settings apply once no service or job uses the cluster network';
       logger.warn({ inForce: situation.settings }, message);
     }
-    const writes = networkChanges(situation)
+    const writes = [...ofEncryption, ...networkChanges(situation)]
       .slice(0, WRITES_PER_COMMAND - 1)
       .map(([key, value]) => ({ namespace: NETWORK_NAMESPACE, key, expectedVersion: ANY_VERSION, value }));
     if (writes.length === 0) return situation.wanted ? this.schedule(REVIEW_MS) : undefined;
@@ -123,9 +139,11 @@ export class NetworkLoop {
     const { machine } = this.context.replica;
     const { namespace, uses } = this.options.users;
     leading.users ??= new Set(machine.store.list(namespace).flatMap((one) => (uses(one) ? one.key : [])));
+    const { configured } = this.options;
     return {
       ...networkState(machine),
-      configured: this.options.configured,
+      // Plain routes would lead past the tunnel.
+      configured: configured && isEncrypted(machine) ? { ...configured, mode: 'vxlan' } : configured,
       isUsed: leading.users.size > 0,
       statusOf: (agentId) => machine.agents.get(agentId as AgentId)?.status.kind ?? 'removed',
       nowMs: this.context.clock.wallMs(),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { AGENT_NETWORK_SETTINGS, type AgentNetworkSettings } from '../../agent/settings/index.js';
 import { ipv4ToNumber, parseSubnet, subnetsOverlap } from '../../base/index.js';
-import type { api } from '../../wire/index.js';
+import { DEFAULT_VXLAN_PORT, type api } from '../../wire/index.js';
 
 export interface NetworkConfig {
   readonly enabled: boolean;
@@ -10,6 +10,7 @@ export interface NetworkConfig {
   readonly virtualRange: string;
   readonly mode: 'vxlan' | 'routes';
   readonly port: number;
+  readonly startEncrypted?: boolean | undefined;
 }
 
 export const NETWORK_DEFAULTS: NetworkConfig = {
@@ -18,7 +19,7 @@ export const NETWORK_DEFAULTS: NetworkConfig = {
   subnetPrefix: 24,
   virtualRange: '10.209.0.0/16',
   mode: 'vxlan',
-  port: 5089,
+  port: DEFAULT_VXLAN_PORT,
 };
 
 /** 4,096 subnets. */
@@ -55,20 +56,30 @@ export const networkSchema: z.ZodType<NetworkConfig, object> = z
     mode: z
       .enum(['vxlan', 'routes'])
       .default(NETWORK_DEFAULTS.mode)
-      .describe('How traffic gets to other hosts. `routes` needs no tunnel, but all hosts on one link.'),
+      .describe(
+        'How traffic gets to other hosts. `routes` needs no tunnel, but all hosts on one link. An encrypted cluster always uses `vxlan`.',
+      ),
     port: z
       .number()
       .int()
       .min(1024)
       .max(32_767)
       .default(NETWORK_DEFAULTS.port)
-      .describe('The UDP port of the VXLAN tunnel. Open it between the agents.'),
+      .describe(
+        'The UDP port of the VXLAN tunnel. WireGuard uses the next port. Open both between the agents.',
+      ),
+    startEncrypted: z
+      .boolean()
+      .optional()
+      .describe('Encrypts traffic between hosts from the start. `tepui network encryption` overrules it.'),
   })
   .superRefine((config, context) => {
     if (context.issues.length > 0) return;
     const refuse = (key: string, message: string): void =>
       context.addIssue({ code: 'custom', path: [key], message });
     const { prefix } = parseSubnet(config.range);
+    if (config.startEncrypted === true && config.mode === 'routes')
+      refuse('mode', 'must be vxlan in an encrypted cluster');
     if (subnetsOverlap(config.range, config.virtualRange)) refuse('virtualRange', 'must not overlap range');
     if (config.subnetPrefix <= prefix || config.subnetPrefix > prefix + MOST_SUBNET_BITS)
       refuse('subnetPrefix', `must be from ${prefix + 1} to ${prefix + MOST_SUBNET_BITS} for a /${prefix}`);
@@ -98,7 +109,13 @@ export const agentNetworkSchema: z.ZodType<AgentNetworkSettings, object> = z.str
     .min(576)
     .max(65_000)
     .optional()
-    .describe('The MTU of instances. Default: that of the link with `address`, less 50 for VXLAN.'),
+    .describe(
+      'The MTU of instances. Default: that of the link with `address`, less 50 for VXLAN. Encryption takes 80 more from either value.',
+    ),
+  wireguardGo: z
+    .boolean()
+    .optional()
+    .describe('Lets the agent encrypt with the slower `wireguard-go` if the kernel has no WireGuard.'),
 });
 
 /** Null if the section turns the network off, and undefined without one. */

@@ -25,6 +25,7 @@ import {
   skewFindings,
   versionFindings,
 } from './masters.js';
+import { encryptionFindings } from './encryption.js';
 import { networkFindings } from './network.js';
 import { receiverFindings } from './receivers.js';
 import { rebuildFindings } from './rebuild.js';
@@ -134,6 +135,7 @@ async function examineFully(
     ...missingKeyFindings(missingKeys),
     ...ofRebuild,
     ...agentFindings(machine, events, nowMs),
+    ...encryptionFindings(replica.machine),
     ...ofNetwork,
     ...restoreFindings(source.orchestrator.world(), access),
     ...copyFindings(copied),

@@ -1,6 +1,6 @@
 import { TepuiError, utf8Decode, type AgentId } from '../../base/index.js';
 import type { AgentService } from '../../master/agents/index.js';
-import { freeSubnets, networkState, type NetworkState } from '../../master/network/index.js';
+import { freeSubnets, isEncrypted, networkState, type NetworkState } from '../../master/network/index.js';
 import type { Machine } from '../../state/index.js';
 import { NETWORK_PROBE, agentReply, type NetworkProbe } from '../../wire/index.js';
 import { agentName } from '../names.js';
@@ -63,6 +63,7 @@ function outsiderFindings(machine: Machine, state: NetworkState, id: AgentId, is
 
 function trafficFindings(machine: Machine, state: NetworkState, id: string, probe: NetworkProbe): Finding[] {
   const { mode, port } = state.settings!;
+  const ports = isEncrypted(machine) ? `ports ${port + 1} (WireGuard) and ${port}` : `port ${port}`;
   const name = agentName(machine, id);
   const peersWith = (passes: string): string[] =>
     probe.peers
@@ -79,7 +80,7 @@ function trafficFindings(machine: Machine, state: NetworkState, id: string, prob
       evidence: peersWith('none').map((peer) => `no answer from ${peer}`),
       remedy:
         mode === 'vxlan'
-          ? `Open UDP port ${port} between the agents' hosts, in both directions.`
+          ? `Open UDP ${ports} between the agents' hosts, in both directions.`
           : '`network.mode: routes` needs all hosts on one link that passes any source address. Otherwise use `vxlan`.',
     },
     {

@@ -16,7 +16,10 @@ const MAX_CERTIFICATE_BYTES = 2048;
 const NODE_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 const CLIENT_NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$/;
 
-export type JoiningAgentStatus = Pick<api.JoinStatus, 'network' | 'agent_registered' | 'network_fault'>;
+export type JoiningAgentStatus = Pick<
+  api.JoinStatus,
+  'network' | 'agent_registered' | 'network_fault' | 'encrypted' | 'encryption_fault'
+>;
 
 export interface EnrolmentOptions {
   readonly replica: Replica;

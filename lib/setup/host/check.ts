@@ -1,4 +1,5 @@
 // The checks that come before any change to a host.
+import { findTool, kernelHasWireguard } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
 import { listenOf, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
@@ -7,6 +8,7 @@ import { print } from '../../offline/index.js';
 import type { HostFlags } from './flags.js';
 import { findGaps, gapsText, type Gap, type KernelModule, type Port } from './gaps.js';
 import { inspectHost } from './inspect.js';
+import { installCommand } from './packages.js';
 import type { Planned } from './plan.js';
 import { unitState } from './units.js';
 
@@ -19,6 +21,7 @@ export interface HostPlan {
     readonly mode: string;
     readonly port: number;
   } | null;
+  readonly isEncrypted: boolean;
   readonly clockAheadMs: number;
 }
 
@@ -45,13 +48,30 @@ export async function checkHost(plan: HostPlan, flags: HostFlags, io: CliIo): Pr
   });
   const clusterRanges: Record<string, string> =
     network === null ? {} : { range: network.range, virtualRange: network.virtualRange };
-  const gaps = findGaps({ ...facts, clockAheadMs, clusterRanges });
+  const gaps = [
+    ...(await wireguardGaps(plan, facts.osRelease)),
+    ...findGaps({ ...facts, clockAheadMs, clusterRanges }),
+  ];
   const ready = !gaps.some(({ fatal }) => fatal);
   if (flags.check === true || !ready)
     print(flags, io, { ready, gaps }, () => gapsText(gaps) + (ready ? 'This host is ready.\n' : ''));
   else if (flags.json !== true) io.err(gapsText(gaps));
   if (!ready) throw new TepuiError('HOST_NOT_READY', 'this host has failed a check, and nothing was changed');
   return gaps;
+}
+
+async function wireguardGaps({ agent, isEncrypted }: HostPlan, osRelease: string): Promise<Gap[]> {
+  // Without `ip`, which is a gap of its own, the kernel cannot be asked.
+  if (!isEncrypted || findTool('ip') === undefined || (await kernelHasWireguard())) return [];
+  const allow = agent.isNew
+    ? 'Repeat this command with --wireguard-go.'
+    : "Set `network.wireguardGo: true` in the agent's configuration.";
+  const steps = [
+    ...(findTool('wireguard-go') === undefined ? [installCommand(osRelease, [{ deb: 'wireguard-go' }])] : []),
+    ...(agent.config.network.wireguardGo === true ? [] : [allow]),
+  ];
+  const problem = 'The cluster encrypts traffic between hosts, but this kernel has no WireGuard.';
+  return steps.length === 0 ? [] : [{ check: 'kernel', fatal: true, problem, remedy: steps.join('   # ') }];
 }
 
 function neededModules({ network }: HostPlan): KernelModule[] {
@@ -67,11 +87,12 @@ async function masterPorts({ master }: HostPlan): Promise<Port[]> {
 }
 
 /** The tunnel and the tasks of an earlier agent keep their ports while it is stopped. */
-function agentPorts({ agent, network }: HostPlan): Port[] {
+function agentPorts({ agent, network, isEncrypted }: HostPlan): Port[] {
   if (!agent.isNew) return [];
   return [
     ...ports('agent', 'tcp', agent.config.listen.copies ?? `${EVERYWHERE}:5056`),
     ...ports('agent', 'udp', network?.mode === 'vxlan' ? `${EVERYWHERE}:${network.port}` : null),
+    ...ports('agent', 'udp', network && isEncrypted ? `${EVERYWHERE}:${network.port + 1}` : null),
     ...ports('load balancer', 'tcp', `${EVERYWHERE}:80`, `${EVERYWHERE}:443`),
   ];
 }

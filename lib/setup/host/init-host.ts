@@ -4,6 +4,7 @@ import { chooseNetwork } from '../../dev/index.js';
 import { listenOf } from '../../node/config/index.js';
 import { print } from '../../offline/index.js';
 import { parseJoinToken } from '../../pki/index.js';
+import { startsEncrypted } from '../encryption.js';
 import { clusterText, invitationText, setUpCluster, type InitFlags, type NewCluster } from '../init.js';
 import { setUpAgent, type AgentSetupFlags } from '../join-agent.js';
 import { checkHost, requirePackage, type HostPlan } from './check.js';
@@ -25,7 +26,14 @@ export async function initHost(flags: InitFlags & HostFlags, io: CliIo): Promise
       'this host has an agent of another cluster: run `tepui leave` first',
     );
   const ownFlags = agent.isNew ? await agentFlagsBeside(master.config, flags) : agentFlags(flags);
-  const plan = { master, agent, network: network?.enabled === true ? network : null, clockAheadMs: 0 };
+  const isEncrypted = master.isNew && (await startsEncrypted(flags, master.config));
+  const plan = {
+    master,
+    agent,
+    network: network?.enabled === true ? network : null,
+    isEncrypted,
+    clockAheadMs: 0,
+  };
   const gaps = await checkHost(plan, flags, io);
   if (flags.check === true) return;
 

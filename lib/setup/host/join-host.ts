@@ -75,7 +75,7 @@ async function planHost(
     const isWanted = flags.master ?? (contact.token.role === 'master' && isNeeded);
     const master = earlier ?? (isWanted ? planMaster({ ...flags, id }, io) : null);
     const network = status.network ? { ...status.network, virtualRange: status.network.virtual_range } : null;
-    return { master, agent, network, clockAheadMs, isOffline: false };
+    return { master, agent, network, isEncrypted: status.encrypted, clockAheadMs, isOffline: false };
   } catch (error) {
     // The token may have expired since, or the cluster may need this host's master for its quorum.
     const isComplete = !agent.isNew && (earlier !== null || flags.master !== true);
@@ -83,7 +83,7 @@ async function planHost(
     io.err(
       `tepui: warning: this host has joined before, but the cluster cannot confirm that: ${error.message}\n`,
     );
-    return { master: earlier, agent, network: null, clockAheadMs: 0, isOffline: true };
+    return { master: earlier, agent, network: null, isEncrypted: false, clockAheadMs: 0, isOffline: true };
   }
 }
 

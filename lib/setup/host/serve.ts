@@ -44,6 +44,8 @@ function stillMissing(status: api.JoinStatus, { master, agent }: Expected): stri
   if (master !== null && !status.voters.includes(master))
     return `master ${master} does not vote yet: check that the masters reach each other's TCP port 5070, and see \`tepui members\``;
   if (!status.agent_registered) return `agent ${agent.id} has not registered: see ${agent.dataDir}/log.jsonl`;
+  if (status.encryption_fault !== '')
+    return `agent ${agent.id} gets no tasks, because ${status.encryption_fault}`;
   if (agent.network.enabled && status.network_fault !== '')
     return `agent ${agent.id} cannot join the cluster network: ${status.network_fault}`;
   return null;

@@ -38,6 +38,7 @@ export const FINDING_CODES = [
   'network-blocked',
   'network-mtu',
   'network-open',
+  'network-encryption',
   'drain-stuck',
   'crash-loop',
   'service-degraded',

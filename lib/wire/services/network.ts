@@ -8,6 +8,12 @@ export const NETWORK_PLAN: MessageCodec<NetworkPlan> = ownCodec('tepui.v1.Networ
 /** The `diagnose` call with which `tepui doctor` has an agent try its peers. The answer is a `NetworkProbe` as JSON. */
 export const NETWORK_PROBE = '{"kind":"network"}';
 
+/** The `diagnose` call that asks why an agent could not encrypt. The answer is a JSON string, which is empty if it could. */
+export const ENCRYPTION_PROBE = '{"kind":"encryption"}';
+
+export const DEFAULT_VXLAN_PORT = 5089;
+export const DEFAULT_COPIES_PORT = 5056;
+
 export interface NetworkProbe {
   /** Of its instances. */
   readonly mtu: number;

@@ -7,6 +7,7 @@ import type { TLSSocket } from 'node:tls';
 import { repeat, type Clock, type Timers } from '../../../base/index.js';
 import type { CopyRenewal } from '../../../leases/index.js';
 import { parseAddress } from '../../../net/index.js';
+import { DEFAULT_COPIES_PORT } from '../../../wire/index.js';
 import { readJson, writeHint } from '../store/state.js';
 import { peerFingerprint } from './fingerprint.js';
 import type { Identity } from './identity.js';
@@ -21,7 +22,6 @@ import {
 } from './protocol.js';
 import type { Receiver } from './receiver.js';
 
-const DEFAULT_PORT = 5056;
 const MOST_CONNECTIONS = 1024;
 
 export interface ListenerOptions {
@@ -49,7 +49,7 @@ export class CopyListener {
     const address = options.listen === undefined ? undefined : parseAddress(options.listen);
     this.options = options;
     this.host = address?.host;
-    this.port = address?.port ?? DEFAULT_PORT;
+    this.port = address?.port ?? DEFAULT_COPIES_PORT;
     this.isPortFixed = this.port !== 0;
   }
 

@@ -1,0 +1,112 @@
+import fs from 'node:fs';
+import { findTool } from '../../images/tools.js';
+import { NetworkDriver } from '../driver.js';
+import { toolOutput } from '../firewall/tools.js';
+import { WIREGUARD_DEVICE, type Link, type Namespace, type Route } from '../host.js';
+import { withoutTable } from '../rules.js';
+import { userspaceObstacle } from './obstacles.js';
+import { changedConfiguration, parseDump, type DeviceState } from './peers.js';
+import { ruleChanges, tableChanges, type PolicyRule, type Tunnel } from './routing.js';
+import { guardRules, isVxlanRule, vxlanRule } from './rules.js';
+
+/** Runs the commands for the host's WireGuard device, its routes and its rules. All of them outlive the agent's process. */
+export class TunnelDriver {
+  private readonly commands: NetworkDriver = new NetworkDriver(WIREGUARD_DEVICE);
+
+  readHost(): Promise<Namespace> {
+    return this.commands.read('host');
+  }
+
+  /** From here on, traffic with the peers is encrypted or dropped. It needs no WireGuard. */
+  async guard(tunnel: Tunnel, host: Namespace): Promise<void> {
+    await this.route(tunnel, isReady(deviceIn(host), tunnel));
+    await this.commands.setTable('host', WIREGUARD_DEVICE, guardRules(tunnel));
+  }
+
+  /** Returns the device, which it creates if the host lacks it. */
+  async device(host: Namespace, allowsUserspace: boolean): Promise<Link> {
+    const present = deviceIn(host);
+    if (present !== undefined) return present;
+    await toolOutput('ip', ['link', 'add', WIREGUARD_DEVICE, 'type', 'wireguard']).catch(
+      async (error: Error) => {
+        if (!/Unknown device type|not supported/.test(error.message)) throw error;
+        const obstacle = userspaceObstacle(allowsUserspace);
+        if (obstacle !== undefined) throw new Error(obstacle);
+        // It goes to the background, and exits when its device is deleted. With LOG_LEVEL it would keep the agent's pipes.
+        await toolOutput('setsid', ['env', '-i', findTool('wireguard-go')!, WIREGUARD_DEVICE]);
+      },
+    );
+    const created = deviceIn(await this.readHost());
+    if (created === undefined)
+      throw new Error(`the device ${WIREGUARD_DEVICE} was deleted as soon as it was created`);
+    return created;
+  }
+
+  async connect(tunnel: Tunnel, device: Link, privateKey: string, mtu: number): Promise<DeviceState> {
+    const state = await this.configure(tunnel, privateKey);
+    if (!isReady(device, tunnel) || device.mtu !== mtu) {
+      // Masquerading takes its source from the device, and peers accept no other than this one.
+      const stale = device.addr_info.filter(
+        ({ local, prefixlen }) => prefixlen === 32 && local !== tunnel.address,
+      );
+      await this.commands.batch('host', 'ip', [
+        ...stale.map(({ local }) => `address del ${local}/32 dev ${WIREGUARD_DEVICE}`),
+        `address replace ${tunnel.address}/32 dev ${WIREGUARD_DEVICE}`,
+      ]);
+      await toolOutput('ip', ['link', 'set', WIREGUARD_DEVICE, 'mtu', String(mtu), 'up']).catch(
+        (error: Error) => {
+          throw new Error(`cannot listen on UDP port ${tunnel.port}: ${error.message}`);
+        },
+      );
+      await this.route(tunnel, true);
+    }
+    await this.commands.setIptables([vxlanRule(tunnel)], isVxlanRule);
+    return state;
+  }
+
+  /** A strict rp_filter must see the mark, or it drops the peers' packets for other addresses of this link. */
+  validateWithMarks({ ifname }: Link): void {
+    const setting = (link: string, name: string): string => `/proc/sys/net/ipv4/conf/${link}/${name}`;
+    const modes = ['all', ifname].map((link) => Number(fs.readFileSync(setting(link, 'rp_filter'), 'utf8')));
+    if (Math.max(...modes) === 1) fs.writeFileSync(setting(ifname, 'src_valid_mark'), '1');
+  }
+
+  /** May be repeated. */
+  async remove(): Promise<void> {
+    if (findTool('ip') === undefined) return;
+    await this.route(null, false);
+    if (findTool('nft') !== undefined) await toolOutput('nft', ['-f', '-'], withoutTable(WIREGUARD_DEVICE));
+    await this.commands.setIptables([], isVxlanRule);
+    if (deviceIn(await this.readHost()) !== undefined)
+      await toolOutput('ip', ['link', 'delete', WIREGUARD_DEVICE]);
+  }
+
+  private async configure(tunnel: Tunnel, privateKey: string): Promise<DeviceState> {
+    const read = async (): Promise<DeviceState> =>
+      parseDump(await toolOutput('wg', ['show', WIREGUARD_DEVICE, 'dump']));
+    const state = await read();
+    const configuration = changedConfiguration(tunnel, privateKey, state);
+    if (configuration === null) return state;
+    // The standard input of Node's children is a socket, which cannot be opened by name.
+    await toolOutput('sh', ['-c', `cat | wg syncconf ${WIREGUARD_DEVICE} /dev/stdin`], configuration);
+    return read();
+  }
+
+  private async route(tunnel: Tunnel | null, isDeviceUp: boolean): Promise<void> {
+    const { commands } = this;
+    const rules = await commands.list<PolicyRule>('host', 'ip', '-4 -Numeric rule show');
+    const routes = await commands.list<Route>('host', 'ip', '-4 route show table all');
+    await commands.batch('host', 'ip', [
+      ...ruleChanges(tunnel, rules),
+      ...tableChanges(tunnel, isDeviceUp, routes),
+    ]);
+  }
+}
+
+function deviceIn({ links }: Namespace): Link | undefined {
+  return links.find(({ ifname }) => ifname === WIREGUARD_DEVICE);
+}
+
+function isReady(device: Link | undefined, { address }: Tunnel): boolean {
+  return device?.flags.includes('UP') === true && device.addr_info.some(({ local }) => local === address);
+}

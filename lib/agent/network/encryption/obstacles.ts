@@ -1,0 +1,54 @@
+// Why a host cannot encrypt. Each text has its remedy.
+import { isIPv4 } from 'node:net';
+import { findTool } from '../../images/tools.js';
+import { toolOutput } from '../firewall/tools.js';
+import { WIREGUARD_DEVICE, linkWith, type Namespace } from '../host.js';
+
+const PACKAGES = { ip: 'iproute2', nft: 'nftables', wg: 'wireguard-tools' };
+
+export function privilegeObstacle(): string | undefined {
+  if (process.platform !== 'linux') return 'encryption needs an agent on Linux';
+  return process.getuid?.() === 0 ? undefined : 'run the agent as root';
+}
+
+export function packageObstacle(): string | undefined {
+  const missing = Object.entries(PACKAGES).flatMap(([tool, name]) =>
+    findTool(tool) === undefined ? name : [],
+  );
+  return missing.length === 0 ? undefined : `install ${missing.join(', ')} on the host`;
+}
+
+/** The attempt loads the module, and its namespace takes the device with it. */
+export function kernelHasWireguard(): Promise<boolean> {
+  return toolOutput('unshare', ['--net', 'ip', 'link', 'add', WIREGUARD_DEVICE, 'type', 'wireguard']).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** For a host whose kernel has no WireGuard. */
+export function userspaceObstacle(isAllowed: boolean): string | undefined {
+  const remedies = [
+    ...(findTool('wireguard-go') === undefined ? ['install wireguard-go'] : []),
+    ...(isAllowed ? [] : ["set `network.wireguardGo: true` in the agent's configuration"]),
+  ];
+  return remedies.length === 0 ? undefined : `the kernel has no WireGuard; ${remedies.join(', and ')}`;
+}
+
+/** Why this host cannot have a WireGuard device. It changes nothing. */
+export async function wireguardObstacle(allowsUserspace: boolean): Promise<string | undefined> {
+  const lack = privilegeObstacle() ?? packageObstacle();
+  return lack ?? ((await kernelHasWireguard()) ? undefined : userspaceObstacle(allowsUserspace));
+}
+
+/** `address`: the one that the masters know the agent by. `configured`: its `network.address`. */
+export function endpointObstacle(
+  address: string,
+  configured: string | undefined,
+  host: Namespace,
+): string | undefined {
+  if (!isIPv4(address) || linkWith(host, address) === undefined)
+    return `the masters see it at ${address}, which is not an IPv4 address of its host; connect the hosts without NAT`;
+  if (configured === undefined || configured === address) return undefined;
+  return `its \`network.address\` is ${configured}, but it connects to the masters from ${address}; use one address for both`;
+}

@@ -1,0 +1,66 @@
+// WireGuard's configuration, and what `wg show DEVICE dump` says about it.
+import type { Tunnel } from './routing.js';
+
+/** With keepalives, a host that has rebooted renews its sessions at once, and idle peers have handshakes too. */
+const KEEPALIVE_S = 25;
+/** A session lasts 180 s at most, and the next keepalive renews it. */
+const STALE_MS = 240_000;
+/** WireGuard repeats a handshake every 5 s. */
+const PATIENCE_MS = 15_000;
+
+export interface DeviceState {
+  readonly privateKey: string;
+  readonly publicKey: string;
+  readonly port: number;
+  readonly peers: readonly { readonly key: string; readonly address: string; readonly handshakeMs: number }[];
+}
+
+export function parseDump(dump: string): DeviceState {
+  const [own = [], ...peers] = dump
+    .trim()
+    .split('\n')
+    .map((line) => line.split('\t'));
+  return {
+    privateKey: own[0] ?? '',
+    publicKey: own[1] ?? '',
+    port: Number(own[2]),
+    peers: peers.map(([key = '', , , allowed = '', seconds]) => ({
+      key,
+      address: allowed.replace(/\/32$/, ''),
+      handshakeMs: Number(seconds) * 1000,
+    })),
+  };
+}
+
+/** For `wg syncconf`. Null if the device has this configuration. */
+export function changedConfiguration(
+  { port, peers }: Tunnel,
+  privateKey: string,
+  device: DeviceState,
+): string | null {
+  const keyed = peers.filter((one) => one.public_key !== '');
+  const present = new Map(device.peers.map(({ key, address }) => [key, address]));
+  const hasPeers =
+    present.size === keyed.length && keyed.every((one) => present.get(one.public_key) === one.address);
+  if (hasPeers && device.privateKey === privateKey && device.port === port) return null;
+  const sections = keyed.map(
+    ({ address, public_key: key }) =>
+      `[Peer]\nPublicKey=${key}\nEndpoint=${address}:${port}\nAllowedIPs=${address}/32\nPersistentKeepalive=${KEEPALIVE_S}\n`,
+  );
+  return `[Interface]\nPrivateKey=${privateKey}\nListenPort=${port}\n${sections.join('')}`;
+}
+
+/** Finds the peers that have had time for a handshake, and have none. */
+export class SilentPeers {
+  /** By key. */
+  private sinceMs: ReadonlyMap<string, number> = new Map();
+
+  /** Returns their addresses. */
+  update({ peers }: DeviceState, nowMs: number): string[] {
+    const stale = peers.filter(({ handshakeMs }) => nowMs - handshakeMs > STALE_MS);
+    this.sinceMs = new Map(stale.map(({ key }) => [key, this.sinceMs.get(key) ?? nowMs]));
+    return stale
+      .flatMap(({ key, address }) => (nowMs - this.sinceMs.get(key)! >= PATIENCE_MS ? address : []))
+      .sort();
+  }
+}

@@ -1,0 +1,24 @@
+// Whether a new cluster encrypts the traffic between its hosts.
+import { isIPv6 } from 'node:net';
+import { parseAddress } from '../net/index.js';
+import type { MasterConfig } from '../node/config/index.js';
+
+export interface EncryptionFlags {
+  readonly host?: boolean;
+  readonly encryption?: boolean;
+  readonly wireguardGo?: boolean;
+}
+
+/** Only `--host` encrypts unasked: the agents of a plain `init` may lack root or WireGuard. */
+export async function startsEncrypted(flags: EncryptionFlags, config: MasterConfig): Promise<boolean> {
+  const asked = flags.encryption ?? config.network?.startEncrypted ?? flags.wireguardGo;
+  if (asked !== undefined || flags.host !== true) return asked === true;
+  if (config.network?.mode === 'routes' || isIPv6(parseAddress(config.advertise.grpc!).host)) return false;
+  return (await import('../agent/index.js')).kernelHasWireguard();
+}
+
+export function encryptionNotice(wireguardPort: number | null): string {
+  return wireguardPort === null
+    ? "The tasks' traffic between hosts is not encrypted. With WireGuard on the hosts, `tepui network encryption on` encrypts it.\n"
+    : `Traffic between hosts is encrypted with WireGuard. Open UDP port ${wireguardPort} between them.\n`;
+}
