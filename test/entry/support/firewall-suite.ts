@@ -22,6 +22,7 @@ const PORTS = {
   docker: 9090,
 };
 const OWN = ['grpc', 'ui', 'task', 'forwarded', 'balanced', 'public', 'http'];
+const DOCKER_RULE = `iptables -t nat -A PREROUTING -p tcp --dport ${PORTS.docker} -j DNAT --to 172.17.0.2:80`;
 const DIG = 'dig +tries=1 +time=3 -p 5053 @10.49.0.1 leader.tepui';
 
 /** Each host has its own /etc and /usr, with ufw and firewalld. */
@@ -120,7 +121,7 @@ describe('a cluster that is closed to strangers', () => {
       busybox ${httpd(PORTS.foreign)}
       ip netns add docker; ip link add docker0 up type veth peer name eth0 netns docker; ip address add 172.17.0.1/24 dev docker0
       ip netns exec docker sh -ec 'ip address add 172.17.0.2/24 dev eth0; ip link set eth0 up; ip route add default via 172.17.0.1; busybox ${httpd(80)}'
-      iptables -t nat -A PREROUTING -p tcp --dport ${PORTS.docker} -j DNAT --to 172.17.0.2:80
+      ${DOCKER_RULE}
       iptables -I FORWARD -o docker0 -j ACCEPT`);
     const ports = [
       { hostPort: PORTS.forwarded },
@@ -245,6 +246,8 @@ describe('a cluster that is closed to strangers', () => {
       firewalld --nofork --nopid --log-target=console > ${site.dir}/firewalld.log 2>&1 &`);
     await until('firewalld runs', () => first.sh('firewall-cmd --state').then(Boolean, () => false), 2000);
     await setRules('firewalld');
+    // firewalld flushes iptables, and Docker then restores its rules.
+    await first.sh(DOCKER_RULE);
     await until(
       'the agent has trusted its interface again',
       async () => (await first.sh('nft list table inet firewalld')).includes('iifname "tepui-'),
