@@ -10,7 +10,28 @@ interface Opening {
   readonly items: readonly Exposure[];
 }
 
-const RULES_FILE = '/etc/tepui/firewall.nft';
+export const RULES_FILE = '/etc/tepui/firewall.nft';
+const UNIT_FILE = '/etc/systemd/system/tepui-firewall.service';
+const UFW_PROFILES = '/etc/ufw/applications.d/tepui';
+const FIREWALLD_POLICY = '/etc/firewalld/policies/tepui.xml';
+const LIST_UFW_RULES = `ufw show added | sed -n "s/^ufw \\(.*\\) comment 'tepui firewall'$/\\1/p"`;
+
+/** Undoes any of the scripts. */
+export const REMOVAL_SCRIPT: string = `set -e
+if [ -e ${UFW_PROFILES} ]; then
+  ${LIST_UFW_RULES} | xargs -r -L 1 ufw delete
+  rm ${UFW_PROFILES}
+fi
+if [ -e ${FIREWALLD_POLICY} ]; then
+  rm ${FIREWALLD_POLICY}
+  if firewall-cmd --state; then firewall-cmd --reload; fi
+fi
+if [ -e ${UNIT_FILE} ]; then
+  systemctl disable --now tepui-firewall.service
+  rm ${UNIT_FILE}
+fi
+nft 'add table inet tepui-firewall; delete table inet tepui-firewall'
+rm ${RULES_FILE}`;
 
 /** Debian's nftables.service flushes all tables when it starts or reloads. */
 const UNIT = `[Unit]
@@ -41,7 +62,7 @@ set -e
 ${writeFile(RULES_FILE, nftablesRules(exposure))}
 nft -f ${RULES_FILE}
 if [ -d /run/systemd/system ]; then
-${writeFile('/etc/systemd/system/tepui-firewall.service', UNIT)}
+${writeFile(UNIT_FILE, UNIT)}
 systemctl enable --now tepui-firewall.service
 else
 echo 'This host has no systemd, so run "nft -f ${RULES_FILE}" at each boot.' >&2
@@ -92,8 +113,8 @@ function ufwLines(exposure: HostExposure): string[] {
   const ofVrrp = vrrpSources(exposure).map((host) => `allow from ${ufwSource(host)} proto vrrp`);
   return [
     `wanted='${[...rules, ...ofVrrp].join('\n')}'`,
-    `ufw show added | sed -n "s/^ufw \\(.*\\) comment 'tepui firewall'$/\\1/p" | grep -vxF "$wanted" | xargs -r -L 1 ufw delete`,
-    writeFile('/etc/ufw/applications.d/tepui', profiles.join('\n')),
+    `${LIST_UFW_RULES} | grep -vxF "$wanted" | xargs -r -L 1 ufw delete`,
+    writeFile(UFW_PROFILES, profiles.join('\n')),
     ...openings.map(({ name }) => `ufw app update ${name}`),
     `echo "$wanted" | while read -r rule; do`,
     `  ufw $rule comment 'tepui firewall' || case $rule in`,
@@ -125,10 +146,7 @@ function firewalldLines(exposure: HostExposure): string[] {
     ...elements,
     ...vrrpSources(exposure).map((host) => accept(host, '<protocol value="112"/>')),
   ];
-  return [
-    writeFile('/etc/firewalld/policies/tepui.xml', `${policy.join('\n  ')}\n</policy>\n`),
-    'firewall-cmd --reload',
-  ];
+  return [writeFile(FIREWALLD_POLICY, `${policy.join('\n  ')}\n</policy>\n`), 'firewall-cmd --reload'];
 }
 
 export type Firewall = 'nftables' | 'ufw' | 'firewalld';

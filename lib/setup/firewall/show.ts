@@ -2,9 +2,12 @@
 import { existsSync } from 'node:fs';
 import { TepuiError } from '../../base/index.js';
 import { EXIT, printable, table, withOperator, type ClientFlags, type Context } from '../../cli/index.js';
+import type { Operator } from '../../client/index.js';
 import { isAddressOrSubnet } from '../../net/index.js';
 import { agentSchema, loadConfig, masterSchema, surroundingsOf } from '../../node/config/index.js';
 import { layoutOf } from '../layout.js';
+import { connect } from '../lifecycle/connection.js';
+import { findProcesses } from '../lifecycle/local-host.js';
 import { listExposures, portsText, type HostExposure, type PortRange } from './exposure.js';
 import { firewallScript, type Firewall } from './scripts.js';
 import { findSshPorts, listSockets } from './sockets.js';
@@ -37,7 +40,7 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
   const publicPorts = (flags.public ?? []).map(parsePorts);
   const configs = readConfigs(context);
   const sockets = listSockets();
-  const { claims, hosts, vrrp, warnings } = await withOperator(context, (operator) =>
+  const { claims, hosts, vrrp, warnings } = await withOwnCluster(context, configs, (operator) =>
     surveyHost(operator, configs, sockets),
   );
   const items = listExposures(claims, sockets, findSshPorts(sockets, io.env), publicPorts);
@@ -58,6 +61,17 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
   const script = flags.rules && firewallScript(flags.rules, exposure);
   context.print({ ...exposure, script }, () => script ?? exposureText(exposure));
   return EXIT.done;
+}
+
+/** A master's host signs its own credential, so it needs no token. */
+function withOwnCluster<T>(
+  context: Context<FirewallFlags>,
+  { master }: HostConfigs,
+  action: (operator: Operator) => Promise<T>,
+): Promise<T> {
+  const { flags, io } = context;
+  if (master?.tls?.managed !== true || flags.context !== undefined) return withOperator(context, action);
+  return connect(findProcesses(flags, io), flags, io, (_, operator) => action(operator));
 }
 
 function parsePorts(text: string): PortRange {

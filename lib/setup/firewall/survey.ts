@@ -64,6 +64,6 @@ export async function surveyHost(
 /** Only an admin's installation may open ports. */
 function installedBalancers(services: readonly Service[]): Installation['params'][] {
   return recordsIn(services).usable.flatMap(({ installation, holder }) =>
-    installation.package === 'lb' && holder.restrictedAuthor === undefined ? installation.params : [],
+    installation.package === 'lb' && holder.restrictedAuthor === undefined ? [installation.params] : [],
   );
 }

@@ -1,10 +1,17 @@
 // What `tepui leave` does to the host itself.
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { removeAgentFromHost, removeCopySetsOf, removeTree, stopProcess } from '../../agent/index.js';
+import {
+  removeAgentFromHost,
+  removeCopySetsOf,
+  removeTree,
+  runTool,
+  stopProcess,
+} from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import { checkVacant } from '../../dev/index.js';
 import { freeStamp, keysDirOf, livingPid, setDataAside } from '../../node/index.js';
+import { REMOVAL_SCRIPT, RULES_FILE } from '../firewall/scripts.js';
 import { controlUnit } from '../host/units.js';
 import { isRunning } from '../start.js';
 import { LEFT_SUFFIX, hasUnit, type LocalProcess } from './local-host.js';
@@ -29,6 +36,12 @@ export async function retire(process: LocalProcess): Promise<void> {
     }
     renameSync(configFile, configFile + LEFT_SUFFIX);
   });
+}
+
+/** The rules belong to the configuration beside them, and not to one in another directory. */
+export async function removeFirewallRules({ configFile }: LocalProcess): Promise<void> {
+  if (path.dirname(configFile) !== path.dirname(RULES_FILE) || !existsSync(RULES_FILE)) return;
+  await reportingFailure('`tepui firewall`', async () => void (await runTool('sh', ['-c', REMOVAL_SCRIPT])));
 }
 
 /** For a process that was retired. Resolves with the directories that still hold data. */
@@ -56,8 +69,8 @@ function keyFiles({ role, config }: LocalProcess): string[] {
   return [cert, key, ca, ...names.map((name) => path.join(directory, name))];
 }
 
-async function reportingFailure(dataDir: string, action: () => Promise<void>): Promise<void> {
+async function reportingFailure(subject: string, action: () => Promise<void>): Promise<void> {
   await action().catch((cause: Error) => {
-    throw new TepuiError('HOST_BLOCKED', `cannot clean up after ${dataDir}: ${cause.message}`, { cause });
+    throw new TepuiError('HOST_BLOCKED', `cannot clean up after ${subject}: ${cause.message}`, { cause });
   });
 }

@@ -3,7 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import { Context, EXIT, askOnTerminal, type CliIo } from '../../cli/index.js';
 import type { Operator } from '../../client/index.js';
 import { keysService } from '../../wire/index.js';
-import { eraseFiles, retire } from './clean-up.js';
+import { eraseFiles, removeFirewallRules, retire } from './clean-up.js';
 import { connect, type HostContext } from './connection.js';
 import { evacuate, type EvacuationFlags } from './evacuate.js';
 import {
@@ -49,6 +49,7 @@ export async function leave(flags: LeaveFlags, io: CliIo): Promise<number> {
     const kept: string[] = [];
     for (const one of findProcesses(flags, io, LEFT_SUFFIX))
       kept.push(...(await eraseFiles(one, flags.deleteData === true)));
+    await removeFirewallRules(known[0]!);
     const lines = [
       members.length > 0
         ? `This host no longer runs ${describeProcesses(members)}, and its keys are deleted.`

@@ -38,7 +38,11 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
   await exclusively(processes[0], () =>
     connect(processes, flags, io, async (context, operator) => {
       const turn = new Turn(context);
-      await upgradeInTurn(context, operator, turn, command).finally(() => turn.close());
+      try {
+        await upgradeInTurn(context, operator, turn, command);
+      } finally {
+        await turn.close();
+      }
     }),
   );
   return EXIT.done;
@@ -77,7 +81,11 @@ async function upgradeInTurn(
     return [...(await masterAbsence(context, operator)), ...(await agentAbsence(context, operator))];
   }, OTHERS_WAIT);
   // Afterwards the next host is restarting, and cannot report its release.
-  await report(context, operator).finally(() => turn.release());
+  try {
+    await report(context, operator);
+  } finally {
+    await turn.release();
+  }
 }
 
 async function handOverLeadership(context: HostContext, operator: Operator): Promise<void> {
