@@ -36,8 +36,8 @@ function encryption(context: Context, mode: string | undefined, force: boolean):
       ? read()
       : operator.invoke(methods.setEncryption, { enabled: mode === 'on', force }));
     for (
-      let left = POLLS;
-      mode === 'on' && left > 0 && status.agents.some((one) => one.state === 'starting');
+      let left = mode === 'on' ? POLLS : 0;
+      left > 0 && status.agents.some((one) => one.state === 'starting');
       left--
     ) {
       await pause(POLL_MS);

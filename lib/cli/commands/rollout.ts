@@ -26,8 +26,8 @@ export function addRollout(program: Command, run: Run): void {
   const history = serviceVerb(noun, 'history', 'List the versions, and which of them ran well or failed');
   addClientFlags(history).action((name: string, flags: ClientFlags) =>
     run(flags, (context) =>
-      withOperator(context, async ({ services }) => {
-        await printVersions(context, services, name);
+      withOperator(context, async (operator) => {
+        await printVersions(context, operator, name);
         return EXIT.done;
       }),
     ),
