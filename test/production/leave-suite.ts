@@ -60,6 +60,7 @@ describe('`tepui leave`', () => {
 
   it("moves a container with its volume off the leader's host, which needs no token", async () => {
     await tepui('members transfer host2');
+    await second.sh('tepui firewall --rules nftables | sh && nft list table inet tepui-firewall');
     assert.match(await second.sh(TRACES), /tepui-[^]*busybox[^]*key\.pem/);
     assert.match(await second.sh('tepui leave'), /no longer runs master host2 and agent host2/);
     const read = () => tepui('exec shop/db -- busybox cat /data/orders');
