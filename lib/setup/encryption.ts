@@ -4,17 +4,17 @@ import { parseAddress } from '../net/index.js';
 import type { MasterConfig } from '../node/config/index.js';
 
 export interface EncryptionFlags {
-  readonly host?: boolean;
+  /** Only `--host` finds this out. */
+  readonly hasKernelWireguard?: boolean;
   readonly encryption?: boolean;
   readonly wireguardGo?: boolean;
 }
 
 /** Only `--host` encrypts unasked: the agents of a plain `init` may lack root or WireGuard. */
-export async function startsEncrypted(flags: EncryptionFlags, config: MasterConfig): Promise<boolean> {
+export function startsEncrypted(flags: EncryptionFlags, config: MasterConfig): boolean {
   const asked = flags.encryption ?? config.network?.startEncrypted ?? flags.wireguardGo;
-  if (asked !== undefined || flags.host !== true) return asked === true;
-  if (config.network?.mode === 'routes' || isIPv6(parseAddress(config.advertise.grpc!).host)) return false;
-  return (await import('../agent/index.js')).kernelHasWireguard();
+  if (asked !== undefined || flags.hasKernelWireguard !== true) return asked === true;
+  return config.network?.mode !== 'routes' && !isIPv6(parseAddress(config.advertise.grpc!).host);
 }
 
 export function encryptionNotice(wireguardPort: number | null): string {

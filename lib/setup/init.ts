@@ -191,7 +191,7 @@ async function create(
     ...(backup === undefined && { dns: { clients: 'cluster' } }),
   };
   const chosen = withAssignments(withSections(own, backup?.settings ?? {}), flags.set);
-  const isEncrypted = await startsEncrypted(flags, checked(masterSchema, chosen, io));
+  const isEncrypted = startsEncrypted(flags, checked(masterSchema, chosen, io));
   const given = isEncrypted ? withSections(chosen, { network: { startEncrypted: true } }) : chosen;
   const settings = { members: { [base.id]: (given['advertise'] as Settings)['peer'] }, ...given };
   const config = checked(masterSchema, settings, io);

@@ -1,3 +1,4 @@
+import { kernelHasWireguard } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import { joinCommand, type CliIo } from '../../cli/index.js';
 import { chooseNetwork } from '../../dev/index.js';
@@ -15,8 +16,9 @@ import { servingText, startUnit, waitUntilServing } from './serve.js';
 const TIMEOUT_MS = 120_000;
 
 /** `tepui init --host`. A second run completes what the first has left undone. */
-export async function initHost(flags: InitFlags & HostFlags, io: CliIo): Promise<void> {
+export async function initHost(given: InitFlags & HostFlags, io: CliIo): Promise<void> {
   await requirePackage();
+  const flags = { ...given, hasKernelWireguard: await kernelHasWireguard() };
   const master = planMaster(flags, io, { network: chooseNetwork(flags.portOffset) });
   const { id, network } = master.config;
   const agent = planAgent({ ...agentFlags(flags), id }, [listenOf(master.config).grpc], io);
@@ -26,7 +28,7 @@ export async function initHost(flags: InitFlags & HostFlags, io: CliIo): Promise
       'this host has an agent of another cluster: run `tepui leave` first',
     );
   const ownFlags = agent.isNew ? await agentFlagsBeside(master.config, flags) : agentFlags(flags);
-  const isEncrypted = master.isNew && (await startsEncrypted(flags, master.config));
+  const isEncrypted = master.isNew && startsEncrypted(flags, master.config);
   const plan = {
     master,
     agent,
