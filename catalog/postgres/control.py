@@ -95,7 +95,9 @@ def settle() -> str:
     """
     for _ in range(RESTART_ROUNDS):
         names = [one["name"] for one in sorted(list_members(), key=lambda one: one["role"] != "leader")]
-        pending = [name for name in names if "pending_restart" in json.loads(call("GET", "/patroni", host=name))]
+        pending = [
+            name for name in names if "pending_restart" in json.loads(call("GET", "/patroni", host=name))
+        ]
         if not pending:
             return "All settings are in effect."
         for name in pending:
