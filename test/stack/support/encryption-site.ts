@@ -51,10 +51,7 @@ export class EncryptionSite extends NetworkSite {
 
   /** Whether the marker crosses the hosts' link while `action` runs. */
   async leaks(action: () => Promise<unknown>): Promise<boolean> {
-    const tcpdump = spawn(
-      'tcpdump',
-      '-i hub -n -U --immediate-mode -B 65536 -s 2000 -Z root -w -'.split(' '),
-    );
+    const tcpdump = spawn('tcpdump', '-i hub -n -U --immediate-mode -B 8192 -s 2000 -Z root -w -'.split(' '));
     const socket = createSocket('udp4');
     let [packets, log] = ['', ''];
     tcpdump.stdout.on('data', (chunk: Buffer) => (packets += chunk.toString('latin1')));

@@ -11,7 +11,7 @@ const TRACES = `(ip -o link; ip rule; ip route show table all; nft list tables; 
 
 describe('encryption between hosts', () => {
   const site = new EncryptionSite();
-  const [one, two, three] = site.hosts;
+  const [one, two] = site.hosts;
   const published = [31_001, 31_002, 31_003].map((port) => `${two.address}:${port}`);
   const paths: [target: string, inside?: string][] = [
     ['web:22', 'client'],
@@ -28,7 +28,7 @@ describe('encryption between hosts', () => {
 
   /** A datagram needs no handshake, so it would leak even if the other host refused it. */
   const sendDatagram = (to: Host): Promise<string> =>
-    one.sh(`bash -c 'echo ${MARKER} > /dev/udp/${to.address}/31009' || :`);
+    one.sh(`bash --norc -c 'echo ${MARKER} > /dev/udp/${to.address}/31009' || :`);
 
   async function assertCutOff(): Promise<void> {
     const tryAll = async (): Promise<void> => {
@@ -87,7 +87,9 @@ describe('encryption between hosts', () => {
     assert.equal(await site.leaks(useAllPaths), false);
     assert.equal(await site.leaks(() => sendDatagram(two)), false);
     for (const name of ['client', 'web', 'bridged', 'direct']) assert.equal(site.pids(name).length, 1);
-    assert.doesNotMatch(await site.output('doctor --json'), /network-(encryption|mtu)/);
+    const report = await site.output('doctor --json');
+    assert.match(report, /"findings"/);
+    assert.doesNotMatch(report, /network-(encryption|mtu)/);
   });
 
   it("leaves outside clients and a host's floating address working", async () => {
@@ -105,7 +107,9 @@ describe('encryption between hosts', () => {
     await withoutAgent(one, async () => {
       await one.sh('nft list table ip tepui-wg > /run/rules; nft delete table ip tepui-wg');
       assert.equal(await site.leaks(useAllPaths), false);
-      await one.sh('ip link delete tepui-wg');
+      const daemon = /pid=(\d+)/.exec(await one.sh('ss -Hlunp sport = :5090'))?.[1];
+      await one.sh(daemon === undefined ? 'ip link delete tepui-wg' : `kill -9 ${daemon}`);
+      await until('the device is gone', async () => !(await one.sh('ip -o link')).includes('tepui-wg'));
       await assertCutOff();
       await one.sh('nft -f /run/rules; ip route flush table 5090');
       await assertCutOff();
@@ -123,56 +127,6 @@ describe('encryption between hosts', () => {
     assert.equal(await site.leaks(useAllPaths), false);
   });
 
-  it('gives a host without WireGuard no task and no traffic, and says why', async () => {
-    await three.sh('mount --bind /dev/null /usr/bin/wg; iptables -A INPUT -p udp --dport 5090 -j DROP');
-    site.joinAgent(three);
-    await site.untilState(three, 'failed');
-    assert.match(await site.output('doctor'), /host3.* cannot encrypt.*install wireguard-tools/s);
-    assert.match(await site.tepui('agents'), /host3.*unhealthy/);
-    await until('the first host knows it', async () =>
-      (await one.sh('ip route show table 5090')).includes(three.address),
-    );
-    assert.equal(await site.leaks(() => sendDatagram(three)), false);
-    assert.equal(await site.fetches(three, published[2]!), false);
-  });
-
-  it('has the doctor explain a blocked port', async () => {
-    await three.sh('umount /usr/bin/wg');
-    await site.untilState(three, 'blocked');
-    assert.match(await site.output('doctor'), /no handshake with 10.49.0.3.*Open UDP port 5090/s);
-    await three.sh('iptables -D INPUT -p udp --dport 5090 -j DROP');
-    await untilFetched(three, published[2]!);
-  });
-
-  it('comes back after a reboot without the masters', async () => {
-    await site.killMasters();
-    await three.powerOff();
-    await site.boot(three);
-    site.startAgent(three);
-    assert.equal(await site.leaks(() => untilFetched(three, published[2]!)), false);
-    site.startMaster();
-  });
-
-  it('shuts out a removed host that keeps its key and devices', async () => {
-    const web = `${await two.sh(`nsenter --net --target ${site.pids('web')[0]} hostname -I`)}:22`;
-    await untilFetched(three, web);
-    await three.stop('agent', 'SIGTERM');
-    await site.tepui('agents remove host3 --yes');
-    await until(
-      'its key is gone',
-      async () => !(await two.sh('wg show tepui-wg allowed-ips')).includes(three.address),
-    );
-    assert.equal(await site.fetches(three, web), false);
-  });
-
-  it('is removed with the rest of the network of an agent that has stopped', async () => {
-    const module = new URL('../../../lib/agent/network/remove.js', import.meta.url).href;
-    await three.sh(`test $(stat -c %a ${three.dir}/agent/meta/wireguard.key) = 600
-      ${process.execPath} -e "import('${module}').then((agent) => agent.removeNetworkOf('${three.dir}/agent'))"
-      test ! -e ${three.dir}/agent/meta/wireguard.key`);
-    await until('nothing is left', async () => (await three.sh(TRACES)) === '');
-  });
-
   it('leaves nothing behind when it is turned off', async () => {
     await two.sh('iptables -D INPUT -p udp -j DROP; iptables -D INPUT -p udp --dport 5090 -j ACCEPT');
     for (const host of [one, two]) await site.untilState(host, 'encrypted');
@@ -180,5 +134,50 @@ describe('encryption between hosts', () => {
     for (const host of [one, two]) await until('nothing is left', async () => (await host.sh(TRACES)) === '');
     assert.ok(await site.leaks(useAllPaths));
     assert.equal(site.pids('web').length, 1);
+  });
+
+  it('gives a host without WireGuard no task and no traffic, and says why', async () => {
+    await two.sh('mount --bind /dev/null /usr/bin/wg; iptables -A INPUT -p udp --dport 5090 -j DROP');
+    assert.match(await site.tepui('network encryption on --force'), /host2 .* failed/);
+    assert.match(await site.output('doctor'), /host2.* cannot encrypt.*install wireguard-tools/s);
+    assert.match(await site.tepui('agents'), /host2.*unhealthy/);
+    await assertCutOff();
+  });
+
+  it('has the doctor explain a blocked port', async () => {
+    await two.sh('umount /usr/bin/wg');
+    await site.untilState(two, 'blocked');
+    assert.match(await site.output('doctor'), /no handshake with 10.49.0.2.*Open UDP port 5090/s);
+    await two.sh('iptables -D INPUT -p udp --dport 5090 -j DROP');
+    await untilFetched(two, `${one.address}:31001`);
+  });
+
+  it('comes back after a reboot without the masters', async () => {
+    await site.killMasters();
+    await two.powerOff();
+    await site.boot(two);
+    site.startAgent(two);
+    assert.equal(await site.leaks(() => untilFetched(two, `${one.address}:31001`)), false);
+    site.startMaster();
+  });
+
+  it('shuts out a removed host that keeps its key and devices', async () => {
+    const instance = `${await one.sh(`nsenter --net --target ${site.pids('client')[0]} hostname -I`)}:22`;
+    await untilFetched(two, instance);
+    await two.stop('agent', 'SIGTERM');
+    await site.tepui('agents remove host2 --yes');
+    await until(
+      'its key is gone',
+      async () => !(await one.sh('wg show tepui-wg allowed-ips')).includes(two.address),
+    );
+    assert.equal(await site.fetches(two, instance), false);
+  });
+
+  it('is removed with the rest of the network of an agent that has stopped', async () => {
+    const module = new URL('../../../lib/agent/network/remove.js', import.meta.url).href;
+    await two.sh(`test $(stat -c %a ${two.dir}/agent/meta/wireguard.key) = 600
+      ${process.execPath} -e "import('${module}').then((agent) => agent.removeNetworkOf('${two.dir}/agent'))"
+      test ! -e ${two.dir}/agent/meta/wireguard.key`);
+    await until('nothing is left', async () => (await two.sh(TRACES)) === '');
   });
 });
