@@ -18,7 +18,7 @@ export const MUTANTS: readonly Mutant[] = [
   ['one-writer', 'one copy of several renews the lease', WRITER, 'grantors.every(', 'grantors.some('],
   ['one-writer', 'the grantors leave no margin', 'lib/leases/timing.js', 'LEASE_MS + ', 'LEASE_MS - '],
   ['one-writer', 'a fenced copy renews', COPY, 'request.epoch !== standing.epoch', 'false'],
-  ['one-writer', 'a restarted copy assumes no lease', COPY, 'grantedMs = startedMs', 'grantedMs = startedMs - 1e5'],
+  ['one-writer', 'a restarted copy assumes no lease', COPY, 'grantedMs = startedMs', 'grantedMs = startedMs - 17000'],
   ['one-writer', 'a new leader assumes no lease', LEADER, 'grantedMs = startedMs', 'grantedMs = startedMs - 1e5'],
   ['one-writer', 'the leader renews during a failover', LEADER, '|| set.isFailingOver', ''],
   ['one-writer', "a promotion ignores the copy's grant", LEADER, '|| hasOutstandingGrant(fenced)', ''],
