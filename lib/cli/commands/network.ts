@@ -21,7 +21,7 @@ export function addNetwork(program: Command, run: Run): void {
       'Show whether traffic between hosts is encrypted, or switch that, which interrupts the traffic for some seconds',
     )
     .addArgument(new Argument('[mode]', 'what to switch to').choices(['on', 'off']))
-    .option('--force', 'switch even if that cuts off hosts which cannot follow');
+    .option('--force', 'switch even if that disconnects hosts which cannot follow');
   addClientFlags(command).action((mode: string | undefined) => {
     const flags = command.optsWithGlobals<ClientFlags & { force?: boolean }>();
     return run(flags, (context) => encryption(context, mode, flags.force === true));

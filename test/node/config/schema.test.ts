@@ -175,6 +175,7 @@ describe("an agent's configuration", () => {
     assert.deepEqual(agentSchema.parse(AGENT), {
       ...AGENT,
       network: { enabled: true, openFirewall: false },
+      rejoinAfterRemoval: true,
       resources: {},
       attributes: {},
       listen: {},
