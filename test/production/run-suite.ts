@@ -23,7 +23,7 @@ export function suiteSite(count: number): ProductionSite {
   afterEach(async function () {
     if (this.currentTest?.state !== 'failed') return;
     const logs =
-      'journalctl -q -n 5; grep -hE \'"level":("warn|"error|[456]0)\' /var/lib/tepui/*/log.jsonl | tail -n 12 | cut -c -400';
+      'journalctl -q -n 5; grep -hE \'"level":("warn|"error|[456]0)\' /var/lib/tepui/*/log.jsonl | grep -v stalled | tail -n 12 | cut -c -400';
     for (const host of site.hosts.filter(({ isOn }) => isOn))
       console.error(`${host.name}:\n${(await host.attempt(logs)).stdout}`);
   });

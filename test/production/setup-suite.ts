@@ -85,7 +85,7 @@ describe('`init --host` and `join host`', () => {
       (await status()).members.map(({ voter }) => voter),
       [true, true, true],
     );
-    assert.equal((await first.sh('tepui agents --timeout 60')).match(/ registered /g)?.length, 4);
+    assert.equal((await first.sh('tepui agents --timeout 60')).match(/^\w+ +host\d /gm)?.length, 4);
   });
 
   it('change nothing on a host that has joined, even after the end of its token', async () => {
@@ -101,10 +101,8 @@ describe('`init --host` and `join host`', () => {
     const masters = others.filter(({ name }) => members.some(({ id }) => id === name));
     await Promise.all([first, ...masters].map((host) => host.sh('systemctl stop tepui-master')));
     await first.sh('rm -r /var/lib/tepui/master; systemctl start tepui-master');
-    await eventually(async () => {
-      const { stdout, stderr } = await first.attempt('tepui status --json');
-      assert.match(stdout + stderr, /host\d, host\d did not answer yet/);
-    }, PATIENCE_MS);
+    const readiness = 'curl --silent --cacert /var/lib/tepui/master-keys/ca.pem https://host1:5050/readyz';
+    await eventually(async () => /host\d, host\d did not answer yet/.test(await first.sh(readiness)), PATIENCE_MS);
     await Promise.all(masters.map((host) => host.sh('systemctl start tepui-master')));
     await eventually(() => first.sh('tepui upgrade-check --voters 3 --wait 1m'), PATIENCE_MS);
     assert.equal((await status()).clusterId, clusterId);

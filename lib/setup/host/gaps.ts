@@ -117,6 +117,10 @@ function networkGaps({ hostNetworks, clusterRanges }: HostFacts): Gap[] {
 function firewallGaps({ firewall }: HostFacts): Gap[] {
   if (firewall === null) return [];
   const problem = `${firewall} is active, and must let the cluster's other hosts in.`;
-  const remedy = `tepui firewall --rules ${firewall}   # prints the rules, once this host is set up`;
+  const command =
+    firewall === 'ufw'
+      ? 'ufw allow from ADDRESS'
+      : 'firewall-cmd --permanent --zone=trusted --add-source=ADDRESS && firewall-cmd --reload';
+  const remedy = `${command}   # for each of them; once this host is set up, \`tepui firewall\` has narrower rules`;
   return [{ check: 'firewall', fatal: false, problem, remedy }];
 }

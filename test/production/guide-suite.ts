@@ -1,0 +1,171 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createConnection } from 'node:net';
+import path from 'node:path';
+import { SUBNET } from '../../chaos/hosts/host.js';
+import type { ClusterStatus } from '../../lib/client/index.js';
+import { debianPackage } from '../deploy/support/packages.js';
+import { runTool } from '../frameworks/install.js';
+import { blocksOf, commandsOf, shapeOf } from '../support/document.js';
+import { eventually } from '../support/eventually.js';
+import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { FLOATING_ADDRESS, Outside, SHOP } from './outside.js';
+import { suiteSite } from './run-suite.js';
+import { captureDuring, failuresDuring, fetchPage } from './traffic.js';
+
+const PAGE = 'docs/guides/three-hosts.md';
+const PLACEHOLDERS = { FINGERPRINT: /sha256:\w+/, ADMIN_TOKEN: /(?<=Admin token: +)\S+/, JOIN_TOKEN: /tepui_master_\w+/ };
+const VOLUME = 'shop/volumes/data';
+const NEXT_COMMIT = '0000beef';
+const POLL_MS = 1_000;
+
+function until<T>(condition: () => T | false | Promise<T | false>): Promise<T> {
+  return eventually(condition, PATIENCE_MS, condition.toString(), POLL_MS);
+}
+
+/** Whether this process, a stranger, reaches the master's gRPC port. */
+function isOpen({ address }: SystemdHost): Promise<boolean> {
+  const socket = createConnection({ host: address, port: 5060, signal: AbortSignal.timeout(5_000) });
+  return once(socket, 'connect').then(() => true, () => false).finally(() => socket.destroy());
+}
+
+/** The test changes the page's addresses, names its own CA, and allows wireguard-go. */
+describe(PAGE, () => {
+  const site = suiteSite(4);
+  const hosts = site.hosts.slice(0, 3);
+  const client = site.hosts[3]!;
+  const outside = new Outside(path.join(site.shared, '../outside'));
+  const blocks = blocksOf(PAGE);
+  const printed = new Map<string, string>();
+  const order = `order-${randomUUID()}`;
+
+  const named = (name: string | null): SystemdHost => hosts.find((host) => host.name === name)!;
+  const tepui = (command: string) => client.sh(`TEPUI_TIMEOUT=60s tepui ${command}`);
+  const status = () => client.json<ClusterStatus>('status --timeout 60');
+  const commandsOn = (place: RegExp) =>
+    blocks
+      .filter(({ language, where }) => language === 'console' && place.test(where))
+      .flatMap((block) => commandsOf(block).map((command) => ({ ...command, where: block.where })));
+
+  function translate(text: string): string {
+    const { registry, acmeFlags, repository, webhook } = outside.addresses;
+    return text
+      .replaceAll('203.0.113', SUBNET)
+      .replace('198.51.100.7', client.address)
+      .replaceAll('registry.example.com', registry)
+      .replace(/s3:https:\S+/, repository)
+      .replace(/https:\/\/alerts\S+/, webhook)
+      .replace(/^tepui acme configure/, `$& ${acmeFlags}`)
+      .replace(/^tepui (init --|join )host/, '$& --wireguard-go')
+      .replaceAll(/FINGERPRINT|[A-Z]+_TOKEN/g, (name) => printed.get(name) ?? name);
+  }
+
+  async function perform(host: SystemdHost, line: string, output: readonly string[]): Promise<void> {
+    const got = await host.sh(`export TEPUI_TIMEOUT=60s; ${translate(line)}`);
+    for (const [name, pattern] of Object.entries(PLACEHOLDERS))
+      if (!printed.has(name)) printed.set(name, pattern.exec(got)![0]);
+    if (output.length > 0) assert.equal(shapeOf(got.replace(' --wireguard-go', '')), shapeOf(translate(output.join('\n'))));
+  }
+
+  /** Passes a load balancer, a web server and the database. Resolves with the certificate's serial number. */
+  async function readOrder(address: string = FLOATING_ADDRESS): Promise<string> {
+    const { body, serial } = await fetchPage(address, `/orders/${order}`, readFileSync(outside.pebble.rootFile));
+    assert.equal(body, order);
+    return serial;
+  }
+
+  async function readEverywhere(): Promise<string[]> {
+    const serials = [];
+    for (let round = 0; round < 6; round++) for (const { address } of hosts) serials.push(await readOrder(address));
+    return serials;
+  }
+
+  before(async () => {
+    await outside.start(site);
+    hosts[0]!.write('/root/compose.yaml', translate(blocks.find(({ language }) => language === 'yaml')!.text));
+    await hosts[0]!.sh('cp /srv/s3.env .');
+  });
+
+  it('leads to an application with HTTPS, backups and notifications in at most ten commands', async () => {
+    const commands = commandsOn(/^host\d$/);
+    assert.ok(commands.length <= 10, `${commands.length} commands`);
+    for (const { where, line, output } of commands) await perform(named(where), line, output);
+    assert.equal((await until(() => fetchPage(FLOATING_ADDRESS, '/', readFileSync(outside.pebble.rootFile)))).body, 'hello');
+    assert.notDeepEqual(outside.notifications, []);
+  });
+
+  it("closes the masters to strangers, but not to the admin's computer", async () => {
+    const { line } = commandsOn(/^each$/).find((one) => one.line.includes('firewall'))!;
+    assert.equal(await isOpen(hosts[0]!), true);
+    for (const host of hosts) await perform(host, line, []);
+    assert.deepEqual(await Promise.all(hosts.map(isOpen)), [false, false, false]);
+    const [connect, whatIf] = commandsOn(/^client$/);
+    await perform(client, connect!.line, connect!.output);
+    assert.match((await client.attempt(`${whatIf!.line} --timeout 60`)).stdout, /host1/);
+  });
+
+  it("shows nothing of the application's data between the hosts, as it is written, served and backed up", async () => {
+    const packets = await captureDuring(async () => {
+      await tepui(`exec shop/db -- sh -c 'echo ${order} > /data/${order}'`);
+      await readEverywhere();
+      assert.match(await tepui('backups run shop'), new RegExp(VOLUME));
+    });
+    assert.ok(packets.includes(SHOP), 'the capture lacks the TLS handshakes');
+    assert.equal(packets.includes(order), false);
+  });
+
+  it('renews the certificate although the leader is killed during the order, and fails no request', async () => {
+    const leader = named((await status()).leader);
+    const [old, issued] = [await readOrder(), outside.pebble.certificateCount];
+    const { port } = new URL(outside.pebble.directory);
+    const failures = await failuresDuring(readOrder, async () => {
+      await leader.sh(`nft 'table ip hold { chain out { type filter hook output priority 0; tcp dport ${port} counter drop; }; }'`);
+      await tepui(`acme renew ${SHOP}`);
+      await until(() => leader.sh("nft list table ip hold | grep 'packets [1-9]'"));
+      await leader.sh('systemctl kill --signal KILL tepui-master; systemctl stop tepui-master');
+      await until(async () => (await readOrder()) !== old && !(await readEverywhere()).includes(old));
+      await leader.sh('nft delete table ip hold; systemctl start tepui-master');
+      await tepui('upgrade-check --voters 3 --wait 5m');
+    });
+    assert.deepEqual(failures, []);
+    assert.equal(outside.pebble.certificateCount, issued + 1);
+  });
+
+  it('upgrades all hosts to another build, and fails no request', async () => {
+    const tree = path.join(site.shared, 'next');
+    runTool('dpkg-deb', ['--raw-extract', debianPackage(), tree]);
+    writeFileSync(path.join(tree, 'opt/tepui/dist/lib/commit.txt'), `${NEXT_COMMIT}\n`);
+    runTool('dpkg-deb', ['-Znone', '--build', tree, `${tree}.deb`]);
+    const { line } = commandsOn(/^each$/).find((one) => one.line.includes('upgrade-host'))!;
+    const upgrade = (host: SystemdHost) => host.sh(line.replace(/\S+\.deb/, '/srv/next.deb'));
+    assert.deepEqual(await failuresDuring(readOrder, () => Promise.all(hosts.map(upgrade))), []);
+    assert.deepEqual((await status()).members.map(({ release }) => release.split('+')[1]), hosts.map(() => NEXT_COMMIT));
+    assert.equal((await tepui('agents')).split(NEXT_COMMIT).length - 1, hosts.length);
+  });
+
+  it('serves again after the death of the host with the floating address and the database, and reports it', async () => {
+    const addresses = await Promise.all(hosts.map((host) => host.sh(`ip address show to ${FLOATING_ADDRESS}`)));
+    const holders = hosts.filter((_, i) => addresses[i] !== '');
+    assert.equal(holders.length, 1);
+    const holder = holders[0]!;
+    const runsDatabase = () => holder.attempt("grep -qsazx '543[2]' /proc/[0-9]*/cmdline").then(({ code }) => code === 0);
+    if (!(await runsDatabase())) await tepui(`volumes move ${VOLUME} --to ${holder.name}`);
+    await until(runsDatabase);
+    await until(async () => /automatic, losing at most [^;\n]+$/m.test(await tepui(`volumes show ${VOLUME}`)));
+    outside.notifications.length = 0;
+    await holder.pullPlug();
+    await until(readOrder);
+    await until(() => outside.notifications.some((body) => body.includes(holder.name)));
+    await holder.boot();
+    await tepui(`upgrade-check --voters 3 --agent ${holder.name} --wait 5m`);
+    await until(readEverywhere);
+    assert.equal(await isOpen(holder), false);
+  });
+
+  it('shows the same data between the hosts once encryption is off', async () => {
+    await tepui('network encryption off');
+    await until(async () => (await captureDuring(readEverywhere)).includes(order));
+  });
+});
