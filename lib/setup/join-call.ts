@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, type ErrorCode } from '../base/index.js';
 import { asUsage, tokenText, type CliIo } from '../cli/index.js';
@@ -50,6 +51,10 @@ export function contactOf(
 /** The token is sent only to a master whose certificate is from the CA that the token names. */
 export async function connect({ addresses, token, timeoutMs }: Contact): Promise<Operator> {
   const ca = await fetchPinnedCa(addresses, token.fingerprint, timeoutMs);
+  if (Date.now() < Date.parse(new X509Certificate(ca).validFrom)) {
+    const problem = `this host's clock says ${new Date().toISOString()}, which is before the cluster's CA was made`;
+    throw new TepuiError('TLS', `${problem}: correct the clock, as with \`timedatectl set-ntp true\``);
+  }
   return new Operator({ addresses, tls: { ca }, timeoutMs });
 }
 

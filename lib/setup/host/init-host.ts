@@ -10,7 +10,7 @@ import { clusterText, invitationText, setUpCluster, type InitFlags, type NewClus
 import { setUpAgent, type AgentSetupFlags } from '../join-agent.js';
 import { checkHost, requirePackage, type HostPlan } from './check.js';
 import type { HostFlags } from './flags.js';
-import { agentFlags, agentFlagsBeside, planAgent, planMaster } from './plan.js';
+import { agentFlags, agentFlagsBeside, checkAdvertised, planAgent, planMaster } from './plan.js';
 import { servingText, startUnit, waitUntilServing } from './serve.js';
 
 const TIMEOUT_MS = 120_000;
@@ -36,6 +36,7 @@ export async function initHost(given: InitFlags & HostFlags, io: CliIo): Promise
     isEncrypted,
     clockAheadMs: 0,
   };
+  if (master.isNew) await checkAdvertised(master.config);
   const gaps = await checkHost(plan, flags, io);
   if (flags.check === true) return;
 
