@@ -16,7 +16,11 @@ import { suiteSite } from './run-suite.js';
 import { captureDuring, failuresDuring, fetchPage } from './traffic.js';
 
 const PAGE = 'docs/guides/three-hosts.md';
-const PLACEHOLDERS = { FINGERPRINT: /sha256:\w+/, ADMIN_TOKEN: /(?<=Admin token: +)\S+/, JOIN_TOKEN: /tepui_master_\w+/ };
+const PLACEHOLDERS = {
+  FINGERPRINT: /sha256:\w+/,
+  ADMIN_TOKEN: /(?<=Admin token: +)\S+/,
+  JOIN_TOKEN: /tepui_master_\w+/,
+};
 const VOLUME = 'shop/volumes/data';
 const NEXT_COMMIT = '0000beef';
 const POLL_MS = 1_000;
@@ -28,7 +32,12 @@ function until<T>(condition: () => T | false | Promise<T | false>): Promise<T> {
 /** Whether this process, a stranger, reaches the master's gRPC port. */
 function isOpen({ address }: SystemdHost): Promise<boolean> {
   const socket = createConnection({ host: address, port: 5060, signal: AbortSignal.timeout(5_000) });
-  return once(socket, 'connect').then(() => true, () => false).finally(() => socket.destroy());
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 /** The test changes the page's addresses, names its own CA, and allows wireguard-go. */
@@ -66,25 +75,33 @@ describe(PAGE, () => {
     const got = await host.sh(`export TEPUI_TIMEOUT=60s; ${translate(line)}`);
     for (const [name, pattern] of Object.entries(PLACEHOLDERS))
       if (!printed.has(name)) printed.set(name, pattern.exec(got)![0]);
-    if (output.length > 0) assert.equal(shapeOf(got.replace(' --wireguard-go', '')), shapeOf(translate(output.join('\n'))));
+    if (output.length > 0) assert.equal(shapeOf(got), shapeOf(translate(output.join('\n'))));
   }
 
   /** Passes a load balancer, a web server and the database. Resolves with the certificate's serial number. */
   async function readOrder(address: string = FLOATING_ADDRESS): Promise<string> {
-    const { body, serial } = await fetchPage(address, `/orders/${order}`, readFileSync(outside.pebble.rootFile));
+    const { body, serial } = await fetchPage(
+      address,
+      `/cgi-bin/orders/${order}`,
+      readFileSync(outside.pebble.rootFile),
+    );
     assert.equal(body, order);
     return serial;
   }
 
   async function readEverywhere(): Promise<string[]> {
     const serials = [];
-    for (let round = 0; round < 6; round++) for (const { address } of hosts) serials.push(await readOrder(address));
+    for (let round = 0; round < 6; round++)
+      for (const { address } of hosts) serials.push(await readOrder(address));
     return serials;
   }
 
   before(async () => {
     await outside.start(site);
-    hosts[0]!.write('/root/compose.yaml', translate(blocks.find(({ language }) => language === 'yaml')!.text));
+    hosts[0]!.write(
+      '/root/compose.yaml',
+      translate(blocks.find(({ language }) => language === 'yaml')!.text),
+    );
     await hosts[0]!.sh('cp /srv/s3.env .');
   });
 
@@ -92,7 +109,10 @@ describe(PAGE, () => {
     const commands = commandsOn(/^host\d$/);
     assert.ok(commands.length <= 10, `${commands.length} commands`);
     for (const { where, line, output } of commands) await perform(named(where), line, output);
-    assert.equal((await until(() => fetchPage(FLOATING_ADDRESS, '/', readFileSync(outside.pebble.rootFile)))).body, 'hello');
+    assert.equal(
+      (await until(() => fetchPage(FLOATING_ADDRESS, '/', readFileSync(outside.pebble.rootFile)))).body,
+      'hello',
+    );
     assert.notDeepEqual(outside.notifications, []);
   });
 
@@ -121,7 +141,9 @@ describe(PAGE, () => {
     const [old, issued] = [await readOrder(), outside.pebble.certificateCount];
     const { port } = new URL(outside.pebble.directory);
     const failures = await failuresDuring(readOrder, async () => {
-      await leader.sh(`nft 'table ip hold { chain out { type filter hook output priority 0; tcp dport ${port} counter drop; }; }'`);
+      await leader.sh(
+        `nft 'table ip hold { chain out { type filter hook output priority 0; tcp dport ${port} counter drop; }; }'`,
+      );
       await tepui(`acme renew ${SHOP}`);
       await until(() => leader.sh("nft list table ip hold | grep 'packets [1-9]'"));
       await leader.sh('systemctl kill --signal KILL tepui-master; systemctl stop tepui-master');
@@ -141,19 +163,27 @@ describe(PAGE, () => {
     const { line } = commandsOn(/^each$/).find((one) => one.line.includes('upgrade-host'))!;
     const upgrade = (host: SystemdHost) => host.sh(line.replace(/\S+\.deb/, '/srv/next.deb'));
     assert.deepEqual(await failuresDuring(readOrder, () => Promise.all(hosts.map(upgrade))), []);
-    assert.deepEqual((await status()).members.map(({ release }) => release.split('+')[1]), hosts.map(() => NEXT_COMMIT));
+    assert.deepEqual(
+      (await status()).members.map(({ release }) => release.split('+')[1]),
+      hosts.map(() => NEXT_COMMIT),
+    );
     assert.equal((await tepui('agents')).split(NEXT_COMMIT).length - 1, hosts.length);
   });
 
   it('serves again after the death of the host with the floating address and the database, and reports it', async () => {
-    const addresses = await Promise.all(hosts.map((host) => host.sh(`ip address show to ${FLOATING_ADDRESS}`)));
+    const addresses = await Promise.all(
+      hosts.map((host) => host.sh(`ip address show to ${FLOATING_ADDRESS}`)),
+    );
     const holders = hosts.filter((_, i) => addresses[i] !== '');
     assert.equal(holders.length, 1);
     const holder = holders[0]!;
-    const runsDatabase = () => holder.attempt("grep -qsazx '543[2]' /proc/[0-9]*/cmdline").then(({ code }) => code === 0);
+    const runsDatabase = () =>
+      holder.attempt("grep -qsazx '543[2]' /proc/[0-9]*/cmdline").then(({ code }) => code === 0);
     if (!(await runsDatabase())) await tepui(`volumes move ${VOLUME} --to ${holder.name}`);
     await until(runsDatabase);
-    await until(async () => /automatic, losing at most [^;\n]+$/m.test(await tepui(`volumes show ${VOLUME}`)));
+    await until(async () =>
+      /automatic, losing at most [^;\n]+$/m.test(await tepui(`volumes show ${VOLUME}`)),
+    );
     outside.notifications.length = 0;
     await holder.pullPlug();
     await until(readOrder);

@@ -14,9 +14,12 @@ export const FLOATING_ADDRESS: string = `${SUBNET}.10`;
 
 const REGISTRY = `${BRIDGE_ADDRESS}:5000`;
 const WEBHOOK_PORT = 8099;
-/** The web server passes requests for /orders/ on to the database, which serves the files of its volume. */
+const ORDERS = `#!/bin/sh
+printf "Content-Type: text/plain\\r\\n\\r\\n"
+exec wget -q -O - http://$DATABASE_HOST:5432$PATH_INFO 2>&1`;
+/** The web server passes requests for /cgi-bin/orders/ on to the database, which serves the files of its volume. */
 const IMAGES = {
-  'shop-web': 'echo "P:/orders/:$DATABASE_HOST:5432/" > /etc/httpd.conf; httpd -f -p 8080 -h /www',
+  'shop-web': `mkdir -p /www/cgi-bin; echo '${ORDERS}' > /www/cgi-bin/orders; chmod +x /www/cgi-bin/orders; httpd -f -p 8080 -h /www`,
   'shop-db': 'httpd -f -p 5432 -h /data',
 };
 
@@ -46,15 +49,28 @@ export class Outside {
     const registry = new Registry(path.join(this.dir, 'registry'), REGISTRY);
     await Promise.all([registry.start(), this.s3.start(), this.startWebhook()]);
     for (const [name, script] of Object.entries(IMAGES))
-      registry.push(name, ...['sh', '-c', `trap exit TERM; ${script} & wait`].map((word) => `--config.cmd=${word}`));
+      registry.push(
+        name,
+        ...['sh', '-c', `trap exit TERM; ${script} & wait`].map((word) => `--config.cmd=${word}`),
+      );
     this.pebble = await Pebble.start({ dir: path.join(this.dir, 'pebble'), address: BRIDGE_ADDRESS });
     await this.pebble.point(SHOP, FLOATING_ADDRESS);
     copyFileSync(this.pebble.caFile, path.join(shared, 'pebble.pem'));
     copyFileSync(this.pebble.rootFile, path.join(shared, 'pebble-root.pem'));
-    writeFileSync(path.join(shared, 's3.env'), Object.entries(S3_KEYS).map(([name, value]) => `${name}=${value}\n`).join(''));
+    writeFileSync(
+      path.join(shared, 's3.env'),
+      Object.entries(S3_KEYS)
+        .map(([name, value]) => `${name}=${value}\n`)
+        .join(''),
+    );
     for (const host of hosts) {
-      host.write('/etc/containers/registries.conf', `[[registry]]\nlocation = "${REGISTRY}"\ninsecure = true\n`);
-      await host.sh(`skopeo login --authfile .docker/config.json -u ${ACCOUNT.username} -p '${ACCOUNT.password}' ${REGISTRY}`);
+      host.write(
+        '/etc/containers/registries.conf',
+        `[[registry]]\nlocation = "${REGISTRY}"\ninsecure = true\n`,
+      );
+      await host.sh(
+        `skopeo login --authfile .docker/config.json -u ${ACCOUNT.username} -p '${ACCOUNT.password}' ${REGISTRY}`,
+      );
     }
   }
 

@@ -103,7 +103,10 @@ describe('`init --host` and `join host`', () => {
     await Promise.all([first, ...masters].map((host) => host.sh('systemctl stop tepui-master')));
     await first.sh('rm -r /var/lib/tepui/master; systemctl start tepui-master');
     const readiness = 'curl --silent --cacert /var/lib/tepui/master-keys/ca.pem https://host1:5050/readyz';
-    await eventually(async () => /host\d, host\d did not answer yet/.test(await first.sh(readiness)), PATIENCE_MS);
+    await eventually(
+      async () => /host\d, host\d did not answer yet/.test(await first.sh(readiness)),
+      PATIENCE_MS,
+    );
     await Promise.all(masters.map((host) => host.sh('systemctl start tepui-master')));
     await eventually(() => first.sh('tepui upgrade-check --voters 3 --wait 1m'), PATIENCE_MS);
     assert.equal((await status()).clusterId, clusterId);

@@ -15,10 +15,17 @@ const REQUEST_LIMIT_MS = 30_000;
 const PAUSE_MS = 100;
 
 /** On a new connection, and without a retry. Rejects unless the certificate is valid and the status is 200. */
-export async function fetchPage(host: string, path: string, ca: Buffer): Promise<{ body: string; serial: string }> {
+export async function fetchPage(
+  host: string,
+  path: string,
+  ca: Buffer,
+): Promise<{ body: string; serial: string }> {
   const signal = AbortSignal.timeout(REQUEST_LIMIT_MS);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get({ host, path, ca, signal, servername: SHOP, headers: { host: SHOP }, agent: false }, resolve).on('error', reject);
+    get({ host, path, ca, signal, servername: SHOP, headers: { host: SHOP }, agent: false }, resolve).on(
+      'error',
+      reject,
+    );
   });
   const serial = (response.socket as TLSSocket).getPeerCertificate().serialNumber;
   const body = await text(response);
@@ -27,7 +34,10 @@ export async function fetchPage(host: string, path: string, ca: Buffer): Promise
 }
 
 /** Repeats `request` for as long as `action` takes, and resolves with the failures. */
-export async function failuresDuring(request: () => Promise<unknown>, action: () => Promise<unknown>): Promise<string[]> {
+export async function failuresDuring(
+  request: () => Promise<unknown>,
+  action: () => Promise<unknown>,
+): Promise<string[]> {
   const failures: string[] = [];
   const done = new AbortController();
   const repeat = async (): Promise<void> => {

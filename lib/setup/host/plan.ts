@@ -87,7 +87,11 @@ export async function checkAdvertised({ advertise }: MasterConfig): Promise<void
     // A name with several addresses has an error for each.
     const errors = (cause instanceof AggregateError ? cause.errors : [cause]) as NodeJS.ErrnoException[];
     if (errors.some(({ code }) => code === 'ECONNREFUSED')) return;
-    throw new TepuiError('USAGE', `this host cannot reach itself at ${advertise.grpc}: give --advertise one of its own addresses`, { cause });
+    throw new TepuiError(
+      'USAGE',
+      `this host cannot reach itself at ${advertise.grpc}: give --advertise one of its own addresses`,
+      { cause },
+    );
   } finally {
     socket.destroy();
   }
