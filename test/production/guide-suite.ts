@@ -137,18 +137,18 @@ describe(PAGE, () => {
   });
 
   it('renews the certificate although the leader is killed during the order, and fails no request', async () => {
-    const leader = named((await status()).leader);
     const [old, issued] = [await readOrder(), outside.pebble.certificateCount];
     const { port } = new URL(outside.pebble.directory);
     const failures = await failuresDuring(readOrder, async () => {
-      await leader.sh(
-        `nft 'table ip hold { chain out { type filter hook output priority 0; tcp dport ${port} counter drop; }; }'`,
-      );
+      const rule = `type filter hook input priority 0; tcp dport ${port} counter drop;`;
+      runTool('nft', [`table ip hold { chain ca { ${rule} }; }`]);
       await tepui(`acme renew ${SHOP}`);
-      await until(() => leader.sh("nft list table ip hold | grep 'packets [1-9]'"));
+      await until(() => /packets [1-9]/.test(runTool('nft', ['list table ip hold'])));
+      const leader = await until(async () => named((await status()).leader));
       await leader.sh('systemctl kill --signal KILL tepui-master; systemctl stop tepui-master');
+      runTool('nft', ['delete table ip hold']);
       await until(async () => (await readOrder()) !== old && !(await readEverywhere()).includes(old));
-      await leader.sh('nft delete table ip hold; systemctl start tepui-master');
+      await leader.sh('systemctl start tepui-master');
       await tepui('upgrade-check --voters 3 --wait 5m');
     });
     assert.deepEqual(failures, []);
