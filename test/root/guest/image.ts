@@ -37,6 +37,12 @@ export interface Selection {
   readonly grep?: string | undefined;
 }
 
+export interface Guest {
+  readonly kernel: string;
+  readonly initrd: string;
+  readonly disk: string;
+}
+
 const ROOT = path.resolve(fileURLToPath(import.meta.url), '../../../../..');
 const MERGED = ['bin', 'sbin', 'lib', 'lib64'];
 const NEEDLESS = /^\/usr\/share\/(doc|man|locale|info)\/|\/systemd\/system(-generators)?\/./;
@@ -66,10 +72,7 @@ TasksMax=infinity
 OOMPolicy=continue
 `;
 
-export function makeGuest(
-  directory: string,
-  selection: Selection,
-): { kernel: string; initrd: string; disk: string } {
+export function makeGuest(directory: string, selection: Selection): Guest {
   const root = path.join(directory, 'root');
   for (const name of [
     ...MERGED.map((one) => `usr/${one}`),
@@ -159,7 +162,7 @@ function addSettings(root: string, selection: Selection): void {
 }
 
 /** Unpacks Debian's kernel without installing it, and returns its release. */
-function addKernel(directory: string, root: string): string {
+export function addKernel(directory: string, root: string): string {
   const name = /linux-image-\d\S+/.exec(runTool('apt-cache', ['depends', 'linux-image-cloud-amd64']))![0];
   const release = name.replace('linux-image-', '');
   const unpack = `apt-get download -qq ${name} && dpkg-deb -x *.deb . && mv lib/modules ${root}/usr/lib/`;
@@ -168,7 +171,7 @@ function addKernel(directory: string, root: string): string {
   return release;
 }
 
-function makeInitrd(directory: string, root: string, release: string): string {
+export function makeInitrd(directory: string, root: string, release: string): string {
   const tree = path.join(directory, 'initrd.d');
   const modules = ['modules.dep', 'kernel/drivers/virtio', 'kernel/drivers/block/virtio_blk.ko'];
   for (const file of ['bin/busybox', ...modules.map((one) => `lib/modules/${release}/${one}`)])
