@@ -31,7 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ['old-writes', 'a copy accepts any epoch', HOST, 'epoch !== this.epoch || from', 'from'],
   ['complete', 'a copy without a snapshot reports its lag', COPY, 'return { silenceMs };', 'return { silenceMs, lagMs: this.lagMs };'],
   ['loss', 'the loss leaves out the lease', LEADER, 'lagMs + OUTSTANDING_MS', 'lagMs'],
-  ['loss', 'a copy that lags stays eligible', LEADER, 'isWithinMaxLoss(set, lagsMs[agentId])', 'true'],
+  ['loss', 'a copy that lags is promoted', LEADER, 'isWithinMaxLoss(set, report.lagMs)', 'report.lagMs !== undefined'],
   ['loss', 'a rebooted copy trusts its wall clock', COPY, 'if (snapshot.isEstimate)', 'if (false)'],
   ['loss', "the leader trusts a frozen writer's clock", LEADER, 'laterMs <= 0', 'true'],
   ['keeps-writing', 'only the leader renews', WRITER, 'return grantors.every(', 'return false && grantors.every('],
