@@ -27,7 +27,13 @@ describe("a master's configuration", () => {
       ...MASTER,
       listen: {},
       advertise: {},
-      dns: { domains: ['tepui', 'mesos', 'consul'], ttlSeconds: 1, maxStaleSeconds: 30, clients: 'any', allow: [] },
+      dns: {
+        domains: ['tepui', 'mesos', 'consul'],
+        ttlSeconds: 1,
+        maxStaleSeconds: 30,
+        clients: 'any',
+        allow: [],
+      },
       insecure: false,
       audit: { maxChanges: 10_000, maxRefusals: 1_000 },
       limits: {
