@@ -290,6 +290,18 @@ tests:
               description: Run tepui doctor.
   - interval: 1m
     input_series:
+      - { series: 'tepui_volume_copies_by_state{cluster="c",instance="m1",state="current"}', values: 2x40 }
+      - { series: 'tepui_volume_copies_by_state{cluster="c",instance="m1",state="lagging"}', values: 1x40 }
+    alert_rule_test:
+      - alertname: TepuiVolumeCopyBehind
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, state: lagging }
+            exp_annotations:
+              summary: A volume lacks a current copy
+              description: Run tepui doctor.
+  - interval: 1m
+    input_series:
       - { series: 'tepui_receivers_failing{cluster="c",instance="m1"}', values: 0x10 1x30 }
     alert_rule_test:
       - { alertname: TepuiReceiverFailing, eval_time: 9m, exp_alerts: [] }
@@ -344,16 +356,4 @@ tests:
           - exp_labels: { severity: warning, cluster: c }
             exp_annotations:
               summary: A framework neither uses nor declines its offers
-              description: Run tepui doctor.
-  - interval: 1m
-    input_series:
-      - { series: 'tepui_volume_copies_by_state{cluster="c",instance="m1",state="current"}', values: 2x40 }
-      - { series: 'tepui_volume_copies_by_state{cluster="c",instance="m1",state="lagging"}', values: 1x40 }
-    alert_rule_test:
-      - alertname: TepuiVolumeCopyBehind
-        eval_time: 35m
-        exp_alerts:
-          - exp_labels: { severity: warning, cluster: c, state: lagging }
-            exp_annotations:
-              summary: A volume lacks a current copy
               description: Run tepui doctor.
