@@ -12,13 +12,13 @@ scrape_configs:
     # With TLS and `auth`, add these.
     #   scheme: https
     #   tls_config: { ca_file: /etc/prometheus/tepui-ca.pem }
-    #   authorization: { credentials_file: /etc/prometheus/tepui-token }
+    #   authorization: { type: Bearer, credentials_file: /etc/prometheus/tepui-token }
     static_configs:
       - targets: ['127.0.0.1:5050', '127.0.0.1:5150', '127.0.0.1:5250']
         labels: { cluster: main }
   - job_name: tepui-agent
     # A master lists the agents and relays their metrics. With TLS and `auth`, add the three keys above here too,
-    # write https in `url`, and repeat `tls_config` and `authorization` beside it.
+    # write https in `url`, and repeat `tls_config` and `authorization` beside it. Prometheus 2.42 needs `type` there.
     http_sd_configs:
       - url: http://127.0.0.1:5050/discovery/agents
     relabel_configs:

@@ -53,7 +53,10 @@ describe('monitoring a secure cluster', () => {
     });
     writeFileSync(tokenFile, (JSON.parse(created.stdout) as { token: string }).token);
     const config = parse(shipped('prometheus.yml')) as { scrape_configs: object[] };
-    const secure = { tls_config: { ca_file: ca }, authorization: { credentials_file: tokenFile } };
+    const secure = {
+      tls_config: { ca_file: ca },
+      authorization: { type: 'Bearer', credentials_file: tokenFile },
+    };
     const jobs = [
       { static_configs: [{ targets: masters.map(({ http }) => http), labels: { cluster: 'main' } }] },
       { http_sd_configs: [{ url: `https://${masters[0]!.http}/discovery/agents`, ...secure }] },
