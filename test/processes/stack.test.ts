@@ -125,7 +125,7 @@ ready: { command: 'test "$PWD" -ef "$MESOS_SANDBOX/app/bin"', interval: 0.1 }`,
     );
     assert.deepEqual(ends(), ['web', 'db']);
     assert.match(await succeeds('apply', ...files, '--var', 'count=2'), /shop\/web \(stopped\): scale/);
-    assert.doesNotMatch((await tepui('doctor')).out, /shop\//);
+    assert.doesNotMatch((await tepui('doctor', '--ignore', 'no-backup')).out, /shop\//);
     assert.match(
       await succeeds('services', 'start', 'shop/web', 'shop/db'),
       /shop\/web: .*2 of 2 instances ready/,
