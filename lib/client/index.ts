@@ -63,6 +63,7 @@ export type {
   ListServicesOptions,
   Service,
   ServiceChange,
+  ServiceChanges,
   SwitchedServices,
   Services,
   ServiceVersion,

@@ -60,6 +60,15 @@ export interface ListServicesOptions {
   readonly afterIndex?: number;
 }
 
+/** A service that is in neither `items` nor `unchanged` does not exist, or the caller may not read it. */
+export interface ServiceChanges {
+  readonly index: number;
+  readonly changeToken: string | undefined;
+  /** It may also have services that have not changed, or that were not asked for. */
+  readonly items: readonly Service[];
+  readonly unchanged: readonly string[];
+}
+
 export type Invoke = <Request, Reply>(
   method: Unary<Request, Reply>,
   request: Given<Request>,
@@ -67,6 +76,7 @@ export type Invoke = <Request, Reply>(
 ) => Promise<Reply>;
 
 const WAIT_MS = 2000;
+const NAMES_PER_LIST = 5000;
 /** What a busy master may take to check one spec, and each KiB of it. */
 const MS_PER_SPEC = 50;
 const MS_PER_KIB = 15;
@@ -148,6 +158,25 @@ export class Services {
     };
     const { index, services } = await this.invoke(methods.listServices, request, afterIndex ? WAIT_MS : 0);
     return { index, items: services.map(serviceOf) };
+  }
+
+  /** Reads these services. With `after`, an earlier answer, it waits up to two seconds and reads those that changed. */
+  async changes(
+    names: readonly string[],
+    { details, after }: { readonly details?: boolean; readonly after?: ServiceChanges | undefined } = {},
+  ): Promise<ServiceChanges> {
+    const request = {
+      names: names.length > NAMES_PER_LIST ? [] : names,
+      // Release 0.2.0 ignores `names`.
+      prefix: names.length === 1 ? names[0] : '',
+      details,
+      after_index: after?.index,
+      change_token: after?.changeToken,
+      wait_ms: WAIT_MS,
+    };
+    const reply = await this.invoke(methods.listServices, request, after ? WAIT_MS : 0);
+    const { index, services, unchanged, change_token: changeToken } = reply;
+    return { index, changeToken, items: services.map(serviceOf), unchanged };
   }
 
   async get(name: string): Promise<Service> {

@@ -5,6 +5,7 @@ import { addClientFlags, type ClientFlags, type Context, type Run } from '../con
 import { EXIT } from '../exit.js';
 import { GROUP_HELP, findNamed, isGroup } from '../services/names.js';
 import { instances } from '../services/progress.js';
+import { ServiceWatcher } from '../services/watcher.js';
 import { printable } from '../table.js';
 import { withOperator } from './with-operator.js';
 
@@ -61,12 +62,11 @@ async function awaitMoves(
 ): Promise<number> {
   const pending = new Set(names);
   let exitCode: number = EXIT.done;
-  let afterIndex = 0;
+  const watcher = new ServiceWatcher(operator.services, names, { details: true });
   while (pending.size > 0) {
-    const { items, index } = await operator.services.list({ details: true, afterIndex });
-    afterIndex = index;
+    const byName = await watcher.next();
     for (const name of pending) {
-      const service = items.find((one) => one.name === name && one.state !== 'deleting');
+      const service = byName.get(name)?.state === 'deleting' ? undefined : byName.get(name);
       if (service?.rebalancing?.running === true) continue;
       pending.delete(name);
       const fault = service === undefined ? 'it was removed' : (service.rebalancing?.fault ?? '');

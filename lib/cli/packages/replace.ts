@@ -4,6 +4,7 @@ import type { Operator } from '../../client/index.js';
 import * as packages from '../../packages/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
+import { ServiceWatcher } from '../services/watcher.js';
 import { printable } from '../table.js';
 import type { Installed } from './author.js';
 import { allServices, report } from './cluster.js';
@@ -15,12 +16,11 @@ async function becomesReady(context: Context, operator: Operator, name: string, 
   const before = await operator.services.get(name);
   const old = new Set(before.instances.flatMap(({ id, taskIds }) => [id, ...taskIds]));
   const failed = new Set<string>();
-  let { index: afterIndex } = await operator.services.replace(name, String(ordinal));
+  const watcher = new ServiceWatcher(operator.services, [name], { details: true });
+  await operator.services.replace(name, String(ordinal));
   report(context, `${name}: replacing instance ${ordinal}`);
   for (let shown = ''; failed.size < MAX_FAILURES;) {
-    const { index, items } = await operator.services.list({ prefix: name, details: true, afterIndex });
-    afterIndex = index;
-    const service = items.find((one) => one.name === name);
+    const service = (await watcher.next()).get(name);
     if (service === undefined) throw new TepuiError('UNKNOWN_SERVICE', `${name} was removed`);
     if (service.instances.some((one) => one.ordinal === ordinal && one.ready && !old.has(one.id)))
       return true;

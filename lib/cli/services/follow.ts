@@ -10,6 +10,7 @@ import { showDeploymentFailures } from './failure.js';
 import { RunTracker, type AwaitedJob } from './job-progress.js';
 import { PATIENCE_SECONDS } from './patience.js';
 import { DeploymentTracker, endedBadly, type Awaited, type Progress } from './progress.js';
+import { ServiceWatcher } from './watcher.js';
 
 /** A deployment outlasts a failover, and so does its display. */
 const OUTAGES: ReadonlySet<ErrorCode> = new Set([
@@ -79,11 +80,9 @@ function prefixFor(all: readonly { readonly name: string }[]): string {
 function deploymentPoll({ services }: Operator, awaited: readonly Awaited[]): Poll {
   const names = new Set(awaited.map(({ name }) => name));
   const trackers = awaited.map((one) => new DeploymentTracker(one, names));
-  let afterIndex = 0;
+  const watcher = new ServiceWatcher(services, [...names]);
   return async () => {
-    const { index, items } = await services.list({ prefix: prefixFor(awaited), afterIndex });
-    afterIndex = index;
-    const byName = new Map(items.map((one) => [one.name, one]));
+    const byName = await watcher.next();
     return trackers.map((one) => one.next(byName.get(one.name), performance.now()));
   };
 }

@@ -6,10 +6,10 @@ import { mapInSlices } from '../../offload/index.js';
 import type { OrchestratorMethods, api } from '../../wire/index.js';
 import { storedConflicts } from '../claims/conflicts.js';
 import type { Desired, Write } from '../engine/core.js';
-import { ownerOf, type Owner } from '../engine/records.js';
+import { ownerOf } from '../engine/records.js';
 import { ServiceRecords } from '../services/records.js';
 import { refusalsOf, serviceView, versionVerdicts, waitingOf } from '../services/view.js';
-import { kindOf, type Spec } from '../../spec/index.js';
+import type { Spec } from '../../spec/index.js';
 import { planApply, type Planned, type Situation } from './apply.js';
 import {
   cancelWrites,
@@ -24,16 +24,13 @@ import {
 import { commitWrites, type ApiParts } from './commit.js';
 import { jsonOf } from './digest.js';
 import { readApplication } from './intake.js';
+import { awaitChange, listServices } from './listing.js';
 import { keptFor, keptNotes } from './queue.js';
 import { RecentApplies, asFirstMade, repeatableId } from './repeats.js';
 import { findService } from './rights.js';
-import { readServices } from './service-views.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
 import { serviceNetwork } from './virtual-numbers.js';
 import { refuseWarnings, toWarning, warningFinder } from './warnings.js';
-
-const DEFAULT_WAIT_MS = 5_000;
-const LONGEST_WAIT_MS = 60_000;
 
 export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMethods> {
   const { replica, view } = parts;
@@ -79,24 +76,10 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
     }),
     killInstance: change(killWrites),
 
-    async listServices(request, { access }) {
-      await awaitChange(parts, request);
-      const silent = await askSilentAgents(replica);
-      // What changes during the listing may be in it already, and is in the next one.
-      const index = replica.machine.revision;
-      const all = await readServices(view, access, silent, request.prefix);
-      const views =
-        request.without_volumes === true ? all.filter(({ spec }) => kindOf(spec) === 'service') : all;
-      const services = await mapInSlices(views, ({ spec, status }) =>
-        request.details
-          ? { ...status, spec_json: jsonOf(spec) }
-          : { ...status, spec_json: '', instances: [] },
-      );
-      return { services, index };
-    },
+    listServices: (request, { access }) => listServices(parts, access, request),
 
     async getService(request, { access }) {
-      await awaitChange(parts, request, ownerOf('service', request.name.replace(/^\//, '')));
+      await awaitChange(parts, request, [ownerOf('service', request.name.replace(/^\//, ''))]);
       const silent = await askSilentAgents(replica);
       const world = view.world();
       const { records } = findService(world, access, 'service.read', request.name);
@@ -202,23 +185,4 @@ async function apply(
     )
     .map((change) => asFirstMade(parts.view.world(), requestId, change));
   return { changes, index, warnings, checked_warnings: true };
-}
-
-/** Resolves once the owner, or any owner, has changed after the request's index or its wait is over. */
-async function awaitChange(
-  { replica, view, timers }: ApiParts,
-  { after_index: afterIndex, wait_ms: waitMs }: Pick<api.GetServiceRequest, 'after_index' | 'wait_ms'>,
-  owner?: Owner,
-): Promise<void> {
-  await currentState(replica);
-  if (afterIndex === 0 || view.changedAt(owner) > afterIndex) return;
-  await new Promise<void>((resolve) => {
-    const end = (): void => {
-      forget();
-      timer.cancel();
-      resolve();
-    };
-    const forget = view.listen((owners) => (owner === undefined || owners.has(owner)) && end());
-    const timer = timers.after(Math.min(waitMs || DEFAULT_WAIT_MS, LONGEST_WAIT_MS), end);
-  });
 }

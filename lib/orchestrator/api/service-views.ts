@@ -8,9 +8,9 @@ export async function readServices(
   view: OrchestratorView,
   access: Access,
   silent: ReadonlySet<string>,
-  prefix: string = '',
+  only?: readonly string[],
 ): Promise<ServiceView[]> {
-  const names = (await inSlice(() => serviceNames(view.world()))).filter((name) => name.startsWith(prefix));
+  const names = only ?? (await inSlice(() => serviceNames(view.world())));
   const views = await mapInSlices(names, (name) => {
     const one = serviceView(view.world(), name, silent);
     return one !== null && access.allows('service.read', { role: one.spec.role, name }) ? one : [];

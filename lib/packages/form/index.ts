@@ -18,7 +18,10 @@ export function catalogHandlers({ listServices, clusterId }: CatalogSource): Han
     },
     async planInstall(request, caller) {
       const { settings, archives, name, package_name: given } = request;
-      const all = await listServices({ prefix: '', details: true, after_index: 0, wait_ms: 0 }, caller);
+      const all = await listServices(
+        { prefix: '', names: [], details: true, after_index: 0, wait_ms: 0 },
+        caller,
+      );
       const { services } = all as api.ListServicesReply;
       const sizeBytes = [name, given, ...settings, ...archives].reduce((sum, text) => sum + text.length, 0);
       const client = { principal: caller.access.principal.name, sizeBytes, isGone: caller.isGone };
