@@ -1,6 +1,6 @@
 import { TepuiError } from '../base/index.js';
 import { GrpcChannel, asTepuiError, channelCredentials } from '../net/index.js';
-import { operatorService, type Unary, type Given } from '../wire/index.js';
+import type { Given, MessageCodec, Unary } from '../wire/index.js';
 import type { TlsOptions } from './connection.js';
 import { bearerOf, plaintextRefusal, type TokenOptions } from './credentials.js';
 import type { Dial, Door, DoorStream, StreamHandlers } from './door.js';
@@ -16,6 +16,16 @@ export function dialGrpc(tls: TlsOptions | null, options: TokenOptions = {}): Di
 
 /** A connection that stands by then needs no asking why it does not. */
 const ASK_AFTER_MS = 50;
+
+const NO_FIELDS: MessageCodec<object> = { encode: () => Buffer.alloc(0), decode: () => ({}) };
+/** Needs no credentials, so it leaves no refusal in the audit log. */
+const HEALTH_CHECK: Unary<object, object> = {
+  name: 'check',
+  path: '/grpc.health.v1.Health/Check',
+  shape: 'unary',
+  request: NO_FIELDS,
+  response: NO_FIELDS,
+};
 
 /** Somebody who waits for the connection. */
 interface Waiting {
@@ -66,7 +76,7 @@ class GrpcDoor implements Door {
     // Waiting never says why it takes so long; a call does: mostly certificates.
     const ask = setTimeout(() => {
       this.channel
-        .call(operatorService.methods.status, {}, { deadlineMs: timeoutMs })
+        .call(HEALTH_CHECK, {}, { deadlineMs: timeoutMs })
         .catch((error: unknown) => end(this.handshakeError(asTepuiError(error))));
     }, ASK_AFTER_MS);
     this.channel.ready(timeoutMs).then(

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createSecureServer } from 'node:http2';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import type { TepuiError } from '../../lib/base/index.js';
 import { dialGrpc } from '../../lib/client/grpc.js';
@@ -88,6 +90,24 @@ describe('the gRPC door', () => {
     assert.equal(error?.code, 'UNREACHABLE');
     assert.equal(error?.fields['reason'], 'no answer');
     door.close();
+  });
+
+  it('probes a slow connection with the health check, which needs no credentials', async () => {
+    const latencyMs = 100;
+    const ca = authority('slow');
+    const { cert, key } = certificate('m1', ['127.0.0.1'], ca, 'slow');
+    const http2 = createSecureServer({ cert, key });
+    const probed = new Promise((resolve) => http2.on('request', ({ url }) => resolve(url)));
+    const slow = createServer((socket) => {
+      accepted.add(socket);
+      setTimeout(() => http2.emit('connection', socket), latencyMs);
+    });
+    await once(slow.listen(0, '127.0.0.1'), 'listening');
+    const door = dialGrpc({ ca: ca.cert.toString() })(`127.0.0.1:${(slow.address() as AddressInfo).port}`);
+    const outcome = await Promise.all([ready(door, 60_000), probed]);
+    door.close();
+    slow.close();
+    assert.deepEqual(outcome, [null, '/grpc.health.v1.Health/Check']);
   });
 
   it('tells whoever waits for it when it is closed', async () => {
