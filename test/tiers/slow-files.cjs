@@ -46,6 +46,7 @@ const NIGHTLY_ONLY = [
   'auth/references',
   'auth/trusted-names',
   'auth/what-if',
+  'auth/token-expiry',
   'auth/turning-on',
   'chaos/linearizability-long',
   'chaos/test-kit',

@@ -72,13 +72,19 @@ export class SecuredCluster extends LoopbackCluster {
   async restart(
     i: number,
     { auth = {}, ...more }: Parameters<SecuredCluster['startMasters']>[0] = {},
+    env: Record<string, string> = {},
   ): Promise<void> {
-    const process = await this.relaunch('master', `m${i + 1}`, {
-      listen: { grpc: this.grpc[i], http: this.http[i], peer: this.peers[i], zookeeper: 'off' },
-      members: Object.fromEntries(this.peers.map((peer, n) => [`m${n + 1}`, peer])),
-      ...(auth && { auth: { bootstrapToken: this.bootstrap.digest, ...auth } }),
-      ...more,
-    });
+    const process = await this.relaunch(
+      'master',
+      `m${i + 1}`,
+      {
+        listen: { grpc: this.grpc[i], http: this.http[i], peer: this.peers[i], zookeeper: 'off' },
+        members: Object.fromEntries(this.peers.map((peer, n) => [`m${n + 1}`, peer])),
+        ...(auth && { auth: { bootstrapToken: this.bootstrap.digest, ...auth } }),
+        ...more,
+      },
+      env,
+    );
     await eventually(
       async () => process.hasEnded || (await this.request('/readyz', { at: i })).status === 200,
       PATIENCE_MS,
