@@ -5,6 +5,11 @@ import { runNetworkSuite } from '../root/network/run-suite.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { ProductionSite, serverRoot } from './site.js';
 
+const LOGS = `
+  journalctl -q -n 5
+  grep -hE '"level":("warn|"error|[456]0)' /var/lib/tepui/*/log.jsonl | grep -v stalled | tail -n 12 | cut -c -400
+  find /var/lib/tepui/agent -name floating -printf 'The floating address last changed at %TT\\n' -execdir tail stderr ';'`;
+
 /** A box has no way out, so the root and the package are made before it is entered. */
 export function runProductionSuite(file: URL): Promise<void> {
   serverRoot();
@@ -22,10 +27,8 @@ export function suiteSite(count: number): ProductionSite {
   });
   afterEach(async function () {
     if (this.currentTest?.state !== 'failed') return;
-    const logs =
-      'journalctl -q -n 5; grep -hE \'"level":("warn|"error|[456]0)\' /var/lib/tepui/*/log.jsonl | grep -v stalled | tail -n 12 | cut -c -400';
     for (const host of site.hosts.filter(({ isOn }) => isOn))
-      console.error(`${host.name}:\n${(await host.attempt(logs)).stdout}`);
+      console.error(`${host.name}:\n${(await host.attempt(LOGS)).stdout}`);
   });
   after(async () => {
     await site.stop();

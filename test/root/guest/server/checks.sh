@@ -4,6 +4,8 @@ set -eu
 [ -e /etc/systemd/system/checks.service ]
 cd /root
 page=image/www/index.html
+# The guest has one slow CPU for a master, two agents and Docker.
+export TEPUI_TIMEOUT=60s
 
 explain() {
   set +e
