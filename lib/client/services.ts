@@ -80,6 +80,8 @@ const NAMES_PER_LIST = 5000;
 /** What a busy master may take to check one spec, and each KiB of it. */
 const MS_PER_SPEC = 50;
 const MS_PER_KIB = 15;
+/** The same to read or delete one service. */
+const MS_PER_NAME = 10;
 const { methods } = orchestratorService;
 
 function serviceOf({ spec_json, ...status }: api.ServiceStatus): Service {
@@ -121,7 +123,9 @@ export class Services {
       request_id: this.newId?.(),
     };
     const checkMs =
-      specs.length * MS_PER_SPEC + Math.ceil(JSON.stringify(request.specs).length / 1024) * MS_PER_KIB;
+      specs.length * MS_PER_SPEC +
+      (remove?.length ?? 0) * MS_PER_NAME +
+      Math.ceil(JSON.stringify(request.specs).length / 1024) * MS_PER_KIB;
     const send = (isDry: boolean | undefined): Promise<api.ApplyReply> =>
       this.invoke(methods.apply, { ...request, dry_run: isDry }, checkMs).catch((error: unknown) => {
         throw explainLaterKeys(error, specs);
@@ -174,7 +178,8 @@ export class Services {
       change_token: after?.changeToken,
       wait_ms: WAIT_MS,
     };
-    const reply = await this.invoke(methods.listServices, request, after ? WAIT_MS : 0);
+    const waitMs = (after ? WAIT_MS : 0) + names.length * MS_PER_NAME;
+    const reply = await this.invoke(methods.listServices, request, waitMs);
     const { index, services, unchanged, change_token: changeToken } = reply;
     return { index, changeToken, items: services.map(serviceOf), unchanged };
   }

@@ -112,7 +112,7 @@ function executePlain(state: State, turn: Turn, command: PlainCommand, sizeBytes
     case 'executor-exit':
       return executors.applyExit(state, turn, command);
     case 'records-write':
-      return applyRecordsWrite(state.store, turn, command);
+      return applyRecordsWrite(state.store, turn, command, state.cluster.lowestCommandLevel);
     case 'agent-convert':
       return conversions.applyConvert(state, turn, command);
     case 'volume-deleted':

@@ -10,6 +10,7 @@ export type { ExecutorExit, ExecutorName, ExecutorView } from './executors/types
 export { CONVERSIONS_PER_COMMAND } from './conversions/apply.js';
 export { isVolume } from './conversions/draft.js';
 export type { FeedbackView } from './conversions/types.js';
+export { recordsWriteLimits } from './records/limits.js';
 export { ANY_VERSION, type RecordsWrite, type RecordView, type RecordWrite } from './records/types.js';
 export type {
   AgentMode,

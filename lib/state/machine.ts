@@ -21,6 +21,7 @@ import { decodeEntry, type SubBatch } from './entry.js';
 import { execute } from './dispatch.js';
 import type { StateEvent } from './events.js';
 import type { FeedbacksView } from './conversions/types.js';
+import { recordsWriteLimits } from './records/limits.js';
 import type { RecordsView } from './records/types.js';
 import type { ExecutorsView } from './executors/types.js';
 import type { FrameworksView } from './frameworks/types.js';
@@ -38,7 +39,7 @@ import type {
 } from './machine-types.js';
 import { divergenceFault } from './operations/alarms.js';
 import type { AlarmView, CheckpointsView } from './operations/types.js';
-import { COMMAND_LEVEL, UnknownCommandError, readCommand } from './registry.js';
+import { COMMAND_LEVEL, COMMAND_NUMBERS, UnknownCommandError, readCommand } from './registry.js';
 import type { CommandResult } from './results.js';
 import { ChunkPool } from './record-list.js';
 import type { RestoresView } from './restores/types.js';
@@ -262,7 +263,8 @@ export class Machine implements StateMachine {
       if (position % PREFETCH_GROUP === 0) prefetchNodes(this.state.tree.table, batch, position);
       const { restoredAt } = this;
       const before = events.length;
-      const result = this.run(new ByteReader(bytes, bounds[2 * position], bounds[2 * position + 1]), events);
+      const start = bounds[2 * position]!;
+      const result = this.run(bytes[start], new ByteReader(bytes, start, bounds[2 * position + 1]), events);
       results.push(result);
       if (observer === undefined) continue;
       // A restore takes the events of what was before it back.
@@ -275,7 +277,7 @@ export class Machine implements StateMachine {
   }
 
   /** One attempt: takes a revision whatever comes of it. */
-  private run(r: ByteReader, events: StateEvent[]): CommandResult {
+  private run(number: number | undefined, r: ByteReader, events: StateEvent[]): CommandResult {
     const sizeBytes = r.remaining;
     const { core } = this.state;
     core.revision = nextRevision(core.revision);
@@ -286,13 +288,12 @@ export class Machine implements StateMachine {
     if (this.restoredAt === this.index) {
       return refuse(turn, 'RESTORED', 'the group was taken back to a snapshot just before');
     }
-    if (sizeBytes > limits.commandBytes) {
-      return refuse(
-        turn,
-        'TOO_LARGE',
-        `a command of ${sizeBytes} bytes; the limit is ${limits.commandBytes}`,
-      );
-    }
+    const limitBytes =
+      number === COMMAND_NUMBERS['records-write']
+        ? recordsWriteLimits(limits, this.cluster.lowestCommandLevel).bytes
+        : limits.commandBytes;
+    if (sizeBytes > limitBytes)
+      return refuse(turn, 'TOO_LARGE', `a command of ${sizeBytes} bytes; the limit is ${limitBytes}`);
     let command: Command;
     try {
       command = readCommand(r);

@@ -57,6 +57,7 @@ const NIGHTLY_ONLY = [
   'orchestrator/failovers.property',
   'orchestrator/fairness',
   'orchestrator/gang-queue',
+  'orchestrator/large-apply',
   'orchestrator/lookups',
   'orchestrator/lookups-live',
   'orchestrator/services',

@@ -13,6 +13,7 @@ import { NAMESPACE, encodeRecord } from '../engine/records.js';
 import { agentFacts } from '../host/facts.js';
 import type { OrchestratorView } from '../host/view.js';
 import type { Situation } from './apply.js';
+import { encodeWithinLimits } from './commit-size.js';
 import { mastersBelowIn } from './levels.js';
 import { addsWork } from './new-work.js';
 import { withTargets } from './references.js';
@@ -68,19 +69,19 @@ export async function commitWrites(
     }
     const { claimants, guard, warnings } = await grantClaims(replica, view.claims, caller.access, claims);
     review?.(warnings);
-    if (dryRun) return [];
-    checkPresent(caller);
     const changeId = randomUUID();
     const stamped = (key: string, value: object): object =>
       !key.includes('#') && 'updatedMs' in value && value.updatedMs === nowMs
         ? { ...value, changeId, requestId }
         : value;
-    const own = writes.map(({ key, value }, i) => ({
+    const own = await encodeWithinLimits(replica.machine, [...writes.entries()], ([i, { key, value }]) => ({
       namespace: NAMESPACE,
       key,
       expectedVersion: versions[i]!,
       value: value && encodeRecord(stamped(key, claimants.get(key) ?? value)),
     }));
+    if (dryRun) return [];
+    checkPresent(caller);
     const all = [...own, ...guards, ...guard];
     return isNewWork ? all : essentialWrite(replica, all);
   };
@@ -103,9 +104,10 @@ function situationOf({ replica, view, clock }: ApiParts, { access }: Caller): Si
   const { machine } = replica;
   const world = view.world();
   // The view knows no agents before the first service or job exists.
+  const known = world.agents();
   const agents =
-    world.owners().length > 0
-      ? world.agents()
+    known.length > 0
+      ? known
       : machine.agents.list().flatMap(({ agentId }) => agentFacts(machine, agentId) ?? []);
   return {
     world,

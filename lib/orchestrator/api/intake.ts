@@ -13,7 +13,7 @@ import { DIGEST_SPEC, adopt, jsonOf, withoutAutoReplacement, type Digest } from 
 import { prepareJobEffects } from './job-changes.js';
 import { prepareLabels } from './service-ports.js';
 
-/** An update takes two records, and one commit takes 2,000. */
+/** An update takes up to four records, and one commit takes 10,000. */
 const SPECS_PER_APPLY = 1_000;
 const REMOVALS_PER_APPLY = 2_000;
 const LONGEST_MANAGER = 200;

@@ -5,6 +5,7 @@ import type { CommandResult } from '../results.js';
 import type { Digest } from '../store/digest.js';
 import { ObjectTable, type RecordCodec } from '../store/object-table.js';
 import { effect, refuse, refuseWith, type Refusal, type Turn } from '../turn.js';
+import { recordsWriteLimits } from './limits.js';
 import {
   ANY_VERSION,
   type RecordsView,
@@ -14,7 +15,6 @@ import {
 } from './types.js';
 
 const RECORD_FIXED_BYTES = 384;
-const WRITES_PER_COMMAND = 2_000;
 const NAMESPACE = /^[a-z][a-z0-9-]{0,62}$/;
 
 export const RECORD_CODECS: CodecsOf<RecordsWrite> = {
@@ -104,10 +104,15 @@ export function applyRecordsWrite(
   records: RecordTable,
   turn: Turn,
   { term, writes }: RecordsWrite,
+  level: number,
 ): CommandResult {
   if (term !== 0 && term !== turn.term)
     return refuse(turn, 'NOT_LEADER', `the write is of term ${term}; this is term ${turn.term}`);
-  const many = lengthFault('records in one write', writes.length, WRITES_PER_COMMAND);
+  const many = lengthFault(
+    'records in one write',
+    writes.length,
+    recordsWriteLimits(turn.limits, level).writes,
+  );
   if (many !== null) return refuseWith(turn, many);
   for (const write of writes) {
     const fault = formFault(turn, write) ?? versionFault(records, write);
