@@ -8,17 +8,27 @@ type Port = api.DiscoveredServicePort;
 /** Chooses among the ports of one version. */
 type Choice = (ports: readonly Port[]) => readonly Port[];
 
-/** The names that one state of the catalogue gives: see docs/reference/discovery.md. */
+/** The names that the catalogue gives: see docs/reference/discovery.md. */
 export class ServiceNames {
   /** Each spelling of the services' names. Where two services share one, the first to claim it has it. */
-  private readonly dotted: ReadonlyMap<string, Service>;
-  private readonly dashed: ReadonlyMap<string, Service>;
+  private readonly dotted: Map<string, Service>;
+  private readonly dashed: Map<string, Service>;
 
   constructor(services: Iterable<Service>) {
-    const orderOf = ({ claims }: Service): number => claims?.order[CLAIM_IDS.name] ?? 0;
-    const newestFirst = [...services].sort((a, b) => orderOf(b) - orderOf(a) || b.created_ms - a.created_ms);
+    const newestFirst = [...services].sort((a, b) => compareClaims(b, a));
     this.dotted = new Map(newestFirst.map((one) => [serviceLabels(one.name), one]));
     this.dashed = new Map(newestFirst.map((one) => [marathonLabel(one.name), one]));
+  }
+
+  /** Takes a service's new state. False if its names may have another owner now, so that all must be read again. */
+  update(service: Service): boolean {
+    const [dotted, dashed] = [serviceLabels(service.name), marathonLabel(service.name)];
+    const before = this.dotted.get(dotted);
+    if (before?.name !== service.name || this.dashed.get(dashed) !== before) return false;
+    if (compareClaims(before, service) !== 0) return false;
+    this.dotted.set(dotted, service);
+    this.dashed.set(dashed, service);
+    return true;
   }
 
   /** As `Lookup`, for the names below `service` and `marathon`. */
@@ -82,6 +92,12 @@ export class ServiceNames {
       ports.filter((one) => one.protocol === protocol && (port ?? one.name) === one.name);
     return ready(service, choose) ?? [];
   }
+}
+
+/** Negative if `a` claimed its name first. */
+function compareClaims(a: Service, b: Service): number {
+  const orderOf = ({ claims }: Service): number => claims?.order[CLAIM_IDS.name] ?? 0;
+  return orderOf(a) - orderOf(b) || a.created_ms - b.created_ms;
 }
 
 function tagged(tag: string): Choice {

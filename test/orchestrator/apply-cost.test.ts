@@ -3,6 +3,7 @@ import { planApply } from '../../lib/orchestrator/api/apply.js';
 import { faultsOf } from '../../lib/orchestrator/api/faults.js';
 import { parseSpec } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
+import { routed, service, withTeams } from './claims/teams.js';
 
 /** How often a dry run reads the key, on average for each spec. */
 function readsPerSpec(inputs: readonly object[], key: string): number {
@@ -51,4 +52,33 @@ describe('the work of an apply for each spec', () => {
     const [few, many] = [readsPerSpec(services.slice(0, 100), 'lookups'), readsPerSpec(services, 'lookups')];
     assert.ok(many < few * 1.1, `${few} and ${many} reads`);
   });
+});
+
+describe('the update of one service', () => {
+  it(
+    'does not list the services and jobs',
+    withTeams(async (cluster) => {
+      const web = (command: string): object =>
+        routed(
+          'red',
+          'web',
+          { hosts: [`${command}.test`], port: 10_001 },
+          {
+            command,
+            instances: 0,
+            dependsOn: ['db'],
+            sharedVolumes: [{ from: 'files', path: 'files' }],
+          },
+        );
+      await cluster.deploy('admin', [
+        web('one'),
+        service('red', 'db'),
+        { kind: 'volume', name: 'files', role: 'red', size: 10 },
+      ]);
+      const world = cluster.leader.view.world();
+      world.owners = () => assert.fail('it lists them');
+      await cluster.apply('admin', web('two'), { abandon_volumes: false });
+      assert.equal(cluster.records('web').desired()!.version, 2);
+    }),
+  );
 });

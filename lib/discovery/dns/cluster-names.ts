@@ -34,7 +34,10 @@ export class ClusterNames {
 
   /** Follows the state until the result is called. */
   start(): () => void {
-    const unwatch = this.directory.watch(() => (this.spellings = null));
+    const unwatch = this.directory.watch(({ changed, removed }) => {
+      if (removed.length > 0) this.spellings = null;
+      for (const service of changed) if (this.spellings?.update(service) === false) this.spellings = null;
+    });
     const unlisten = this.replica.listen({
       applied: (events) => events.forEach((event) => this.applied(event)),
     });

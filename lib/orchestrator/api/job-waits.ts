@@ -3,7 +3,7 @@ import { TepuiError, remembered } from '../../base/index.js';
 import { findWaitCycle, type Spec } from '../../spec/index.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import { dependenciesOf } from '../jobs/dependencies.js';
-import { standing, type Proposal } from './references.js';
+import { specsConcerned, standing, type Proposal } from './references.js';
 import { mayWrite } from './rights.js';
 
 function waitsOf(spec: Spec): Owner[] {
@@ -13,15 +13,12 @@ function waitsOf(spec: Spec): Owner[] {
 const waitSetOf = remembered((spec: Spec) => new Set(waitsOf(spec)));
 
 /** Throws PERMISSION_DENIED for a new entry that the caller may not read. Returns the other faults. */
-export function jobWaitFaults({ world, access, given, removed }: Proposal): string[] {
+export function jobWaitFaults(proposal: Proposal): string[] {
+  const { world, access, given, removed } = proposal;
   const refers = (spec: Spec): boolean => (spec.dependsOn?.length ?? 0) > 0;
   if (removed.length === 0 && ![...given.values()].some(refers)) return [];
   const gone = new Set(removed);
-  const all = new Map<Owner, Spec>();
-  for (const owner of [...world.owners(), ...given.keys()]) {
-    const spec = gone.has(owner) ? undefined : (given.get(owner) ?? standing(world, owner)?.spec);
-    if (spec !== undefined) all.set(owner, spec);
-  }
+  const all = specsConcerned(proposal);
   const jobs = [...all].filter(([, spec]) => waitsOf(spec).length > 0);
   const faults = jobs.flatMap(([owner, spec]) =>
     waitsOf(spec).flatMap((target) => {

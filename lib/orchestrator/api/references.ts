@@ -21,11 +21,12 @@ export interface Proposal {
 
 /** Throws PERMISSION_DENIED for a new reference that the caller may not make. Returns the other faults. */
 export function referenceFaults(proposal: Proposal): string[] {
+  const specs = [...specsConcerned(proposal).values()];
   return KINDS.flatMap((kind) => {
     const isOfKind = (owner: Owner): boolean => splitOwner(owner).kind === kind;
     const touched = [...proposal.given.keys(), ...proposal.removed].filter(isOfKind);
     if (touched.length === 0) return [];
-    const all = specsAfter(proposal, kind);
+    const all = new Map(specs.filter((spec) => spec.kind === kind).map((spec) => [spec.name, spec]));
     const given = [...proposal.given.values()].filter((spec) => spec.kind === kind);
     for (const spec of given) checkPrerequisites(proposal, spec, all);
     for (const { name } of kind === 'service' ? given : [])
@@ -96,15 +97,21 @@ export function standing(world: World, owner: Owner): Desired<Spec> | null {
   return desired === undefined || desired.deleted === true ? null : desired;
 }
 
-function specsAfter({ world, given, removed }: Proposal, kind: Kind): Map<string, Spec> {
-  const all = new Map<string, Spec>();
+/**
+ * The specs, as they are once the proposal is stored, among which it can cause a fault: the given ones and all that they need,
+ * directly or not. Only a removal can break any other spec.
+ */
+export function specsConcerned({ world, given, removed }: Proposal): Map<Owner, Spec> {
+  const specs = new Map<Owner, Spec>();
   const gone = new Set(removed);
-  for (const owner of [...world.owners(), ...given.keys()]) {
-    if (splitOwner(owner).kind !== kind || gone.has(owner)) continue;
-    const spec = given.get(owner) ?? standing(world, owner)?.spec;
-    if (spec !== undefined) all.set(spec.name, spec);
+  const owners = new Set([...(gone.size > 0 ? world.owners() : []), ...given.keys()]);
+  for (const owner of owners) {
+    const spec = gone.has(owner) ? undefined : (given.get(owner) ?? standing(world, owner)?.spec);
+    if (spec === undefined) continue;
+    specs.set(owner, spec);
+    if (gone.size === 0) for (const target of targetsOf(spec)) owners.add(target);
   }
-  return all;
+  return specs;
 }
 
 /** The owner of kept volumes could not apply its service again while another team uses the name. */

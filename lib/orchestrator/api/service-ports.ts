@@ -58,14 +58,26 @@ const namedPorts = remembered((spec: ServiceSpec): number[] => {
   ].filter((port): port is number => port !== undefined && isInRange(port));
 }, named);
 
-/** Reads labels ahead of planning, which compares the ports of the given specs with those of all services in one turn. */
+/** Reads labels ahead of planning, which compares new ports of the given specs with those of all services in one turn. */
 export async function prepareLabels(world: World, given: readonly Spec[]): Promise<void> {
   const services = given.filter((spec) => spec.kind === 'service');
-  const stored = services.some(({ ports }) => ports.length > 0)
-    ? storedServices(world)
-    : services.flatMap(({ name }) => storedService(world, name) ?? []);
-  const unread = [...services, ...stored.map(({ spec }) => spec)].filter((spec) => !named.has(spec));
-  await mapInSlices(unread, namedPorts);
+  const read = (specs: readonly ServiceSpec[]): Promise<unknown> =>
+    mapInSlices(
+      specs.filter((spec) => !named.has(spec)),
+      namedPorts,
+    );
+  await read([...services, ...services.flatMap(({ name }) => storedService(world, name)?.spec ?? [])]);
+  const mayTakePort = (spec: ServiceSpec): boolean =>
+    storedService(world, spec.name)?.deleted === true ||
+    lacksServicePorts(world, spec) ||
+    newlyNamedPorts(world, spec).length > 0;
+  if (services.some(mayTakePort)) await read(storedServices(world).map(({ spec }) => spec));
+}
+
+function newlyNamedPorts(world: World, spec: ServiceSpec): number[] {
+  const stored = storedService(world, spec.name)?.spec;
+  const had = stored === undefined ? [] : namedPorts(stored);
+  return [...new Set(namedPorts(spec))].filter((port) => !had.includes(port));
 }
 
 export function lacksServicePorts(world: World, spec: Spec): boolean {
@@ -85,12 +97,9 @@ export function withoutEchoedPorts(world: World, spec: Spec): Spec {
 
 /** A spec must not begin to name a port that another service was assigned. */
 export function servicePortFaults({ world, access, given, removed }: Proposal): string[] {
-  const claims = [...given.values()].flatMap((spec) => {
-    if (spec.kind !== 'service') return [];
-    const stored = storedService(world, spec.name)?.spec;
-    const had = stored === undefined ? [] : namedPorts(stored);
-    return [...new Set(namedPorts(spec))].flatMap((port) => (had.includes(port) ? [] : { spec, port }));
-  });
+  const claims = [...given.values()].flatMap((spec) =>
+    spec.kind === 'service' ? newlyNamedPorts(world, spec).map((port) => ({ spec, port })) : [],
+  );
   if (claims.length === 0) return [];
   const gone = new Set(removed);
   const holders = new Map<number, ServiceSpec>();

@@ -23,7 +23,15 @@ export function sharingFaults(
   );
   if (concerned.length === 0) return [];
   const gone = new Set(removed);
-  const untouched = sharersIn(world).filter(({ kind, name }) => {
+  const concernsOthers = concerned.some(([owner, spec]) => {
+    const before = standingSpec(world, owner);
+    return (
+      before === null ||
+      takesOver(world, spec) ||
+      before.sharedVolumes.some(({ from }) => !mounts(spec, from))
+    );
+  });
+  const untouched = (concernsOthers ? sharersIn(world) : []).filter(({ kind, name }) => {
     const owner = ownerOf(kind, name);
     return !given.has(owner) && !gone.has(owner);
   });
