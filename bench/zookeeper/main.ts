@@ -4,7 +4,8 @@ import { RIVALS } from '../failover/rivals.js';
 import { report } from '../support/report.js';
 import { round } from '../support/statistics.js';
 import { LoadGenerator } from './load-process.js';
-import { ROW_NAMES, rowsMeant } from './rows.js';
+import { ReleaseComparison } from './releases.js';
+import { ROW_NAMES, STEADY_ROWS, rowsMeant } from './rows.js';
 import { Run } from './run.js';
 import { SIDES, type SideName } from './side.js';
 import { judge, tableOf } from './table.js';
@@ -15,6 +16,7 @@ const INTERRUPTED = { SIGINT: 130, SIGTERM: 143 } as const;
 interface Options {
   readonly rows: readonly string[];
   readonly side?: SideName;
+  readonly compare?: string;
   readonly seconds: number;
   readonly rounds: number;
   readonly warmUp: number;
@@ -55,6 +57,12 @@ const options = new Command('npm run bench -- zookeeper')
   .description("Tepui's masters beside Debian's ZooKeeper: the same clients, the same load, by turns")
   .option('--rows <names>', 'only these, or those that begin so: p99,one,tree,kill', rowNames, ROW_NAMES)
   .addOption(new Option('--side <name>', 'only this one').choices(SIDES))
+  .addOption(
+    new Option(
+      '--compare <program>',
+      "measure the rates beside another release's bin/tepui, instead of ZooKeeper",
+    ).conflicts('side'),
+  )
   .option('--seconds <n>', 'of each measurement', number, 5)
   .option('--rounds <n>', 'measurements of each row and side', number, 2)
   .option('--warm-up <n>', 'seconds of load on each side before the first measurement', number, 18)
@@ -65,26 +73,31 @@ const options = new Command('npm run bench -- zookeeper')
   .opts<Options>();
 
 const load = new LoadGenerator();
-const wrong = missing(options.side);
+const rates = STEADY_ROWS.filter(({ name, at }) => at === null && options.rows.includes(name));
+const wrong = missing(options.compare === undefined ? options.side : 'tepui');
+if (options.compare !== undefined && rates.length === 0)
+  wrong.push('--compare needs a row that is a rate, such as set-1k');
 if (wrong.length > 0) {
   for (const line of wrong) progress(`bench zookeeper: ${line}`);
   load.stop();
   process.exit(2);
 }
 const { seconds, rounds, warmUp, rate } = options;
+const pace = { seconds, rounds, warmUpSeconds: warmUp, rate: rate ?? null };
+const comparison = new ReleaseComparison(load, pace, progress);
 const run = new Run(
   load,
   {
     rows: new Set(options.rows),
     sides: options.side === undefined ? SIDES : [options.side],
-    pace: { seconds, rounds, warmUpSeconds: warmUp, rate: rate ?? null },
+    pace,
     kills: options.kills,
   },
   progress,
 );
 async function stop(): Promise<void> {
   load.stop();
-  await run.stop();
+  await Promise.all([run.stop(), comparison.stop()]);
 }
 let interrupted = false;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -96,9 +109,18 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 try {
   load.compile();
   const [others] = loadavg();
-  const lines = (await run.lines()).map(judge);
   const alone = `load average before this run: ${round(others!)}`;
-  report([alone, ...tableOf(lines)], { load_average_before: others, rows: lines }, options.json);
+  if (options.compare === undefined) {
+    const lines = (await run.lines()).map(judge);
+    report([alone, ...tableOf(lines)], { load_average_before: others, rows: lines }, options.json);
+  } else {
+    const rows = await comparison.measure(options.compare, rates);
+    const lines = rows.flatMap(({ row, program, perSecond, cpuUs, notes }) => [
+      `${row} ${program}: ${perSecond} /s, ${cpuUs} µs of the masters' CPU time each`,
+      ...notes,
+    ]);
+    report([alone, ...lines], { load_average_before: others, rows }, options.json);
+  }
 } catch (error) {
   // What an interrupted measurement says of its servers is true and of no interest.
   if (!interrupted) throw error;

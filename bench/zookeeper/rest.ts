@@ -15,8 +15,11 @@ const TICK_MS = 10;
  * Resolves when the servers have done what the last turn left them to do, and the disk has all they wrote. Else a turn would be
  * measured beside the other side's snapshot or compaction; or beside the kernel, which writes what was not synced half a minute later.
  */
-export async function untilAtRest(sides: readonly Side[]): Promise<void> {
-  const pids = sides.flatMap((side) => side.servers().map(({ id }) => side.group.pid(id)));
+export function untilAtRest(sides: readonly Side[]): Promise<void> {
+  return untilProcessesRest(sides.flatMap((side) => side.servers().map(({ id }) => side.group.pid(id))));
+}
+
+export async function untilProcessesRest(pids: readonly number[]): Promise<void> {
   const usedMs = () =>
     pids.reduce((sum, pid) => sum + processorMs(readFileSync(`/proc/${pid}/stat`, 'utf8')), 0);
   for (let look = 0; look < MOST_LOOKS; look++) {
