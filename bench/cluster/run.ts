@@ -3,7 +3,7 @@ import { AgentProcesses } from './agent-processes.js';
 import { CpuMeter } from './cpu-meter.js';
 import { Launcher, TASK, type Tally } from './frameworks.js';
 import { Masters } from './masters.js';
-import { ServiceLoad } from './services.js';
+import { deployServices } from './services.js';
 
 /** `timeout` waits until agents that did not return would be declared unreachable. */
 export const PHASES = ['launches', 'failover', 'timeout'] as const;
@@ -158,17 +158,14 @@ export class Run {
   /** Until every deployment is complete, which includes the trial of its instances. */
   private async deploy(): Promise<void> {
     const { figures, options } = this;
-    const load = await ServiceLoad.open(this.masters);
+    const { leader } = await this.masters.status();
+    // It calls a follower, so that the leader's time is that of the launches alone.
+    const follower = this.masters.all.find(({ id }) => id !== leader)!;
     this.signalProfilers();
     const meter = this.meter();
-    try {
-      [figures['deploySeconds']] = await Promise.all([
-        this.until('deployments', () => load.deployed >= options.tasks),
-        load.deploy(options.services, options.tasks),
-      ]);
-    } finally {
-      load.close();
-    }
+    const beganMs = performance.now();
+    await deployServices(follower.grpc, options);
+    figures['deploySeconds'] = (performance.now() - beganMs) / 1000;
     await this.recordCpu('cpuMsPerLaunch', meter, 1000 / options.tasks);
     this.signalProfilers();
   }
