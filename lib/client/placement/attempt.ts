@@ -63,16 +63,18 @@ export class Attempt {
     );
   }
 
-  /** The bin with the highest score that can take the request now. */
-  best(): Bin | null {
+  /** The bin with the highest score that can take the request now. For `ceilings`, see `ScoreCeilings`. */
+  best(ceilings: Float64Array | null): Bin | null {
     const { bins, affinity } = this.candidates;
     const { fitness } = this.plugIns;
     let best: Bin | null = null;
     let highest = -Infinity;
     for (let i = 0; i < bins.length; i++) {
       const bin = bins[i]!;
+      if (ceilings !== null && ceilings[bin.host.index]! <= highest && fitness.length === 0) continue;
       if (bin.left.lacking(this.amounts) !== null) continue;
       let score = affinity[i]! + this.score(bin);
+      if (ceilings !== null) ceilings[bin.host.index] = score;
       // Most agents are no better than an earlier one, which is cheaper to find out than whether they are allowed.
       if (score <= highest && fitness.length === 0) continue;
       if (this.forbidden(bin) !== null || this.unavailable(bin) !== null) continue;

@@ -1,5 +1,6 @@
 import { Attempt, checkRequest } from './attempt.js';
 import { CandidateFinder } from './candidates.js';
+import { ScoreCeilings } from './ceilings.js';
 import type { Bin, Host } from './hosts.js';
 import { Preemption } from './preemption.js';
 import { Tallies } from './tallies.js';
@@ -12,6 +13,7 @@ export type Choice =
 /** Places one request after the other on hosts that have their running tasks already. */
 export class Placer {
   private readonly finder: CandidateFinder;
+  private readonly ceilings: ScoreCeilings;
   private readonly tallies: Tallies;
   private readonly preemption: Preemption | null;
   private readonly plugIns: Required<Pick<PlacementInput, 'fitness' | 'rules'>>;
@@ -21,6 +23,7 @@ export class Placer {
   constructor(hosts: ReadonlyMap<string, Host>, input: Omit<PlacementInput, 'offers' | 'requests'>) {
     const { running = [], fitness = [], rules = [] } = input;
     this.finder = new CandidateFinder(hosts);
+    this.ceilings = new ScoreCeilings(hosts.size);
     this.tallies = new Tallies([...hosts.values()].map(({ agent }) => agent));
     for (const { group, agent } of running) this.tallies.add(group, hosts.get(agent.id)!.index);
     this.preemption = input.preempt === true ? new Preemption(input.disruptionBudgets) : null;
@@ -34,7 +37,7 @@ export class Placer {
     const known = failures.size === 0 ? undefined : failures.get(shapeOf(request));
     if (known !== undefined) return { reasons: known };
     const attempt = new Attempt(request, this.finder.of(request), this.tallies, this.plugIns);
-    const bin = attempt.best();
+    const bin = attempt.best(this.ceilings.of(request.alike));
     if (bin !== null) {
       const ports = bin.assign(request, attempt.amounts);
       this.occupy(bin, attempt);
@@ -54,6 +57,7 @@ export class Placer {
 
   private occupy({ host }: Bin, { group, spreadGroup, amounts }: Attempt): void {
     host.used.add(amounts);
+    this.ceilings.occupy(host);
     for (const name of new Set([group, spreadGroup])) {
       host.count(name);
       this.tallies.add(name, host.index);

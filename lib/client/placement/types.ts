@@ -86,6 +86,8 @@ export interface LeaningRequest extends PlacementRequest {
   readonly prefer?: { readonly agentIds: ReadonlySet<string>; readonly strongly: boolean };
   /** By agent id: how often it has failed there. */
   readonly avoid?: ReadonlyMap<string, number>;
+  /** One object for requests that differ only in their ids. They must name a role, and no spread may have a negative weight. */
+  readonly alike?: object | undefined;
 }
 
 /** A task that was launched and has not ended. */

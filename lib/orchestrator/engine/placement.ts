@@ -297,7 +297,9 @@ export class Placement {
       const tried = wants.filter(
         ({ request }, i) => i < PER_ROUND.grantsOfOwner || request.agentId !== undefined,
       );
+      let first: Want | undefined;
       for (const [i, want] of tried.entries()) {
+        if (first === undefined || !areAlike(first, want)) first = want;
         const { priority = 0, agentId, affinities = [], strategy } = want.request;
         for (const one of affinities) if ('group' in one) neighbours.add(one.group);
         const spreadGroup = want.hash === undefined ? owner : `${owner} ${want.hash}`;
@@ -309,6 +311,7 @@ export class Placement {
           apart: !isJob && strategy !== 'binpack',
           avoid: want.isRetry === true ? shun : avoid,
           count: i === tried.length - 1 ? wants.length - i : 1,
+          alike: tried.length > 1 && agentId === undefined ? first : undefined,
           owner,
           want,
           ...want.request,
@@ -375,6 +378,11 @@ export class Placement {
     }
     return pool;
   }
+}
+
+/** Whether every agent has the same score for two wants of one owner. */
+function areAlike(a: Want, b: Want): boolean {
+  return a.request === b.request && a.hash === b.hash && a.isRetry === b.isRetry && a.reserved === b.reserved;
 }
 
 /** Equal for requests that fail alike. */

@@ -18,6 +18,8 @@ export class Launcher {
   private readonly borrowed: Borrowed | null;
   private readonly sharing: Located | Unavailable | null;
   private readonly located: Located | undefined;
+  /** By the run's number. Wants that share a request are placed together. */
+  private readonly requests: Map<number, Want['request']> = new Map();
 
   constructor(world: World, job: Desired<JobSpec>, sharing: Located | Unavailable | null) {
     this.world = world;
@@ -29,8 +31,10 @@ export class Launcher {
 
   /** The next attempt at one index of a run. */
   want(run: Run, index: number, failures: number): Want {
+    const request = this.requests.get(run.number) ?? this.request(run);
+    this.requests.set(run.number, request);
     return {
-      request: this.request(run),
+      request,
       isRetry: failures > 0,
       queuedMs: run.startedMs === null ? (run.openedMs ?? run.dueMs) : undefined,
       grant: (grant) => {
