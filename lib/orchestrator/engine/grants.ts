@@ -9,6 +9,8 @@ import type { Stopwatch } from './stopwatch.js';
 
 /** What one role may use of a round. An owner that needs more for one launch is slow. */
 const ROLE_SLICE_MS = 100;
+/** What each launch adds to its role's slice. Without it, most of a large round would be placed in vain. */
+const PER_LAUNCH_MS = 1;
 /** After a slow owner's launch, no slow owner has a turn for this many times as long. */
 const REST_FACTOR = 9;
 /** For the templates of all members of a gang, which cannot take turns. */
@@ -81,7 +83,7 @@ export class Granter {
           );
       }
       const tookMs = ranOut ? renderMs : clock.monotonicMs() - startMs;
-      spentMs.set(role, usedMs + tookMs);
+      spentMs.set(role, usedMs + tookMs - PER_LAUNCH_MS);
       this.costsMs.set(owner, Math.floor(tookMs));
       if (ranOut) this.slow.add(owner);
       else if (tookMs < ROLE_SLICE_MS) this.slow.delete(owner);
