@@ -12,6 +12,10 @@ export type Owner = `${Kind}/${string}`;
 /** The protobuf tag of `string json = 1` in `tepui.v1.OrchestratorRecord`. */
 const JSON_TAG = 0x0a;
 
+const writer = new ByteWriter(4096);
+const utf8 = new TextDecoder();
+const decoded = new WeakMap<Uint8Array, object>();
+
 export function ownerOf(kind: Kind, name: string): Owner {
   return `${kind}/${name}`;
 }
@@ -37,15 +41,19 @@ function mapSpec(record: { readonly spec?: Spec }, change: (spec: Spec) => Spec)
 }
 
 export function encodeRecord(value: object): Uint8Array {
-  return new ByteWriter(256)
-    .uint(JSON_TAG)
-    .text(JSON.stringify(mapSpec(value, withoutLaterDefaults)))
-    .finish();
+  const json = Buffer.from(JSON.stringify(mapSpec(value, withoutLaterDefaults)));
+  writer.reset();
+  return writer.uint(JSON_TAG).bytes(json).finish();
 }
 
+/** The readers of one thread share the value for as long as the store holds these bytes, so nobody may change it. */
 export function decodeRecord(bytes: Uint8Array): object {
+  const known = decoded.get(bytes);
+  if (known !== undefined) return known;
   const reader = new ByteReader(bytes);
   if (reader.uint() !== JSON_TAG)
     throw new TepuiError('UNSUPPORTED', 'a newer release wrote this service or job; upgrade this master');
-  return mapSpec(JSON.parse(reader.text()) as object, withLaterDefaults);
+  const value = mapSpec(JSON.parse(utf8.decode(reader.bytes())) as object, withLaterDefaults);
+  decoded.set(bytes, value);
+  return value;
 }
