@@ -47,7 +47,7 @@ export function chooseStandbys(pass: Pass, desired: Version, status: Status): St
     const others = agents.filter(
       (agent) => takesTasks(agent) && !chosen.includes(agent.id) && qualifies(agent),
     );
-    chosen.push(...shuffledIds(spec.name, others).slice(0, STANDBYS - chosen.length));
+    chosen.push(...rotatedIds(spec.name, others).slice(0, STANDBYS - chosen.length));
   }
   return chosen.length === 0 ? undefined : chosen;
 }
@@ -76,13 +76,9 @@ function suitabilityTest({ spec, grant }: Version): (agent: AgentFacts) => boole
   };
 }
 
-/** Each service has an order of its own, so the images spread over the agents. */
-function shuffledIds(service: string, agents: readonly AgentFacts[]): string[] {
-  return agents
-    .map(({ id }) => ({
-      id,
-      rank: createHash('sha256').update(`${service} ${id}`).digest().readUIntBE(0, 6),
-    }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ id }) => id);
+/** Each service begins at an agent of its own, so the images spread over the agents. */
+function rotatedIds(service: string, agents: readonly AgentFacts[]): string[] {
+  const ids = agents.map(({ id }) => id).sort();
+  const first = createHash('sha256').update(service).digest().readUInt32BE() % ids.length;
+  return [...ids.slice(first), ...ids.slice(0, first)];
 }
