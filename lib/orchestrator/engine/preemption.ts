@@ -118,7 +118,9 @@ function makeRoomFor(world: Mirror, placement: Placement, all: readonly Tenant[]
 function tenantsBelow(world: Mirror, priority: number): Tenant[] {
   const tenants = new Map<string, Tenant>();
   const units = new Map<string, Unit>();
-  for (const { id, terminal, killRequested } of world.tasks()) {
+  for (const { id, terminal, killRequested } of priority === -Infinity
+    ? world.leavingTasks()
+    : world.tasks()) {
     if (terminal || (!killRequested && priority === -Infinity)) continue;
     const record = world.claimOf(id);
     if (record === null || tenants.has(record.key)) continue;

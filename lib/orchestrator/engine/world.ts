@@ -197,6 +197,8 @@ export class Mirror implements World {
   /** Keys of records, by task id and by agent id. */
   private readonly claims: Map<string, Set<string>> = new Map();
   private readonly residents: Map<string, Set<string>> = new Map();
+  /** See `leavingTasks`. */
+  private readonly leaving: Set<string> = new Set();
   private readonly secrets: Map<string, number> = new Map();
   readonly deliveries: Map<string, DeliveryOutcome> = new Map();
   /** By task id. */
@@ -232,7 +234,11 @@ export class Mirror implements World {
     for (const owner of this.putSecrets(changes.secrets ?? [])) changed.add(owner);
     const unclaimed = [...touched].flatMap((id) => (this.claims.has(id) ? [] : (this.task(id) ?? [])));
     for (const { id, terminal } of unclaimed) if (terminal) this.taskFacts.delete(id);
-    for (const id of touched) if (!this.taskFacts.has(id)) this.preemptors.delete(id);
+    for (const id of touched) {
+      if (!this.taskFacts.has(id)) this.preemptors.delete(id);
+      if (this.isLeaving(id)) this.leaving.add(id);
+      else this.leaving.delete(id);
+    }
     const orphans = unclaimed.filter(({ terminal, killRequested }) => !terminal && !killRequested);
     return { owners: changed, orphans: orphans.map(({ id }) => id) };
   }
@@ -291,14 +297,38 @@ export class Mirror implements World {
     return this.secrets.get(name) ?? null;
   }
 
+  /** The number of owners and tasks. */
+  get size(): number {
+    return this.records.size + this.taskFacts.size;
+  }
+
   tasks(): TaskFacts[] {
     return [...this.taskFacts.values()];
+  }
+
+  /** The tasks that are expected to end: those of jobs, and those of a record with a task that is being killed. */
+  leavingTasks(): TaskFacts[] {
+    const ids = new Set([...this.leaving].flatMap((id) => this.claimOf(id)?.value.taskIds ?? []));
+    return [...ids].flatMap((id) => this.task(id) ?? []);
+  }
+
+  /** The live tasks of the records that name this agent. */
+  tasksOn(agentId: string): TaskFacts[] {
+    const ids = new Set(this.keysOn(agentId).flatMap((key) => this.record<Claim>(key)!.value.taskIds ?? []));
+    return [...ids].flatMap((id) => this.task(id) ?? []).filter(({ terminal }) => !terminal);
   }
 
   /** The record that claims a task. */
   claimOf(taskId: string): StoredRecord<Claim> | null {
     const [key] = this.claims.get(taskId) ?? [];
     return key === undefined ? null : this.record(key);
+  }
+
+  private isLeaving(taskId: string): boolean {
+    const task = this.task(taskId);
+    if (task === null || task.terminal) return false;
+    const [key = ''] = this.claims.get(taskId) ?? [];
+    return task.killRequested || !key.startsWith('service/');
   }
 
   /** Returns the owners of which a version names a secret that changed. */

@@ -1,5 +1,6 @@
 // Where a gang that does not fit now will fit soonest, as the tasks of jobs and of other frameworks end.
 import type { Rooms } from '../rooms.js';
+import type { Cluster } from '../round.js';
 import { openingsOn, pack, type Opening, type Seats, type Shape } from './packing.js';
 import { measure, slotsIn, type Need, type Sites, type Supply } from './sites.js';
 import type { Tenancy } from './tenants.js';
@@ -39,6 +40,7 @@ interface Later extends Opening, Omit<Leaver, 'amountOf'> {
 }
 
 export class Outlook {
+  private readonly world: Cluster['world'];
   private readonly sites: Sites;
   private readonly tenancy: Tenancy;
   private readonly rooms: Rooms;
@@ -46,15 +48,16 @@ export class Outlook {
   /** What is in use, but not by services that stay. */
   private readonly leaving: Supply;
 
-  constructor(sites: Sites, tenancy: Tenancy, rooms: Rooms, nowMs: number) {
+  /** `tenancy` has the tasks that are expected to end. */
+  constructor(sites: Sites, tenancy: Tenancy, { world, rooms, nowMs }: Cluster) {
+    this.world = world;
     this.sites = sites;
     this.tenancy = tenancy;
     this.rooms = rooms;
     this.nowMs = nowMs;
     this.leaving = sites.supply((at, role, name) => {
       let amount = this.foreign(at, role, name);
-      for (const { task, unit, isService } of tenancy.bySite[at]!)
-        if (!isService || unit.isStopping) amount += measure(task.resources, role, name);
+      for (const { task } of tenancy.bySite[at]!) amount += measure(task.resources, role, name);
       return amount;
     });
   }
@@ -98,8 +101,7 @@ export class Outlook {
 
   private leaversOn(at: number, role: string, oldMs: number): Leaver[] {
     const leavers: Leaver[] = [];
-    for (const { task, unit, isService, endsMs } of this.tenancy.bySite[at]!) {
-      if (isService && !unit.isStopping) continue;
+    for (const { task, unit, endsMs } of this.tenancy.bySite[at]!) {
       leavers.push({
         endsMs: unit.isStopping ? this.nowMs : endsMs,
         // A task that is about to reach its time limit is no reason to give up.
@@ -123,7 +125,7 @@ export class Outlook {
     const room = this.rooms.of(id);
     if (room?.foreignSinceMs === undefined) return 0;
     let amount = measure(resources, role, name) - measure(room.unused, role, name);
-    for (const { task } of this.tenancy.bySite[at]!) amount -= measure(task.resources, role, name);
+    for (const task of this.world.tasksOn(id)) amount -= measure(task.resources, role, name);
     return Math.max(0, amount);
   }
 }

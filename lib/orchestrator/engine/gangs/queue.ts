@@ -15,7 +15,7 @@ import { countLastAttempts, longestRunMs, tenancyOf, type Tenancy } from './tena
 import { evictionFor } from './victims.js';
 
 const RULES = {
-  /** Gangs that wait and keep resources at one time. Each costs a pass over all tasks, so a large cluster has fewer. */
+  /** Gangs that wait and keep resources at one time. Each costs a pass over the tasks of jobs, so a large cluster has fewer. */
   keepers: { most: 8, fewest: 2, timesAgents: 16_000 },
   /** Gangs for which one round looks for victims. */
   preemptors: 8,
@@ -64,6 +64,8 @@ export class GangQueue {
   private readonly hopeless: Map<string, number> = new Map();
   private readonly foundNoVictims: Set<Queued> = new Set();
   private preemptors = 0;
+  private everyone: Tenancy | null = null;
+  /** Of the tasks that are expected to end. */
   private known: { readonly tenancy: Tenancy; readonly outlook: Outlook } | null = null;
 
   constructor(cluster: Cluster, demands: readonly Demand[], pools: readonly Pool[]) {
@@ -129,7 +131,7 @@ export class GangQueue {
     const facts = { want, prospect, fit, excluded, free: this.free, keep, standing, allowed };
     const entry = (position: number): QueueEntry => {
       const lastAttempts = this.foundNoVictims.has(gang)
-        ? countLastAttempts(world, this.look().tenancy, prospect.suited, priorityOf(gang))
+        ? countLastAttempts(world, this.allTenants(), prospect.suited, priorityOf(gang))
         : 0;
       return queueEntry({ ...facts, lastAttempts }, position);
     };
@@ -186,8 +188,12 @@ export class GangQueue {
     if (target === null && !isHopeless) this.hopeless.set(shape, want.count);
     if (target === null && this.keeps.length > 0) return { standing: { kind: 'behind' } };
     if (target === null) {
-      const { bySite } = this.look().tenancy;
-      const hasServices = prospect.suited.some((at) => bySite[at]!.some(({ isService }) => isService));
+      const { world } = this.cluster;
+      const hasServices = prospect.suited.some((at) =>
+        world
+          .tasksOn(this.sites.facts[at]!.id)
+          .some(({ id }) => world.claimOf(id)!.key.startsWith('service/')),
+      );
       return { standing: { kind: 'no-prospect', hasServices } };
     }
     const { knownMs, isOpenEnded, isStalled } = target;
@@ -204,7 +210,7 @@ export class GangQueue {
   /** Null if preemption does not help. */
   private preempt(gang: Queued, prospect: Prospect): string[] | null {
     if (this.preemptors++ >= RULES.preemptors) return null;
-    const eviction = evictionFor(gang.owner, prospect, this.look().tenancy, this.turns.allowances(gang.role));
+    const eviction = evictionFor(gang.owner, prospect, this.allTenants(), this.turns.allowances(gang.role));
     if (eviction === null) {
       this.foundNoVictims.add(gang);
       return null;
@@ -308,9 +314,15 @@ export class GangQueue {
 
   private look(): NonNullable<GangQueue['known']> {
     if (this.known !== null) return this.known;
-    const { world, rooms, nowMs } = this.cluster;
-    const tenancy = tenancyOf(world, this.sites, nowMs);
-    return (this.known = { tenancy, outlook: new Outlook(this.sites, tenancy, rooms, nowMs) });
+    const { world, nowMs } = this.cluster;
+    const tenancy = tenancyOf(world, world.leavingTasks(), this.sites, nowMs);
+    return (this.known = { tenancy, outlook: new Outlook(this.sites, tenancy, this.cluster) });
+  }
+
+  /** It reads every task, so it is only for gangs that preempt. */
+  private allTenants(): Tenancy {
+    const { world, nowMs } = this.cluster;
+    return (this.everyone ??= tenancyOf(world, world.tasks(), this.sites, nowMs));
   }
 }
 

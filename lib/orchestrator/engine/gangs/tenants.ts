@@ -60,11 +60,10 @@ export function victimRank(priority: number, tasks: number): number {
   return priority + (1 - 1 / tasks) / 2;
 }
 
-/** It looks at every task. */
-export function tenancyOf(world: Mirror, sites: Sites, nowMs: number): Tenancy {
+export function tenancyOf(world: Mirror, tasks: readonly TaskFacts[], sites: Sites, nowMs: number): Tenancy {
   const bySite = sites.facts.map((): Tenant[] => []);
   const units = new Map<string, Unit>();
-  for (const task of world.tasks()) {
+  for (const task of tasks) {
     const record = task.terminal ? null : world.claimOf(task.id);
     if (record === null) continue;
     const key = unitKey(record);
