@@ -20,5 +20,5 @@ export function reachLoop(
   { relay }: AgentService,
   view: OrchestratorView,
 ): ReachLoop {
-  return new ReachLoop(context, { contact, relay, isNeeded: () => view.world().owners().length > 0 });
+  return new ReachLoop(context, { contact, relay, isNeeded: () => view.size > 0 });
 }

@@ -17,6 +17,7 @@ import type { AgentService } from '../master/agents/index.js';
 import type { Logger } from '../base/index.js';
 import type { Master } from '../master/index.js';
 import type { Replica } from '../replica/index.js';
+import { sizeHeapFor } from './engine.js';
 
 export interface Orchestrator extends ApiParts {
   readonly repositories: Repositories;
@@ -58,6 +59,7 @@ export function makeOrchestrator(
     start() {
       const stops = [
         view.start(),
+        view.listen(() => sizeHeapFor(view.size)),
         host.start(),
         mover.start(),
         new CopyDriver({ replica, view, clock, timers, relay: agents.relay }, logger).start(),

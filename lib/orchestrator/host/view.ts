@@ -39,6 +39,11 @@ export class OrchestratorView {
     return this.mirror;
   }
 
+  /** The number of services, jobs and their tasks. It may lag behind the state by a few turns of the event loop. */
+  get size(): number {
+    return this.mirror.size;
+  }
+
   /** A revision at or after the last change of the owner, or of any owner. */
   changedAt(owner?: Owner): number {
     this.catchUp(Infinity);
