@@ -9,14 +9,15 @@ import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
 
 const SPECS = 1000;
-const STEPS = ['dryRun', 'create'] as const;
+const STEPS = ['dryRun', 'create', 'update', 'delete'] as const;
 
 type Seconds = Partial<Record<(typeof STEPS)[number], number>>;
 
-function writeSpecs(directory: string): void {
+function writeSpecs(directory: string, release: number): void {
   mkdirSync(directory, { recursive: true });
   for (let i = 0; i < SPECS; i++) {
-    const keys = `instances: 0\nmem: 64M\nports: [http]\nhealth: /health\nenv: {SHARD: "${i}"}`;
+    const ports = `ports: [{name: http, lb: {hosts: [web-${i}.test]}}]`;
+    const keys = `instances: 0\nmem: 64M\n${ports}\nhealth: /health\nenv: {SHARD: "${i}", RELEASE: "${release}"}`;
     writeFileSync(path.join(directory, `${i}.yaml`), `name: web-${i}\ncommand: ./serve ${i}\n${keys}\n`);
   }
 }
@@ -32,15 +33,16 @@ async function cpuSeconds(program: string, args: readonly string[]): Promise<num
 async function round(program: string): Promise<Seconds> {
   const cluster = await DevCluster.start({ masters: 1, agents: 0 });
   const directory = path.join(cluster.dir, 'specs');
-  const apply = (flag: string): Promise<number> => {
-    const masters = cluster.grpcAddresses.join();
-    return cpuSeconds(program, ['apply', flag, '-f', directory, '--masters', masters, '--timeout', '300']);
-  };
+  const run = (...args: string[]): Promise<number> =>
+    cpuSeconds(program, [...args, '-f', directory, '--masters', cluster.grpcAddresses.join()]);
   try {
-    writeSpecs(directory);
-    const dryRun = await apply('--dry-run');
+    writeSpecs(directory, 1);
+    const dryRun = await run('apply', '--dry-run', '--timeout', '300');
     // An older command sends a slow apply again, and then has no changes to show.
-    return program === TEPUI ? { dryRun, create: await apply('--detach') } : { dryRun };
+    if (program !== TEPUI) return { dryRun };
+    const create = await run('apply');
+    writeSpecs(directory, 2);
+    return { dryRun, create, update: await run('apply'), delete: await run('delete') };
   } finally {
     await cluster.stop();
   }

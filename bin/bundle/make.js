@@ -5,14 +5,22 @@ const { readFileSync, readdirSync, rmSync, statSync, writeFileSync } = require('
 const path = require('node:path');
 const { loadBundle } = require('./load.js');
 const { BUNDLES, bundleFile, root, staleBundles, stampOf, writeManifest } = require('./manifest.js');
+const { READER, precompute, schemaFiles } = require('./precompute.js');
 
 const COMMAND_TABLE = path.join(root, 'dist', 'lib', 'main', 'command-table.js');
 
-/** Large libraries that most commands never call. Each gets a file that is loaded at the first use of one of its names. */
-const DEFERRED = ['croner', 're2js', 'tar', 'temporal-polyfill'].map((library) => ({
-  name: `deferred-${library}`,
-  test: (id) => id.includes(`/node_modules/${library}/`),
-}));
+/** Large libraries and schemas that most commands never call. Each gets a file that is loaded at the first use of one of its names. */
+const DEFERRED = [
+  ...['croner', 're2js', 'tar', 'temporal-polyfill'].map((library) => ({
+    name: `deferred-${library}`,
+    test: (id) => id.includes(`/node_modules/${library}/`),
+  })),
+  {
+    name: 'deferred-formats',
+    test: /\/lib\/spec\/(?:marathon\/(?:app|pod)-|chronos\/)schema\.js$/,
+    includeDependenciesRecursively: false,
+  },
+];
 
 /** How each bundle is split into files. An agent defers nothing, since an upgrade may replace the files while it runs. */
 const SPLITTING = { agent: true, client: { groups: DEFERRED }, master: true };
@@ -30,11 +38,35 @@ function placed(code, file, directory) {
     .replaceAll('import.meta.url', () => `__sourceUrl(${relative(file)})`);
 }
 
+/** The directory of the library that the file belongs to, if any. */
+function libraryOf(file) {
+  return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0];
+}
+
+/**
+ * Every client command in a clone checks the stamps, so there must be few. A library's package.json stands for its files. A
+ * module without code in the bundle matters only if it passes on the names of another.
+ */
+function thinStamps(stamps, chunks) {
+  const modules = chunks.flatMap((chunk) => Object.entries(chunk.modules));
+  const used = new Set(modules.filter(([, { renderedLength }]) => renderedLength > 0).map(([file]) => file));
+  for (const file of Array.from(stamps.keys())) {
+    const library = libraryOf(file);
+    if (library !== undefined) {
+      stamps.delete(file);
+      stamps.set(`${library}/package.json`, stampOf(`${library}/package.json`));
+    } else if (
+      file !== __filename &&
+      !used.has(file) &&
+      !/^export (?:\*|\{\s*\w)/m.test(readFileSync(file, 'utf8'))
+    )
+      stamps.delete(file);
+  }
+}
+
 /** The licences of the libraries that these files belong to. */
 function licences(files) {
-  const libraries = new Set(
-    files.flatMap((file) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []),
-  );
+  const libraries = new Set(files.flatMap((file) => libraryOf(file) ?? []));
   const notices = [...libraries]
     .sort((a, b) => a.localeCompare(b))
     .map((directory) => {
@@ -90,11 +122,13 @@ async function make(bundle) {
     treeshake: bundle === 'master' || {
       moduleSideEffects: (id) => /\/node_modules\/(?!re2js\/)/.test(id) && undefined,
     },
+    // `thinStamps` would take a module whose constants were all inlined for unused.
+    optimization: bundle === 'client' ? { inlineConst: false } : {},
     output: {
       format: 'cjs',
       strict: true,
       comments: false,
-      intro: SOURCE_LOCATORS,
+      intro: SOURCE_LOCATORS + (bundle === 'client' ? READER : ''),
       dir: directory,
       entryFileNames: path.basename(bundleFile(bundle)),
       chunkFileNames: '[name].cjs',
@@ -108,13 +142,17 @@ async function make(bundle) {
     id: randomBytes(6).toString('hex'),
     deferred: Object.fromEntries(deferred.map(({ fileName, exports }) => [`./${fileName}`, exports])),
   };
+  const files = output.map(({ fileName }) => bundleFile(bundle, fileName));
   if (bundle === 'client') {
+    thinStamps(stamps, output);
+    for (const file of [require.resolve('./precompute.js'), ...schemaFiles()])
+      stamps.set(file, stampOf(file));
+    files.push(...precompute());
     manifest.hostCommands = require(COMMAND_TABLE).HOST_COMMANDS.map(([name]) => name);
     writeFileSync(bundleFile(bundle, 'licenses.txt'), licences(output.flatMap(({ moduleIds }) => moduleIds)));
   }
   // After it has run: V8 compiles a function when it is first called.
   if (bundle === 'master') loadBundle(bundle, manifest).saveCompiled();
-  const files = output.map(({ fileName }) => bundleFile(bundle, fileName));
   writeManifest(bundle, manifest, stamps, new Map(files.map((file) => [file, statSync(file).size])));
 }
 

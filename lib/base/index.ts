@@ -103,3 +103,4 @@ export { Shares } from './shares.js';
 export { remembered } from './remembered.js';
 export { usualOwnerOf } from './usual-ports.js';
 export { describeCopy, describeCopyAge } from './text/copies.js';
+export { precomputed } from './precomputed.js';

@@ -1,4 +1,4 @@
-import { TepuiError } from '../base/index.js';
+import { TepuiError, precomputed } from '../base/index.js';
 import { isRecord, keyed, problemsOf, shapeOf, type Problem, type Shape } from '../documents/index.js';
 import { jobName, line, serviceName } from './fields.js';
 import { jobSchema, type JobSpec } from './job.js';
@@ -18,7 +18,7 @@ const MAX_ISSUES = 100;
 const SCHEMAS = { service: serviceSchema, job: jobSchema, volume: volumeSchema };
 
 export function shapeOfKind(kind: keyof typeof SCHEMAS): Shape {
-  return shapeOf(SCHEMAS[kind]);
+  return (precomputed(`shape-${kind}`) as Shape | undefined) ?? shapeOf(SCHEMAS[kind]);
 }
 
 export type Checked =

@@ -1,4 +1,5 @@
 // Services and messages whose codecs come from their schema alone. See bin/generate-services.js.
+import { precomputed } from '../base/index.js';
 import { checkSize, decodeError, type MessageCodec } from './codec.js';
 import {
   CLIENT_MESSAGE_LIMIT_BYTES,
@@ -54,7 +55,7 @@ export function ownCodec<T>(
   limitBytes: number = CLIENT_MESSAGE_LIMIT_BYTES,
   file?: string,
 ): MessageCodec<T> {
-  return schemaCodec(name, { limitBytes, isInput: false }, file);
+  return schemaCodec(name, { limitBytes, isInput: false }, () => ownLayout(name, file));
 }
 
 interface CodecOptions {
@@ -63,9 +64,13 @@ interface CodecOptions {
   readonly isInput: boolean;
 }
 
-function schemaCodec<T>(name: string, { limitBytes, isInput }: CodecOptions, file?: string): MessageCodec<T> {
+function schemaCodec<T>(
+  name: string,
+  { limitBytes, isInput }: CodecOptions,
+  findLayout: (name: string) => MessageLayout,
+): MessageCodec<T> {
   let cached: MessageLayout | null = null;
-  const layout = (): MessageLayout => (cached ??= ownLayout(name, file));
+  const layout = (): MessageLayout => (cached ??= findLayout(name));
   return {
     encode(value) {
       const bytes = coded(name, () => encodeProtobuf(layout(), value as object));
@@ -102,14 +107,17 @@ export function generatedService<M>(
   outlines: Readonly<Record<keyof M, Outline>>,
 ): Service<M> {
   const [request, response] = OTHER_OPTIONS[name] ?? [REQUEST, REPLY];
+  const findLayout = (message: string): MessageLayout =>
+    (precomputed(name) as ReadonlyMap<string, MessageLayout> | undefined)?.get(message) ??
+    ownLayout(message, file);
   const methods = Object.entries<Outline>(outlines).map(([key, outline]) => [
     key,
     {
       ...outline,
       name: key,
       path: `/${name}/${key.charAt(0).toUpperCase()}${key.slice(1)}`,
-      request: schemaCodec(outline.request, request, file),
-      response: schemaCodec(outline.response, response, file),
+      request: schemaCodec(outline.request, request, findLayout),
+      response: schemaCodec(outline.response, response, findLayout),
     },
   ]);
   return { name, methods: Object.fromEntries(methods) as M };

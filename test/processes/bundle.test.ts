@@ -11,6 +11,9 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { deserialize } from 'node:v8';
+import { shapeOfKind } from '../../lib/spec/index.js';
+import { ownLayout } from '../../lib/wire/protos.js';
 import { tempFolder } from '../support/temp-folder.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -86,6 +89,29 @@ describe('The bundles', () => {
     assert.match(validate({ kind: 'job', schedule: '0 3 * * *' }), /job a is valid[^]*deferred-croner/);
   });
 
+  it('load the schemas of Marathon and Chronos for their definitions', () => {
+    const definitions = [
+      { id: '/a', cmd: 'true' },
+      { name: 'a', command: 'true', owner: 'me', schedule: 'R//PT1H' },
+    ];
+    for (const definition of definitions) {
+      writeFileSync(within('spec.json'), JSON.stringify(definition));
+      const apply = ['apply', '--validate', '-f', within('spec.json')];
+      assert.match(
+        node('-r', within('tells.cjs'), within('checkout/bin/tepui'), ...apply),
+        /a is valid[^]*deferred-formats/,
+      );
+    }
+  });
+
+  it('hold the shapes and layouts that a client would work out', () => {
+    const stored = (name: string): unknown =>
+      deserialize(readFileSync(within(`checkout/dist/bundle/client/${name}.bin`)));
+    assert.deepEqual(stored('shape-service'), shapeOfKind('service'));
+    const layouts = stored('tepui.v1.Orchestrator') as Map<string, unknown>;
+    assert.deepEqual(layouts.get('tepui.v1.ApplyRequest'), ownLayout('tepui.v1.ApplyRequest'));
+  });
+
   it('stay in use in a checkout that was moved', () => {
     renameSync(within('checkout'), within('moved'));
     try {
@@ -106,6 +132,22 @@ describe('The bundles', () => {
     assert.doesNotMatch(help(), BUNDLE);
     writeFileSync(file, whole);
     assert.match(help(), BUNDLE);
+  });
+
+  it("are passed over by a client while a schema, a constant or a module's index differs", () => {
+    const loaded = (): string => node('-r', within('tells.cjs'), within('checkout/bin/tepui'), '--version');
+    for (const name of [
+      'protos/tepui/v1/orchestrator.proto',
+      'dist/lib/wire/limits.js',
+      'dist/lib/base/index.js',
+    ]) {
+      const file = within('checkout', name);
+      renameSync(file, `${file}.kept`);
+      writeFileSync(file, `${readFileSync(`${file}.kept`, 'utf8')}\n`);
+      assert.doesNotMatch(loaded(), CLIENT_BUNDLE, name);
+      renameSync(`${file}.kept`, file);
+    }
+    assert.match(loaded(), CLIENT_BUNDLE);
   });
 
   it('are passed over once a module was changed', () => {
