@@ -82,6 +82,8 @@ const MS_PER_SPEC = 50;
 const MS_PER_KIB = 15;
 /** The same to read or delete one service. */
 const MS_PER_NAME = 10;
+/** Only the master knows how many a prune deletes. */
+const PRUNE_MS = 2000 * MS_PER_NAME;
 const { methods } = orchestratorService;
 
 function serviceOf({ spec_json, ...status }: api.ServiceStatus): Service {
@@ -124,7 +126,7 @@ export class Services {
     };
     const checkMs =
       specs.length * MS_PER_SPEC +
-      (remove?.length ?? 0) * MS_PER_NAME +
+      (prune === true ? PRUNE_MS : (remove?.length ?? 0) * MS_PER_NAME) +
       Math.ceil(JSON.stringify(request.specs).length / 1024) * MS_PER_KIB;
     const send = (isDry: boolean | undefined): Promise<api.ApplyReply> =>
       this.invoke(methods.apply, { ...request, dry_run: isDry }, checkMs).catch((error: unknown) => {

@@ -183,6 +183,6 @@ async function apply(
       requestId,
       planned.map(({ change }) => change),
     )
-    .map((change) => asFirstMade(parts.view.world(), requestId, change));
+    .map((change) => asFirstMade(parts.view, requestId, change));
   return { changes, index, warnings, checked_warnings: true };
 }

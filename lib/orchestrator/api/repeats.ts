@@ -1,13 +1,14 @@
 // A client repeats an apply whose answer is late. The repetition finds nothing to do, but must still say what was done.
 import type { api } from '../../wire/index.js';
 import { ownerOf, type Kind } from '../engine/records.js';
-import type { World } from '../engine/world.js';
+import type { OrchestratorView } from '../host/view.js';
 import { ServiceRecords } from '../services/records.js';
 import { jsonOf } from './digest.js';
 import { standing } from './references.js';
 
-/** The changes of one apply have at most 2 MiB. */
 const KEPT = 16;
+/** The changes of one apply have at most 8 MiB. */
+const KEPT_CHARACTERS = 16 << 20;
 const MOST_ID_CHARACTERS = 64;
 
 const keyOf = ({ kind, name }: api.SpecChange): string => `${kind} ${name}`;
@@ -28,8 +29,15 @@ export class RecentApplies {
     const all = [...merged, ...earlier.values()];
     const made = all.filter(({ action }) => action !== 'none');
     if (made.length > 0) this.done.set(id, made);
-    if (this.done.size > KEPT) this.done.delete(this.done.keys().next().value!);
+    while (this.done.size > KEPT || this.characters() > KEPT_CHARACTERS)
+      this.done.delete(this.done.keys().next().value!);
     return all;
+  }
+
+  private characters(): number {
+    return [...this.done.values()]
+      .flat()
+      .reduce((sum, one) => sum + one.before_json.length + one.after_json.length, 0);
   }
 }
 
@@ -38,8 +46,13 @@ export function repeatableId({ dry_run: isDry, request_id: id = '' }: api.ApplyR
 }
 
 /** The change that another master made for this request, as far as the records show it. A job's earlier spec is not kept. */
-export function asFirstMade(world: World, id: string | undefined, change: api.SpecChange): api.SpecChange {
+export function asFirstMade(
+  view: OrchestratorView,
+  id: string | undefined,
+  change: api.SpecChange,
+): api.SpecChange {
   if (id === undefined || change.action !== 'none') return change;
+  const world = view.world();
   const stored = standing(world, ownerOf(change.kind as Kind, change.name));
   if (stored?.requestId !== id) return change;
   if (stored.createdMs === stored.updatedMs) return { ...change, action: 'create', before_json: '' };
