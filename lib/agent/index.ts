@@ -20,3 +20,4 @@ export { kernelHasBtrfs } from './copies/obstacle.js';
 export { removeAgentFromHost, stopProcess } from './removal.js';
 export { kernelHasWireguard } from './network/encryption/obstacles.js';
 export { removeNetworkOf } from './network/remove.js';
+export { storedAgentId } from './checkpoint/stored-id.js';

@@ -24,5 +24,6 @@ export function clusterHosts(replica: Replica): api.ListHostsReply {
     unknown_masters: members.flatMap(({ id, hello }) => (hello === null && id !== self.memberId ? id : [])),
     network_range: settings?.range ?? '',
     network_port: settings?.port ?? 0,
+    master_nodes: replica.machine.cluster.members().map(({ node }) => node),
   };
 }

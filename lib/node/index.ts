@@ -7,7 +7,7 @@ export { readFirstTokens, writeFirstTokens } from './first-tokens.js';
 export { mastersKnownTo } from './known-masters.js';
 export { issueMasterCertificate } from './master-certificate.js';
 export { keysDirOf } from './master-keys.js';
-export { completeExchange, dataIn, exchange, freeStamp, setDataAside } from './place.js';
+export { completeExchange, dataIn, exchange, freeStamp, setDataAside, storedNodeId } from './place.js';
 export { checkPortsFree } from './ports.js';
 export { keepDirectoriesSearchable, livingPid, openProcessFolder, withdraw } from './process-folder.js';
 export { forgetPeers } from './known-peers.js';

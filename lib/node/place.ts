@@ -1,7 +1,8 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, open, readdir, rename, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import { TepuiError } from '../base/index.js';
+import { TepuiError, type NodeId } from '../base/index.js';
+import { parseIdentity } from '../storage/index.js';
 
 const IDENTITY = 'identity.json';
 /**
@@ -20,6 +21,12 @@ export async function dataIn(folder: string): Promise<string[]> {
     throw new TepuiError('STORAGE', `${folder} cannot be read: ${(cause as Error).message}`, { cause });
   }
   return names.filter((name) => DATA.test(name)).sort();
+}
+
+/** Null if the data directory has no identity. Throws DAMAGED or NEWER_FORMAT. */
+export function storedNodeId(dataDir: string): NodeId | null {
+  const file = path.join(dataDir, IDENTITY);
+  return existsSync(file) ? parseIdentity(dataDir, readFileSync(file)).nodeId : null;
 }
 
 /** 20261123T124003Z: for names of files and folders. */

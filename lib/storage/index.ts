@@ -1,7 +1,7 @@
 export { DataFolder, openDataFolder, type DataFolderOptions } from './directory/data-folder.js';
 export type { Disk, DiskSource, KvOptions, SlotFile } from './disk/disk.js';
 export { FolderSource } from './disk/folder-disk.js';
-export { FORMAT_VERSION } from './directory/identity.js';
+export { FORMAT_VERSION, parseIdentity } from './directory/identity.js';
 export { refuseRetired } from './directory/retirement.js';
 export { comparePoints, decodeCutMeta, encodeCutMeta } from './log/log-records.js';
 export { MemoryDisk, type DiskAction, type MemoryDiskOptions } from './disk/memory-disk.js';

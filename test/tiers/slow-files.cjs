@@ -108,6 +108,7 @@ const NIGHTLY_ONLY = [
   'processes/reconfig',
   'processes/recover',
   'processes/recover-tls',
+  'processes/replaced-host',
   'processes/replaced-master',
   'processes/resources',
   'processes/restore-kills-tasks',

@@ -40,6 +40,11 @@ export function addCertificates(program: Command, run: Run): void {
       withOperator(context, async (operator) => {
         await operator.invoke(revokeAgent, { name });
         context.print({ name, revoked: true }, () => `the certificate of agent ${name} is revoked\n`);
+        // The caller may lack the right to list agents.
+        const listed = await operator.agents().catch(() => null);
+        for (const agent of listed?.items ?? [])
+          if (agent.name === name && context.flags.json !== true)
+            context.io.err(`tepui: its host keeps its tasks and its access to the cluster network until \`tepui agents remove ${agent.id}\`\n`);
         return EXIT.done;
       }),
     ),

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { TepuiError, shellWord, type ErrorCode, type MemberId } from '../../base/index.js';
-import type { ChangeMembersReply, ChangeMembersRequest, MemberStatus, Operator } from '../../client/index.js';
+import type { AgentSummary, ChangeMembersReply, ChangeMembersRequest, MemberStatus, Operator } from '../../client/index.js';
 import { keysService } from '../../wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -115,10 +115,13 @@ function invite(context: Context, id: string | undefined, replaces: string | und
       down !== undefined && context.tls !== null && id === undefined
         ? await rejoinCommand(operator, down)
         : null;
+    // The caller may lack the right to list agents.
+    const agents = command === null ? null : await operator.agents().catch(() => null);
+    const lostAgent = agents?.items.find(({ name, state }) => name === replaces && state !== 'registered');
     const item = { index, token, expiresAtMs: tokenExpiresMs, members: contacts };
     context.print(command === null ? item : { ...item, command }, () => {
       if (command !== null)
-        return `Run this on the new host within an hour. It takes the id and the vote of ${replaces}:\n\n  ${command}\n\nIts certificate is for the host's own addresses and for --advertise. Change or add that flag if others reach the host by another name or address.\n`;
+        return `Run this on the new host within an hour. It takes the id and the vote of ${replaces}:\n\n  ${command}\n\nIts certificate is for the host's own addresses and for --advertise. Change or add that flag if others reach the host by another name or address.\n${wholeHostSteps(command, lostAgent)}`;
       const where = contacts[0] ?? 'HOST:5070';
       return (
         'This token lets one new master join within an hour:\n\n' +
@@ -131,6 +134,20 @@ function invite(context: Context, id: string | undefined, replaces: string | und
     });
     return EXIT.done;
   });
+}
+
+function wholeHostSteps(masterCommand: string, lostAgent: AgentSummary | undefined): string {
+  const removal = lostAgent === undefined ? '' : `
+The agent ${lostAgent.name} is not connected either. If its host is gone for good, fail over or restore its volumes, and then run:
+
+  tepui agents remove ${lostAgent.id}
+  tepui certificates remove ${shellWord(lostAgent.name)}
+`;
+  return `${removal}
+To set up an agent too, and start both from the package, run this on the new host instead of \`join master\`:
+
+  ${masterCommand.replace('join master', 'join host')}
+`;
 }
 
 /** Null unless the cluster is one of `tepui init`, and the caller may create join tokens. */

@@ -45,13 +45,14 @@ export interface AgentKeyClaim {
 export async function claimName(
   replica: Replica,
   { name, key, authority, by }: AgentKeyClaim,
+  isConnected: () => boolean,
 ): Promise<void> {
   await updateRecords(replica, (machine) => {
     const known = stored(machine, name);
     if (by === 'token' && known !== null && known.key !== key) {
       if (!known.revoked) {
-        const remedy = `choose another --id, or free the name with \`tepui certificates remove ${name}\``;
-        throw new TepuiError('INVALID_ARGUMENT', `another agent has joined as ${name}: ${remedy}`);
+        const remedy = isConnected() ? ', and is connected: choose another --id' : `: choose another --id. If its host is gone for good, free the name with \`tepui agents remove ${name}\` and \`tepui certificates remove ${name}\``;
+        throw new TepuiError('INVALID_ARGUMENT', `another agent has joined as ${name}${remedy}`);
       }
     } else {
       const revocation = revocationOf(machine, name, key);

@@ -1,6 +1,7 @@
 // Gathers what this host exposes, from its configuration, its sockets and the masters.
 import { lookup } from 'node:dns/promises';
 import { isIPv4 } from 'node:net';
+import { storedAgentId } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import { isAddressOrSubnet, isLoopbackAddress } from '../../net/index.js';
@@ -35,11 +36,12 @@ export async function surveyHost(
     ...balancerClaims(balancers, services, sockets),
   ];
   if (agent !== null) {
-    const own = (await operator.agents()).items.findLast(({ name }) => name === agent.id);
+    const ownId = storedAgentId(agent.dataDir);
+ const own = (await operator.agents()).items.find(({ id }) => id === ownId);
     if (own === undefined)
       throw new TepuiError(
         'UNKNOWN_AGENT',
-        `the masters know no agent ${agent.id}; start this host's agent, or name its cluster with --context`,
+        `the masters do not know this host's agent ${agent.id}; start it, or name its cluster with --context`,
       );
     const tasks = (await operator.tasks({ agentId: own.id })).items;
     claims.push(...agentClaims(agent, cluster.network_port), ...taskClaims(own, services, tasks));

@@ -44,6 +44,10 @@ export class HostContext extends Context<HostFlags> {
     return new HostContext(io, { ...this.flags, json: false }, this.processes, this.hostTls);
   }
 
+  withProcesses(processes: readonly LocalProcess[]): HostContext {
+    return new HostContext(this.io, this.flags, processes, this.hostTls);
+  }
+
   idOf(role: LocalProcess['role']): string | undefined {
     return this.processes.find((one) => one.role === role)?.config.id;
   }
@@ -56,17 +60,18 @@ export class HostContext extends Context<HostFlags> {
   /** Polls until `findObstacles` finds none, and prints each new one. An outage of the masters is an obstacle too. */
   async waitUntilClear(findObstacles: () => Promise<readonly string[]>, consequence: string): Promise<void> {
     const waitMs = this.flags.wait ?? DEFAULT_WAIT_MS;
-    const deadlineMs = performance.now() + waitMs;
+    const startMs = performance.now();
     for (let shown: readonly string[] = []; ; await pause(POLL_MS)) {
       const obstacles = await findObstacles().catch((error: unknown) => {
         if (error instanceof TepuiError && isRepeatable(error)) return [error.message];
         throw error;
       });
       if (obstacles.length === 0) return;
-      if (performance.now() >= deadlineMs)
+      const elapsedMs = performance.now() - startMs;
+ if (elapsedMs >= waitMs)
         throw new TepuiError(
           'HOST_BLOCKED',
-          `gave up after ${formatDuration(waitMs)}: ${printable(obstacles.join('; '))}. ${consequence}`,
+          `gave up after ${formatDuration(Math.round(elapsedMs / 1000) * 1000)}: ${printable(obstacles.join('; '))}. ${consequence}`,
         );
       for (const one of obstacles) if (!shown.includes(one)) this.note(`waiting: ${one}`);
       shown = obstacles;

@@ -1,7 +1,7 @@
 // Gets the tasks and volumes off the agent of a host that leaves.
 import { TepuiError } from '../../base/index.js';
 import { EXIT, describeVolume, followDrain, followMoves, volumesWithData } from '../../cli/index.js';
-import type { NamedVolume, Operator, StoredVolume } from '../../client/index.js';
+import type { AgentSummary, NamedVolume, Operator, StoredVolume } from '../../client/index.js';
 import type { HostContext } from './connection.js';
 
 export interface EvacuationFlags {
@@ -15,24 +15,24 @@ const PLACEMENT_MS = 60_000;
 export async function evacuate(
   context: HostContext,
   operator: Operator,
-  name: string,
+  own: AgentSummary,
   flags: EvacuationFlags,
 ): Promise<number> {
   const { items: agents } = await operator.agents();
-  const own = agents.filter((one) => one.name === name);
-  const running = own.find(({ state }) => state === 'registered');
-  if (running === undefined && own.some(({ tasks }) => tasks > 0))
+  const { name } = own;
+  const running = own.state === 'registered' ? own : undefined;
+  if (running === undefined && own.tasks > 0)
     throw new TepuiError(
       'HOST_BLOCKED',
-      `agent ${name} is not connected, so its tasks cannot move: start it, or give them up with \`tepui agents remove ${name}\``,
+      `this host's agent ${name} is not connected, so its tasks cannot move: start it, or give them up with \`tepui agents remove ${own.id}\``,
     );
   const hasTarget = agents.some(
-    (one) => one.name !== name && one.state === 'registered' && one.mode === 'active',
+    (one) => one.id !== own.id && one.state === 'registered' && one.mode === 'active',
   );
   const movable = running !== undefined && hasTarget ? await findMovable(operator, running.id) : [];
   const refuseLoss = async (moving: readonly Holder[]): Promise<void> => {
     if (flags.abandonVolumes === true) return;
-    const lost = (await volumesNeeding(operator, name)).filter(
+    const lost = (await volumesNeeding(operator, own.id)).filter(
       ({ service, ordinal }) => !moving.some((one) => one.holder === service && one.ordinal === ordinal),
     );
     if (lost.length > 0) throw lossError(lost);
@@ -98,16 +98,15 @@ async function findMovable(operator: Operator, agentId: string): Promise<Holder[
 }
 
 /** Those with data on this agent, and those of a silent agent whose best copy is on this one. */
-async function volumesNeeding(operator: Operator, name: string): Promise<StoredVolume[]> {
+async function volumesNeeding(operator: Operator, ownId: string): Promise<StoredVolume[]> {
   const { items: agents } = await operator.agents();
-  const own: string[] = agents.filter((one) => one.name === name).map(({ id }) => id);
   const isSilent = (agentId: string): boolean =>
     !agents.some(({ id, state }) => id === agentId && state === 'registered');
-  const originals = await Promise.all(own.map((agentId) => volumesWithData(operator, { agentId })));
+  const originals = await volumesWithData(operator, { agentId: ownId });
   const copies = (await operator.volumeData.list()).filter(
-    ({ agentId, copies }) => isSilent(agentId) && own.includes(copies?.failoverAgentId ?? ''),
+    ({ agentId, copies }) => isSilent(agentId) && copies?.failoverAgentId === ownId,
   );
-  return [...originals.flat(), ...copies];
+  return [...originals, ...copies];
 }
 
 function lossError(volumes: readonly StoredVolume[]): TepuiError {

@@ -1,7 +1,8 @@
 // `tepui leave`. Each step finds out whether it is done already, so the command can be repeated.
+import { storedAgentId } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import { Context, EXIT, askOnTerminal, type CliIo } from '../../cli/index.js';
-import type { Operator } from '../../client/index.js';
+import type { AgentSummary, Operator } from '../../client/index.js';
 import { keysService } from '../../wire/index.js';
 import { eraseFiles, removeFirewallRules, retire } from './clean-up.js';
 import { connect, type HostContext } from './connection.js';
@@ -15,8 +16,8 @@ import {
   type HostFlags,
   type LocalProcess,
 } from './local-host.js';
+import { holdsName, narrowTo } from './standing.js';
 import { Turn, planStop } from './turn.js';
-import { unlessCode } from './unless-code.js';
 
 export interface LeaveFlags extends HostFlags, EvacuationFlags {
   readonly deleteData?: boolean;
@@ -58,7 +59,7 @@ export async function leave(flags: LeaveFlags, io: CliIo): Promise<number> {
         ? `Its data stays in ${kept.join(' and ')}; \`tepui leave --delete-data\` deletes it.`
         : 'Its data is deleted.',
       ...(flags.force === true && members.length > 0
-        ? ['If the cluster still exists, run this on another host:', ...members.flatMap(removalCommands)]
+        ? ['If the cluster still exists, and no replacement has taken over these names, run this on another host:', ...members.flatMap(removalCommands)]
         : []),
     ];
     output.print({ changed: members.length > 0, kept }, () => `${lines.join('\n')}\n`);
@@ -85,11 +86,17 @@ function removalCommands({ role, config: { id } }: LocalProcess): string[] {
 }
 
 async function leaveInTurn(context: HostContext, operator: Operator, flags: LeaveFlags): Promise<number> {
-  const turn = new Turn(context);
+  const own = await narrowTo(['member', 'removed'], context, operator);
+  for (const one of context.processes)
+    if (!own.processes.includes(one))
+      context.note(`the cluster has another ${describeProcesses([one])} than this host's, and keeps it`);
+  // A lock in this host's name would be that of its replacement.
+  if (own.processes.length === 0) return leaveCluster(context, operator, flags);
+  const turn = new Turn(own);
   let code: number | undefined;
   try {
     await turn.take(async () =>
-      context.idOf('master') === undefined ? [] : (await planStop(context, operator)).blockers,
+      own.idOf('master') === undefined ? [] : (await planStop(own, operator)).blockers,
     );
     try {
       code = await leaveCluster(context, operator, flags);
@@ -106,19 +113,15 @@ async function leaveInTurn(context: HostContext, operator: Operator, flags: Leav
 async function leaveCluster(context: HostContext, operator: Operator, flags: LeaveFlags): Promise<number> {
   // Only an admin may ask this, so a token that could drain the agent but not revoke its certificate fails here.
   const { voters, learners } = await operator.changeMembers({ kind: 'show', value: true });
-  const member = [...voters, ...learners].find((id) => id === context.idOf('master'));
+  const own = await narrowTo(['member'], context, operator);
+  const member = [...voters, ...learners].find((id) => id === own.idOf('master'));
   if (member !== undefined && voters.every((id) => id === member))
     throw new TepuiError(
       'HOST_BLOCKED',
       `${member} is the last voting master, so the cluster would end. Add another master first. To end the cluster, save its keys with \`tepui keys export FILE\`, and run \`tepui leave --force\``,
     );
-  const name = context.idOf('agent');
-  if (name !== undefined) {
-    const code = await evacuate(context, operator, name, flags);
-    if (code !== EXIT.done) return code;
-    await removeAgent(operator, name);
-  }
-  if (member === undefined) return EXIT.done;
+  const code = await removeAgent(context, operator, flags);
+  if (code !== EXIT.done || member === undefined) return code;
   const { voters: remaining } = await operator.changeMembers({ kind: 'remove', value: member });
   if (remaining.length < 3)
     context.note(
@@ -127,9 +130,20 @@ async function leaveCluster(context: HostContext, operator: Operator, flags: Lea
   return EXIT.done;
 }
 
-/** The certificate goes first, or the agent could register again under a new id. */
-async function removeAgent(operator: Operator, name: string): Promise<void> {
-  await operator.invoke(keysService.methods.revokeAgent, { name }).catch(unlessCode('UNKNOWN_AGENT'));
-  for (const agent of (await operator.agents()).items)
-    if (agent.name === name) await operator.removeAgent(agent.id);
+async function removeAgent(context: HostContext, operator: Operator, flags: LeaveFlags): Promise<number> {
+  const config = context.processes.find((one) => one.role === 'agent')?.config;
+  if (config === undefined) return EXIT.done;
+  const findOwn = async (): Promise<AgentSummary | undefined> => {
+    const { items } = await operator.agents();
+    const ownId = storedAgentId(config.dataDir);
+    return items.find(({ id }) => id === ownId);
+  };
+  const own = await findOwn();
+  const code = own === undefined ? EXIT.done : await evacuate(context, operator, own, flags);
+  if (code !== EXIT.done) return code;
+  // The certificate goes first, or the agent could register again under a new id.
+  if (await holdsName(config, operator)) await operator.invoke(keysService.methods.revokeAgent, { name: config.id });
+  const remaining = await findOwn();
+  if (remaining !== undefined) await operator.removeAgent(remaining.id);
+  return EXIT.done;
 }

@@ -15,6 +15,7 @@ import {
   type HostFlags,
   type LocalProcess,
 } from './local-host.js';
+import { narrowTo } from './standing.js';
 import { Turn, planStop } from './turn.js';
 import { unlessCode } from './unless-code.js';
 
@@ -36,7 +37,8 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
         `no unit of the package runs ${one.configFile}: give --run with a command that installs the release and restarts the ${one.role}`,
       );
   await exclusively(processes[0], () =>
-    connect(processes, flags, io, async (context, operator) => {
+    connect(processes, flags, io, async (whole, operator) => {
+ const context = await withoutFormerMembers(whole, operator);
       const turn = new Turn(context);
       try {
         await upgradeInTurn(context, operator, turn, command);
@@ -46,6 +48,17 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
     }),
   );
   return EXIT.done;
+}
+
+/** A master or agent that was removed or replaced would never serve again, and the other hosts would wait for it. */
+async function withoutFormerMembers(whole: HostContext, operator: Operator): Promise<HostContext> {
+  const context = await narrowTo(['member'], whole, operator);
+  const former = whole.processes.filter((one) => !context.processes.includes(one));
+  const problem = `the cluster no longer has this host's ${describeProcesses(former)}`;
+  if (context.processes.length === 0)
+    throw new TepuiError('HOST_BLOCKED', `${problem}: clean up with \`tepui leave\`, or install the release without this command`);
+  if (former.length > 0) context.note(`warning: ${problem}`);
+  return context;
 }
 
 async function upgradeInTurn(
