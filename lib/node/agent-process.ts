@@ -3,7 +3,7 @@ import {
   UsageEstimator,
   fixedEstimator,
   lifelineFd,
-  runAgentProcess,
+  HostRules, runAgentProcess,
   type AgentOptions,
 } from '../agent/index.js';
 import { SYSTEM } from '../client/internal/index.js';
@@ -98,6 +98,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
   monitor.start();
+  new HostRules({ dataDir: config.dataDir, onReport: (report) => monitor.setHostRules(report), timers: SYSTEM.timers, logger }).start();
   writePid(config.dataDir);
   renewal.start();
   notifyReady();

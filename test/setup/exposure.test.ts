@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { balancerClaims } from '../../lib/setup/firewall/claims.js';
+import { portsToClose } from '../../lib/agent/network/firewall/host-rules.js';
+import type { Socket } from '../../lib/agent/index.js';
+import { balancerClaims, withUndeclared } from '../../lib/setup/firewall/claims.js';
 import {
   listExposures,
   portsText,
   type Claim,
   type Exposure,
-  type Socket,
 } from '../../lib/setup/firewall/exposure.js';
 
 const RANGE: Claim = {
@@ -23,6 +24,7 @@ const socket = (port: number, more: Partial<Socket> = {}): Socket => ({
   address: null,
   program: 'nginx',
   isBalancer: false,
+  isOfCluster: false,
   ...more,
 });
 const rules = (items: readonly Exposure[]): string[] => items.map((one) => `${portsText(one)} ${one.rule}`);
@@ -41,6 +43,27 @@ describe('what a host exposes', () => {
       '26-30 cluster',
       '27 untouched',
     ]);
+  });
+
+  it("has rules for a task's undeclared ports, and for a public port that is not in use yet", () => {
+    const sockets = [socket(25, { isOfCluster: true }), socket(6379, { isOfCluster: true })];
+    const open = [{ protocol: 'tcp', first: 8081, last: 8081 }] as const;
+    const claims = withUndeclared([RANGE], sockets, open);
+    assert.deepEqual(rules(listExposures(claims, sockets, [], open)), ['20-30 cluster', '6379 cluster', '8081 anyone']);
+  });
+
+  it("has later ports closed by the agent, except for the web's, SSH's and those of other programs", () => {
+    const task = { isOfCluster: true };
+    const sockets = [
+      socket(8081, { isBalancer: true }),
+      socket(443, { isBalancer: true }),
+      socket(53, { ...task, protocol: 'udp' }),
+      socket(53, { protocol: 'udp', address: '127.0.0.53' }),
+      socket(2222, { ...task, program: 'sshd' }),
+      socket(25, { ...task, address: '192.0.2.1' }),
+      socket(25, { address: '192.0.2.2' }),
+    ];
+    assert.deepEqual(portsToClose(sockets), ['tcp . 8081', 'udp . 53']);
   });
 
   it("does not open the load balancer's port where another program has it", () => {

@@ -40,6 +40,7 @@ export class HostMonitor {
   private network: Pick<api.HostReport, 'network'> = {};
   private encryption: Pick<api.HostReport, 'encryption'> = {};
   private firewall: Pick<api.HostReport, 'firewall'> = {};
+  private hostRules: Pick<api.HostReport, 'host_rules'> = {};
 
   constructor(options: HostMonitorOptions) {
     this.options = options;
@@ -74,6 +75,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setHostRules(report: api.HostRulesReport | undefined): void {
+    this.hostRules = report === undefined ? {} : { host_rules: report };
+    this.encode();
+  }
+
   setCopies(copies: api.CopyHost): void {
     this.copies = { copies };
     this.encode();
@@ -103,6 +109,7 @@ export class HostMonitor {
       ...this.network,
       ...this.encryption,
       ...this.firewall,
+      ...this.hostRules,
       ...this.images,
       ...this.copies,
       fault: this.fault,

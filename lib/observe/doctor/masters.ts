@@ -46,13 +46,13 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
     ];
   }
   const restart =
-    'Start it again. If its host is gone for good, this prints the command to run on a new one:';
+    'Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, this prints the command to run on a new one:';
   if (quorumMargin(masters) <= 0) {
     const summary = 'The loss of one more master would stop the cluster';
     const cure =
       down.length > 0
         ? {
-            remedy: `A master is down. ${restart}`,
+            remedy: `A master does not answer. ${restart}`,
             command: replaceCommand(down.find(({ voter }) => voter) ?? down[0]!),
           }
         : { remedy: 'Run three or five masters.', command: 'tepui members add' };

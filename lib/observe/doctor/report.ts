@@ -1,5 +1,6 @@
 // What one master knows about itself and about the agents that are connected to it.
 import { formatDuration } from '../../base/index.js';
+import { clusterHosts } from '../../discovery/index.js';
 import type { AuthMode } from '../../master/index.js';
 import { hostFacts } from '../../metrics/index.js';
 import type { Duplicate } from '../../replica/index.js';
@@ -9,6 +10,7 @@ import type { BackupFacts, ObservedMaster } from '../source.js';
 import { argument } from '../words.js';
 import { ranked, type Finding } from './finding.js';
 import { firewallFindings } from './firewall.js';
+import { hostRulesFindings } from './host-rules.js';
 import { certificateFindings, clockFindings, diskFindings, type Host } from './hosts.js';
 import { agentAheadFindings } from './restores.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
@@ -49,6 +51,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
     ...hoarding(source),
     ...agentAheadFindings(source),
   ];
+  const cluster = clusterHosts(replica);
   const releases = new Map<string, number>();
   for (const [id, { report, clockOffsetMs }] of agents.hosts()) {
     const agent: Host = { kind: 'agent', id, name: agentName(replica.machine, id) };
@@ -60,6 +63,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
       findings.push(
         ...diskFindings(agent, report, null, false),
         ...firewallFindings(agent, report.firewall),
+...hostRulesFindings(agent, report.host_rules, cluster),
         ...certificateFindings(agent, report, clock.wallMs()),
       );
   }

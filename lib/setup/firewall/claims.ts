@@ -1,15 +1,15 @@
 // The ports of this host's master, agent, tasks and load balancers.
 import { isIP } from 'node:net';
+import { WEB_PORTS, type Socket } from '../../agent/index.js';
 import type { AgentSummary, Service, TaskSummary } from '../../client/index.js';
 import { parseAddress } from '../../net/index.js';
 import { OFF, listenOf, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
 import type { Installation } from '../../packages/index.js';
-import type { Claim, Socket } from './exposure.js';
+import { hasPort, type Claim, type PortRange } from './exposure.js';
 
 type Details = Omit<Claim, 'protocol' | 'first' | 'last'>;
 
 const BOTH = ['tcp', 'udp'] as const;
-const WEB_PORTS = [80, 443];
 
 /** A tunnel's socket belongs to the kernel, and has no program. */
 const isOfTepui = ({ program }: Socket): boolean => /^(?:$|node|tepui|MainThread|wireguard)/.test(program);
@@ -152,4 +152,17 @@ export function balancerClaims(
   }
   for (const { port, address, isBalancer } of sockets) if (isBalancer) add(port, 'a route', { address });
   return [...claims.values()];
+}
+
+/** Adds the ports that tasks listen on without declaring them, and those of `--public` that a task may use later. */
+export function withUndeclared(declared: readonly Claim[], sockets: readonly Socket[], publicPorts: readonly PortRange[]): Claim[] {
+  const listening = sockets
+    .filter((one) => one.isOfCluster && !declared.some((claim) => hasPort(claim, one)))
+    .map(({ protocol, port, address, program }) =>
+      onPort(protocol, port, { use: `not declared: ${program}`, serves: 'anyone', address, isPublic: WEB_PORTS.includes(port) }));
+  const used = [...declared, ...listening];
+  const unused = publicPorts
+    .filter(({ protocol, first, last }) => !used.some((one) => hasPort(one, { protocol, port: first }) && last <= one.last))
+    .map((range): Claim => ({ ...range, use: 'named by --public', serves: 'anyone', owns: () => false }));
+  return [...used, ...unused];
 }

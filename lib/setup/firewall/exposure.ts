@@ -1,22 +1,11 @@
 // What a host exposes, and whom the firewall rules admit there.
+import type { Socket } from '../../agent/index.js';
 import { isLoopbackAddress } from '../../net/index.js';
 
 export interface PortRange {
   readonly protocol: 'tcp' | 'udp';
   readonly first: number;
   readonly last: number;
-}
-
-/** A socket that listens on this host. */
-export interface Socket {
-  readonly protocol: 'tcp' | 'udp';
-  readonly port: number;
-  /** Null for every address. */
-  readonly address: string | null;
-  /** Empty if unknown. */
-  readonly program: string;
-  /** It belongs to the HAProxy of a `tepui lb`. */
-  readonly isBalancer: boolean;
 }
 
 export interface Exposure extends PortRange {
@@ -74,7 +63,7 @@ export function listExposures(
 ): Exposure[] {
   const isSsh = ({ protocol, port }: Socket): boolean => protocol === 'tcp' && sshPorts.includes(port);
   const isOwn = (socket: Socket): boolean =>
-    !isSsh(socket) && claims.some((one) => mayMeet(one, socket) && (one.owns?.(socket) ?? true));
+    !isSsh(socket) && claims.some((one) => mayMeet(one, socket) && (socket.isOfCluster || (one.owns?.(socket) ?? true)));
   const foreign = sockets.filter((one) => !isLoopbackAddress(one.address ?? '') && !isOwn(one));
   const own = claims.flatMap((claim) => {
     const { protocol, use, serves, address = null, forwarded = false, alsoFrom = [] } = claim;

@@ -1,7 +1,6 @@
+import { LISTENING_SET, RULES_TABLE as TABLE } from '../../agent/index.js';
 import { vrrpRouterId } from '../../base/index.js';
 import { portsText, type Exposure, type HostExposure } from './exposure.js';
-
-const TABLE = 'inet tepui-firewall';
 
 function family(address: string): string {
   return address.includes(':') ? 'ip6' : 'ip';
@@ -26,6 +25,7 @@ export function nftablesRules({ hosts, allowed, items, vrrp }: HostExposure): st
     const elements = members.length === 0 ? [] : [`elements = { ${members.join(', ')} }`];
     return block(`set trusted_${name}`, [`type ${type}; flags interval; auto-merge`, ...elements]);
   });
+  const listening = block(`set ${LISTENING_SET}`, ['type inet_proto . inet_service']);
   const trusted = [
     'ct direction reply accept',
     'iifname "tepui*" accept',
@@ -45,6 +45,7 @@ export function nftablesRules({ hosts, allowed, items, vrrp }: HostExposure): st
       ),
     ),
     ...closed.map((one) => `${destination(one)} drop`),
+    `meta l4proto . th dport @${LISTENING_SET} drop`,
     ...(vrrp?.floatingAddresses ?? []).map(
       (one) =>
         `ip protocol 112 ip daddr != 224.0.0.18 @nh,168,8 ${vrrpRouterId(one)} drop comment "VRRP for ${one}"`,
@@ -58,5 +59,5 @@ export function nftablesRules({ hosts, allowed, items, vrrp }: HostExposure): st
     ...open.map((one) => `meta l4proto ${one.protocol} ct original proto-dst ${portsText(one)} accept`),
     'ct status dnat drop comment "the published ports of containers"',
   ]);
-  return `add table ${TABLE}\ndelete table ${TABLE}\ntable ${TABLE} {\n${[...sets, input, forward].join('\n')}\n}\n`;
+  return `add table ${TABLE}\ndelete table ${TABLE}\ntable ${TABLE} {\n${[...sets, listening, input, forward].join('\n')}\n}\n`;
 }

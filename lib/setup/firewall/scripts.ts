@@ -1,5 +1,6 @@
 // Shell scripts that set up a host's firewall. Each closes ports with the same nftables table, since neither ufw nor firewalld
 // sees a container's published port. Those two deny by default, so their scripts also open what the cluster needs.
+import { RULES_FILE, rulesHeader, type RulesOrigin } from '../../agent/index.js';
 import { portsText, type Exposure, type HostExposure } from './exposure.js';
 import { nftablesRules } from './nftables.js';
 
@@ -10,7 +11,6 @@ interface Opening {
   readonly items: readonly Exposure[];
 }
 
-export const RULES_FILE = '/etc/tepui/firewall.nft';
 const UNIT_FILE = '/etc/systemd/system/tepui-firewall.service';
 const UFW_PROFILES = '/etc/ufw/applications.d/tepui';
 const FIREWALLD_POLICY = '/etc/firewalld/policies/tepui.xml';
@@ -55,11 +55,11 @@ function writeFile(file: string, content: string): string {
   return `install -D -m 644 /dev/null ${file}\ncat > ${file} <<'END'\n${content}END`;
 }
 
-function script(exposure: HostExposure, openingLines: readonly string[]): string {
+function script(rules: string, openingLines: readonly string[]): string {
   return `#!/bin/sh
 # From \`tepui firewall\`. Run it as root. It replaces the rules of an earlier run.
 set -e
-${writeFile(RULES_FILE, nftablesRules(exposure))}
+${writeFile(RULES_FILE, rules)}
 nft -f ${RULES_FILE}
 if [ -d /run/systemd/system ]; then
 ${writeFile(UNIT_FILE, UNIT)}
@@ -151,7 +151,8 @@ function firewalldLines(exposure: HostExposure): string[] {
 
 export type Firewall = 'nftables' | 'ufw' | 'firewalld';
 
-export function firewallScript(firewall: Firewall, exposure: HostExposure): string {
-  if (firewall === 'nftables') return script(exposure, []);
-  return script(exposure, firewall === 'ufw' ? ufwLines(exposure) : firewalldLines(exposure));
+export function firewallScript(firewall: Firewall, exposure: HostExposure, origin: RulesOrigin): string {
+ const rules = rulesHeader(origin) + nftablesRules(exposure);
+  if (firewall === 'nftables') return script(rules, []);
+  return script(rules, firewall === 'ufw' ? ufwLines(exposure) : firewalldLines(exposure));
 }

@@ -8,9 +8,10 @@ import { agentSchema, loadConfig, masterSchema, surroundingsOf } from '../../nod
 import { layoutOf } from '../layout.js';
 import { connect } from '../lifecycle/connection.js';
 import { findProcesses } from '../lifecycle/local-host.js';
+import { withUndeclared } from './claims.js';
 import { listExposures, portsText, type HostExposure, type PortRange } from './exposure.js';
 import { firewallScript, type Firewall } from './scripts.js';
-import { findSshPorts, listSockets } from './sockets.js';
+import { findSshPorts, hasRulesLoaded, listSockets } from './sockets.js';
 import { surveyHost, type HostConfigs } from './survey.js';
 
 export interface FirewallFlags extends ClientFlags {
@@ -40,10 +41,10 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
   const publicPorts = (flags.public ?? []).map(parsePorts);
   const configs = readConfigs(context);
   const sockets = listSockets();
-  const { claims, hosts, vrrp, warnings } = await withOwnCluster(context, configs, (operator) =>
+  const { claims, hosts, hostNames, vrrp, warnings } = await withOwnCluster(context, configs, (operator) =>
     surveyHost(operator, configs, sockets),
   );
-  const items = listExposures(claims, sockets, findSshPorts(sockets, io.env), publicPorts);
+  const items = listExposures(withUndeclared(claims, sockets, publicPorts), sockets, findSshPorts(sockets, io.env), publicPorts);
   const unused = publicPorts
     .filter(
       ({ protocol, first, last }) =>
@@ -58,8 +59,9 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
     );
   for (const warning of [...warnings, ...unused]) io.err(`tepui: warning: ${printable(warning)}\n`);
   const exposure = { hosts, allowed, items, vrrp };
-  const script = flags.rules && firewallScript(flags.rules, exposure);
-  context.print({ ...exposure, script }, () => script ?? exposureText(exposure));
+  const script = flags.rules && firewallScript(flags.rules, exposure, { agent: configs.agent?.dataDir ?? null, hosts: hostNames, allowed });
+ const loaded = hasRulesLoaded();
+  context.print({ ...exposure, loaded, script }, () => script ?? exposureText(exposure, loaded));
   return EXIT.done;
 }
 
@@ -99,7 +101,7 @@ function readConfigs({ flags, io }: Context<FirewallFlags>): HostConfigs {
   };
 }
 
-function exposureText({ hosts, allowed, items, vrrp }: HostExposure): string {
+function exposureText({ hosts, allowed, items, vrrp }: HostExposure, loaded: boolean): string {
   const rows = items.map((one) => [
     `${portsText(one)}/${one.protocol}`,
     one.address ?? '*',
@@ -114,6 +116,7 @@ function exposureText({ hosts, allowed, items, vrrp }: HostExposure): string {
   );
   return `${table(columns, rows)}
 The cluster is its tasks and ${[...hosts, ...allowed].join(', ') || 'this host'}.
+${loaded ? 'Rules from an earlier run are loaded, and may differ from these.' : 'No rules are loaded on this host.'}
 To set the rules, run \`tepui firewall --rules nftables | sh\`, or name ufw or firewalld.
 Add --allow with the address of your own computer, and of each host that will join.
 `;

@@ -1,9 +1,8 @@
 // What listens on this host.
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { RULES_TABLE, SS_FLAGS, isSshServer, parseSockets, type Socket } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
-import type { Socket } from './exposure.js';
 
 /** Null if the program is missing or fails. */
 function output(program: string, ...args: string[]): string | null {
@@ -14,36 +13,20 @@ function output(program: string, ...args: string[]): string | null {
 
 /** Throws CONFIG. */
 export function listSockets(): Socket[] {
-  const listing = output('ss', '--no-header', '--listening', '--numeric', '--tcp', '--udp', '--processes');
+  const listing = output('ss', ...SS_FLAGS, '--processes');
   if (listing === null)
     throw new TepuiError('CONFIG', "cannot list this host's sockets with `ss`; install iproute2");
-  const lines = listing.matchAll(
-    /^(tcp|udp) +\S+ +\d+ +\d+ +(\S+):(\d+) +\S+(?: +users:\(\("(.*?)",pid=(\d+))?/gm,
-  );
-  return [...lines].map(([, protocol, host, port, program = '', pid]) => {
-    const address = host!.replaceAll(/%.*|[[\]]|::ffff:/g, '');
-    return {
-      protocol: protocol as Socket['protocol'],
-      port: Number(port),
-      address: /^[*0.:]+$/.test(address) ? null : address,
-      program,
-      isBalancer: pid !== undefined && /\/tepui-lb-\w+\/haproxy\.cfg/.test(commandLine(pid)),
-    };
-  });
+  return parseSockets(listing);
 }
 
-function commandLine(pid: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
-  } catch {
-    return '';
-  }
+export function hasRulesLoaded(): boolean {
+  return output('nft', `list table ${RULES_TABLE}`) !== null;
 }
 
 /** Where an SSH server listens, is configured to listen, or has accepted the caller's connection. */
 export function findSshPorts(sockets: readonly Socket[], env: CliIo['env']): number[] {
   const listening = sockets
-    .filter(({ program }) => /^(?:sshd|dropbear)/.test(program))
+    .filter(isSshServer)
     .map(({ port }) => port);
   const configured = (output('sshd', '-T') ?? '').match(/(?<=^listenaddress \S+:)\d+\b(?![\w:\]])/gm) ?? [];
   return [22, ...listening, ...configured.map(Number), Number(env['SSH_CONNECTION']?.split(' ')[3] ?? 22)];

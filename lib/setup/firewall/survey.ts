@@ -1,7 +1,7 @@
 // Gathers what this host exposes, from its configuration, its sockets and the masters.
 import { lookup } from 'node:dns/promises';
 import { isIPv4 } from 'node:net';
-import { storedAgentId } from '../../agent/index.js';
+import { storedAgentId, type Socket } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import { isAddressOrSubnet, isLoopbackAddress } from '../../net/index.js';
@@ -9,7 +9,7 @@ import type { AgentConfig, MasterConfig } from '../../node/config/index.js';
 import { recordsIn, type Installation } from '../../packages/index.js';
 import { discoveryService } from '../../wire/index.js';
 import { agentClaims, balancerClaims, masterClaims, taskClaims } from './claims.js';
-import type { Claim, HostExposure, Socket } from './exposure.js';
+import type { Claim, HostExposure } from './exposure.js';
 
 export interface HostConfigs {
   readonly master: MasterConfig | null;
@@ -18,6 +18,8 @@ export interface HostConfigs {
 
 interface Survey extends Pick<HostExposure, 'hosts' | 'vrrp'> {
   readonly claims: readonly Claim[];
+  /** As the masters name the hosts. */
+  readonly hostNames: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -56,6 +58,7 @@ export async function surveyHost(
     // These go into a script that root runs.
     claims: claims.map((one) => ({ ...one, alsoFrom: one.alsoFrom?.filter(isAddressOrSubnet) ?? [] })),
     hosts: [...new Set(addresses)].filter((one) => isAddressOrSubnet(one) && !isLoopbackAddress(one)).sort(),
+    hostNames: cluster.hosts,
     vrrp: agent === null ? null : { floatingAddresses },
     warnings: unknown.map(
       (name) => `the address of ${name} is not known, so the rules may shut it out; name it with --allow`,

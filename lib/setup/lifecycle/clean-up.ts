@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import {
+  RULES_FILE,
   removeAgentFromHost,
   removeCopySetsOf,
   removeTree,
@@ -11,7 +12,7 @@ import {
 import { TepuiError } from '../../base/index.js';
 import { checkVacant } from '../../dev/index.js';
 import { freeStamp, keysDirOf, livingPid, setDataAside } from '../../node/index.js';
-import { REMOVAL_SCRIPT, RULES_FILE } from '../firewall/scripts.js';
+import { REMOVAL_SCRIPT } from '../firewall/scripts.js';
 import { controlUnit } from '../host/units.js';
 import { isRunning } from '../start.js';
 import { LEFT_SUFFIX, hasUnit, type LocalProcess } from './local-host.js';

@@ -36,6 +36,7 @@ export const FINDING_CODES = [
   'host-unhealthy',
   'network-not-joined',
   'network-blocked',
+  'firewall-rules',
   'network-mtu',
   'network-open',
   'network-encryption',
