@@ -21,5 +21,13 @@ export { removeAgentFromHost, stopProcess } from './removal.js';
 export { kernelHasWireguard } from './network/encryption/obstacles.js';
 export { removeNetworkOf } from './network/remove.js';
 export { storedAgentId } from './checkpoint/stored-id.js';
-export { HostRules, LISTENING_SET, RULES_FILE, RULES_TABLE, WEB_PORTS, rulesHeader, type RulesOrigin } from './network/firewall/host-rules.js';
+export {
+  HostRules,
+  LISTENING_SET,
+  RULES_FILE,
+  RULES_TABLE,
+  WEB_PORTS,
+  rulesHeader,
+  type RulesOrigin,
+} from './network/firewall/host-rules.js';
 export { SS_FLAGS, isSshServer, parseSockets, type Socket } from './network/firewall/listeners.js';

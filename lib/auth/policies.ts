@@ -43,7 +43,7 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
       { actions: ['task.launch', 'sandbox.read'], users: ['-*'], rootInImages: true },
       {
         actions: [
-          'service.*',
+          'service.read',
           'job.*',
           'task.read',
           'framework.read',
@@ -53,6 +53,8 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
           'registry.push',
         ],
       },
+      // All projects depend on these, and this policy could not install them again.
+      { actions: ['service.*'], names: ['*', '-lb/*', '-registry/*'] },
       { actions: ['secret.*'], secrets: ['*', '-packages/*'] },
     ],
   },

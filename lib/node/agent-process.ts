@@ -3,7 +3,8 @@ import {
   UsageEstimator,
   fixedEstimator,
   lifelineFd,
-  HostRules, runAgentProcess,
+  HostRules,
+  runAgentProcess,
   type AgentOptions,
 } from '../agent/index.js';
 import { SYSTEM } from '../client/internal/index.js';
@@ -98,7 +99,12 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
   monitor.start();
-  new HostRules({ dataDir: config.dataDir, onReport: (report) => monitor.setHostRules(report), timers: SYSTEM.timers, logger }).start();
+  new HostRules({
+    dataDir: config.dataDir,
+    onReport: (report) => monitor.setHostRules(report),
+    timers: SYSTEM.timers,
+    logger,
+  }).start();
   writePid(config.dataDir);
   renewal.start();
   notifyReady();

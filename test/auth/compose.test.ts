@@ -185,6 +185,13 @@ services:
     );
   });
 
+  it('cannot have its load balancer removed from CI', async () => {
+    const ci = cluster.operator(await cluster.token('pipeline', ['tepui:deploy']));
+    await cluster.admin.services.apply([{ name: 'lb/proxy', command: 'true', instances: 0 }]);
+    await assert.rejects(ci.services.remove('lb/proxy'), { code: 'PERMISSION_DENIED' });
+    await cluster.admin.services.remove('lb/proxy');
+  });
+
   it('is refused at once if no agent can run images', async () => {
     await cluster.admin.services.apply([], { prune: true, manager: 'compose:shop' });
     await cluster.startAgent({ PATH: '/no-tools' });

@@ -12,7 +12,8 @@ describe("the clients of a master's DNS", () => {
       hosts: ['203.0.113.1'],
       unknown_masters: [],
       network_range: '10.208.0.0/16',
-      network_port: 5089, master_nodes: [],
+      network_port: 5089,
+      master_nodes: [],
     };
     const admits = clusterClients(() => cluster, ['2001:db8::/64']);
     const own = ['203.0.113.1', '::ffff:203.0.113.1', '127.0.0.1', '10.208.3.4', '2001:db8::7'];

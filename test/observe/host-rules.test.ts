@@ -5,7 +5,10 @@ const [ONE, TWO] = ['192.0.2.1', '192.0.2.2'];
 
 function findings(hosts: string[], { fault = '', unknown = [] as string[] } = {}): string {
   const rules = { hosts: [ONE, TWO], allowed: ['10.0.0.0/8', '2001:db8::1'], fault };
-  return hostRulesFindings({ kind: 'agent', id: 'a1', name: 'a1' }, rules, { hosts, unknown_masters: unknown })
+  return hostRulesFindings({ kind: 'agent', id: 'a1', name: 'a1' }, rules, {
+    hosts,
+    unknown_masters: unknown,
+  })
     .map(({ severity, evidence }) => `${severity}: ${evidence.join()}`)
     .join();
 }

@@ -52,6 +52,9 @@ describe('the rules of `tepui firewall`', () => {
   it('are a finding if they cannot be loaded', async () => {
     await host.sh('echo nonsense >> /etc/tepui/firewall.nft; nft flush ruleset');
     assert.match(await tepui('firewall'), /No rules are loaded/);
-    await eventually(async () => (await tepui('doctor || true')).includes('cannot be kept in force'), PATIENCE_MS);
+    await eventually(
+      async () => (await tepui('doctor || true')).includes('cannot be kept in force'),
+      PATIENCE_MS,
+    );
   });
 });

@@ -64,6 +64,12 @@ describe('`init --host` and `join host`', () => {
     assert.equal(await pids(first), before);
   });
 
+  it("refuse a host's own address as the floating address", () =>
+    assert.rejects(
+      first.sh(`tepui install lb --floating-address ${first.address} --dry-run`),
+      /a host's own address/,
+    ));
+
   it('hold a task to its memory', async () => {
     const { stdout, stderr } = await first.attempt(
       "tepui run --timeout 60 --mem 32 -- sh -c 'head -c 200M /dev/zero | tail >/dev/null'",

@@ -2,12 +2,7 @@ import assert from 'node:assert/strict';
 import { portsToClose } from '../../lib/agent/network/firewall/host-rules.js';
 import type { Socket } from '../../lib/agent/index.js';
 import { balancerClaims, withUndeclared } from '../../lib/setup/firewall/claims.js';
-import {
-  listExposures,
-  portsText,
-  type Claim,
-  type Exposure,
-} from '../../lib/setup/firewall/exposure.js';
+import { listExposures, portsText, type Claim, type Exposure } from '../../lib/setup/firewall/exposure.js';
 
 const RANGE: Claim = {
   protocol: 'tcp',
@@ -49,7 +44,11 @@ describe('what a host exposes', () => {
     const sockets = [socket(25, { isOfCluster: true }), socket(6379, { isOfCluster: true })];
     const open = [{ protocol: 'tcp', first: 8081, last: 8081 }] as const;
     const claims = withUndeclared([RANGE], sockets, open);
-    assert.deepEqual(rules(listExposures(claims, sockets, [], open)), ['20-30 cluster', '6379 cluster', '8081 anyone']);
+    assert.deepEqual(rules(listExposures(claims, sockets, [], open)), [
+      '20-30 cluster',
+      '6379 cluster',
+      '8081 anyone',
+    ]);
   });
 
   it("has later ports closed by the agent, except for the web's, SSH's and those of other programs", () => {

@@ -44,7 +44,9 @@ export function addCertificates(program: Command, run: Run): void {
         const listed = await operator.agents().catch(() => null);
         for (const agent of listed?.items ?? [])
           if (agent.name === name && context.flags.json !== true)
-            context.io.err(`tepui: its host keeps its tasks and its access to the cluster network until \`tepui agents remove ${agent.id}\`\n`);
+            context.io.err(
+              `tepui: its host keeps its tasks and its access to the cluster network until \`tepui agents remove ${agent.id}\`\n`,
+            );
         return EXIT.done;
       }),
     ),

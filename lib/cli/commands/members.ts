@@ -1,7 +1,13 @@
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { TepuiError, shellWord, type ErrorCode, type MemberId } from '../../base/index.js';
-import type { AgentSummary, ChangeMembersReply, ChangeMembersRequest, MemberStatus, Operator } from '../../client/index.js';
+import type {
+  AgentSummary,
+  ChangeMembersReply,
+  ChangeMembersRequest,
+  MemberStatus,
+  Operator,
+} from '../../client/index.js';
 import { keysService } from '../../wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -137,7 +143,10 @@ function invite(context: Context, id: string | undefined, replaces: string | und
 }
 
 function wholeHostSteps(masterCommand: string, lostAgent: AgentSummary | undefined): string {
-  const removal = lostAgent === undefined ? '' : `
+  const removal =
+    lostAgent === undefined
+      ? ''
+      : `
 The agent ${lostAgent.name} is not connected either. If its host is gone for good, fail over or restore its volumes, and then run:
 
   tepui agents remove ${lostAgent.id}

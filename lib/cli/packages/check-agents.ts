@@ -8,7 +8,7 @@ import {
   type Installation,
   type Needs,
 } from '../../packages/index.js';
-import { earlyExitStatus } from '../../wire/index.js';
+import { discoveryService, earlyExitStatus } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { report } from './cluster.js';
@@ -25,6 +25,19 @@ async function refusal(
     'USAGE',
     `the agent ${agent?.name ?? failure.agentId} on ${agent?.hostname} ${fault}`,
   );
+}
+
+/** Throws USAGE if a host of the cluster has the load balancer's floating address as its own. */
+export async function checkFloatingAddress(operator: Operator, installation: Installation): Promise<void> {
+  const address = installation.params['floatingAddress'];
+  if (installation.package !== 'lb' || typeof address !== 'string' || address === '') return;
+  // The caller may lack the right to ask. The load balancers refuse such an address too.
+  const cluster = await operator.invoke(discoveryService.methods.listHosts, {}).catch(() => null);
+  if (cluster?.hosts.includes(address) === true)
+    throw new TepuiError(
+      'USAGE',
+      `the floating address ${address} is a host's own address; choose an unused one`,
+    );
 }
 
 /** Throws USAGE for the first agent that fails a check. */

@@ -13,7 +13,7 @@ import { follow } from '../services/follow.js';
 import { warningLines } from '../services/warnings.js';
 import { apiAccessOf, grantApiAccess } from './api-access.js';
 import { withAuthor, type Installed, type TrustFlags } from './author.js';
-import { checkAgents } from './check-agents.js';
+import { checkAgents, checkFloatingAddress } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
 import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
 import { checkDeployment, checkDownload, recordedOrigin, recordedSoftwareDir } from './redeploy-checks.js';
@@ -183,6 +183,7 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
   if (author !== null) checkDeployment(author, installation, needs, preview);
   await checkOwnership(operator, services, preview, name);
+  await checkFloatingAddress(operator, installation);
   const { abandonVolumes } = context.flags;
   const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
   const { changes, warnings: doubts } = await operator.services.apply(preview, options);

@@ -21,10 +21,14 @@ export function hostRulesFindings(
   }
   const addressesOnlyIn = (hosts: readonly string[], others: ReadonlySet<string>): string[] =>
     hosts
-      .filter((one) => !others.has(one) && isIP(one) !== 0 && !isLoopbackAddress(one) && !allowed.check(one, family(one)))
+      .filter(
+        (one) =>
+          !others.has(one) && isIP(one) !== 0 && !isLoopbackAddress(one) && !allowed.check(one, family(one)),
+      )
       .slice(0, HOSTS_SHOWN);
   const added = addressesOnlyIn(cluster.hosts, new Set(rules.hosts));
-  const removed = cluster.unknown_masters.length > 0 ? [] : addressesOnlyIn(rules.hosts, new Set(cluster.hosts));
+  const removed =
+    cluster.unknown_masters.length > 0 ? [] : addressesOnlyIn(rules.hosts, new Set(cluster.hosts));
   const evidence = [
     ...(rules.fault === '' ? [] : [rules.fault]),
     ...added.map((one) => `they shut out ${one}, which is a host of the cluster`),

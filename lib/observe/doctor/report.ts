@@ -63,7 +63,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
       findings.push(
         ...diskFindings(agent, report, null, false),
         ...firewallFindings(agent, report.firewall),
-...hostRulesFindings(agent, report.host_rules, cluster),
+        ...hostRulesFindings(agent, report.host_rules, cluster),
         ...certificateFindings(agent, report, clock.wallMs()),
       );
   }

@@ -51,7 +51,9 @@ export async function claimName(
     const known = stored(machine, name);
     if (by === 'token' && known !== null && known.key !== key) {
       if (!known.revoked) {
-        const remedy = isConnected() ? ', and is connected: choose another --id' : `: choose another --id. If its host is gone for good, free the name with \`tepui agents remove ${name}\` and \`tepui certificates remove ${name}\``;
+        const remedy = isConnected()
+          ? ', and is connected: choose another --id'
+          : `: choose another --id. If its host is gone for good, free the name with \`tepui agents remove ${name}\` and \`tepui certificates remove ${name}\``;
         throw new TepuiError('INVALID_ARGUMENT', `another agent has joined as ${name}${remedy}`);
       }
     } else {

@@ -136,7 +136,11 @@ export class Enrolment {
     by: AgentKeyClaim['by'],
   ): Promise<api.IssuedCertificate> {
     const authority = this.authority();
-    await claimName(this.options.replica, { name, key: keyHashOf(publicKey), authority: authority.id, by }, () => this.options.agentStatus(name).agent_registered);
+    await claimName(
+      this.options.replica,
+      { name, key: keyHashOf(publicKey), authority: authority.id, by },
+      () => this.options.agentStatus(name).agent_registered,
+    );
     return this.issue(authority, { kind: 'agent', name }, publicKey, this.options.lifetimeMs!);
   }
 

@@ -155,14 +155,27 @@ export function balancerClaims(
 }
 
 /** Adds the ports that tasks listen on without declaring them, and those of `--public` that a task may use later. */
-export function withUndeclared(declared: readonly Claim[], sockets: readonly Socket[], publicPorts: readonly PortRange[]): Claim[] {
+export function withUndeclared(
+  declared: readonly Claim[],
+  sockets: readonly Socket[],
+  publicPorts: readonly PortRange[],
+): Claim[] {
   const listening = sockets
     .filter((one) => one.isOfCluster && !declared.some((claim) => hasPort(claim, one)))
     .map(({ protocol, port, address, program }) =>
-      onPort(protocol, port, { use: `not declared: ${program}`, serves: 'anyone', address, isPublic: WEB_PORTS.includes(port) }));
+      onPort(protocol, port, {
+        use: `not declared: ${program}`,
+        serves: 'anyone',
+        address,
+        isPublic: WEB_PORTS.includes(port),
+      }),
+    );
   const used = [...declared, ...listening];
   const unused = publicPorts
-    .filter(({ protocol, first, last }) => !used.some((one) => hasPort(one, { protocol, port: first }) && last <= one.last))
+    .filter(
+      ({ protocol, first, last }) =>
+        !used.some((one) => hasPort(one, { protocol, port: first }) && last <= one.last),
+    )
     .map((range): Claim => ({ ...range, use: 'named by --public', serves: 'anyone', owns: () => false }));
   return [...used, ...unused];
 }

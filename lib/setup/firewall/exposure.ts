@@ -63,7 +63,8 @@ export function listExposures(
 ): Exposure[] {
   const isSsh = ({ protocol, port }: Socket): boolean => protocol === 'tcp' && sshPorts.includes(port);
   const isOwn = (socket: Socket): boolean =>
-    !isSsh(socket) && claims.some((one) => mayMeet(one, socket) && (socket.isOfCluster || (one.owns?.(socket) ?? true)));
+    !isSsh(socket) &&
+    claims.some((one) => mayMeet(one, socket) && (socket.isOfCluster || (one.owns?.(socket) ?? true)));
   const foreign = sockets.filter((one) => !isLoopbackAddress(one.address ?? '') && !isOwn(one));
   const own = claims.flatMap((claim) => {
     const { protocol, use, serves, address = null, forwarded = false, alsoFrom = [] } = claim;

@@ -152,7 +152,7 @@ function firewalldLines(exposure: HostExposure): string[] {
 export type Firewall = 'nftables' | 'ufw' | 'firewalld';
 
 export function firewallScript(firewall: Firewall, exposure: HostExposure, origin: RulesOrigin): string {
- const rules = rulesHeader(origin) + nftablesRules(exposure);
+  const rules = rulesHeader(origin) + nftablesRules(exposure);
   if (firewall === 'nftables') return script(rules, []);
   return script(rules, firewall === 'ufw' ? ufwLines(exposure) : firewalldLines(exposure));
 }

@@ -44,7 +44,12 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
   const { claims, hosts, hostNames, vrrp, warnings } = await withOwnCluster(context, configs, (operator) =>
     surveyHost(operator, configs, sockets),
   );
-  const items = listExposures(withUndeclared(claims, sockets, publicPorts), sockets, findSshPorts(sockets, io.env), publicPorts);
+  const items = listExposures(
+    withUndeclared(claims, sockets, publicPorts),
+    sockets,
+    findSshPorts(sockets, io.env),
+    publicPorts,
+  );
   const unused = publicPorts
     .filter(
       ({ protocol, first, last }) =>
@@ -59,8 +64,14 @@ export async function showFirewall(context: Context<FirewallFlags>): Promise<num
     );
   for (const warning of [...warnings, ...unused]) io.err(`tepui: warning: ${printable(warning)}\n`);
   const exposure = { hosts, allowed, items, vrrp };
-  const script = flags.rules && firewallScript(flags.rules, exposure, { agent: configs.agent?.dataDir ?? null, hosts: hostNames, allowed });
- const loaded = hasRulesLoaded();
+  const script =
+    flags.rules &&
+    firewallScript(flags.rules, exposure, {
+      agent: configs.agent?.dataDir ?? null,
+      hosts: hostNames,
+      allowed,
+    });
+  const loaded = hasRulesLoaded();
   context.print({ ...exposure, loaded, script }, () => script ?? exposureText(exposure, loaded));
   return EXIT.done;
 }

@@ -25,9 +25,7 @@ export function hasRulesLoaded(): boolean {
 
 /** Where an SSH server listens, is configured to listen, or has accepted the caller's connection. */
 export function findSshPorts(sockets: readonly Socket[], env: CliIo['env']): number[] {
-  const listening = sockets
-    .filter(isSshServer)
-    .map(({ port }) => port);
+  const listening = sockets.filter(isSshServer).map(({ port }) => port);
   const configured = (output('sshd', '-T') ?? '').match(/(?<=^listenaddress \S+:)\d+\b(?![\w:\]])/gm) ?? [];
   return [22, ...listening, ...configured.map(Number), Number(env['SSH_CONNECTION']?.split(' ')[3] ?? 22)];
 }

@@ -39,7 +39,7 @@ export async function surveyHost(
   ];
   if (agent !== null) {
     const ownId = storedAgentId(agent.dataDir);
- const own = (await operator.agents()).items.find(({ id }) => id === ownId);
+    const own = (await operator.agents()).items.find(({ id }) => id === ownId);
     if (own === undefined)
       throw new TepuiError(
         'UNKNOWN_AGENT',

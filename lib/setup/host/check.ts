@@ -7,6 +7,7 @@ import { parseAddress } from '../../node/index.js';
 import { print } from '../../offline/index.js';
 import type { HostFlags } from './flags.js';
 import { findGaps, gapsText, type Gap, type KernelModule, type Port } from './gaps.js';
+import { ignoredFlags } from './ignored-flags.js';
 import { inspectHost } from './inspect.js';
 import { installCommand } from './packages.js';
 import type { Planned } from './plan.js';
@@ -41,6 +42,7 @@ export async function requirePackage(): Promise<void> {
 /** Prints the gaps, and returns them if none is fatal. Throws HOST_NOT_READY. */
 export async function checkHost(plan: HostPlan, flags: HostFlags, io: CliIo): Promise<Gap[]> {
   const { agent, network, clockAheadMs } = plan;
+  for (const one of ignoredFlags(flags, io.env)) io.err(`tepui: warning: ${one}\n`);
   const facts = await inspectHost({
     ports: [...(await masterPorts(plan)), ...agentPorts(plan)],
     modules: neededModules(plan),

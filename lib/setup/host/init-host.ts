@@ -38,6 +38,10 @@ export async function initHost(given: InitFlags & HostFlags, io: CliIo): Promise
   };
   if (master.isNew) await checkAdvertised(master.config);
   const gaps = await checkHost(plan, flags, io);
+  if (master.isNew && !isEncrypted && flags.encryption !== false && !flags.hasKernelWireguard)
+    io.err(
+      "tepui: warning: this kernel has no WireGuard, so a cluster that is created without --wireguard-go does not encrypt the tasks' traffic\n",
+    );
   if (flags.check === true) return;
 
   const cluster = await setUpCluster(flags, io);

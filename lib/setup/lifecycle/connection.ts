@@ -68,7 +68,7 @@ export class HostContext extends Context<HostFlags> {
       });
       if (obstacles.length === 0) return;
       const elapsedMs = performance.now() - startMs;
- if (elapsedMs >= waitMs)
+      if (elapsedMs >= waitMs)
         throw new TepuiError(
           'HOST_BLOCKED',
           `gave up after ${formatDuration(Math.round(elapsedMs / 1000) * 1000)}: ${printable(obstacles.join('; '))}. ${consequence}`,

@@ -59,7 +59,10 @@ export async function leave(flags: LeaveFlags, io: CliIo): Promise<number> {
         ? `Its data stays in ${kept.join(' and ')}; \`tepui leave --delete-data\` deletes it.`
         : 'Its data is deleted.',
       ...(flags.force === true && members.length > 0
-        ? ['If the cluster still exists, and no replacement has taken over these names, run this on another host:', ...members.flatMap(removalCommands)]
+        ? [
+            'If the cluster still exists, and no replacement has taken over these names, run this on another host:',
+            ...members.flatMap(removalCommands),
+          ]
         : []),
     ];
     output.print({ changed: members.length > 0, kept }, () => `${lines.join('\n')}\n`);
@@ -142,7 +145,8 @@ async function removeAgent(context: HostContext, operator: Operator, flags: Leav
   const code = own === undefined ? EXIT.done : await evacuate(context, operator, own, flags);
   if (code !== EXIT.done) return code;
   // The certificate goes first, or the agent could register again under a new id.
-  if (await holdsName(config, operator)) await operator.invoke(keysService.methods.revokeAgent, { name: config.id });
+  if (await holdsName(config, operator))
+    await operator.invoke(keysService.methods.revokeAgent, { name: config.id });
   const remaining = await findOwn();
   if (remaining !== undefined) await operator.removeAgent(remaining.id);
   return EXIT.done;

@@ -29,8 +29,14 @@ export async function narrowTo(
   return context.withProcesses(context.processes.filter((_, i) => wanted.includes(standings[i]!)));
 }
 
-async function masterStanding({ id, dataDir }: MasterConfig, operator: Operator, timeoutMs: number): Promise<Standing> {
-  const cluster = await operator.invoke(discoveryService.methods.listHosts, {}).catch(unlessCode('UNSUPPORTED'));
+async function masterStanding(
+  { id, dataDir }: MasterConfig,
+  operator: Operator,
+  timeoutMs: number,
+): Promise<Standing> {
+  const cluster = await operator
+    .invoke(discoveryService.methods.listHosts, {})
+    .catch(unlessCode('UNSUPPORTED'));
   const nodes = cluster?.master_nodes.filter((node) => memberOf(node as NodeId) === id) ?? [];
   if (nodes.length > 1)
     throw new TepuiError('HOST_BLOCKED', `master ${id} is being replaced: wait until its successor votes`);

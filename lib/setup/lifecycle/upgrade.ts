@@ -38,7 +38,7 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
       );
   await exclusively(processes[0], () =>
     connect(processes, flags, io, async (whole, operator) => {
- const context = await withoutFormerMembers(whole, operator);
+      const context = await withoutFormerMembers(whole, operator);
       const turn = new Turn(context);
       try {
         await upgradeInTurn(context, operator, turn, command);
@@ -56,7 +56,10 @@ async function withoutFormerMembers(whole: HostContext, operator: Operator): Pro
   const former = whole.processes.filter((one) => !context.processes.includes(one));
   const problem = `the cluster no longer has this host's ${describeProcesses(former)}`;
   if (context.processes.length === 0)
-    throw new TepuiError('HOST_BLOCKED', `${problem}: clean up with \`tepui leave\`, or install the release without this command`);
+    throw new TepuiError(
+      'HOST_BLOCKED',
+      `${problem}: clean up with \`tepui leave\`, or install the release without this command`,
+    );
   if (former.length > 0) context.note(`warning: ${problem}`);
   return context;
 }

@@ -12,7 +12,13 @@ import { DoorWorld } from '../door-world.js';
 const echo = serve(discoveryService, {
   list: async ({ service }) => ({ index: 2 ** 40, services: [], removed: [], complete: service === '' }),
   getCertificate: async ({ name }) => ({ pem: name }),
-  listHosts: async () => ({ hosts: [], unknown_masters: [], network_range: '', network_port: 0, master_nodes: [] }),
+  listHosts: async () => ({
+    hosts: [],
+    unknown_masters: [],
+    network_range: '',
+    network_port: 0,
+    master_nodes: [],
+  }),
   watch: ({ service }, stream) => {
     if (service !== 'refused') stream.write({ index: 1, services: [], removed: [], complete: false });
     setImmediate(() => stream.fail(new TepuiError('OUT_OF_RANGE', 'too far')));

@@ -63,7 +63,10 @@ export class HostRules {
   private async review(): Promise<api.HostRulesReport | undefined> {
     const origin = readOrigin();
     if (origin?.agent !== this.options.dataDir) return undefined;
-    const fault = await this.repair().then(() => '', (error: Error) => error.message.slice(0, FAULT_LENGTH));
+    const fault = await this.repair().then(
+      () => '',
+      (error: Error) => error.message.slice(0, FAULT_LENGTH),
+    );
     return { hosts: origin.hosts, allowed: origin.allowed, fault };
   }
 
@@ -90,7 +93,10 @@ export class HostRules {
 /** Null without rules, and while their file is being written. */
 function readOrigin(): RulesOrigin | null {
   try {
-    const line = fs.readFileSync(RULES_FILE, 'utf8').split('\n').find((one) => one.startsWith(HEADER));
+    const line = fs
+      .readFileSync(RULES_FILE, 'utf8')
+      .split('\n')
+      .find((one) => one.startsWith(HEADER));
     return line === undefined ? null : (JSON.parse(line.slice(HEADER.length)) as RulesOrigin);
   } catch {
     return null;

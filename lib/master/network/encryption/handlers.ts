@@ -43,7 +43,7 @@ function checkCluster(replica: Replica): void {
     throw new TepuiError('UNSUPPORTED', 'encryption needs all masters to be upgraded');
   if (networkSettings(replica.machine)?.mode === 'routes')
     throw new TepuiError(
-      'UNSUPPORTED',
+      'HOST_NOT_READY',
       'encryption needs `network.mode: vxlan`; change that on the masters first',
     );
 }
@@ -60,7 +60,7 @@ async function checkAgents(machine: Machine, relay: AgentRelay, enabled: boolean
     faults.push(...(await Promise.all(waiting.splice(0, AGENTS_AT_ONCE).map(describe))).flat());
   if (faults.length === 0) return;
   throw new TepuiError(
-    'UNSUPPORTED',
+    'HOST_NOT_READY',
     `the switch would cut off hosts. ${faults.slice(0, AGENTS_SHOWN).join('. ')}. Nothing was changed; --force switches anyway`,
   );
 }
