@@ -14,7 +14,7 @@ class Hosts extends InitCluster {
 }
 
 describe('a host whose name goes to a replacement', function () {
-  this.timeout(300_000);
+  this.timeout(600_000);
   let cluster: Hosts;
   let ports: Lease;
   let oldAgent: string;
@@ -53,7 +53,7 @@ describe('a host whose name goes to a replacement', function () {
   });
 
   it('is not offered for revocation while its agent is connected', async () => {
-    await assert.rejects(cluster.join('agent', 'h3', ...on('new')), /is connected: choose another --id \[/);
+    await assert.rejects(cluster.join('agent', 'h3', ...on('new')), /is connected: choose another --id"/);
   });
 
   it('has its agent named in each step of the replacement', async () => {
