@@ -20,13 +20,14 @@ const TRACES = `
   ip -o link | cut -d: -f2
   (nft list ruleset; iptables-save; ip rule; cat /proc/mounts) | grep -E 'tepui[-+0]|(run|lib)/tepui' | cut -c -80
   readlink /proc/[0-9]*/exe | grep -E 'node|wireguard|busybox' || true
-  find /var/lib/tepui /etc/systemd/system -name '*.pem' -o -name '*key*' -type f -o -name 'tepui-*'`;
+  find /var/lib/tepui -name '*.pem' -o -name '*key*' -type f
+  find /etc/systemd/system -name 'tepui-*'`;
 
 describe('`tepui leave`', () => {
   const site = suiteSite(2);
   const [first, second] = site.hosts as [SystemdHost, SystemdHost];
   const tepui = (command: string) => first.sh(`TEPUI_TIMEOUT=60 tepui ${command}`);
-  let [join, untouched] = ['', ''];
+  let [join, untouched, firstUntouched] = ['', '', ''];
 
   async function pushImage(token: string): Promise<string> {
     const call = async <T>(method: string, request: object): Promise<T> =>
@@ -45,6 +46,7 @@ describe('`tepui leave`', () => {
 
   before(async () => {
     untouched = await second.sh(TRACES);
+    firstUntouched = await first.sh(TRACES);
     join = `tepui ${/join host .*/.exec(await tepui('init --host'))![0]} --timeout 5m`;
     copyFileSync('/usr/bin/docker-registry', path.join(site.shared, 'docker-registry'));
     await first.sh('cp /srv/docker-registry /usr/bin');
@@ -88,6 +90,6 @@ describe('`tepui leave`', () => {
 
   it('ends the containers of the last host with --force', async () => {
     await tepui('leave --force --delete-data');
-    assert.doesNotMatch(await first.sh(TRACES), /tepui|node|wireguard|busybox/);
+    assert.equal(await first.sh(TRACES), firstUntouched);
   });
 });
