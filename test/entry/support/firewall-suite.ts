@@ -253,6 +253,11 @@ describe('a cluster that is closed to strangers', () => {
       async () => (await first.sh('nft list table inet firewalld')).includes('iifname "tepui-'),
       2000,
     );
+    await until(
+      'the agent has restored the published ports',
+      async () => /^-A CNI-HOSTPORT-DNAT /m.test(await first.sh('iptables -t nat -S')),
+      2000,
+    );
     assert.deepEqual(await openTo(stranger), ['public', 'http', 'ssh', 'docker']);
     await assertClusterWorks();
   });
