@@ -20,7 +20,7 @@ const { services, rounds, program, json } = new Command('npm run bench -- change
     '--rounds <n>',
     'each starts and stops one instance',
     (text) => wholeNumber('--rounds', text, 1),
-    100,
+    50,
   )
   .option('--program <program>', "another release's bin/tepui", TEPUI)
   .option('--json', 'one JSON line', false)
