@@ -123,22 +123,22 @@ install_zookeeper() {
   step 'install ZooKeeper and its clients' "${whole_path[@]}" sh test/foreign/clients/install.sh
 }
 
-install_node_lts() {
-  [ -x "$scratch/lts/bin/node" ] || step "install Node $node_lts" \
-    "${whole_path[@]}" micromamba create --quiet --yes -p "$scratch/lts" -c conda-forge "nodejs=$node_lts"
+install_node() {
+  [ -x "$scratch/node-$1/bin/node" ] || step "install Node $1" \
+    "${whole_path[@]}" micromamba create --quiet --yes -p "$scratch/node-$1" -c conda-forge "nodejs=$1"
+}
+
+# on_node MAJOR step|tests NAME COMMAND…: runs the command with that version of Node.
+on_node() {
+  install_node "$1" && "$2" "$3 on Node $1" env PATH="$scratch/node-$1/bin:$PATH" "${@:4}"
 }
 
 installs_and_linters() {
   install_zookeeper
-  install_node_lts
+  install_node "$node_lts"
   step 'linters for Java, Python and shell' "${whole_path[@]}" npm run check -- foreign
   in_a_clone 'npm ci in a clone' npm ci
   in_a_clone 'install for another platform' npm install --os=darwin --cpu=arm64 --ignore-scripts
-}
-
-main_job() {
-  step 'main job' node .ci/smoke.mjs
-  step "main job on Node $node_lts" env PATH="$scratch/lts/bin:$PATH" "$scratch/lts/bin/node" .ci/smoke.mjs
 }
 
 # The last line counts the tests and steps that ran.

@@ -6,6 +6,9 @@ const path = require('node:path');
 const { root, staleBundles } = require('./bundle/manifest.js');
 const { currentCommit, recordCommit } = require('./record-commit.js');
 
+/** What the compiler builds. A user needs neither the tests nor a check of types. */
+const TARGETS = { all: ['tsconfig.json'], product: ['chaos', '--noCheck'] };
+
 /** The compiler's entry script, or null when development dependencies are not installed. */
 function compiler() {
   try {
@@ -32,10 +35,9 @@ function removeStaleTests() {
 }
 
 /** Generates the types of the schemas, compiles what has changed, bundles it, and builds the web UI; returns an exit status. */
-function build() {
+function build(target = 'all') {
   const commit = currentCommit(root);
-  const status =
-    run(path.join(__dirname, 'generate-types.js')) || run(compiler(), '-b', path.join(root, 'tsconfig.json'));
+  const status = run(path.join(__dirname, 'generate-types.js')) || run(compiler(), '-b', ...TARGETS[target]);
   // A failed build leaves the code of no one commit.
   recordCommit(root, status === 0 ? commit : null);
   if (status === 0) removeStaleTests();
@@ -60,7 +62,7 @@ function ensureBuilt() {
     );
     process.exit(2);
   }
-  const status = build();
+  const status = build('product');
   if (status !== 0) {
     console.error('tepui: the build failed; see the messages above.');
     process.exit(2);

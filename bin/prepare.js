@@ -6,6 +6,6 @@ if (compiler() === null) {
   console.error(
     'tepui: compiler not installed, nothing built. Run `npm install` without --omit=dev to build.',
   );
-} else if (build() !== 0) {
+} else if (build('product') !== 0) {
   console.error('tepui: the build failed; `npm run build` repeats it.');
 }
