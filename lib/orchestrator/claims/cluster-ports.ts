@@ -1,5 +1,6 @@
 // The ports that belong to the cluster. A load balancer would take one as soon as its real owner is down.
 import { usualOwnerOf } from '../../base/index.js';
+import { copyHostOf } from '../../master/health/index.js';
 import { agentInfoOf } from '../../master/mesos/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { Replica } from '../../replica/index.js';
@@ -47,6 +48,7 @@ function readPorts(replica: Replica): { listeners: Set<number | undefined>; offe
   for (const agent of replica.machine.agents.list()) {
     if (agent.status.kind === 'removed') continue;
     listeners.add(agentInfoOf(agent)?.port);
+    listeners.add(copyHostOf(replica.machine, agent.agentId)?.port);
     for (const { name, amount } of agent.resources)
       if (name === 'ports' && amount.type === 'RANGES')
         for (const { begin, end } of amount.ranges) offered.fill(1, begin, end + 1);

@@ -57,6 +57,7 @@ describe('a port of the load balancer', () => {
   check("needs root if it is Tepui's, the host's or in an agent's range", async (cluster) => {
     for (const [port, why] of [
       [5050, /belongs to Tepui/],
+      [5056, /belongs to Tepui/],
       [22, /belongs to SSH/],
       [25, /below 1024/],
       [31_050, /agents give port 31050 to their tasks/],
