@@ -31,7 +31,7 @@ export const addOfflineCommands: AddCommands = (program, _run, { io, finish }) =
 function addSnapshot(program: Command, io: CliIo, run: Runner): void {
   const command = program
     .command('snapshot')
-    .description('Save, inspect and restore backups of the whole cluster');
+    .description('Save, inspect and restore snapshots of the cluster state');
   addSave(command, io, run);
   addRestore(command, io, run);
   command

@@ -103,7 +103,10 @@ function addJoin(program: Command, io: CliIo, run: Run): void {
   withSetupFlags(verb('agent'), 'agent')
     .option('--wireguard-go', WIREGUARD_GO)
     .option('--hostname <name>', "the host name in this agent's offers")
-    .option('--resources <list>', "what to offer, in Mesos's syntax (default: all that the host has)")
+    .option(
+      '--resources <list>',
+      "what to offer, in Mesos's syntax (default: what the host has, less a reserve)",
+    )
     .option('--attributes <list>', "labels for placing tasks, in Mesos's syntax")
     .action((flags: JoinFlags & AgentSetupFlags) =>
       run(flags, async () => (await import('./join-agent.js')).joinAgent(flags, io)),
