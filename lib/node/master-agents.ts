@@ -1,0 +1,52 @@
+// Joins the agents' streams to the parts of a master that answer their questions.
+import { SYSTEM } from '../client/internal/index.js';
+import type { NameService } from '../discovery/index.js';
+import { AGENT_SERVICE_LIMITS, AgentService } from '../master/agents/index.js';
+import { type CopyPlanFeed, type StandbyImageFeed, askForLeases } from '../orchestrator/index.js';
+import type { NetworkFeed } from '../master/network/index.js';
+import { leaderSilenceMs } from './config/timing.js';
+import type { ServiceSource } from './services.js';
+
+export interface AgentFeeds {
+  readonly names: NameService;
+  readonly network: NetworkFeed;
+  readonly images: StandbyImageFeed;
+  readonly copies: CopyPlanFeed;
+}
+
+/** `feeds` is a function because most feeds need the orchestrator, which needs this service. */
+export function makeAgentService(
+  source: Pick<ServiceSource, 'config' | 'replica' | 'master' | 'protection' | 'logger'>,
+  feeds: () => AgentFeeds,
+): AgentService {
+  const { config, replica, master, protection, logger } = source;
+  const { agentTimeoutMs } = config.timing;
+  return new AgentService(
+    { ...SYSTEM, logger, replica },
+    {
+      ...AGENT_SERVICE_LIMITS,
+      agentTimeoutMs,
+      leaderSilenceMs: leaderSilenceMs(config.timing, AGENT_SERVICE_LIMITS.leaderSilenceMs),
+    },
+    master.streams,
+    master.liveness,
+    {
+      authMode: protection.authMode,
+      servesNames: true,
+      servesNetwork: true,
+      servesRegistries: true,
+      servesImages: true,
+      servesCopies: true,
+      answer: async (agentId, question) => {
+        const { names, network, images, copies } = feeds();
+        const { kind } = question;
+        if (kind === 'catalogue' || kind === 'name') return { names: await names.answer(agentId, question) };
+        if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
+        if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
+        if (kind === 'copies') return { copies: await copies.planAfter(agentId, question.digest) };
+        if (kind === 'leases') return { leases: await askForLeases(replica, agentId, question.requests) };
+        return protection.answer(agentId, question);
+      },
+    },
+  );
+}
