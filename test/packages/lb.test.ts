@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { checkEntryFlags, type EntryFlags } from '../../lib/cli/commands/lb-entry.js';
+import { checkEntryFlags, type EntryFlags } from '../../lib/cli/lb/entry.js';
 import { findPlacement } from '../../lib/discovery/balancer/floating/host-address.js';
 import { loadPackage, needsOf, valuesOf } from '../../lib/packages/index.js';
 

@@ -1,0 +1,158 @@
+/** The loop of `tepui lb`, which keeps HAProxy in line with the services. */
+import { rm } from 'node:fs/promises';
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { CatalogueCopy, SYSTEM } from '../../client/internal/index.js';
+import {
+  Announcer,
+  Balancer,
+  Certificates,
+  ServerHosts,
+  newHaproxy,
+  Readiness,
+  type Haproxy,
+} from '../../discovery/balancer/index.js';
+import { parseAddress } from '../../net/index.js';
+import { acmeService, discoveryService, type api } from '../../wire/index.js';
+import type { Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { printable } from '../table.js';
+import { newFloatingAddress } from './entry.js';
+import { httpsPortOf, savedRoutesFile, settingsOf, stopSettings, type LbFlags } from './settings.js';
+import { labelReporter, reporter, warnOfExpiry, DAY_MS } from './reports.js';
+
+type Service = api.DiscoveredService;
+
+/** How often a change that failed is tried again, and a stopped HAProxy started. The saved routes wait as long for newer ones. */
+const RETRY_MS = 2000;
+const LEARN_MS = 30_000;
+const DENIALS: readonly string[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
+const DENIED_RETRY_MS = 5000;
+
+/** While no master answers, HAProxy keeps the routes that it has. */
+export async function serve(
+  context: Context<LbFlags>,
+  operator: Operator,
+  selected: (service: Service) => Service[],
+  leftover: Haproxy | null,
+): Promise<number> {
+  const { io, flags } = context;
+  const warn = (text: string): void => io.err(`tepui: warning: ${printable(text)}\n`);
+  const copy = new CatalogueCopy(savedRoutesFile(context), warn);
+  const hasSaved = await copy.load();
+  // With nothing to fall back on, absent masters are an error.
+  const listed = hasSaved ? null : await operator.invoke(discoveryService.methods.list, {});
+  const haproxy = leftover ?? (await newHaproxy(settingsOf(context)));
+  // A start that fails leaves a leftover serving.
+  let isInCharge = leftover === null;
+  if (leftover !== null)
+    warn('taking over the HAProxy that a killed `tepui lb` left; its alerts are not shown');
+  const state = { due: false, stopped: false, failure: null as TepuiError | null, wake: (): void => {} };
+  const wake = (change: Partial<typeof state>): void => Object.assign(state, change).wake();
+  const port = httpsPortOf(flags);
+  const certificates = new Certificates({
+    file: flags.savedKeys ? `${savedRoutesFile(context)}.certificates` : null,
+    fetch: async (name) => (await operator.invoke(discoveryService.methods.getCertificate, { name })).pem,
+    check: (pem) => haproxy.certificateFault(pem),
+    warn,
+    onFetched: () => wake({ due: true }),
+  });
+  if (port !== undefined) await certificates.load();
+  const https = port === undefined ? undefined : { port, certificates };
+  const hosts = new ServerHosts(SYSTEM.timers, (warning) => {
+    if (warning !== null) warn(warning);
+    wake({ due: true });
+  });
+  const balancer = new Balancer({
+    haproxy,
+    hosts,
+    listen: flags.listen,
+    https,
+    onDemand: flags.onDemand,
+    proxies: flags.proxyFrom,
+    onApplied: reporter(context, warn),
+  });
+  const { delayMs, graceMs, readyPort } = stopSettings(flags);
+  const announcer = new Announcer(
+    (names) => operator.invoke(acmeService.methods.announceAcmeHosts, { hosts: names }),
+    warn,
+  );
+  const readiness = new Readiness(haproxy);
+  const floating = newFloatingAddress(context, operator, haproxy, (name) => copy.services.get(name));
+  let delay: NodeJS.Timeout | undefined;
+  const stopInterrupts = io.onInterrupt(() => {
+    readiness.fail();
+    floating?.resign();
+    const needsDelay = readiness.isWatched || floating?.isRoutedHere === true;
+    if (delay !== undefined || !needsDelay) return wake({ stopped: true });
+    io.err(`tepui: the readiness check fails now, and the ports close in ${delayMs / 1000} s\n`);
+    delay = setTimeout(() => wake({ stopped: true }), delayMs).unref();
+  });
+  const timer = setInterval(() => wake({ due: true }), RETRY_MS);
+  const learn = (): void => void operator.learnMasters().catch(() => {});
+  const learning = flags.learnMasters === true ? setInterval(learn, LEARN_MS) : undefined;
+  // A list may be old, so only what a watch sent is saved.
+  let isWatched = false;
+  const reportLabels = labelReporter(context);
+  const services = (): Service[] => {
+    const all = (isWatched || listed === null ? [...copy.services.values()] : listed.services).flatMap(
+      selected,
+    );
+    reportLabels(all);
+    return all;
+  };
+  let again: NodeJS.Timeout | undefined;
+  let refusal = '';
+  const watch = (): void =>
+    void operator.watch(discoveryService.methods.watch, {
+      request: () => ({}),
+      message: ({ complete, services, removed }) => {
+        if (!complete && services.length + removed.length === 0) return;
+        copy.apply({ digest: '', complete, services, removed });
+        [isWatched, refusal] = [true, ''];
+        wake({ due: true });
+      },
+      ended: (failure) => {
+        // A token that expires does so on every host at once.
+        if (!DENIALS.includes(failure.code)) return wake({ stopped: true, failure });
+        if (failure.message !== refusal)
+          warn(`the routes stay as they are until the masters accept the token again: ${failure.message}`);
+        refusal = failure.message;
+        again = setTimeout(watch, DENIED_RETRY_MS);
+      },
+    });
+  const daily = setInterval(() => void warnOfExpiry(operator, warn), DAY_MS);
+  try {
+    await readiness.start();
+    watch();
+    if (flags.learnMasters === true) learn();
+    void warnOfExpiry(operator, warn);
+    if (hasSaved && !state.stopped) await new Promise<void>((resolve) => (state.wake = resolve));
+    if (hasSaved && !isWatched && !state.stopped)
+      warn('no master answers yet; starting with the last routes');
+    if (!state.stopped) await balancer.apply(services());
+    if (!state.stopped && delay === undefined && readyPort !== undefined)
+      await readiness.openPort(parseAddress(flags.listen).host, readyPort);
+    floating?.start();
+    isInCharge ||= state.failure === null;
+    while (!state.stopped) {
+      void announcer.update(balancer.waitingHosts);
+      if (!state.due) await new Promise<void>((resolve) => (state.wake = resolve));
+      state.due = false;
+      if (!state.stopped) await balancer.apply(services()).catch((error: Error) => warn(error.message));
+    }
+    if (state.failure !== null) throw state.failure;
+    return EXIT.done;
+  } finally {
+    floating?.resign();
+    clearInterval(timer);
+    hosts.close();
+    for (const one of [learning, daily, again]) clearTimeout(one);
+    await copy.close();
+    if (isInCharge) await haproxy.stop(graceMs);
+    await floating?.close();
+    if (isInCharge) await rm(haproxy.directory, { recursive: true, force: true });
+    readiness.close();
+    stopInterrupts();
+  }
+}
