@@ -1,14 +1,7 @@
 import { assert, type MemberId } from '../base/index.js';
 import { simpleConfiguration, type ProposeResult } from '../raft/index.js';
 import { Machine, type Refusal } from '../state/index.js';
-import type {
-  FormReply,
-  FormRequest,
-  FrameKind,
-  PeerHello,
-  Transport,
-  TransportHandlers,
-} from '../transport/index.js';
+import type { FrameKind, Transport } from '../transport/index.js';
 import { Acquaintance } from './peers/acquaintance.js';
 import type { Duplicate } from './peers/duplicates.js';
 import { Calls } from './proposals/calls.js';
@@ -21,7 +14,6 @@ import type { MemberChange } from './membership/changes.js';
 import { Membership } from './membership/membership.js';
 import type { ChangeReply } from './membership/requests.js';
 import { News } from './peers/news.js';
-import { PeerFrames } from './peers/peer-frames.js';
 import type { ReplicaOptions } from './ports.js';
 import { Requests } from './proposals/requests.js';
 import { RevisionWaiters } from './reads/revisions.js';
@@ -44,6 +36,7 @@ import type {
   Wanted,
 } from './types.js';
 import { inThisTerm } from './proposals/wanted.js';
+import { transportHandlers } from './peers/transport-handlers.js';
 
 type Phase =
   | { readonly kind: 'new' }
@@ -66,7 +59,6 @@ export class Member implements Replica {
   private readonly founders: Founders;
   private readonly membership: Membership;
   private readonly acquaintance: Acquaintance;
-  private readonly peerFrames: PeerFrames;
   private readonly survey: Survey;
   private readonly ticker: Ticker;
   private readonly leaseOption: LeaseOption;
@@ -92,7 +84,6 @@ export class Member implements Replica {
       running: () => this.running(),
       ended: () => this.ended,
     });
-    this.transport = options.transport(this.handlers());
     this.calls = new Calls({
       limits: options.limits,
       memberId: options.memberId,
@@ -105,12 +96,19 @@ export class Member implements Replica {
       trouble: () => this.trouble(),
     });
     this.news = this.makeNews();
-    this.peerFrames = new PeerFrames({
-      running: () => this.running(),
+    const handlers = transportHandlers({
+      options,
+      acquaintance: this.acquaintance,
+      roster: this.roster,
       calls: this.calls,
       membership: this.membership,
       news: this.news,
+      founders: () => this.founders,
+      formation: () => (this.phase.kind === 'forming' ? this.phase.formation : null),
+      running: () => this.running(),
+      each: (call) => this.each(call),
     });
+    this.transport = options.transport(handlers);
     this.requests = new Requests({
       running: () => this.running(),
       leadership: () => this.leadership(),
@@ -396,51 +394,6 @@ export class Member implements Replica {
     return this.running()?.quorumHeardWithin(electionMs(this.options.limits)) ?? false;
   }
 
-  // ------------------------------------------------------------------------------------------- the peer door
-
-  private handlers(): TransportHandlers {
-    return {
-      hello: (to, node) => this.acquaintance.hello(to, node),
-      judge: (hello) => {
-        if (this.phase.kind === 'forming') this.phase.formation.noticed(hello);
-        return this.acquaintance.judge(hello);
-      },
-      peerUp: (hello) => this.peerUp(hello),
-      peerDown: (member, down) => {
-        if (down.kind === 'rejected') this.acquaintance.rejected(member, down);
-        if (down.kind === 'rejected-here' && down.code === 'FOREIGN_CLUSTER')
-          this.acquaintance.strange(member, down.message);
-        this.roster.down(member, down);
-        this.running()?.peerDown(member, down);
-        this.calls.streamLost(member);
-        this.each((one) => one.peerDown?.(member));
-      },
-      frames: (from, frames) => {
-        for (const frame of frames) this.peerFrames.take(from, frame);
-      },
-      arriving: (from) => this.running()?.arriving(from),
-      dropped: (peer, why) =>
-        this.options.logger.warn({ peer, why }, 'a message between masters was refused'),
-      introduce: () => this.acquaintance.hello(null),
-      form: (request) => this.form(request),
-      join: (request) => {
-        this.acquaintance.duplicates.asksToJoin(request.hello);
-        return this.membership.join(request);
-      },
-      snapshotOffered: (start) => this.running()?.snapshotOffered(start) ?? Promise.resolve(null),
-    };
-  }
-
-  private peerUp(hello: PeerHello): void {
-    const formerBoot = this.roster.up(hello);
-    this.acquaintance.met(hello.memberId);
-    const running = this.running();
-    running?.peerUp(hello, formerBoot);
-    if (running !== null) this.founders.met(hello);
-    this.membership.tell(hello.memberId);
-    this.each((one) => one.peerUp?.(hello));
-  }
-
   /** Answers to calls, and news of services, are held by their receiver until it has applied as much as we have. */
   private tell(to: MemberId, kind: FrameKind, body: Uint8Array): boolean {
     if (!this.transport.send(to, kind, body)) return false;
@@ -482,8 +435,6 @@ export class Member implements Replica {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------ formation
-
   private formation(): Formation {
     const { disk, peers, random, timers, logger, fatal, invitation = null } = this.options;
     return new Formation({
@@ -504,15 +455,6 @@ export class Member implements Replica {
       enter: (reply) => this.membership.enter(reply),
       formed: (founded) => this.run(founded),
       fatal,
-    });
-  }
-
-  private form(request: FormRequest): Promise<FormReply> {
-    if (this.phase.kind === 'forming') return this.phase.formation.told(request);
-    const formed = this.options.disk.identity.clusterId === request.clusterId;
-    return Promise.resolve({
-      formed,
-      message: formed ? '' : 'this data directory already belongs to a cluster',
     });
   }
 }

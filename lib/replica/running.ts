@@ -1,7 +1,6 @@
 import { must, type MemberId, type NodeId } from '../base/index.js';
 import type { Configuration, ProposeResult, RaftNode, RaftStatus } from '../raft/index.js';
 import type { Machine, Refusal, StateEvent } from '../state/index.js';
-import { CommandLevels } from './peers/command-levels.js';
 import type { CutMeta, RaftLog } from '../storage/index.js';
 import type {
   Frame,
@@ -13,6 +12,7 @@ import type {
   Transport,
 } from '../transport/index.js';
 import { decodeMessages } from '../wire/index.js';
+import { CommandLevels } from './peers/command-levels.js';
 import { Boots } from './startup/boots.js';
 import { Condition } from './status/condition.js';
 import { makeConsensus } from './loop/consensus.js';
@@ -38,6 +38,7 @@ import { StateInForce } from './apply/state-in-force.js';
 import type { Ticker } from './loop/ticker.js';
 import { Turn } from './loop/turn.js';
 import type { Interruptions, LeadershipView, LeaseStatus, PresentConfiguration } from './types.js';
+import { Rights } from './leadership/rights.js';
 
 /** What the running member tells its owner. */
 export interface RunningHooks {
@@ -59,8 +60,6 @@ export interface RunningHooks {
   readonly fatal: (error: unknown) => void;
 }
 
-/** Election timeouts without a leader, after which a member stands although its state is not written. */
-const STAND_BACK_TIMEOUTS = 5;
 /** Ticks without a new entry, after which the ticker may sleep. */
 const TICKS_BEFORE_SLEEP = 10;
 
@@ -87,7 +86,7 @@ export class RunningMember {
   private readonly lag: Lag;
   private readonly condition: Condition;
   private readonly turn: Turn;
-  private wasStuck = false;
+  private readonly rights: Rights;
   /** The applied index at the last tick, and for how many ticks it has been the same. */
   private readonly unchanged = { index: 0, ticks: 0 };
   readonly reads: Reads;
@@ -132,6 +131,7 @@ export class RunningMember {
     this.reads = this.makeReads(nowMs);
     this.state = this.makeState();
     const { peers, tracker, traffic, reads, state } = this;
+    this.rights = new Rights(options, raft, standing, state, tracker, traffic);
     const configuration = () => this.configuration;
     const lag = (this.lag = new Lag({
       limitMs: limits.lagMs,
@@ -250,7 +250,7 @@ export class RunningMember {
 
   /** Loads the state; consensus already takes part meanwhile, but does not campaign. */
   start(founded: boolean): void {
-    this.settleRights();
+    this.rights.settle();
     if (founded) this.standing.founded();
     else this.standing.judge();
     this.state.load();
@@ -290,7 +290,7 @@ export class RunningMember {
     this.raft.tick();
     this.standing.tick();
     this.state.tick();
-    if (this.standsBack() !== this.wasStuck) this.settleRights();
+    this.rights.tick();
     if (this.raft.hasReady() || this.traffic.busy || this.reads.busy || this.state.busy) this.schedule();
   }
 
@@ -404,33 +404,13 @@ export class RunningMember {
     this.schedule();
   }
 
-  /** Whether this member may vote, and whether it could lead. */
-  private settleRights(): void {
-    const { open, recovering } = this.standing;
-    const { whole } = this.state;
-    const stuck = this.standsBack();
-    this.wasStuck = stuck;
-    this.raft.setVoting(!recovering);
-    this.raft.setCampaignAllowed(open && !recovering && whole && !stuck);
-  }
-
-  /** One that is stuck lets others lead. If none does, its log may be the longest: it wins, brings them level, and hands over. */
-  private standsBack(): boolean {
-    if (!this.state.stuck) return false;
-    const { view, options } = this;
-    const patienceMs = STAND_BACK_TIMEOUTS * electionMs(options.limits);
-    // Who may not stand never gives its leader up.
-    if (view.kind === 'following') return this.traffic.silenceOf(view.leader) < patienceMs;
-    return view.kind !== 'none' || options.clock.monotonicMs() - view.since < patienceMs;
-  }
-
   private rightsChanged(): void {
-    this.settleRights();
+    this.rights.settle();
     this.schedule();
   }
 
   private loaded(): void {
-    this.settleRights();
+    this.rights.settle();
     this.turn.applied();
     this.schedule();
   }

@@ -6,42 +6,35 @@ import {
   type NodeId,
   type TimerHandle,
 } from '../../base/index.js';
-import type { Outcome } from '../../replica/index.js';
-import {
-  LEVEL_OF_ACCEPT,
-  isOfFormerHistory,
-  isTerminal,
-  type StateEvent,
-  type TaskView,
-} from '../../state/index.js';
+import { type Outcome, listenersOf } from '../../replica/index.js';
+import { LEVEL_OF_ACCEPT, isTerminal, type StateEvent } from '../../state/index.js';
 import { asTepuiError } from '../../net/index.js';
-import { taskForAgent, type AgentMessage, type RegisterAgent, type StatusUpdate } from '../../wire/index.js';
+import type { AgentMessage, RegisterAgent } from '../../wire/index.js';
 import { proposeCommand, proposeWhile, type MasterContext } from '../context.js';
 import { dispatchEvents, type EventHandlers } from '../events.js';
 import type { LivenessReporter } from '../liveness/index.js';
-import { scheduledMachine, withDrainReason } from '../maintenance/index.js';
-import { frameworkInfoOf } from '../mesos/index.js';
 import { PUSH_TOPICS, type StreamNumbers } from '../numbers.js';
-import { impostureOf } from './certified-name.js';
 import { LeaderSilence } from '../time/leader-silence.js';
-import { firstAgentId, registerCommand, updateCommand } from './commands.js';
-import { compareReport } from './differences.js';
 import type { HostWatch } from '../health/index.js';
+import { registerCommand } from './commands.js';
+import { compareReport } from './differences.js';
 import { AgentsAhead } from './agents-ahead.js';
 import { Backlogs } from './backlogs.js';
 import { recordEstimate } from './estimates.js';
 import { AgentExecutors } from './executors.js';
-import { listenersOf } from '../../replica/index.js';
 import { ForgottenTasks } from './forgotten-tasks.js';
 import { HEARTBEAT_PARTS, Heartbeats, heartbeatIntervalMs } from './heartbeats.js';
 import { LostTasks } from './lost-tasks.js';
 import { NO_ANSWERS, answerOn, type AgentAnswers } from './questions.js';
 import { Registrations } from './registrations.js';
 import { AgentRelay } from './relay.js';
-import { findRival } from './rival.js';
 import { AgentStream } from './stream.js';
 import type { AgentConnection, AgentServiceLimits, AgentSink } from './types.js';
-import { VolumeDeletions, borrowedUses, volumeUses } from './volumes.js';
+import { VolumeDeletions } from './volumes.js';
+import { admit } from './admission.js';
+import { ArrivingStreams } from './arriving.js';
+import { sendLaunch } from './launch.js';
+import { StatusUpdates } from './status-updates.js';
 
 /** Streams that are sent elsewhere at one beat: if the leader is heard again meanwhile, the rest stay. */
 const DISMISSALS_PER_BEAT = 100;
@@ -69,8 +62,8 @@ export class AgentService {
   /** Streams of newer agents that registered with their plain scalars alone, since some member knew no more. */
   private readonly reduced = new Set<AgentStream>();
   private timer: TimerHandle | null = null;
-  /** Streams that are not attached yet. */
-  private readonly arriving = new Set<AgentStream>();
+  private readonly arriving: ArrivingStreams;
+  private readonly updates: StatusUpdates;
   private readonly registrations: Registrations;
   private readonly heartbeats: Heartbeats;
   private readonly silence: LeaderSilence;
@@ -84,7 +77,7 @@ export class AgentService {
       const task = this.machine.tasks.get(frameworkId, taskId);
       if (task === null || task.agentId !== agentId) return;
       // Ended by the same entry: the agent is told nothing of a task that nobody waits for.
-      if (!isTerminal(task.state)) this.launch(stream, task);
+      if (!isTerminal(task.state)) sendLaunch(this.machine, stream, task);
     },
     'kill-requested': ({ agentId, frameworkId, taskId, graceMs, revision }) => {
       const grace = graceMs < 0 ? null : graceMs;
@@ -120,6 +113,8 @@ export class AgentService {
     this.forgotten = new ForgottenTasks(context);
     this.lost = new LostTasks(context, limits.retryMs);
     this.backlogs = new Backlogs(context, limits.agentTimeoutMs);
+    this.arriving = new ArrivingStreams(context, limits, liveness, this.ahead);
+    this.updates = new StatusUpdates(context, this.backlogs, this.silence);
     this.executors = new AgentExecutors(context, this.attached, limits.retryMs);
   }
 
@@ -193,7 +188,7 @@ export class AgentService {
       return;
     }
     this.alive(state.agentId);
-    if (message.kind === 'update') this.update(stream, state.agentId, state.attachment, message);
+    if (message.kind === 'update') this.updates.commit(stream, state.agentId, state.attachment, message);
     else if (message.kind === 'heartbeat') stream.host.heartbeat(this.context, state.agentId, message);
     else if (message.kind === 'volumeDeleted') this.deletions.deleted(state.agentId, message.instance);
     else if (message.kind === 'estimate') recordEstimate(this.context, stream, message.resources);
@@ -216,7 +211,7 @@ export class AgentService {
       }));
       this.backlogs.add(stream, request.agentId, updates);
     }
-    this.keepAlive(stream);
+    this.arriving.keepAlive(stream);
     // What the agent acted upon must be applied here, or it would be told to begin what it has ended.
     this.context.replica.waitRevision(request.knownRevision, (reached) => {
       if (stream.state.kind !== 'registering') return;
@@ -227,30 +222,9 @@ export class AgentService {
   }
 
   private propose(stream: AgentStream, request: RegisterAgent): void {
-    const { clusterId } = this.context.replica.status();
-    if (request.clusterId !== null && request.clusterId !== clusterId) {
-      stream.refuse(
-        'FOREIGN_CLUSTER',
-        `the agent belongs to cluster ${request.clusterId}, but this is cluster ${clusterId}`,
-      );
-      return;
-    }
-    const alarm = this.machine.alarmFault();
-    if (alarm !== null) return stream.refuse(alarm.code, alarm.message);
-    const { hostname } = request.info;
-    if (scheduledMachine(this.machine, hostname)?.down === true)
-      return stream.refuse('AGENT_REMOVED', `${hostname} is down for maintenance; post it to /machine/up`);
-    const agentId = request.agentId ?? firstAgentId(request, this.machine, this.context.random);
-    const { certifiedName = null } = stream.sink;
-    const imposture =
-      certifiedName === null ? null : impostureOf(certifiedName, request, agentId, this.machine);
-    if (imposture !== null) return stream.refuse('UNAUTHENTICATED', imposture);
-    // An agent behind a member that is cut off is silent for `leaderSilenceMs`, and then finds another one.
-    findRival(this.context.replica, agentId, request.bootId, 2 * this.leaderSilenceMs, (refusal) => {
-      if (stream.state.kind !== 'registering') return;
-      if (refusal === null) this.registrations.add(stream, () => this.attach(stream, agentId, request));
-      else stream.refuse(refusal.code, refusal.message);
-    });
+    admit(this.context, stream, request, this.leaderSilenceMs, (agentId) =>
+      this.registrations.add(stream, () => this.attach(stream, agentId, request)),
+    );
   }
 
   private attach(stream: AgentStream, agentId: AgentId, request: RegisterAgent): void {
@@ -314,7 +288,7 @@ export class AgentService {
     });
     for (const update of committed)
       stream.write({ kind: 'updateCommitted', ...update, revision: machine.revision });
-    for (const task of launches) this.launch(stream, task);
+    for (const task of launches) sendLaunch(this.machine, stream, task);
     for (const { frameworkId, taskId, kill } of kills) {
       const graceMs = kill!.graceMs < 0 ? null : kill!.graceMs;
       stream.write({ kind: 'kill', frameworkId, taskId, graceMs, revision: kill!.revision });
@@ -346,81 +320,6 @@ export class AgentService {
     return false;
   }
 
-  private launch(
-    stream: AgentStream,
-    { frameworkId, agentId, executorId, spec, launchedRevision, resources, group, role }: TaskView,
-  ): void {
-    const { agents, frameworks, executors } = this.machine;
-    const framework = frameworks.get(frameworkId);
-    const executor = executorId === null ? null : executors.get({ agentId, frameworkId, executorId });
-    const task = taskForAgent(frameworkId, spec, stream.protocol);
-    const agent = agents.get(agentId);
-    stream.write({
-      kind: 'launch',
-      frameworkId,
-      task,
-      revision: launchedRevision,
-      frameworkUser: framework?.user ?? '',
-      framework: framework && frameworkInfoOf(framework),
-      volumes: [...volumeUses(agent, resources), ...borrowedUses(agent, { frameworkId, role }, task)],
-      executorVolumes: [
-        ...volumeUses(agent, executor?.resources ?? []),
-        ...borrowedUses(agent, { frameworkId, role }, task.executor),
-      ],
-      // Programs that use gRPC have never seen that state.
-      reportStarting: framework !== null && framework.streamId !== '',
-      executorRevision: executor?.launchedRevision ?? 0,
-      group: group ?? '',
-      role,
-    });
-  }
-
-  private update(stream: AgentStream, agentId: AgentId, attachment: number, update: StatusUpdate): void {
-    const key = `${update.sequence} ${update.launchRevision} ${update.frameworkId} ${update.taskId}`;
-    const status = withDrainReason(this.machine, agentId, update.status);
-    const command = updateCommand(
-      this.closeGap(status === update.status ? update : { ...update, status }),
-      agentId,
-      attachment,
-      this.context.replica,
-    );
-    // It stays with the agent, which sends it again: an entry of the log for each time would gain nothing.
-    if (this.machine.alarm !== null) return;
-    if (!stream.beginUpdate(key)) return;
-    if (this.context.replica.leadership().kind === 'none') this.backlogs.add(stream, agentId, [update]);
-    proposeCommand(this.context, command, (outcome) => {
-      stream.finishUpdate(key);
-      // Not appended, or unknown, or not now: the agent sends it again.
-      if (outcome.kind !== 'applied') return this.backlogs.add(stream, agentId, [update]);
-      this.silence.clear();
-      const { result } = outcome;
-      if (!result.ok && (result.code === 'OVERLOADED' || result.code === 'DIVERGED')) return;
-      if (result.ok || result.code === 'UNKNOWN_TASK') {
-        const { frameworkId, taskId, sequence } = update;
-        stream.write({
-          kind: 'updateCommitted',
-          frameworkId,
-          taskId,
-          sequence,
-          revision: result.revision,
-          launchRevision: update.launchRevision,
-        });
-      } else stream.refuse(result.code, result.message);
-    });
-  }
-
-  /**
-   * An agent sends an update once all before it are committed. If the group went back since, they are not there any
-   * more, and nobody would send them again: this one takes the place of the first of them.
-   */
-  private closeGap(update: StatusUpdate): StatusUpdate {
-    const { machine } = this;
-    if (!isOfFormerHistory(0, machine.revision)) return update;
-    const task = machine.tasks.get(update.frameworkId, update.taskId);
-    if (task === null || !isOfFormerHistory(task.launchedRevision, machine.revision)) return update;
-    return { ...update, sequence: Math.min(update.sequence, task.sequence + 1) };
-  }
-
   private get intervalMs(): number {
     return heartbeatIntervalMs(this.machine.agents.size, this.limits);
   }
@@ -447,28 +346,7 @@ export class AgentService {
     if (now - this.reviewedAtMs < heartbeatMs) return;
     this.reviewedAtMs = now;
     this.heartbeats.nameMasters(listenersOf(this.context.replica.status(), 'grpc'));
-    this.reviewArriving(now);
-  }
-
-  /** An agent that waits for this master is alive, and is told to go on waiting while there is a leader to wait for. */
-  private reviewArriving(now: number): void {
-    const { replica } = this.context;
-    const moving = replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded);
-    for (const stream of Array.from(this.arriving)) {
-      this.dismissMute(stream, now);
-      this.keepAlive(stream);
-      const waits =
-        stream.state.kind === 'registering' && now - stream.openedMs >= this.limits.heartbeatMs / 2;
-      if (waits && moving && stream.protocol > 0)
-        stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0, masters: [] });
-    }
-  }
-
-  /** Not for another host that claims the id: it waits for the silence of the first. */
-  private keepAlive({ state }: AgentStream): void {
-    if (state.kind !== 'registering' || state.agentId === null || this.ahead.has(state.agentId)) return;
-    if (this.machine.agents.get(state.agentId)?.bootId === state.bootId)
-      this.liveness.agentAlive(state.agentId);
+    this.arriving.review(now);
   }
 
   /** Some at a time: in a large cluster they would all register at once. */
@@ -483,13 +361,6 @@ export class AgentService {
   private alive(agentId: AgentId): void {
     this.silence.reported(this.context.clock.monotonicMs());
     this.liveness.agentAlive(agentId);
-  }
-
-  /** A stream that never registers takes the place of an agent. */
-  private dismissMute(stream: AgentStream, now: number): void {
-    const { registerMs } = this.limits;
-    if (stream.state.kind !== 'new' || now - stream.openedMs <= registerMs) return;
-    stream.refuse('INVALID_ARGUMENT', `no registration within ${registerMs} ms`);
   }
 
   private dismissAll(code: ErrorCode, message: string): void {

@@ -85,9 +85,9 @@ const DAMAGE: readonly Mutant[] = [
   mutant(
     'recovering-votes',
     'a member whose log lacks what it acknowledged votes and stands for election',
-    ['replica/running', 'this.raft.setVoting(!recovering);', 'this.raft.setVoting(true);'],
+    ['replica/leadership/rights', 'this.raft.setVoting(!recovering);', 'this.raft.setVoting(true);'],
     [
-      'replica/running',
+      'replica/leadership/rights',
       'this.raft.setCampaignAllowed(open && !recovering && whole && !stuck);',
       'this.raft.setCampaignAllowed(open && whole && !stuck);',
     ],
@@ -412,7 +412,7 @@ const REVIEWED: readonly Mutant[] = [
     'false',
   ]),
   mutant('gap-after-a-restore', 'an update waits for those before it, which went with the former history', [
-    'master/agents/service',
+    'master/agents/status-updates',
     'this.closeGap(status === update.status ? update : { ...update, status })',
     '{ ...update, status }',
   ]),

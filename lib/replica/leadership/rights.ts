@@ -1,0 +1,61 @@
+import type { RaftNode } from '../../raft/index.js';
+import type { LaneTraffic } from '../proposals/lane-traffic.js';
+import { electionMs } from '../limits.js';
+import type { ReplicaOptions } from '../ports.js';
+import type { Standing } from '../startup/standing.js';
+import type { StateInForce } from '../apply/state-in-force.js';
+import type { LeadershipTracker } from './leadership.js';
+
+/** Election timeouts without a leader, after which a member stands although its state is not written. */
+const STAND_BACK_TIMEOUTS = 5;
+
+/** Decides whether this member may vote, and whether it may campaign. */
+export class Rights {
+  private readonly options: ReplicaOptions;
+  private readonly raft: RaftNode;
+  private readonly standing: Standing;
+  private readonly state: StateInForce;
+  private readonly tracker: LeadershipTracker;
+  private readonly traffic: LaneTraffic;
+  private wasStuck = false;
+
+  constructor(
+    options: ReplicaOptions,
+    raft: RaftNode,
+    standing: Standing,
+    state: StateInForce,
+    tracker: LeadershipTracker,
+    traffic: LaneTraffic,
+  ) {
+    this.options = options;
+    this.raft = raft;
+    this.standing = standing;
+    this.state = state;
+    this.tracker = tracker;
+    this.traffic = traffic;
+  }
+
+  tick(): void {
+    if (this.standsBack() !== this.wasStuck) this.settle();
+  }
+
+  settle(): void {
+    const { open, recovering } = this.standing;
+    const { whole } = this.state;
+    const stuck = this.standsBack();
+    this.wasStuck = stuck;
+    this.raft.setVoting(!recovering);
+    this.raft.setCampaignAllowed(open && !recovering && whole && !stuck);
+  }
+
+  /** One that is stuck lets others lead. If none does, its log may be the longest: it wins, brings them level, and hands over. */
+  private standsBack(): boolean {
+    if (!this.state.stuck) return false;
+    const { options } = this;
+    const { view } = this.tracker;
+    const patienceMs = STAND_BACK_TIMEOUTS * electionMs(options.limits);
+    // Who may not stand never gives its leader up.
+    if (view.kind === 'following') return this.traffic.silenceOf(view.leader) < patienceMs;
+    return view.kind !== 'none' || options.clock.monotonicMs() - view.since < patienceMs;
+  }
+}

@@ -1,0 +1,72 @@
+import type { FormReply, FormRequest, PeerHello, TransportHandlers } from '../../transport/index.js';
+import type { Formation } from '../startup/formation.js';
+import type { Founders } from '../startup/founders.js';
+import type { ReplicaOptions } from '../ports.js';
+import type { ReplicaListeners } from '../types.js';
+import type { Acquaintance } from './acquaintance.js';
+import { PeerFrames, type PeerFramesHost } from './peer-frames.js';
+import type { Roster } from './roster.js';
+
+export interface TransportHost extends PeerFramesHost {
+  readonly options: ReplicaOptions;
+  readonly acquaintance: Acquaintance;
+  readonly roster: Roster;
+  readonly founders: () => Founders;
+  /** Null unless the cluster is forming. */
+  readonly formation: () => Formation | null;
+  readonly each: (call: (listeners: ReplicaListeners) => void) => void;
+}
+
+/** Hands what the transport reports of other members to the parts that it concerns. */
+export function transportHandlers(host: TransportHost): TransportHandlers {
+  const peerFrames = new PeerFrames(host);
+  return {
+    hello: (to, node) => host.acquaintance.hello(to, node),
+    judge: (hello) => {
+      host.formation()?.noticed(hello);
+      return host.acquaintance.judge(hello);
+    },
+    peerUp: (hello) => peerUp(host, hello),
+    peerDown: (member, down) => {
+      if (down.kind === 'rejected') host.acquaintance.rejected(member, down);
+      if (down.kind === 'rejected-here' && down.code === 'FOREIGN_CLUSTER')
+        host.acquaintance.strange(member, down.message);
+      host.roster.down(member, down);
+      host.running()?.peerDown(member, down);
+      host.calls.streamLost(member);
+      host.each((one) => one.peerDown?.(member));
+    },
+    frames: (from, frames) => {
+      for (const frame of frames) peerFrames.take(from, frame);
+    },
+    arriving: (from) => host.running()?.arriving(from),
+    dropped: (peer, why) => host.options.logger.warn({ peer, why }, 'a message between masters was refused'),
+    introduce: () => host.acquaintance.hello(null),
+    form: (request) => form(host, request),
+    join: (request) => {
+      host.acquaintance.duplicates.asksToJoin(request.hello);
+      return host.membership.join(request);
+    },
+    snapshotOffered: (start) => host.running()?.snapshotOffered(start) ?? Promise.resolve(null),
+  };
+}
+
+function peerUp(host: TransportHost, hello: PeerHello): void {
+  const formerBoot = host.roster.up(hello);
+  host.acquaintance.met(hello.memberId);
+  const running = host.running();
+  running?.peerUp(hello, formerBoot);
+  if (running !== null) host.founders().met(hello);
+  host.membership.tell(hello.memberId);
+  host.each((one) => one.peerUp?.(hello));
+}
+
+function form(host: TransportHost, request: FormRequest): Promise<FormReply> {
+  const formation = host.formation();
+  if (formation !== null) return formation.told(request);
+  const formed = host.options.disk.identity.clusterId === request.clusterId;
+  return Promise.resolve({
+    formed,
+    message: formed ? '' : 'this data directory already belongs to a cluster',
+  });
+}
