@@ -8,12 +8,11 @@ import { partMetrics } from './host/part-metrics.js';
 import { allowedHostAccess } from './images/host-paths.js';
 import { CONTAINER_SETTINGS } from './images/settings.js';
 import { warnOfShortage } from './isolation/shortage.js';
-import type { AgentMessage, Order, Registered } from './link.js';
 import { AGENT_TIMING, type AgentOptions, type AgentTiming } from './options.js';
 import { openParts, type AgentParts } from './parts.js';
-import { executorProcess } from './processes/names.js';
 import { Session } from './session/session.js';
 import type { AgentDescription, Registration } from './types.js';
+import { onDisconnected, onOrder, onRegistered } from './master-events.js';
 
 /**
  * - `leave-tasks`: the agent ends, its tasks run on with their holder, and the next agent process finds them.
@@ -254,25 +253,8 @@ export class Agent {
             (reply) => new Promise((onSent) => send({ kind: 'relayed-reply', reply, onSent })),
           );
           onRegistered(parts, registered, send);
-          parts.network.connected(registered.clusterId, registered.servesNetwork === true);
-          parts.images.logins.connected(registered.servesRegistries === true);
-          parts.images.prefetcher.connected(registered.servesImages === true);
-          parts.copySets.connected(registered.servesCopies === true);
-          parts.leases.connected(registered.servesCopies === true);
-          parts.catalogue.connected(registered.servesNames === true);
         },
-        onDisconnected: () => {
-          parts.outbox.disconnected();
-          parts.volumes.disconnected();
-          parts.questions.disconnected();
-          parts.images.prefetcher.disconnected();
-          parts.copySets.disconnected();
-          parts.leases.disconnected();
-          parts.catalogue.disconnected();
-          parts.network.disconnected();
-          parts.oversubscription.disconnected();
-          parts.table.executors.disconnected();
-        },
+        onDisconnected: () => onDisconnected(parts),
         onOrder: (order) =>
           order.kind === 'relayed-call' ? void this.relayed?.serve(order.call) : onOrder(parts, order),
         onRemoved: (code, message) => this.removed(parts, code, message),
@@ -319,54 +301,6 @@ export class Agent {
       checkpoint.write({ op: 'identity', agentId: null, clusterId: checkpoint.model.clusterId });
       this.connect();
     });
-  }
-}
-
-function onRegistered(
-  { checkpoint, table, outbox, volumes, oversubscription, questions, gate, advertised }: AgentParts,
-  registered: Registered,
-  send: (message: AgentMessage) => void,
-): void {
-  const { agentId, clusterId, revision } = registered;
-  if (checkpoint.model.agentId === null) checkpoint.write({ op: 'identity', agentId, clusterId });
-  table.seen(revision);
-  table.abandon(registered.unknownTasks);
-  questions.connected(send);
-  gate.registered(registered.authMode ?? '');
-  advertised.ip = registered.ip ?? '';
-  table.allowStarts();
-  volumes.connected(send);
-  oversubscription.connected(send);
-  outbox.connected((update) => send({ kind: 'update', update }));
-  table.executors.connected(send);
-}
-
-function onOrder(
-  { table, volumes, volumeUsers, containers, questions }: AgentParts,
-  order: Exclude<Order, { kind: 'relayed-call' }>,
-): void {
-  switch (order.kind) {
-    case 'launch':
-      table.launch(order);
-      return order.executor && containers.update(executorProcess(order.executor));
-    case 'answer':
-      return questions.answered(order);
-    case 'kill':
-      return table.kill(order);
-    case 'describeVolume':
-      return volumes.describe(order.volume, order.resource);
-    case 'deleteVolume':
-      // The masters ask again.
-      if (table.volumeGuard.isUsed(order) || volumeUsers.isUsed(volumes.pathOf(order))) return;
-      return void volumes.delete(order);
-    case 'update-committed':
-      return table.committed(order);
-    case 'shutdown-executor':
-      return table.executors.shutDown(order.run);
-    case 'executor-exit-committed':
-      return table.executors.exitCommitted(order.run, order.revision);
-    case 'executor-message':
-      return table.executors.toExecutor(order, order.data);
   }
 }
 

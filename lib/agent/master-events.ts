@@ -1,0 +1,72 @@
+// Hands what happens on the stream to a master to the parts of the agent that it concerns.
+import type { AgentMessage, Order, Registered } from './link.js';
+import type { AgentParts } from './parts.js';
+import { executorProcess } from './processes/names.js';
+
+export function onRegistered(
+  parts: AgentParts,
+  registered: Registered,
+  send: (message: AgentMessage) => void,
+): void {
+  const { checkpoint, table, outbox, volumes, oversubscription, questions, gate, advertised } = parts;
+  const { agentId, clusterId, revision } = registered;
+  if (checkpoint.model.agentId === null) checkpoint.write({ op: 'identity', agentId, clusterId });
+  table.seen(revision);
+  table.abandon(registered.unknownTasks);
+  questions.connected(send);
+  gate.registered(registered.authMode ?? '');
+  advertised.ip = registered.ip ?? '';
+  table.allowStarts();
+  volumes.connected(send);
+  oversubscription.connected(send);
+  outbox.connected((update) => send({ kind: 'update', update }));
+  table.executors.connected(send);
+  parts.network.connected(registered.clusterId, registered.servesNetwork === true);
+  parts.images.logins.connected(registered.servesRegistries === true);
+  parts.images.prefetcher.connected(registered.servesImages === true);
+  parts.copySets.connected(registered.servesCopies === true);
+  parts.leases.connected(registered.servesCopies === true);
+  parts.catalogue.connected(registered.servesNames === true);
+}
+
+export function onDisconnected(parts: AgentParts): void {
+  parts.outbox.disconnected();
+  parts.volumes.disconnected();
+  parts.questions.disconnected();
+  parts.images.prefetcher.disconnected();
+  parts.copySets.disconnected();
+  parts.leases.disconnected();
+  parts.catalogue.disconnected();
+  parts.network.disconnected();
+  parts.oversubscription.disconnected();
+  parts.table.executors.disconnected();
+}
+
+export function onOrder(
+  { table, volumes, volumeUsers, containers, questions }: AgentParts,
+  order: Exclude<Order, { kind: 'relayed-call' }>,
+): void {
+  switch (order.kind) {
+    case 'launch':
+      table.launch(order);
+      return order.executor && containers.update(executorProcess(order.executor));
+    case 'answer':
+      return questions.answered(order);
+    case 'kill':
+      return table.kill(order);
+    case 'describeVolume':
+      return volumes.describe(order.volume, order.resource);
+    case 'deleteVolume':
+      // The masters ask again.
+      if (table.volumeGuard.isUsed(order) || volumeUsers.isUsed(volumes.pathOf(order))) return;
+      return void volumes.delete(order);
+    case 'update-committed':
+      return table.committed(order);
+    case 'shutdown-executor':
+      return table.executors.shutDown(order.run);
+    case 'executor-exit-committed':
+      return table.executors.exitCommitted(order.run, order.revision);
+    case 'executor-message':
+      return table.executors.toExecutor(order, order.data);
+  }
+}
