@@ -1,14 +1,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { MalformedError, type SessionId } from '../../base/index.js';
-import {
-  addressIdentity,
-  type Arrival,
-  type Arrived,
-  type AttachedSession,
-  type ClientLink,
-  type EndCause,
-} from '../../coordination/index.js';
+import type { Arrived, AttachedSession, ClientLink, EndCause } from '../../coordination/index.js';
 import { onData } from '../../net/index.js';
 import {
   FrameLengthError,
@@ -22,20 +15,20 @@ import {
   type ConnectRequest,
   type JuteWriter,
 } from '../../wire/zookeeper/index.js';
+import { endWith } from '../long-text.js';
 import { ClientAccess } from './access/client-access.js';
 import type { ConnectionHost } from './connection-host.js';
 import { frameOf } from './event-frames.js';
-import { keyOf, receptionOf, responseTo } from './greeting.js';
+import { responseTo } from './greeting.js';
 import { HeldRequests } from './held-requests.js';
 import type { Waiter } from './lane-queue.js';
-import { longestTimeoutMs } from './limits.js';
 import { Outbox } from './outbox.js';
 import { isCutOff } from './read-only.js';
 import { remoteOf, type RefusalCause, type RefusalFacts } from './refusals.js';
 import { RequestHandler, type Answering } from './request-handler.js';
 import { Traffic } from './traffic.js';
-import { endWith } from '../long-text.js';
 import { isWord, type ConnectionView, type Word } from './words/index.js';
+import { Handshake } from './handshake.js';
 
 type Phase =
   /** Its first four bytes may be a word instead of the length of a frame. */
@@ -44,10 +37,8 @@ type Phase =
   | { readonly kind: 'leaving'; readonly sinceMs: number }
   /** Waits for the first frame. */
   | { readonly kind: 'greeting'; readonly sinceMs: number }
-  /** Whether the group can be asked for the session, or its client has to do with reads, is to be seen. */
-  | { readonly kind: 'undecided'; readonly sinceMs: number; readonly request: ConnectRequest }
-  /** The group is asked for the session. */
-  | { readonly kind: 'arriving'; readonly sinceMs: number; readonly request: ConnectRequest }
+  /** Waits for its session. */
+  | { readonly kind: 'arriving'; readonly sinceMs: number; readonly handshake: Handshake }
   | { readonly kind: 'attached'; readonly session: AttachedSession; readonly handler: RequestHandler }
   | { readonly kind: 'closed' };
 
@@ -109,6 +100,10 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     return this.phase.kind === 'attached' ? this.phase.session.timeoutMs : 0;
   }
 
+  get isArriving(): boolean {
+    return this.phase.kind === 'arriving';
+  }
+
   get reading(): boolean {
     return !this.paused && this.phase.kind !== 'leaving';
   }
@@ -138,7 +133,6 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
         phase.session.heard();
         break;
       case 'greeting':
-      case 'undecided':
       case 'arriving':
     }
     this.split(chunk);
@@ -306,7 +300,8 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     if ('sinceMs' in phase && nowMs - phase.sinceMs > this.host.limits.greetingMs)
       return phase.kind === 'leaving' ? this.drop() : this.refuse('handshake_timeout');
     // It came when there seemed to be a leader. It comes again, or finds another member.
-    if (phase.kind === 'arriving' && isCutOff(this.host.standing())) return this.refuse('not_serving');
+    if (phase.kind === 'arriving' && phase.handshake.hasAsked && isCutOff(this.host.standing()))
+      return this.refuse('not_serving');
     this.reconsider();
     if (this.outbox.out.length > 0) this.flush();
     this.outbox.tick();
@@ -321,7 +316,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
   /** Who came while there was no leader is let in, or turned away, as soon as that is known. */
   reconsider(): void {
     const { phase } = this;
-    if (phase.kind === 'undecided') this.decide(phase.request, phase.sinceMs);
+    if (phase.kind === 'arriving') phase.handshake.decide();
   }
 
   /** Its client went away. */
@@ -360,7 +355,6 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
         this.request(phase.handler, new JuteReader(bytes, from, to));
         return phase.session.weigh(to - from);
       case 'fresh':
-      case 'undecided':
       case 'arriving':
       case 'leaving':
       case 'closed':
@@ -377,7 +371,9 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
       });
     if (!this.enterGate()) return this.refuse('abandoned_sessions');
     this.traffic.request(GREETING);
-    this.decide(request, sinceMs);
+    const handshake = new Handshake(request, this.socket, this.host, this);
+    this.phase = { kind: 'arriving', sinceMs, handshake };
+    handshake.decide();
   }
 
   private enterGate(): boolean {
@@ -394,50 +390,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
     this.access?.close();
   }
 
-  private decide(request: ConnectRequest, sinceMs: number): void {
-    switch (receptionOf(request, this.host.standing(), this.host.machine().revision)) {
-      case 'ask-the-group':
-        return this.arrive(request, sinceMs);
-      case 'reads-only':
-        return this.arriveAlone(request, sinceMs);
-      case 'turn-away':
-        return this.refuse('not_serving');
-      case 'wait':
-        this.phase = { kind: 'undecided', sinceMs, request };
-    }
-  }
-
-  private arriveAlone(request: ConnectRequest, sinceMs: number): void {
-    const { hub } = this.host;
-    this.phase = { kind: 'arriving', sinceMs, request };
-    const arrival = this.arrival(request);
-    const key = keyOf(request);
-    const session = key === null ? hub.openAlone(arrival) : hub.attachAlone(key, arrival);
-    this.arrived(session === null ? { kind: 'refused' } : { kind: 'attached', session });
-  }
-
-  private arrival(request: ConnectRequest): Arrival {
-    const { limits, identities } = this.host;
-    const longestMs = longestTimeoutMs(limits, this.host.machine().treeLimits);
-    const timeoutMs = Math.min(longestMs, Math.max(limits.minTimeoutMs, request.timeoutMs));
-    const address = addressIdentity(this.socket.remoteAddress ?? '');
-    return { timeoutMs, identities: [address, ...identities], link: this };
-  }
-
-  private arrive(request: ConnectRequest, sinceMs: number): void {
-    const { hub } = this.host;
-    this.phase = { kind: 'arriving', sinceMs, request };
-    const arrival = this.arrival(request);
-    const arrived = (how: Arrived): void => this.arrived(how);
-    const key = keyOf(request);
-    if (key === null) return hub.open(arrival, arrived);
-    const waits = (): boolean => this.phase.kind === 'arriving' && !this.socket.readableEnded;
-    // A client that has given up waiting to be accepted is attached elsewhere by now. That it is gone is read a round after its greeting,
-    // and between two timers there surely is one.
-    this.later(() => this.later(() => (waits() ? hub.attach(key, arrival, waits, arrived) : this.drop())));
-  }
-
-  private arrived(how: Arrived): void {
+  arrived(how: Arrived): void {
     const { phase, host } = this;
     if (phase.kind !== 'arriving') {
       // The client did not wait. Its session lives until it is taken up, or expires.
@@ -445,15 +398,16 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
       return;
     }
     if (how.kind === 'refused') return this.refuse('session_refused');
-    writeConnectResponse(this.out, responseTo(phase.request, how));
+    const { request } = phase.handshake;
+    writeConnectResponse(this.out, responseTo(request, how));
     if (how.kind === 'no-session') {
-      this.refused('session_expired', { session: phase.request.session });
+      this.refused('session_expired', { session: request.session });
       return this.finish();
     }
     const { session } = how;
     const handler = new RequestHandler(session, this, host.credentials, host.reconfigure, this.access);
     this.phase = { kind: 'attached', session, handler };
-    this.readsWouldDo = phase.request.readOnly === true && !session.readOnly;
+    this.readsWouldDo = request.readOnly === true && !session.readOnly;
     this.answered();
     this.resume();
   }
@@ -525,7 +479,7 @@ export class Connection implements ClientLink, Answering, ConnectionView, Waiter
 
   /** Whether it has more under way, or to take, than that share of what it may. */
   private crowded(share: number): boolean {
-    if (this.phase.kind === 'arriving' || this.phase.kind === 'undecided') return true;
+    if (this.phase.kind === 'arriving') return true;
     if (this.access?.verifying === true) return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
     const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
