@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { LeaderLease, OUTSTANDING_MS } from '../../lib/leases/index.js';
-import { allSets, setWrite, type CopySet } from '../../lib/orchestrator/copies/core/records.js';
+import { setWrite, type CopySet } from '../../lib/orchestrator/copies/core/records.js';
 import { failoverWrites } from '../../lib/orchestrator/copies/leases/decisions.js';
 import { copiesView } from '../../lib/orchestrator/copies/view.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
@@ -8,7 +8,7 @@ import { allVolumes } from '../../lib/orchestrator/volumes/stored.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { ModelCluster } from './support/model-cluster.js';
-import { ModelCopies } from './support/model-copies.js';
+import { ModelCopies, allSets } from './support/model-copies.js';
 
 const AUTOMATIC = { copies: 2, failover: 'automatic' } as const;
 const RUN_OUT: api.CopyGrant = { silence_ms: OUTSTANDING_MS, lag_ms: 3000 };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { deleteWrites, releaseWrites } from '../../lib/orchestrator/api/changes.js';
 import { moveWrite } from '../../lib/orchestrator/copies/core/member-moves.js';
 import { directoryNames } from '../../lib/orchestrator/copies/core/members.js';
-import { allSets, type CopySet } from '../../lib/orchestrator/copies/core/records.js';
+import type { CopySet } from '../../lib/orchestrator/copies/core/records.js';
 import { failoverWrites, planFailover } from '../../lib/orchestrator/copies/failover.js';
 import { plannedMoveWrites } from '../../lib/orchestrator/copies/planned-move.js';
 import { copiesView } from '../../lib/orchestrator/copies/view.js';
@@ -12,7 +12,7 @@ import { allVolumes, lastMoveOf, slotOf } from '../../lib/orchestrator/volumes/s
 import { quantityOf } from '../../lib/resources/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
-import { ModelCopies } from './support/model-copies.js';
+import { ModelCopies, allSets } from './support/model-copies.js';
 import { shownMoves } from '../../lib/orchestrator/volumes/core/move-records.js';
 import { holdsDrain } from '../../lib/orchestrator/copies/core/switches.js';
 

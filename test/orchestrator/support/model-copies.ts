@@ -7,9 +7,9 @@ import {
 } from '../../../lib/orchestrator/copies/core/calls.js';
 import { directoryNames } from '../../../lib/orchestrator/copies/core/members.js';
 import {
-  allSets,
   liveCopies,
   setWrite,
+  setsUnder,
   type CopySet,
 } from '../../../lib/orchestrator/copies/core/records.js';
 import {
@@ -17,11 +17,15 @@ import {
   reportingAgents,
   type Reports,
 } from '../../../lib/orchestrator/copies/core/reports.js';
-import { isHeard } from '../../../lib/orchestrator/engine/world.js';
+import { isHeard, type World } from '../../../lib/orchestrator/engine/world.js';
 import type { api } from '../../../lib/wire/index.js';
 import type { ModelCluster, ModelTask } from './model-cluster.js';
 
 const TICK_MS = 250;
+
+export function allSets(world: World): CopySet[] {
+  return world.owners().flatMap((owner) => setsUnder(world, owner));
+}
 
 interface Held {
   epoch: number;

@@ -117,10 +117,6 @@ export function setsUnder(world: World, owner: Owner): CopySet[] {
   return world.parts<CopySet>(owner, 'copies/').map(({ value }) => value);
 }
 
-export function allSets(world: World): CopySet[] {
-  return world.owners().flatMap((owner) => setsUnder(world, owner));
-}
-
 /** The members, and those that are joining or have failed to. */
 export function claimedMembers({ members, change, failure }: CopySet): SetMember[] {
   const all = [
