@@ -184,6 +184,12 @@ describe("a Compose file's volumes and local files", () => {
       [{ deploy: { mode: 'global' } }, [], /several replicas/],
       [{ 'x-tepui': { instances: 2 } }, [], /several replicas/],
       [{ 'x-tepui': { stateful: false } }, [], /x-tepui.stateful/],
+      [{ 'x-tepui': { rebalance: true } }, [], /x-tepui.rebalance/],
+      [{ 'x-tepui': { unreachable: { replaceWhenGone: 'true' } } }, [], /x-tepui.unreachable/],
+      [{ 'x-tepui': { unreachable: { replaceAfter: '10s' } } }, [], /x-tepui.unreachable/],
+      [{ 'x-tepui': { rebalance: false } }, ['shop/volumes/db/var-db'], /stays on one agent/],
+      [{ 'x-tepui': { unreachable: { replaceAfter: 'never' } } }, ['shop/volumes/db/var-db'], /stays/],
+      [{ 'x-tepui': { unreachable: { replaceWhenGone: false } } }, ['shop/volumes/db/var-db'], /stays/],
       [{ 'x-tepui': { update: { strategy: 'blue-green' } } }, [], /new container first/],
     ];
     for (const [keys, volumes, note] of cases) {

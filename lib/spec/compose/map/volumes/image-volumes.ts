@@ -1,6 +1,7 @@
 /** An image's VOLUME gets a volume, as under Docker, unless that would tie a service to one host that is meant to run on several. */
 import { posix } from 'node:path';
 import { shellLine } from '../../../../base/index.js';
+import { isRecord } from '../../../../documents/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { asLabel, imageVolumePrefix } from '../names.js';
 import { overrideValue } from '../overrides.js';
@@ -8,16 +9,7 @@ import type { Keepers } from './keepers.js';
 import { lenderOf, type Use } from './mounts.js';
 
 /** With these keys of `x-tepui`, the user decides where the service keeps files, or that its instances may move. */
-const OWN_CHOICES = [
-  'stateful',
-  'volumes',
-  'sharedVolumes',
-  'mounts',
-  'tmpfs',
-  'autoscale',
-  'rebalance',
-  'unreachable',
-];
+const OWN_CHOICES = ['stateful', 'volumes', 'sharedVolumes', 'mounts', 'tmpfs', 'autoscale'];
 
 export type ImageVolume = [name: string, use: Use];
 
@@ -86,11 +78,20 @@ function adviceForContainerFiles(name: string, target: string): string {
 
 function findObstacle({ instances, overrides, service }: Workload): string | undefined {
   if (instances === 'per-agent' || instances > 1) return 'several replicas';
-  const chosen = OWN_CHOICES.find((key) => key in overrides);
+  const chosen = OWN_CHOICES.find((key) => key in overrides) ?? findMovingKey(overrides);
   if (chosen !== undefined) return `x-tepui.${chosen}`;
   const { strategy = 'rolling' } = (overrideValue(overrides, 'service', 'update') ?? {}) as {
     strategy?: unknown;
   };
   const overlaps = strategy !== 'rolling' || service.deploy?.update_config?.order === 'start-first';
   return overlaps ? 'updates that start the new container first' : undefined;
+}
+
+/** The same keys can also ask that an instance stays on its host, and such an instance needs its volume. */
+function findMovingKey(overrides: Workload['overrides']): string | undefined {
+  if (overrideValue(overrides, 'service', 'rebalance') === true) return 'rebalance';
+  const unreachable = overrideValue(overrides, 'service', 'unreachable');
+  if (!isRecord(unreachable)) return undefined;
+  const { replaceAfter = 'never', replaceWhenGone } = unreachable;
+  return replaceWhenGone === true || replaceAfter !== 'never' ? 'unreachable' : undefined;
 }
