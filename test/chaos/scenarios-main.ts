@@ -33,6 +33,7 @@ for (const part of process.argv.length > 2 ? process.argv.slice(2) : [...shipped
   });
   const report = JSON.parse(stdout) as Report;
   for (const outage of report.outages) console.log(`outage: ${JSON.stringify(outage)}`);
+  for (const one of report.application?.failovers ?? []) console.log(`failover: ${JSON.stringify(one)}`);
   assert.deepEqual([report.verdict, report.violations, report.failures], ['passed', [], []]);
   assert.deepEqual(new Set(report.faults.map(({ kind }) => kind)), new Set(kinds));
   console.log(`${part} passes, with ${report.faults.length} faults of all its ${kinds.length} kinds`);
