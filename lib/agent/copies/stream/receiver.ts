@@ -169,11 +169,12 @@ export class Receiver {
     const exit = async (): Promise<void> => {
       const failure = await receive.failure;
       signal.throwIfAborted();
-      if (failure !== null)
-        throw new TransferError(
-          /No space left/.test(failure) ? STATUS.failed : STATUS.unusableStream,
-          failure,
-        );
+      if (failure === null) return;
+      if (!failure.includes('No space left')) throw new TransferError(STATUS.unusableStream, failure);
+      // The file system has filled up between two checks. One more check grows it, or says what is short.
+      await syncFileSystem(disk.mount);
+      await disk.makeSpace(need());
+      throw new TransferError(STATUS.failed, failure);
     };
     try {
       await new Promise((resolve, reject) => {
