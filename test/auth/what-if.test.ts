@@ -37,7 +37,7 @@ describe('tepui doctor --what-if on a cluster with two teams', () => {
       effects.map((one) => one.code),
       ['single-instance', 'single-instance', 'no-fit', 'volume', 'job'],
     );
-    assert.match(effects[3]!.remedy, /tepui volumes export ledger:0\/data -f FILE/);
+    assert.match(effects[3]!.remedy, /no backup.*`tepui backups configure`/);
     assert.deepEqual([code, partial], [1, false]);
   });
 
