@@ -49,10 +49,11 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
           'framework.read',
           'agent.read',
           'role.read',
-          'volume.import',
           'registry.push',
         ],
       },
+      // The volumes of services, and not those of frameworks.
+      { actions: ['volume.import'], owners: ['tepui:orchestrator'] },
       // All projects depend on these, and this policy could not install them again.
       { actions: ['service.*'], names: ['*', '-lb/*', '-registry/*'] },
       { actions: ['secret.*'], secrets: ['*', '-packages/*'] },

@@ -11,6 +11,7 @@ import {
   type Principal,
   type Rule,
 } from '../../lib/auth/index.js';
+import { PRINCIPAL } from '../../lib/orchestrator/engine/placement.js';
 
 const of = (...rules: Rule[]): Permissions => new Permissions(rules, 'ann');
 const builtIn = (name: string): Permissions =>
@@ -31,6 +32,12 @@ describe('rules', () => {
       ['3'],
     );
     assert.ok(allows(['*', '-root'], '2'));
+  });
+
+  it("of the policy for CI allow imports into the volumes of services, and not into a framework's", () => {
+    const allows = (owner: string): boolean =>
+      builtIn('tepui:deploy').allows('volume.import', { id: 'data', role: 'shop', owner });
+    assert.deepEqual([PRINCIPAL, 'cassandra', ''].filter(allows), [PRINCIPAL]);
   });
 
   it('allow nothing but the public actions and WhoAmI when there are none', () => {
