@@ -68,7 +68,7 @@ export async function runRestic(
     const tether = setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL'];
     const [program, ...rest] = [...tether, ...(options.wrapper ?? []), restic];
     const child = spawn(program, [...rest, ...storage.args, ...args], { env, cwd: options.cwd ?? scratch });
-    return await supervise(child, args[0]!, options);
+    return await supervise(child, args[0]!, storage.sshLog, options);
   } finally {
     await fs.promises.rm(scratch, { recursive: true, force: true });
   }
@@ -77,6 +77,7 @@ export async function runRestic(
 async function supervise(
   child: ChildProcessWithoutNullStreams,
   command: string,
+  sshLog: string | undefined,
   { signal, input, read, timeoutMs }: RunOptions,
 ): Promise<string | null> {
   const timers: Partial<Record<'limit' | 'retrying' | 'kill', NodeJS.Timeout | undefined>> = {};
@@ -92,7 +93,8 @@ async function supervise(
     }, LIMITS.interruptMs);
   };
   const abort = (): void => stop(signal!.reason);
-  const giveUp = (): void => stop(resticFailure(command, stderr || 'the storage timed out'));
+  const output = (): string => (stderr + readSshLog(sshLog)).slice(-LIMITS.stderrChars);
+  const giveUp = (): void => stop(resticFailure(command, output() || 'the storage timed out'));
   signal?.addEventListener('abort', abort);
   if (timeoutMs !== undefined) timers.limit = setTimeout(giveUp, timeoutMs);
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -117,7 +119,11 @@ async function supervise(
   if (failure !== undefined) throw failure;
   if (child.exitCode === 0) return null;
   if (child.exitCode === EXIT_UNREAD_FILES && command === 'backup') return stderr;
-  throw resticFailure(command, child.signalCode === null ? stderr : `it was ended by ${child.signalCode}`);
+  throw resticFailure(command, child.signalCode === null ? output() : `it was ended by ${child.signalCode}`);
+}
+
+function readSshLog(file: string | undefined): string {
+  return file !== undefined && fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
 }
 
 function findProgram(name: string): string | undefined {

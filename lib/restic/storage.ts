@@ -65,7 +65,7 @@ function storageFault({ location, ...credentials }: api.BackupStorage): string |
 export function storageOptions(
   storage: api.BackupStorage,
   fileWith: (name: string, text: string) => string,
-): { args: string[]; env: Record<string, string> } {
+): { args: string[]; env: Record<string, string>; sshLog?: string } {
   const target = sshTarget(storage.location);
   if (target === undefined)
     return {
@@ -86,6 +86,8 @@ export function storageOptions(
     'ConnectTimeout 20',
     'ServerAliveInterval 20',
   ];
-  const command = `ssh -F '${fileWith('config', config.join('\n'))}' -p ${target.port} -l ${target.user} ${target.host} -s sftp`;
-  return { args: ['--option', `sftp.command=${command}`], env: {} };
+  // restic may exit before it has passed on what ssh printed, and only ssh knows why a connection failed.
+  const sshLog = fileWith('ssh.log', '');
+  const command = `ssh -E '${sshLog}' -F '${fileWith('config', config.join('\n'))}' -p ${target.port} -l ${target.user} ${target.host} -s sftp`;
+  return { args: ['--option', `sftp.command=${command}`], env: {}, sshLog };
 }

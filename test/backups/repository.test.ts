@@ -78,6 +78,12 @@ for (const release of ['0.14', '0.18'])
         await repository.restore((await save('db', 'consistent', 'r', repository)).id, below('restored'));
         assert.equal(fs.readFileSync(below('restored/row'), 'utf8'), 'one');
         await assert.rejects(open({ ...sftp.storage, known_hosts: '# none' }).list(), /unknown host key/);
+        const muted = ['sh', '-c', 'exec "$@" 2>/dev/null', 'sh'];
+        await assert.rejects(
+          open({ ...sftp.storage, known_hosts: '# none' }).run(['snapshots'], { wrapper: muted }),
+          /unknown host key/,
+          "the cause is known even if restic loses ssh's output",
+        );
         assert.deepEqual(fs.readdirSync(below('work')), ['cache']);
       } finally {
         sftp.stop();
