@@ -41,9 +41,10 @@ services:
         size: ${{ params.disk }}
         copies: ${% if params.copies > 1 %}${{ params.copies }}${% endif %}
         failover: ${% if params.copies > 1 %}automatic${% endif %}
-    # The masters make a new certificate when it moves to a copy.
+    # The masters make a new certificate when it moves to a copy, and pulls fail until it has restarted.
     onChange:
       secrets: ${% if params.copies > 1 %}restart${% endif %}
+      delay: ${% if params.copies > 1 %}0.5${% endif %}
     files:
       - { path: config.yml, from: config.yml.liquid }
     command: >-

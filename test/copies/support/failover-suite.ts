@@ -11,6 +11,7 @@ import { BRIDGE_ADDRESS, createBridge } from '../../../chaos/hosts/host.js';
 import type { Server } from '../../../chaos/hosts/server.js';
 import { Site } from '../../../chaos/hosts/site.js';
 import { agentFolder } from '../../../lib/agent/names.js';
+import { RegistryClient } from '../../../lib/cli/build/registry-client.js';
 import { OUTSTANDING_MS } from '../../../lib/leases/index.js';
 import { registriesService, volumesService, type api } from '../../../lib/wire/index.js';
 
@@ -217,6 +218,11 @@ describe('a volume with automatic failover on three hosts', () => {
     const host = site.hosts.find((one) => old.startsWith(`${one.address}:`))!;
     await host.dieSilently();
     await site.until('the registry has another address', async () => !(await address()).includes(old));
+    await site.until('the registry has restarted with the certificate of that address', async () => {
+      const { getRegistryLogin } = registriesService.methods;
+      const login = await site.operator.invoke(getRegistryLogin, { address: await address() });
+      return (await new RegistryClient(login, 'late').manifest('1')) !== null;
+    });
     await site.apply({ kind: 'service', name: 'late', image: unpulled, command: ['busybox', 'sleep', '1d'] });
     await site.until(
       'the image runs',
