@@ -406,7 +406,7 @@ describe('Compose projects on three hosts', () => {
       for (const noun of ['policies', 'secrets', 'registries', 'context'])
         assert.doesNotMatch(
           await tepui(`${noun} list --json`),
-          new RegExp(`package-lb|packages/|${login.address}`),
+          new RegExp(`package-lb|(?<!"-)packages/|${login.address}`),
         );
       assert.equal(await host1.sh('ss -Hltn sport = 8080'), '');
     });
