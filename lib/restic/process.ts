@@ -83,6 +83,8 @@ async function supervise(
   const timers: Partial<Record<'limit' | 'retrying' | 'kill', NodeJS.Timeout | undefined>> = {};
   let stderr = '';
   let failure: Error | undefined;
+  let abandon: () => void;
+  const abandoned = new Promise<void>((resolve) => (abandon = resolve));
   const stop = (reason: unknown): void => {
     failure ??= reason as Error;
     // On SIGINT, restic removes its lock.
@@ -90,6 +92,8 @@ async function supervise(
     timers.kill ??= setTimeout(() => {
       child.kill('SIGKILL');
       child.stdout.destroy();
+      // A reader of lines never ends on a destroyed stream.
+      abandon();
     }, LIMITS.interruptMs);
   };
   const abort = (): void => stop(signal!.reason);
@@ -111,7 +115,7 @@ async function supervise(
   else input.on('error', stop).pipe(child.stdin);
   if (read === undefined) child.stdout.resume();
   try {
-    await Promise.all([once(child, 'close'), read?.(child.stdout).catch(stop)]);
+    await Promise.all([once(child, 'close'), Promise.race([read?.(child.stdout).catch(stop), abandoned])]);
   } finally {
     signal?.removeEventListener('abort', abort);
     for (const timer of Object.values(timers)) clearTimeout(timer);

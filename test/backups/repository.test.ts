@@ -65,6 +65,19 @@ for (const release of ['0.14', '0.18'])
       assert.ok((await open().list()).every(({ name }) => name !== 'dumped'));
     });
 
+    it('ends a cancelled backup whose process has to be killed', async () => {
+      const cancel = new AbortController();
+      const saving = new Repository(clusterAccess(s3.storage, 'right'), below('work'), cancel.signal).save({
+        name: 'stuck',
+        kind: 'consistent',
+        run: 'r',
+        from: below('files'),
+        wrapper: ['sh', '-c', `trap '' INT; echo '{"message_type":"status"}'; kill -STOP $$`],
+        progress: () => cancel.abort(new Error('cancelled')),
+      });
+      await assert.rejects(saving, /cancelled/);
+    });
+
     it('names a wrong password and wrong keys', async () => {
       await assert.rejects(open({}, 'wrong').exists(), /the password does not open the repository/);
       await assert.rejects(open({ s3_secret_key: 'wrong' }).exists(), /the storage refuses access/);
