@@ -28,7 +28,9 @@ export function referenceFaults(proposal: Proposal): string[] {
     if (touched.length === 0) return [];
     const all = new Map(specs.filter((spec) => spec.kind === kind).map((spec) => [spec.name, spec]));
     const given = [...proposal.given.values()].filter((spec) => spec.kind === kind);
-    for (const spec of given) checkPrerequisites(proposal, spec, all);
+    // The caller wrote what is applied together with it.
+    const others = new Map([...all].filter(([name]) => !proposal.given.has(ownerOf(kind, name))));
+    for (const spec of given) checkPrerequisites(proposal, spec, others);
     for (const { name } of kind === 'service' ? given : [])
       if (standing(proposal.world, ownerOf(kind, name)) === null) checkKeptVolumes(proposal, name);
     return graphFaults(proposal, all, new Set(touched.map((owner) => splitOwner(owner).name)));
@@ -51,20 +53,29 @@ export function hasReference(world: World, stored: Desired<Spec> | null, name: s
   return spec.kind === 'service' || followedParent(world, { ...stored, spec }, name) !== null;
 }
 
-/** The services and jobs that a spec needs. */
-function targetsOf(spec: Spec): Owner[] {
-  const lender = spec.kind === 'job' ? spec.volumesFrom?.service : undefined;
-  return [
-    ...prerequisitesOf(spec).map((name) => ownerOf(spec.kind, name)),
-    ...requiredJobs(spec).map((name) => ownerOf('job', name)),
-    ...spec.sharedVolumes.map(({ from }) => ownerOf('service', from)),
-    ...(spec.kind === 'job' ? dependenciesOf(spec) : []),
-    ...(lender === undefined ? [] : [ownerOf('service', lender)]),
-  ];
+/**
+ * Returns a function that lists the services and jobs that a spec needs. One apply can have 200,000 references, and a new
+ * string for each would stall the event loop, so the function reuses them.
+ */
+function targetFinder(): (spec: Spec) => Owner[] {
+  const owners = { service: new Map<string, Owner>(), job: new Map<string, Owner>() };
+  const owner = (kind: Kind, name: string): Owner =>
+    owners[kind].get(name) ?? owners[kind].set(name, ownerOf(kind, name)).get(name)!;
+  return (spec) => {
+    const lender = spec.kind === 'job' ? spec.volumesFrom?.service : undefined;
+    return [
+      ...prerequisitesOf(spec).map((name) => owner(spec.kind, name)),
+      ...requiredJobs(spec).map((name) => owner('job', name)),
+      ...spec.sharedVolumes.map(({ from }) => owner('service', from)),
+      ...(spec.kind === 'job' ? dependenciesOf(spec) : []),
+      ...(lender === undefined ? [] : [owner('service', lender)]),
+    ];
+  };
 }
 
 /** For each service or job, those of `specs` that need it. */
 export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
+  const targetsOf = targetFinder();
   const dependents = new Map<Owner, Owner[]>();
   for (const spec of specs) {
     const owner = ownerOf(spec.kind, spec.name);
@@ -79,6 +90,7 @@ export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
  * what makes a new reference and the removal of its target conflict. The loser is planned again, and refused.
  */
 export function withTargets(world: World, writes: readonly Write[]): Write[] {
+  const targetsOf = targetFinder();
   const targets = new Set<Owner>();
   for (const { key, value } of writes) {
     if (value === null || key.includes('#')) continue;
@@ -102,6 +114,7 @@ export function standing(world: World, owner: Owner): Desired<Spec> | null {
  * directly or not. Only a removal can break any other spec.
  */
 export function specsConcerned({ world, given, removed }: Proposal): Map<Owner, Spec> {
+  const targetsOf = targetFinder();
   const specs = new Map<Owner, Spec>();
   const gone = new Set(removed);
   const owners = new Set([...(gone.size > 0 ? world.owners() : []), ...given.keys()]);
@@ -125,16 +138,15 @@ function checkKeptVolumes({ world, access }: Proposal, name: string): void {
 }
 
 function checkPrerequisites(
-  { world, access, given }: Proposal,
+  { world, access }: Proposal,
   spec: Spec,
-  all: ReadonlyMap<string, Spec>,
+  others: ReadonlyMap<string, Spec>,
 ): void {
   const { kind } = spec;
   const stored = standing(world, ownerOf(kind, spec.name));
   for (const name of prerequisitesOf(spec)) {
-    const target = all.get(name);
-    // The caller wrote what is applied together with it.
-    if (target === undefined || given.has(ownerOf(kind, name)) || hasReference(world, stored, name)) continue;
+    const target = others.get(name);
+    if (target === undefined || hasReference(world, stored, name)) continue;
     try {
       access.check(`${kind}.read`, { role: target.role, name });
     } catch (cause) {

@@ -20,6 +20,7 @@ export function checkInput(layout: MessageLayout, message: Message): void {
     if (value === undefined) continue;
     try {
       if (label === 'optional') checkValue(field, value);
+      else if (label === 'repeated') for (const item of value as unknown[]) checkValue(field, item);
       else for (const item of Object.values(value as object)) checkValue(field, item);
     } catch (error) {
       throw inField(error, name);

@@ -12,7 +12,7 @@ export function withDefaults(layout: MessageLayout, message: Message): Message {
     const value = message[name];
     if (oneof !== null) delete message[oneof.name];
     if (label === 'repeated')
-      message[name] = ((value ?? []) as unknown[]).map((item) => completed(field, item));
+      message[name] = (value as unknown[] | undefined)?.map((item) => completed(field, item)) ?? [];
     else if (label === 'map') {
       const entries = Object.entries((value ?? {}) as Message);
       message[name] = Object.fromEntries(entries.map(([key, item]) => [key, completed(field, item)]));
