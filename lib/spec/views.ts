@@ -1,4 +1,5 @@
 /** What follows from a spec. */
+import { remembered } from '../base/index.js';
 import type { KeyPath } from '../documents/index.js';
 import type { ContainerSpec } from './container.js';
 import { JOB_PREFIX } from './fields.js';
@@ -26,14 +27,19 @@ export function portVariable(name: string): string {
   return `PORT_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
+const splitByKind = remembered((dependsOn: readonly string[]) => ({
+  services: dependsOn.filter((entry) => !entry.startsWith(JOB_PREFIX)),
+  jobs: dependsOn.filter((entry) => entry.startsWith(JOB_PREFIX)),
+}));
+
 /** The services that a service depends on, or the parents of a job. */
 export function prerequisitesOf(spec: Spec): readonly string[] {
-  return spec.kind === 'job' ? spec.parents : spec.dependsOn.filter((entry) => !entry.startsWith(JOB_PREFIX));
+  return spec.kind === 'job' ? spec.parents : splitByKind(spec.dependsOn).services;
 }
 
 /** The jobs that run before each version of a service, in their order. */
 export function requiredJobs(spec: Spec): string[] {
-  const entries = spec.kind === 'job' ? [] : spec.dependsOn.filter((entry) => entry.startsWith(JOB_PREFIX));
+  const entries = spec.kind === 'job' ? [] : splitByKind(spec.dependsOn).jobs;
   return [...new Set(entries)].map((entry) => entry.slice(JOB_PREFIX.length));
 }
 
@@ -62,8 +68,10 @@ export function findCycleIn(edges: ReadonlyMap<string, readonly string[]>): stri
     /** For each name on the trail, how many of its edges have been followed. */
     const followed = new Map([[start, 0]]);
     for (let name: string | undefined = start; name !== undefined; name = trail.at(-1)) {
-      const position = followed.get(name)!;
-      const next = edges.get(name)?.[position];
+      const targets: readonly string[] = edges.get(name) ?? [];
+      let position = followed.get(name)!;
+      while (position < targets.length && finished.has(targets[position]!)) position++;
+      const next = targets[position];
       followed.set(name, position + 1);
       if (next === undefined) {
         finished.add(name);
@@ -71,7 +79,7 @@ export function findCycleIn(edges: ReadonlyMap<string, readonly string[]>): stri
         trail.pop();
       } else if (followed.has(next)) {
         return [...trail.slice(trail.indexOf(next)), next];
-      } else if (!finished.has(next)) {
+      } else {
         trail.push(next);
         followed.set(next, 0);
       }

@@ -11,6 +11,7 @@ import type { OrchestratorView } from '../host/view.js';
 import { FAULTS_SHOWN, type Application } from './apply.js';
 import { DIGEST_SPEC, adopt, jsonOf, withoutAutoReplacement, type Digest } from './digest.js';
 import { prepareJobEffects } from './job-changes.js';
+import { prepareReferences } from './references.js';
 import { prepareLabels } from './service-ports.js';
 
 /** An update takes up to four records, and one commit takes 10,000. */
@@ -61,6 +62,7 @@ export async function readApplication(
   };
   await prepareStored(view, access, application);
   refuseUnlaunchable(view, digests);
+  await prepareReferences(specs.map(({ spec }) => spec));
   await prepareLabels(
     view.world(),
     digests.flatMap(({ spec }) => [spec, withoutAutoReplacement(spec)]),

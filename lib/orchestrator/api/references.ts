@@ -1,6 +1,7 @@
 // What specs say of each other: `dependsOn` and `parents`.
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
+import { mapInSlices } from '../../offload/index.js';
 import { JOB_PREFIX, findCycle, prerequisitesOf, requiredJobs, type Spec } from '../../spec/index.js';
 import type { Desired, Write } from '../engine/core.js';
 import { ownerOf, splitOwner, type Kind, type Owner } from '../engine/records.js';
@@ -53,29 +54,37 @@ export function hasReference(world: World, stored: Desired<Spec> | null, name: s
   return spec.kind === 'service' || followedParent(world, { ...stored, spec }, name) !== null;
 }
 
-/**
- * Returns a function that lists the services and jobs that a spec needs. One apply can have 200,000 references, and a new
- * string for each would stall the event loop, so the function reuses them.
- */
-function targetFinder(): (spec: Spec) => Owner[] {
-  const owners = { service: new Map<string, Owner>(), job: new Map<string, Owner>() };
-  const owner = (kind: Kind, name: string): Owner =>
-    owners[kind].get(name) ?? owners[kind].set(name, ownerOf(kind, name)).get(name)!;
-  return (spec) => {
-    const lender = spec.kind === 'job' ? spec.volumesFrom?.service : undefined;
-    return [
-      ...prerequisitesOf(spec).map((name) => owner(spec.kind, name)),
-      ...requiredJobs(spec).map((name) => owner('job', name)),
-      ...spec.sharedVolumes.map(({ from }) => owner('service', from)),
-      ...(spec.kind === 'job' ? dependenciesOf(spec) : []),
-      ...(lender === undefined ? [] : [owner('service', lender)]),
-    ];
-  };
+/** By the list that `prerequisitesOf` returns. */
+const preparedOwners = new WeakMap<readonly string[], readonly Owner[]>();
+
+/** One apply can have 200,000 prerequisites. Planning is fast only if equal owners are one string, which is made ahead. */
+export async function prepareReferences(specs: readonly Spec[]): Promise<void> {
+  const known = { service: new Map<string, Owner>(), job: new Map<string, Owner>() };
+  await mapInSlices(specs, (spec) => {
+    const [names, owners] = [prerequisitesOf(spec), known[spec.kind]];
+    for (const name of names) if (!owners.has(name)) owners.set(name, ownerOf(spec.kind, name));
+    preparedOwners.set(
+      names,
+      names.map((name) => owners.get(name)!),
+    );
+  });
+}
+
+/** The services and jobs that a spec needs. */
+function targetsOf(spec: Spec): Owner[] {
+  const lender = spec.kind === 'job' ? spec.volumesFrom?.service : undefined;
+  const names = prerequisitesOf(spec);
+  return [
+    ...(preparedOwners.get(names) ?? names.map((name) => ownerOf(spec.kind, name))),
+    ...requiredJobs(spec).map((name) => ownerOf('job', name)),
+    ...spec.sharedVolumes.map(({ from }) => ownerOf('service', from)),
+    ...(spec.kind === 'job' ? dependenciesOf(spec) : []),
+    ...(lender === undefined ? [] : [ownerOf('service', lender)]),
+  ];
 }
 
 /** For each service or job, those of `specs` that need it. */
 export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
-  const targetsOf = targetFinder();
   const dependents = new Map<Owner, Owner[]>();
   for (const spec of specs) {
     const owner = ownerOf(spec.kind, spec.name);
@@ -90,7 +99,6 @@ export function dependentsAmong(specs: readonly Spec[]): Map<Owner, Owner[]> {
  * what makes a new reference and the removal of its target conflict. The loser is planned again, and refused.
  */
 export function withTargets(world: World, writes: readonly Write[]): Write[] {
-  const targetsOf = targetFinder();
   const targets = new Set<Owner>();
   for (const { key, value } of writes) {
     if (value === null || key.includes('#')) continue;
@@ -114,7 +122,6 @@ export function standing(world: World, owner: Owner): Desired<Spec> | null {
  * directly or not. Only a removal can break any other spec.
  */
 export function specsConcerned({ world, given, removed }: Proposal): Map<Owner, Spec> {
-  const targetsOf = targetFinder();
   const specs = new Map<Owner, Spec>();
   const gone = new Set(removed);
   const owners = new Set([...(gone.size > 0 ? world.owners() : []), ...given.keys()]);
