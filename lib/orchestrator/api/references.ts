@@ -1,6 +1,6 @@
 // What specs say of each other: `dependsOn` and `parents`.
 import type { Access } from '../../auth/index.js';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, remembered } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import { JOB_PREFIX, findCycle, prerequisitesOf, requiredJobs, type Spec } from '../../spec/index.js';
 import type { Desired, Write } from '../engine/core.js';
@@ -121,7 +121,7 @@ export function standing(world: World, owner: Owner): Desired<Spec> | null {
  * The specs, as they are once the proposal is stored, among which it can cause a fault: the given ones and all that they need,
  * directly or not. Only a removal can break any other spec.
  */
-export function specsConcerned({ world, given, removed }: Proposal): Map<Owner, Spec> {
+export const specsConcerned = remembered(({ world, given, removed }: Proposal): ReadonlyMap<Owner, Spec> => {
   const specs = new Map<Owner, Spec>();
   const gone = new Set(removed);
   const owners = new Set([...(gone.size > 0 ? world.owners() : []), ...given.keys()]);
@@ -132,7 +132,7 @@ export function specsConcerned({ world, given, removed }: Proposal): Map<Owner, 
     if (gone.size === 0) for (const target of targetsOf(spec)) owners.add(target);
   }
   return specs;
-}
+});
 
 /** The owner of kept volumes could not apply its service again while another team uses the name. */
 function checkKeptVolumes({ world, access }: Proposal, name: string): void {
