@@ -13,6 +13,8 @@ import { checkStorage, storageOptions } from './storage.js';
 const LIMITS = { stderrChars: 16_000, retryingMs: 45_000, interruptMs: 5_000 } as const;
 const INHERITED = /^(?:PATH|SSL_CERT_(?:FILE|DIR)|(?:https?|no)_proxy)$/i;
 const HOPELESS_RETRY = /retrying.*(?:bucket does not exist|access denied|forbidden|signature|access key)/i;
+/** If another process releases its lock just after the listing, restic 0.14 asks for it for about a minute, and then goes on. */
+const RELEASED_LOCK = /Load\(<lock\/.*(?:does not exist|no such file).*/g;
 const EXIT_UNREAD_FILES = 3;
 
 export interface RunOptions {
@@ -103,7 +105,8 @@ async function supervise(
   if (timeoutMs !== undefined) timers.limit = setTimeout(giveUp, timeoutMs);
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr = (stderr + text).slice(-LIMITS.stderrChars);
-    if (text.includes('returned error, retrying')) timers.retrying ??= setTimeout(giveUp, LIMITS.retryingMs);
+    if (text.replaceAll(RELEASED_LOCK, '').includes('returned error, retrying'))
+      timers.retrying ??= setTimeout(giveUp, LIMITS.retryingMs);
     if (HOPELESS_RETRY.test(text)) giveUp();
     if (!text.includes('operation successful after')) return;
     clearTimeout(timers.retrying);

@@ -78,6 +78,14 @@ for (const release of ['0.14', '0.18'])
       await assert.rejects(saving, /cancelled/);
     });
 
+    if (release === '0.14')
+      it('saves a backup although a listed lock is gone when restic reads it', async () => {
+        const repository = open({ location: below('raced') });
+        await repository.createIfMissing();
+        fs.symlinkSync('released', below(`raced/cluster/locks/${'a'.repeat(64)}`));
+        assert.equal((await save('db', 'consistent', 'r', repository)).bytes, 3);
+      });
+
     it('names a wrong password and wrong keys', async () => {
       await assert.rejects(open({}, 'wrong').exists(), /the password does not open the repository/);
       await assert.rejects(open({ s3_secret_key: 'wrong' }).exists(), /the storage refuses access/);
