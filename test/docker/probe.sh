@@ -65,17 +65,18 @@ files() {
 network() {
   echo "hostname $(hostname) $(cat /etc/hostname)" | sed -E 's/[0-9a-f]{12}/ID/g'
   for name in lo eth0; do fact "mtu.$name" cat /sys/class/net/$name/mtu; done
-  can default-route grep -q '^eth0.00000000' /proc/net/route
+  can default-route grep -q '^eth[0-9].00000000' /proc/net/route
   for name in net.core.somaxconn net.ipv4.ip_unprivileged_port_start net.ipv4.ping_group_range \
     kernel.msgmni kernel.domainname; do
     fact "sysctl.$name" sysctl -n $name
   done
   fact resolver.search grep ^search /etc/resolv.conf
   fact resolver.options grep ^options /etc/resolv.conf
-  address=$(ip -o -4 address show eth0 2>/dev/null | awk '{sub("/.*", "", $4); print $4}')
+  # Docker orders the devices of a container with several networks by chance.
+  address=$(ip -o -4 address | awk '$2 ~ /^eth/ {sub("/.*", "", $4); printf "%s%s", bar, $4; bar = "|"}')
   gateway=$(ip route | awk '/^default/ {print $3}')
   /probe/calls names localhost ip6-localhost ip6-allnodes outside.test db gateway |
-    sed "s/ ${address:-ADDRESS}\$/ ADDRESS/; s/ ${gateway:-GATEWAY}\$/ GATEWAY/"
+    sed -E "s/ (${address:-ADDRESS})\$/ ADDRESS/; s/ ${gateway:-GATEWAY}\$/ GATEWAY/"
 }
 
 if [ "$1" = exec ]; then
