@@ -183,6 +183,7 @@ describe('Compose projects on three hosts', () => {
         output.includes(
           `shop/proxy: port 80 is published at ${hosts.map((one) => `${one.address}:80`).join(', ')}`,
         ),
+        output,
       );
       await visit('hello');
     });
