@@ -14,7 +14,6 @@ export { FolderLock, acquireLock, lockOwner } from './lock.js';
 export { FORMER_SUPERVISOR, agentFolder } from './names.js';
 export { removeTree } from './confined/index.js';
 export { removeCopySetsOf } from './copies/store/disk.js';
-export { findTool, runTool } from './images/tools.js';
 export { installedInit } from './images/runtime/options.js';
 export { kernelHasBtrfs } from './copies/obstacle.js';
 export { removeAgentFromHost, stopProcess } from './removal.js';

@@ -2,13 +2,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { findTool } from '../tools/index.js';
 import { removeTree } from './confined/index.js';
 import { unmountCopySetsOf } from './copies/store/disk.js';
 import { COPIES } from './copies/store/layout.js';
 import { resolverFile } from './dns/resolver/protocol.js';
 import { killProcess } from './holder/signals.js';
 import { BRIDGE_DEVICE } from './images/network/networks.js';
-import { findTool } from './images/tools.js';
 import { LeaseFiles } from './leases/files.js';
 import { lockOwner } from './lock.js';
 import { FORMER_SUPERVISOR, agentFolder } from './names.js';

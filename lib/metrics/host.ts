@@ -1,8 +1,9 @@
 // What masters and agents alike measure about their host, for metrics and for the doctor.
 import { X509Certificate } from 'node:crypto';
 import { readFile, statfs } from 'node:fs/promises';
+import { toolCounts } from '../tools/index.js';
 import type { api } from '../wire/index.js';
-import { familiesOf, type Family, type MetricRow } from './family.js';
+import { by, familiesOf, type Family, type MetricRow } from './family.js';
 import type { Histogram } from './histogram.js';
 
 export type HostFacts = Omit<
@@ -38,6 +39,17 @@ export const HOST_METRICS = {
     type: 'gauge',
     labels: ['file'],
     help: 'When it should have been replaced',
+  },
+  tepui_tool_runs_total: {
+    type: 'counter',
+    labels: ['tool', 'result'],
+    help: "Runs of the host's tools, such as `nft`: ok, failed, cancelled, or killed for passing a limit",
+  },
+  tepui_tool_seconds_total: { type: 'counter', labels: ['tool'], help: 'Time that those runs took' },
+  tepui_tool_stuck_processes: {
+    type: 'gauge',
+    labels: ['tool'],
+    help: 'Killed tools that still hang in the kernel',
   },
 } as const satisfies Record<string, MetricRow>;
 
@@ -98,7 +110,19 @@ export function hostFamilies(
 ): Family[] {
   // The certificate and its CA may be in one file.
   const certificates = [...new Map(facts.certificates.toReversed().map((one) => [one.file, one])).values()];
+  const tools = [...toolCounts()];
   return familiesOf(HOST_METRICS, {
+    tepui_tool_runs_total: tools.flatMap(([tool, { runs }]) =>
+      Object.entries(runs).map(([result, count]) => [{ tool, result }, count] as const),
+    ),
+    tepui_tool_seconds_total: by(
+      'tool',
+      tools.map(([tool, { seconds }]) => [tool, seconds]),
+    ),
+    tepui_tool_stuck_processes: by(
+      'tool',
+      tools.map(([tool, { stuck }]) => [tool, stuck.size]),
+    ),
     tepui_build_info: [[{ release: facts.release, component }, 1]],
     tepui_event_loop_delay_seconds: loopDelay,
     tepui_disk_free_bytes: facts.disk_free_bytes,

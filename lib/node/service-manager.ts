@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process';
 import type { Logger } from '../base/index.js';
+import { runTool } from '../tools/index.js';
 
 /**
  * Returns the function that reports readiness to systemd, for units of `Type=notify`. Without systemd it does nothing.
@@ -11,12 +11,7 @@ export function readinessNotifier(logger: Logger): () => void {
   if (!socket) return () => {};
   // Node has no Unix datagram sockets.
   return () =>
-    void execFile(
-      'systemd-notify',
-      ['--ready'],
-      { env: { ...process.env, NOTIFY_SOCKET: socket } },
-      (error) => {
-        if (error !== null) logger.warn({ cause: error.message }, 'cannot report readiness to systemd');
-      },
+    void runTool('systemd-notify', ['--ready'], { env: { NOTIFY_SOCKET: socket } }).catch((error: Error) =>
+      logger.warn({ cause: error.message }, 'cannot report readiness to systemd'),
     );
 }

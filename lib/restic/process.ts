@@ -1,10 +1,9 @@
 // One restic process. Credentials reach it through its environment and private files, never through its arguments.
-import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { TepuiError } from '../base/index.js';
+import { startTool, type RunningTool } from '../tools/index.js';
 import type { api } from '../wire/index.js';
 import { resticFailure } from './failures.js';
 import { checkStorage, storageOptions } from './storage.js';
@@ -69,19 +68,21 @@ export async function runRestic(
     const setpriv = findProgram('setpriv');
     const tether = setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL'];
     const [program, ...rest] = [...tether, ...(options.wrapper ?? []), restic];
-    const child = spawn(program, [...rest, ...storage.args, ...args], { env, cwd: options.cwd ?? scratch });
-    return await supervise(child, args[0]!, storage.sshLog, options);
+    const call = { name: 'restic', env, cleanEnv: true, cwd: options.cwd ?? scratch, timeoutMs: Infinity };
+    const tool = startTool(program, [...rest, ...storage.args, ...args], call);
+    return await supervise(tool, args[0]!, storage.sshLog, options);
   } finally {
     await fs.promises.rm(scratch, { recursive: true, force: true });
   }
 }
 
 async function supervise(
-  child: ChildProcessWithoutNullStreams,
+  tool: RunningTool,
   command: string,
   sshLog: string | undefined,
   { signal, input, read, timeoutMs }: RunOptions,
 ): Promise<string | null> {
+  const { child } = tool;
   const timers: Partial<Record<'limit' | 'retrying' | 'kill', NodeJS.Timeout | undefined>> = {};
   let stderr = '';
   let failure: Error | undefined;
@@ -92,8 +93,7 @@ async function supervise(
     // On SIGINT, restic removes its lock.
     child.kill('SIGINT');
     timers.kill ??= setTimeout(() => {
-      child.kill('SIGKILL');
-      child.stdout.destroy();
+      tool.kill();
       // A reader of lines never ends on a destroyed stream.
       abandon();
     }, LIMITS.interruptMs);
@@ -112,13 +112,15 @@ async function supervise(
     clearTimeout(timers.retrying);
     timers.retrying = undefined;
   });
-  // Its exit code says why it has stopped reading.
-  child.stdin.on('error', () => {});
   if (input === undefined) child.stdin.end();
   else input.on('error', stop).pipe(child.stdin);
   if (read === undefined) child.stdout.resume();
   try {
-    await Promise.all([once(child, 'close'), Promise.race([read?.(child.stdout).catch(stop), abandoned])]);
+    const [error] = await Promise.all([
+      tool.failure,
+      Promise.race([read?.(child.stdout).catch(stop), abandoned]),
+    ]);
+    if (child.pid === undefined) failure ??= error!;
   } finally {
     signal?.removeEventListener('abort', abort);
     for (const timer of Object.values(timers)) clearTimeout(timer);

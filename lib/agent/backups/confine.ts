@@ -1,7 +1,6 @@
 // restic walks by path. As root, it would save the host's files if a task swapped a directory for a link meanwhile.
-import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { runTool } from '../../tools/index.js';
 
 const MAIN = fileURLToPath(new URL('./confine-main.js', import.meta.url));
 
@@ -14,7 +13,7 @@ export function confinement(directory: string, mountPoint: string): string[] {
 export async function confinementObstacle(directory: string): Promise<string | null> {
   const [program, ...args] = confinement(directory, directory);
   try {
-    if (program !== undefined) await promisify(execFile)(program, [...args, 'true'], { env: {} });
+    if (program !== undefined) await runTool(program, [...args, 'true'], { cleanEnv: true });
     return null;
   } catch (error) {
     return (error as { stderr?: string }).stderr?.trim() || String(error);

@@ -1,7 +1,4 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-
-const RUN_LIMIT_MS = 600_000;
+import { DISK_WORK, ToolError, runTool } from '../../tools/index.js';
 
 /**
  * The bytes or inodes that each tree takes on its disk. GNU `du` walks by descriptor, follows no link and, with -x, enters no other
@@ -27,14 +24,16 @@ export async function measureTrees(
 
 /** Its exit code is ignored: a file that vanishes makes it fail, but it still prints the sums. */
 async function du(flag: string, roots: readonly string[], signal: AbortSignal): Promise<string> {
-  const child = spawn('du', ['-sx', flag, ...roots], {
+  const call = {
+    ...DISK_WORK,
+    timeoutMs: 600_000,
     env: { PATH: '/usr/bin:/bin' },
-    stdio: ['ignore', 'pipe', 'ignore'],
+    cleanEnv: true,
+    cwd: process.cwd(),
     signal,
+  };
+  return runTool('du', ['-sx', flag, ...roots], call).then(String, (error: unknown) => {
+    if (error instanceof ToolError && error.code !== 'ENOENT') return error.stdout;
+    throw error;
   });
-  const timer = setTimeout(() => child.kill(), RUN_LIMIT_MS);
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
-  await once(child, 'close').finally(() => clearTimeout(timer));
-  return output;
 }

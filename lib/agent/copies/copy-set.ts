@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { CopyGrants, type CopyRenewal } from '../../leases/index.js';
+import { syncFileSystem } from '../../tools/index.js';
 import type { api } from '../../wire/index.js';
 import { removeTree } from '../confined/index.js';
 import { foldersIn } from '../names.js';
@@ -7,7 +8,6 @@ import { Chore } from './chore.js';
 import { Members } from './members.js';
 import { createPrimary, demote, promote, stopTasks } from './roles.js';
 import { Serial } from './serial.js';
-import { syncFileSystem } from './store/btrfs.js';
 import { MEGABYTE, SetDisk, type SpaceNeed } from './store/disk.js';
 import { WORK } from './store/layout.js';
 import { Snapshots, removeWithSubvolumes } from './store/snapshots.js';

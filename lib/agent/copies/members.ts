@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { syncFileSystem } from '../../tools/index.js';
 import type { api } from '../../wire/index.js';
 import { TreeReader, TreeWriter, makeRoot, measureTrees, openToAll, removeTree } from '../confined/index.js';
 import { reserveOf } from '../backups/staging/space.js';
@@ -15,7 +16,7 @@ import {
 } from '../volumes/first-content.js';
 import { findGate, withoutGate } from '../volumes/gates.js';
 import type { TrashCause } from '../volumes/trash.js';
-import { hasNestedSubvolume, removeSubvolume, syncFileSystem } from './store/btrfs.js';
+import { hasNestedSubvolume, removeSubvolume } from './store/btrfs.js';
 import { MEGABYTE } from './store/disk.js';
 import { LIVE, memberDirectory, memberFileName, uniqueName } from './store/layout.js';
 import type { Member, Outgoing } from './store/state.js';

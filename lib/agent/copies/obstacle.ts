@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { findTool, runTool } from '../images/tools.js';
+import { findTool, runTool } from '../../tools/index.js';
 import { isOnBtrfs } from './store/btrfs.js';
 
 const PACKAGES = {

@@ -1,6 +1,7 @@
 // How a copy becomes the primary, and the primary a copy.
 import fs from 'node:fs';
 import path from 'node:path';
+import { syncFileSystem } from '../../tools/index.js';
 import type { api } from '../../wire/index.js';
 import { openToAll } from '../confined/index.js';
 import type { Limitation } from '../holder/port.js';
@@ -8,7 +9,7 @@ import { COPIED, hasEntries } from '../volumes/first-content.js';
 import { isGate } from '../volumes/gates.js';
 import { undoSwap } from '../volumes/store.js';
 import type { Members } from './members.js';
-import { btrfs, hasChanged, hasNestedSubvolume, syncFileSystem } from './store/btrfs.js';
+import { btrfs, hasChanged, hasNestedSubvolume } from './store/btrfs.js';
 import { memberDirectory, uniqueName } from './store/layout.js';
 import { comparePositions, parsePosition } from './store/snapshots.js';
 import type { Member } from './store/state.js';

@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
 import path from 'node:path';
-import { promisify } from 'node:util';
+import { runTool } from '../../tools/index.js';
 import type { Mount } from '../holder/port.js';
 
 const LOADER = /^ld(?:64)?[-.]/;
@@ -30,7 +29,7 @@ export async function portableNode(directory: string): Promise<{ mounts: Mount[]
 /** Asks a new process, since this one has loaded add-ons too. */
 async function findLibraries(): Promise<string[]> {
   const script = 'JSON.stringify(process.report.getReport().sharedObjects)';
-  const { stdout } = await promisify(execFile)(process.execPath, ['-p', script], { env: {} });
+  const stdout = String(await runTool(process.execPath, ['-p', script], { cleanEnv: true }));
   return (JSON.parse(stdout) as string[]).filter(
     (file) => path.isAbsolute(file) && file !== process.execPath,
   );

@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from '../../base/index.js';
+import { runTool } from '../../tools/index.js';
 import { processesIn, removeCgroup, writeControl } from '../platform/cgroup-files.js';
 import { Gate } from './gate.js';
 import type { Hook } from './port.js';
@@ -15,7 +15,6 @@ export interface Remains {
 /** A process that survives SIGKILL for this many rounds hangs in the kernel. */
 const ROUNDS = 500;
 const ROUND_MS = 10;
-const HOOK_LIMIT_MS = 60_000;
 const hooks = new Gate(8);
 
 /** Kills what is in the cgroups, runs the hooks and removes the cgroups. Never rejects, and may be repeated. */
@@ -50,12 +49,8 @@ function killMembers(cgroup: string): boolean {
   return false;
 }
 
-function runHook({ file, argv, env, input }: Hook, logger: Logger): Promise<void> {
-  return new Promise<void>((resolve, reject) => {
-    const options = { env, cwd: '/', timeout: HOOK_LIMIT_MS, killSignal: 'SIGKILL' } as const;
-    const child = execFile(file, argv.slice(1), options, (error) =>
-      error === null ? resolve() : reject(error),
-    );
-    child.stdin?.on('error', () => {}).end(input);
-  }).catch((error: unknown) => logger.warn({ error: String(error) }, 'a clean-up command failed'));
+async function runHook({ file, argv, env, input }: Hook, logger: Logger): Promise<void> {
+  await runTool(file, argv.slice(1), { env, cleanEnv: env !== undefined, input }).catch((error: unknown) =>
+    logger.warn({ error: String(error) }, 'a clean-up command failed'),
+  );
 }

@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
+import { findTool } from '../../tools/index.js';
 import { CLUSTER_NETWORK, hasImage, networkOf, type mesos } from '../../wire/index.js';
 import { nameserverFor } from '../dns/clients.js';
 import type { AgentDnsOptions } from '../dns/settings.js';
@@ -15,7 +16,6 @@ import { addHostsOfHost, nameMounts, ownHostname, writeNameFiles } from './netwo
 import { networkFor } from './network/networks.js';
 import { readAttachment, writeAttachment } from './runtime/bundle.js';
 import type { ContainerSettings } from './settings.js';
-import { findTool } from './tools.js';
 
 /** Gives a container, with or without an image, a network namespace that CNI plug-ins have connected. */
 export class NetworkIsolator implements Isolator {

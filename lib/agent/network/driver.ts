@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { findTool, runTool } from '../../tools/index.js';
 import { removeTree } from '../confined/index.js';
 import { isNamespace, unmountNamespace } from '../images/network/cni.js';
-import { findTool, runTool } from '../images/tools.js';
 import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
 import { turnOnForwarding } from './firewall/tools.js';
 import type { Link, Namespace, Route, RouterNamespace } from './host.js';

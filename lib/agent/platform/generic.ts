@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import os from 'node:os';
+import { runToolSync } from '../../tools/index.js';
 import type { Connection, Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
@@ -70,7 +70,7 @@ function liveProcesses(): Kinship[] {
 function run(program: string, args: readonly string[]): string | undefined {
   try {
     const env = { PATH: '/usr/bin:/bin:/usr/sbin:/sbin', LC_ALL: 'C' };
-    return execFileSync(program, args, { encoding: 'utf8', env, stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    return runToolSync(program, args, { env, cleanEnv: true }).trim();
   } catch {
     return undefined;
   }

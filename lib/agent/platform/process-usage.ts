@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
+import { runToolSync } from '../../tools/index.js';
 import { libc } from './libc.js';
 import type { Kinship } from './types.js';
 
@@ -61,10 +61,7 @@ function statOf(pid: string, file: string = 'stat'): string | undefined {
 
 /** `ps` gives one CPU time, as [hours:]minutes:seconds, and no threads. */
 function fromPs(): ProcessUsage[] {
-  const text = execFileSync('/bin/ps', ['-axo', 'pid=,ppid=,pgid=,rss=,time='], {
-    encoding: 'utf8',
-    env: {},
-  });
+  const text = runToolSync('/bin/ps', ['-axo', 'pid=,ppid=,pgid=,rss=,time='], { cleanEnv: true });
   return text
     .trim()
     .split('\n')

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { runToolSync } from '../../tools/index.js';
 import type { UnixUser } from './types.js';
 
 /** A look-up starts two programs and may ask a directory service, so a burst of launches shares one. */
@@ -34,8 +34,7 @@ function lookUp(user: string): UnixUser | undefined {
 function run(program: string, ...args: string[]): string | undefined {
   try {
     const env = { PATH: `/usr/bin:/bin:${process.env['PATH']}` };
-    const options = { encoding: 'utf8', env, timeout: LOOKUP_LIMIT_MS } as const;
-    return execFileSync(program, args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    return runToolSync(program, args, { env, cleanEnv: true, timeoutMs: LOOKUP_LIMIT_MS }).trim();
   } catch {
     return undefined;
   }

@@ -1,6 +1,6 @@
+import { DISK_WORK, runTool } from '../../tools/index.js';
 import { isHostFileUri } from '../../wire/index.js';
 import type { FetchRequest, Fetcher } from '../fetcher/index.js';
-import { runTool } from '../images/tools.js';
 
 /** Debian and systemd give this id to no account. `nobody` would not do, since other teams' tasks may run as it. */
 const FETCH_USER = { uid: 65_533, gid: 65_533 } as const;
@@ -15,5 +15,8 @@ export async function fetchUnprivileged(fetcher: Fetcher, request: FetchRequest)
     throw new Error('rootInImages allows no URI of a local file; serve the file over HTTP');
   await fetcher.fetch({ ...request, user: FETCH_USER });
   // No process has run in the sandbox yet, and `chown` follows no link.
-  await runTool('chown', ['-hR', `+${user?.uid ?? 0}:+${user?.gid ?? 0}`, '--', sandbox], { signal });
+  await runTool('chown', ['-hR', `+${user?.uid ?? 0}:+${user?.gid ?? 0}`, '--', sandbox], {
+    ...DISK_WORK,
+    signal,
+  });
 }

@@ -1,10 +1,9 @@
-import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import type { TepuiError } from '../../base/index.js';
 import { EMPTY_MARKER, Repository } from '../../restic/index.js';
+import { syncFileSystem } from '../../tools/index.js';
 import { required, type api } from '../../wire/index.js';
 import { makeRoot, measureTrees, removeTree } from '../confined/index.js';
 import { copyFailure } from '../volumes/waiting.js';
@@ -82,10 +81,7 @@ export class Download {
     if (fs.lstatSync(marker, { throwIfNoEntry: false })?.isFile() === true) fs.unlinkSync(marker);
     this.warnings = await sanitizeTree(this.staging, privileged, signal);
     setRoot(this.staging, files.root);
-    await promisify(execFile)('sync', process.platform === 'linux' ? ['-f', this.enclosure] : [], {
-      env: { PATH: '/usr/bin:/bin' },
-      signal,
-    });
+    await syncFileSystem(this.enclosure, signal);
     this.offset = this.totalBytes;
     this.state = 'staged';
   }

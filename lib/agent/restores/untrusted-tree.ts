@@ -1,7 +1,6 @@
 // What restic writes comes from a repository that other hosts can change. No task can enter the tree, so paths in it are stable.
-import { execFile } from 'node:child_process';
 import fs from 'node:fs';
-import { promisify } from 'node:util';
+import { runTool } from '../../tools/index.js';
 import type { api } from '../../wire/index.js';
 import { giveRoot } from '../confined/index.js';
 
@@ -14,7 +13,7 @@ const MOUNT = 'mount --bind "$0" "$0" && mount -o remount,bind,nodev,nosuid,nosy
  */
 export async function confinementTo(directory: string): Promise<string[]> {
   const args = ['--mount', 'sh', '-c', MOUNT, directory];
-  return promisify(execFile)('unshare', [...args, 'true']).then(
+  return runTool('unshare', [...args, 'true']).then(
     () => ['unshare', ...args],
     () => [],
   );

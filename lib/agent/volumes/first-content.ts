@@ -1,9 +1,8 @@
 // A new volume gets its first content from an image, once. All that records this lies beside the volume, out of its tasks' reach.
-import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
+import { syncFileSystem } from '../../tools/index.js';
 import {
   TreeReader,
   TreeWriter,
@@ -58,7 +57,7 @@ export async function fill(volume: string, source: string, options: FillOptions)
     const writer = new TreeWriter(path.join(staging, TOP), { keepsPrivileges: () => false, maxBytes });
     await writer.write(untilAborted(new TreeReader(source, { xattrs: false }).entries(), signal));
     if (isPrivate) closeToOthers(path.join(staging, TOP));
-    await promisify(execFile)('sync', ['-f', staging], { env: { PATH: '/usr/bin:/bin' }, signal });
+    await syncFileSystem(staging, signal);
     fs.renameSync(staging, volume + COPIED);
   } catch (error) {
     await removeTree(staging);

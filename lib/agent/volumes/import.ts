@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
-import { promisify } from 'node:util';
 import { TepuiError } from '../../base/index.js';
+import { syncFileSystem } from '../../tools/index.js';
 import type { api } from '../../wire/index.js';
 import { TreeReader, TreeWriter, removeTree } from '../confined/index.js';
 import { unpackTar } from './tar.js';
@@ -75,10 +74,7 @@ export class Import {
   private async stage(): Promise<void> {
     await this.writer.write(unpackTar(this.input, (text, path) => this.writer.notes.add(text, path)));
     // One flush of the file system costs far less than one for each file.
-    await promisify(execFile)('sync', process.platform === 'linux' ? ['-f', this.staging] : [], {
-      env: { PATH: '/usr/bin:/bin' },
-      signal: this.closed.signal,
-    });
+    await syncFileSystem(this.staging, this.closed.signal);
     if (this.digest !== '' && this.digest !== (await this.readAgain()))
       throw new Error('the copy differs from the original');
     this.state = 'staged';

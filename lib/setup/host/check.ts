@@ -1,10 +1,11 @@
 // The checks that come before any change to a host.
-import { findTool, kernelHasWireguard } from '../../agent/index.js';
+import { kernelHasWireguard } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
 import { listenOf, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
 import { parseAddress } from '../../node/index.js';
 import { print } from '../../offline/index.js';
+import { findTool } from '../../tools/index.js';
 import type { HostFlags } from './flags.js';
 import { findGaps, gapsText, type Gap, type KernelModule, type Port } from './gaps.js';
 import { ignoredFlags } from './ignored-flags.js';

@@ -2,10 +2,11 @@
 import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { findTool, installedInit, kernelHasBtrfs, runTool } from '../../agent/index.js';
+import { installedInit, kernelHasBtrfs } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import { hostNetworks } from '../../dev/index.js';
 import { checkPortsFree } from '../../node/index.js';
+import { findTool, runTool } from '../../tools/index.js';
 import type { HostFacts, KernelModule, Port } from './gaps.js';
 import { TOOLS } from './packages.js';
 

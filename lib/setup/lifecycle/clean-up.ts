@@ -6,12 +6,12 @@ import {
   removeAgentFromHost,
   removeCopySetsOf,
   removeTree,
-  runTool,
   stopProcess,
 } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import { checkVacant } from '../../dev/index.js';
 import { freeStamp, keysDirOf, livingPid, setDataAside } from '../../node/index.js';
+import { runTool } from '../../tools/index.js';
 import { REMOVAL_SCRIPT } from '../firewall/scripts.js';
 import { controlUnit } from '../host/units.js';
 import { isRunning } from '../start.js';

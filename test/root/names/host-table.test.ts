@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { runTool } from '../../../lib/agent/images/tools.js';
 import { HostTable } from '../../../lib/agent/network/names/host-table.js';
+import { runTool } from '../../../lib/tools/index.js';
 import { routerWith } from '../../support/cluster-catalogue.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { tempFolder } from '../../support/temp-folder.js';

@@ -1,8 +1,6 @@
-import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
-import { toolPath } from '../../images/tools.js';
+import { DISK_WORK, runTool } from '../../../tools/index.js';
 
 const BTRFS = 0x9123683e;
 /** In a snapshot, an empty directory with the second number stands for each nested subvolume. */
@@ -45,5 +43,5 @@ export async function deleteSnapshot(snapshot: string): Promise<void> {
 }
 
 async function run(program: string, ...args: string[]): Promise<string> {
-  return (await promisify(execFile)(program, args, { env: { PATH: toolPath() } })).stdout;
+  return String(await runTool(program, args, { ...DISK_WORK, cleanEnv: true, maxOutputBytes: 64 << 20 }));
 }

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
+import { DISK_WORK, runTool, syncFileSystem } from '../../../tools/index.js';
 import { removeTree } from '../../confined/index.js';
-import { runTool } from '../../images/tools.js';
 import { libc } from '../../platform/libc.js';
 
 const MAGIC = 0x9123683e;
@@ -24,12 +24,7 @@ export function isOnBtrfs(directory: string): boolean {
 }
 
 export async function btrfs(...args: string[]): Promise<void> {
-  await runTool('btrfs', args);
-}
-
-/** Rejects if earlier writes have failed. */
-export async function syncFileSystem(directory: string): Promise<void> {
-  await runTool('sync', ['-f', directory]);
+  await runTool('btrfs', args, DISK_WORK);
 }
 
 /** Whether the subvolume has changed since this snapshot of it. It writes nothing to an idle disk. */

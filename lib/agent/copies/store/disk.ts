@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { DISK_WORK, runTool } from '../../../tools/index.js';
 import { reserveOf, type SpaceSettings } from '../../backups/staging/space.js';
 import { makeRoot, openToAll, removeTree } from '../../confined/index.js';
-import { runTool } from '../../images/tools.js';
 import { foldersIn } from '../../names.js';
 import { syncDirectory } from '../../volumes/first-content.js';
 import { Serial } from '../serial.js';
@@ -60,7 +60,7 @@ export class SetDisk {
     try {
       fs.writeFileSync(draft, '', { mode: 0o600 });
       await allocate(draft, bytes);
-      await runTool('mkfs.btrfs', ['--quiet', '--nodiscard', '--metadata', 'single', draft]);
+      await runTool('mkfs.btrfs', ['--quiet', '--nodiscard', '--metadata', 'single', draft], DISK_WORK);
       fs.renameSync(draft, this.image);
       syncDirectory(this.directory);
     } finally {
@@ -76,7 +76,7 @@ export class SetDisk {
       const source = isImage
         ? ['-t', 'btrfs', '-o', LOOP_OPTIONS, this.image]
         : ['-o', 'bind,nodev,noatime', this.subvolume];
-      await runTool('mount', [...source, this.mount]);
+      await runTool('mount', [...source, this.mount], DISK_WORK);
     }
     if ((fs.statSync(this.mount).mode & 0o001) === 0) openToAll(this.mount);
     // Where the host's file system has no direct I/O, data is cached twice.
@@ -106,13 +106,13 @@ export class SetDisk {
 
   /** The file system goes away with its last user. */
   async unmount(): Promise<void> {
-    if (this.isMounted) await runTool('umount', ['--lazy', this.mount]);
+    if (this.isMounted) await runTool('umount', ['--lazy', this.mount], DISK_WORK);
   }
 
   /** Rejects while a process uses it. */
   destroy(): Promise<void> {
     return this.serial.run(async () => {
-      if (this.isMounted) await runTool('umount', [this.mount]);
+      if (this.isMounted) await runTool('umount', [this.mount], DISK_WORK);
       await removeTree(this.mount);
       await removeTree(this.image);
       await new Snapshots(this.subvolume).keepOnly([]);
@@ -168,7 +168,7 @@ function wantedBytes({ reservedBytes, headroomBytes }: SpaceNeed, usedBytes: num
 
 /** fallocate also syncs the file. */
 async function allocate(file: string, bytes: number): Promise<void> {
-  await runTool('fallocate', ['--length', String(bytes), file]);
+  await runTool('fallocate', ['--length', String(bytes), file], DISK_WORK);
 }
 
 function inMb(bytes: number): string {

@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
-import { toolPath } from '../../images/tools.js';
+import { ToolError, startTool } from '../../../tools/index.js';
 
-const KEPT_CHARACTERS = 2000;
+/** Each end also waits for the other, and for the network. */
+const LIMITS = { stallMs: 600_000, timeoutMs: Infinity } as const;
 
 export interface StreamProcess {
   readonly input: Writable;
@@ -14,20 +14,15 @@ export interface StreamProcess {
 }
 
 export function startBtrfs(verb: 'send' | 'receive', args: readonly string[]): StreamProcess {
-  const child = spawn('btrfs', [verb, ...args], { cwd: '/', env: { PATH: toolPath() } });
-  let said = '';
-  child.on('error', (error) => (said = error.message));
-  child.stdin.on('error', () => {});
-  child.stderr.on('data', (part: Buffer) => (said = (said + String(part)).slice(-KEPT_CHARACTERS)));
-  const failure = new Promise<string | null>((resolve) =>
-    child.on('close', (code, signal) =>
-      resolve(code === 0 ? null : `btrfs ${verb}: ${/ERROR: (.*)/.exec(said)?.[1] ?? signal ?? said.trim()}`),
-    ),
-  );
+  const tool = startTool('btrfs', [verb, ...args], { ...LIMITS, cleanEnv: true });
+  const failure = tool.failure.then((error) => {
+    if (error === null) return null;
+    const said = error instanceof ToolError ? /ERROR: (.*)/.exec(error.stderr)?.[1] : undefined;
+    return `btrfs ${verb}: ${said ?? error.message.replace(/^btrfs:? /, '')}`;
+  });
   const stop = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    child.stdout.destroy();
+    tool.kill();
     await failure;
   };
-  return { input: child.stdin, output: child.stdout, failure, stop };
+  return { input: tool.child.stdin, output: tool.child.stdout, failure, stop };
 }

@@ -1,7 +1,7 @@
 // CDI's edits, as parts of an OCI runtime's `config.json`.
+import { toolPath } from '../../../tools/index.js';
 import type { Mount, Owner } from '../../holder/port.js';
 import { deviceOf, type OciDevice } from '../runtime/devices.js';
-import { toolPath } from '../tools.js';
 import type { Edits } from './specs.js';
 
 /** A hook always gets variables of its own. Without any, runc passes it the container's, such as LD_PRELOAD, and it runs as root. */

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
+import { findTool, runTool } from '../../../tools/index.js';
 import { libc } from '../../platform/libc.js';
 import type { PortMapping } from '../../../wire/index.js';
-import { findTool, runTool } from '../tools.js';
 
 export interface Plugin {
   readonly type: string;

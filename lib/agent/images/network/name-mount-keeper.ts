@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import type { Logger } from '../../../base/index.js';
+import { runTool } from '../../../tools/index.js';
 import type { Mount, SpawnOrder } from '../../holder/port.js';
 import type { Container, Isolator } from '../../isolation/types.js';
-import { runTool } from '../tools.js';
 import { hostFilesVersion } from './name-files.js';
 
 export interface Remount {

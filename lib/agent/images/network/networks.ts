@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
+import { findTool } from '../../../tools/index.js';
 import { BRIDGE_NETWORK, CLUSTER_NETWORK, type NetworkSpec } from '../../../wire/index.js';
 import type { ContainerSettings } from '../settings.js';
-import { findTool } from '../tools.js';
 import type { Attachment, Network } from './cni.js';
 
 export const BRIDGE_DEVICE = 'tepui0';

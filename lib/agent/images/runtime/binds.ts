@@ -1,12 +1,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { DISK_WORK, runTool } from '../../../tools/index.js';
 import { UPLOAD_DIRECTORY, type ContainerSpec } from '../../../wire/index.js';
 import { makeDirectories, statEntry } from '../../confined/index.js';
 import type { Mount, Owner, SpawnOrder } from '../../holder/port.js';
 import { prepareHostPath } from '../host-paths.js';
 import { SANDBOX } from '../process.js';
 import type { ContainerSettings } from '../settings.js';
-import { runTool } from '../tools.js';
 
 /**
  * What a container sees of the host: its sandbox, the mounts of other isolators, and its volumes. Each source is a path
@@ -54,7 +54,7 @@ export async function giveFetchedFiles(
     (source) => source !== real && contains(real, source) && fs.lstatSync(source).uid === 0,
   );
   if (owner.uid === 0 || fetched.length === 0) return;
-  await runTool('chown', ['-hR', `${owner.uid}:${owner.gid}`, '--', ...fetched]);
+  await runTool('chown', ['-hR', `${owner.uid}:${owner.gid}`, '--', ...fetched], DISK_WORK);
 }
 
 type Source = Omit<Mount, 'target'>;

@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { runTool } from '../../../tools/index.js';
 import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { openToAll, removeTree } from '../../confined/index.js';
 import { detach, type Attachment } from '../network/cni.js';
-import { runTool } from '../tools.js';
 import type { OciProcess } from './oci-config.js';
 
 /**

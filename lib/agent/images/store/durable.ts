@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { runTool } from '../tools.js';
+import { syncFileSystem } from '../../../tools/index.js';
 
 export function isSynced(directory: string): boolean {
   return fs.existsSync(path.join(directory, 'synced'));
@@ -15,7 +15,7 @@ export async function syncAndMark(directories: readonly string[]): Promise<void>
   const unsynced = directories.filter((directory) => !isSynced(directory));
   if (unsynced.length === 0) return;
   for (const directory of unsynced) fs.writeFileSync(path.join(directory, pending), '');
-  await runTool('sync', ['-f', path.dirname(unsynced[0]!)]);
+  await syncFileSystem(path.dirname(unsynced[0]!));
   for (const directory of unsynced.filter((one) => fs.existsSync(path.join(one, pending))))
     fs.renameSync(path.join(directory, pending), path.join(directory, 'synced'));
 }

@@ -1,9 +1,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
+import { runTool, type ToolCall } from '../../../tools/index.js';
 import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { linkLayers } from '../overlay.js';
-import { runTool, type ToolCall } from '../tools.js';
 import { headDigest } from './head.js';
 import type { LayerStorage } from './layer-storage.js';
 import type { PullProgress } from './progress.js';
@@ -173,7 +173,7 @@ export class Pull {
 
   private skopeo(args: readonly string[], call: ToolCall = {}): Promise<Buffer> {
     return this.progress.watch(this.signal, (signal) =>
-      runTool('skopeo', args, { ...call, cwd: this.cwd, signal }),
+      runTool('skopeo', args, { ...call, cwd: this.cwd, signal, timeoutMs: Infinity }),
     );
   }
 }

@@ -1,8 +1,8 @@
 // The agent's cgroups under systemd, with cgroups v2. docs/internals/decisions.md says why they are in a scope beside its unit.
-import { execFile, execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
+import { runTool, runToolSync } from '../../../tools/index.js';
 import { readControl, writeControl } from '../../platform/cgroup-files.js';
 
 const LIMIT_MS = 30_000;
@@ -33,8 +33,8 @@ export function openScope(mountPoint: string, unit: string): string {
 
 /** The scope's own files belong to systemd, which would overwrite them at its next reload. */
 export async function setMemoryLow(scope: string, bytes: number): Promise<void> {
-  await promisify(execFile)('systemctl', ['set-property', '--runtime', scope, `MemoryLow=${bytes}`], {
-    timeout: LIMIT_MS,
+  await runTool('systemctl', ['set-property', '--runtime', scope, `MemoryLow=${bytes}`], {
+    timeoutMs: LIMIT_MS,
   });
 }
 
@@ -68,5 +68,5 @@ function membersOf(cgroup: string): string[] {
 }
 
 function systemctl(...args: string[]): string {
-  return execFileSync('systemctl', args, { encoding: 'utf8', timeout: LIMIT_MS }).trim();
+  return runToolSync('systemctl', args, { timeoutMs: LIMIT_MS }).trim();
 }

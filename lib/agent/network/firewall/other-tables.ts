@@ -1,5 +1,5 @@
 // The nftables tables of other software. No rule in a table of Tepui's can overrule their drops.
-import { findTool } from '../../images/tools.js';
+import { findTool } from '../../../tools/index.js';
 import { toolOutput } from './tools.js';
 
 type Statement = Readonly<Record<string, unknown>> & {

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { runTool } from '../../images/tools.js';
+import { runTool } from '../../../tools/index.js';
 
 const TOOL_LIMIT_MS = 20_000;
 const FORWARDING = '/proc/sys/net/ipv4/ip_forward';
