@@ -1,32 +1,69 @@
+import { subscribe } from 'node:diagnostics_channel';
 import fs from 'node:fs';
 
-const FILE = '/proc/self/oom_score_adj';
 /** The first needs CAP_SYS_RESOURCE. Without it, a process can usually go back to 0. */
 const WANTED = [-900, 0];
 
-/** Runs `spawn` with the score that this process was started with, so that its children do not inherit the protection. */
+/** Runs `spawn` with the score of `unprotectedOomScore`, so that the children do not inherit the protection. */
 export type Unprotected = (spawn: () => void) => void;
+
+let unprotected: number | undefined;
+
+/** The score for tasks, checks and tools: the one that this process was started with, but not below 0. */
+export function unprotectedOomScore(): number {
+  return (unprotected ??= Math.max(0, readScore('self') ?? 0));
+}
 
 /** Makes this process one of the last that Linux kills for lack of memory, as far as the host allows. */
 export function protectFromOomKiller(): Unprotected {
-  const inherited = fs.existsSync(FILE) ? Number(fs.readFileSync(FILE, 'utf8')) : -Infinity;
-  for (const score of WANTED) {
-    if (score >= inherited || !setScore(score)) continue;
-    return (spawn) => {
-      setScore(inherited);
-      try {
-        spawn();
-      } finally {
-        setScore(score);
-      }
-    };
-  }
-  return (spawn) => spawn();
+  const scores = protectSelf();
+  if (scores === null) return (spawn) => spawn();
+  return (spawn) => {
+    setScore('self', scores.children);
+    try {
+      spawn();
+    } finally {
+      setScore('self', scores.own);
+    }
+  };
 }
 
-function setScore(score: number): boolean {
+/** The same for a process that starts children in many places. Only those of `spawnSync` and of worker threads inherit the protection. */
+export function protectWithoutChildren(): void {
+  const scores = protectSelf();
+  if (scores === null) return;
+  // Node publishes each ChildProcess just before it forks.
+  subscribe('child_process', () => {
+    setScore('self', scores.children);
+    queueMicrotask(() => setScore('self', scores.own));
+  });
+}
+
+/** Protects a process, and the children that it starts from now on. Returns whether its score changed. */
+export function lowerOomScore(pid: number | 'self'): boolean {
+  const present = readScore(pid) ?? -Infinity;
+  return WANTED.some((score) => score < present && setScore(pid, score));
+}
+
+/** Null if children may inherit the score. */
+function protectSelf(): { own: number; children: number } | null {
+  const children = unprotectedOomScore();
+  lowerOomScore('self');
+  const own = readScore('self') ?? children;
+  return own === children ? null : { own, children };
+}
+
+function readScore(pid: number | 'self'): number | undefined {
   try {
-    fs.writeFileSync(FILE, String(score));
+    return Number(fs.readFileSync(`/proc/${pid}/oom_score_adj`, 'utf8'));
+  } catch {
+    return undefined;
+  }
+}
+
+function setScore(pid: number | 'self', score: number): boolean {
+  try {
+    fs.writeFileSync(`/proc/${pid}/oom_score_adj`, String(score));
     return true;
   } catch {
     return false;
