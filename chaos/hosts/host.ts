@@ -85,7 +85,8 @@ export class NamespaceHost {
     return `v${this.number}-${this.boots}`;
   }
 
-  private get initPid(): number {
+  /** The host's process 1, as this process sees it. */
+  get initPid(): number {
     return childOf(this.unshare!.pid!);
   }
 

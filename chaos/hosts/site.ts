@@ -31,9 +31,13 @@ const run = promisify(execFile);
 
 type Role = (typeof ROLES)[number];
 
-interface SiteNames {
+interface SiteOptions {
   readonly prefix?: string;
   readonly firstNumber?: number;
+  /** The number of hosts. */
+  readonly size?: number;
+  /** Another release's bin/tepui. */
+  readonly program?: string;
 }
 
 interface Initialized {
@@ -52,14 +56,23 @@ export class Site {
   readonly hosts: readonly Server[];
   readonly clock: FairClock = new FairClock(() => this.hosts.flatMap((host) => host.pids()));
   operator!: Operator;
+  private readonly program: string;
   private commandEnv: NodeJS.ProcessEnv = {};
   private readonly mounted: string[] = [];
 
   /** Sites in one box need different directories, and different last numbers in their hosts' addresses. */
-  constructor(dir: string, signal: AbortSignal, { prefix = 'host', firstNumber = 1 }: SiteNames = {}) {
+  constructor(
+    dir: string,
+    signal: AbortSignal,
+    { prefix = 'host', firstNumber = 1, size = 3, program = TEPUI }: SiteOptions = {},
+  ) {
     this.dir = dir;
     this.signal = signal;
-    this.hosts = [0, 1, 2].map((i) => new Server(`${prefix}${i + 1}`, firstNumber + i, dir));
+    this.program = program;
+    this.hosts = Array.from(
+      { length: size },
+      (_, i) => new Server(`${prefix}${i + 1}`, firstNumber + i, dir),
+    );
   }
 
   async start(): Promise<void> {
@@ -118,7 +131,7 @@ export class Site {
   }
 
   startDaemon(host: Server, role: Role): void {
-    host.start(role, [process.execPath, TEPUI, role, '--config', path.join(host.dir, `${role}.yaml`)]);
+    host.start(role, [process.execPath, this.program, role, '--config', path.join(host.dir, `${role}.yaml`)]);
   }
 
   async revive(host: Server): Promise<void> {
@@ -134,7 +147,7 @@ export class Site {
   async tepui(...args: readonly string[]): Promise<string> {
     const options = { env: this.commandEnv, signal: this.signal, timeout: COMMAND_LIMIT_MS };
     try {
-      return (await run(process.execPath, [TEPUI, ...args], options)).stdout;
+      return (await run(process.execPath, [this.program, ...args], options)).stdout;
     } catch (cause) {
       const { stdout = '', stderr = '' } = cause as { stdout?: string; stderr?: string };
       throw new Error(`tepui ${shellLine(args)} failed: ${(stdout + stderr).trim().slice(-1000)}`, { cause });
@@ -202,7 +215,9 @@ export class Site {
     flags: readonly string[] = [],
   ): Promise<string> {
     const args = [...command.split(' ').slice(1), ...flags, '--dir', host.dir, '--no-start', '--json'];
-    const printed = await host.sh(shellLine(['env', `HOME=${host.dir}`, process.execPath, TEPUI, ...args]));
+    const printed = await host.sh(
+      shellLine(['env', `HOME=${host.dir}`, process.execPath, this.program, ...args]),
+    );
     this.signal.throwIfAborted();
     this.startDaemon(host, role);
     return printed;
