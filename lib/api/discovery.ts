@@ -5,6 +5,7 @@ import { hasSecret, type SecretStore } from '../master/secrets/index.js';
 import { currentState, type Replica } from '../replica/index.js';
 import { asTepuiError, type Handlers, type ServerStream } from '../net/index.js';
 import { secretName, type DiscoveryMethods, type api } from '../wire/index.js';
+import { askForConfirmations, confirmRoutes, mayConfirm } from './route-confirmations.js';
 
 type Service = api.DiscoveredService;
 type Wanted = (service: Service) => boolean;
@@ -56,9 +57,10 @@ export function discoveryHandlers(
         throw new TepuiError('UNKNOWN_SECRET', 'the CA has not issued it yet; see `tepui acme status`');
       return { pem: normalizedPem((await secrets.valueOf(name)).toString()) };
     },
-    watch: ({ service }, stream) => {
-      watch(replica, directory, wantedBy(stream.caller.access, service), stream).catch((error: unknown) =>
-        stream.fail(asTepuiError(error)),
+    confirmRoutes: (request, { access }) => confirmRoutes(replica, request, access),
+    watch: ({ service, confirms = false }, stream) => {
+      watch(replica, directory, wantedBy(stream.caller.access, service), confirms, stream).catch(
+        (error: unknown) => stream.fail(asTepuiError(error)),
       );
     },
   };
@@ -76,6 +78,7 @@ async function watch(
   replica: Replica,
   directory: ServiceDirectory,
   wanted: Wanted,
+  confirms: boolean,
   stream: ServerStream<never, api.DiscoveryReply>,
 ): Promise<void> {
   // A watcher that comes from another master must not go back in time.
@@ -84,11 +87,15 @@ async function watch(
   const first = catalogueOf(directory, wanted);
   const shown = new Set(first.services.map(({ name }) => name));
   stream.write(first);
-  const send = (services: readonly Service[], removed: readonly string[]): void => {
+  const send = (
+    services: readonly Service[],
+    removed: readonly string[],
+    more: Pick<api.DiscoveryReply, 'confirm_revision'> = {},
+  ): void => {
     try {
       if (stream.queued > BACKLOG_LIMIT)
         throw new TepuiError('OVERLOADED', 'the watcher reads too slowly; watch again');
-      stream.write({ index: directory.index, complete: false, services, removed });
+      stream.write({ index: directory.index, complete: false, services, removed, ...more });
     } catch (error) {
       stream.fail(asTepuiError(error));
     }
@@ -116,10 +123,15 @@ async function watch(
     if (replica.leadership().kind === 'none' || replica.stale)
       stream.fail(new TepuiError('NO_LEADER', 'this master has no leader, so its catalogue may be old'));
   }, CHECK_MS);
+  const ask = (revision: number): void => {
+    if (mayConfirm(stream.caller.access)) send([], [], { confirm_revision: revision });
+  };
+  const stopAsking = confirms ? askForConfirmations(replica, directory, ask) : null;
   stream.listen({
     message: () => {},
     closed: () => {
       unwatch();
+      stopAsking?.();
       clearInterval(heartbeat);
       clearInterval(check);
     },

@@ -222,6 +222,7 @@ export const SERVICES: readonly ServiceRow[] = [
     watch: 'service.read',
     listHosts: 'state.read',
     getCertificate: 'certificate.serve',
+    confirmRoutes: 'service.read',
   }),
 ];
 

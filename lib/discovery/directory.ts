@@ -30,6 +30,7 @@ export class ServiceDirectory {
   private readonly view: OrchestratorView;
   private readonly acmeThumbprint: () => string;
   private readonly watchers: Set<(change: DirectoryChange) => void> = new Set();
+  private readonly routedWatchers: Set<() => void> = new Set();
   private readonly stale: Set<string> = new Set();
   private following = false;
   private timer: NodeJS.Timeout | null = null;
@@ -60,17 +61,35 @@ export class ServiceDirectory {
     return () => void this.watchers.delete(watcher);
   }
 
+  /** Calls back after any change of a service that has routes, also if its entry stays the same. */
+  watchRouted(watcher: () => void): () => void {
+    this.routedWatchers.add(watcher);
+    return () => void this.routedWatchers.delete(watcher);
+  }
+
   private follow(): void {
     this.following = true;
     for (const name of serviceNames(this.view.world())) this.stale.add(name);
     this.index = this.view.changedAt();
+    const gathered = new Set<Owner>();
     this.view.listen((owners) => {
       this.markStale(owners);
+      for (const owner of owners) gathered.add(owner);
       this.timer ??= setTimeout(() => {
         this.timer = null;
-        void this.refresh();
+        const changed = [...gathered];
+        gathered.clear();
+        void this.refresh().then(() => this.reportRouted(changed));
       }, GATHER_MS).unref();
     });
+  }
+
+  private reportRouted(changed: readonly Owner[]): void {
+    const isRouted = (owner: Owner): boolean =>
+      this.services
+        .get(splitOwner(owner).name)
+        ?.ports.some((one) => one.lb ?? one.address_lb ?? one.labelled) === true;
+    if (changed.some(isRouted)) for (const watcher of this.routedWatchers) watcher();
   }
 
   private markStale(owners: ReadonlySet<Owner>): void {

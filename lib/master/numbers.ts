@@ -10,6 +10,7 @@ export const CALL_METHODS: {
   readonly explain: 6;
   readonly silentAgents: 10;
   readonly leases: 11;
+  readonly confirmRoutes: 20;
 } = {
   accept: 1,
   decline: 2,
@@ -18,6 +19,7 @@ export const CALL_METHODS: {
   explain: 6,
   silentAgents: 10,
   leases: 11,
+  confirmRoutes: 20,
 };
 
 /** Soft news for another member, by number. Append only. */

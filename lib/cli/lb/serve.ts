@@ -7,6 +7,7 @@ import {
   Announcer,
   Balancer,
   Certificates,
+  Confirmations,
   ServerHosts,
   newHaproxy,
   Readiness,
@@ -101,12 +102,26 @@ export async function serve(
     reportLabels(all);
     return all;
   };
+  const confirmations = new Confirmations(
+    (request, timeoutMs) => operator.invoke(discoveryService.methods.confirmRoutes, request, timeoutMs),
+    io.env['TEPUI_TASK_ID'],
+  );
+  let toConfirm: { readonly revision: number } | null = null;
+  const apply = async (): Promise<void> => {
+    const included = toConfirm;
+    await balancer.apply(services());
+    void confirmations.confirm(included);
+  };
   let again: NodeJS.Timeout | undefined;
   let refusal = '';
   const watch = (): void =>
     void operator.watch(discoveryService.methods.watch, {
-      request: () => ({}),
-      message: ({ complete, services, removed }) => {
+      request: () => ({ confirms: true }),
+      message: ({ complete, services, removed, confirm_revision: revision }) => {
+        if (revision !== undefined) {
+          toConfirm = { revision };
+          wake({ due: true });
+        }
         if (!complete && services.length + removed.length === 0) return;
         copy.apply({ digest: '', complete, services, removed });
         [isWatched, refusal] = [true, ''];
@@ -130,7 +145,7 @@ export async function serve(
     if (hasSaved && !state.stopped) await new Promise<void>((resolve) => (state.wake = resolve));
     if (hasSaved && !isWatched && !state.stopped)
       warn('no master answers yet; starting with the last routes');
-    if (!state.stopped) await balancer.apply(services());
+    if (!state.stopped) await apply();
     if (!state.stopped && delay === undefined && readyPort !== undefined)
       await readiness.openPort(parseAddress(flags.listen).host, readyPort);
     floating?.start();
@@ -139,12 +154,13 @@ export async function serve(
       void announcer.update(balancer.waitingHosts);
       if (!state.due) await new Promise<void>((resolve) => (state.wake = resolve));
       state.due = false;
-      if (!state.stopped) await balancer.apply(services()).catch((error: Error) => warn(error.message));
+      if (!state.stopped) await apply().catch((error: Error) => warn(error.message));
     }
     if (state.failure !== null) throw state.failure;
     return EXIT.done;
   } finally {
     floating?.resign();
+    const farewell = confirmations.close();
     clearInterval(timer);
     hosts.close();
     for (const one of [learning, daily, again]) clearTimeout(one);
@@ -153,6 +169,7 @@ export async function serve(
     await floating?.close();
     if (isInCharge) await rm(haproxy.directory, { recursive: true, force: true });
     readiness.close();
+    await farewell;
     stopInterrupts();
   }
 }

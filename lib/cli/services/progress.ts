@@ -253,6 +253,11 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
   const notes = service.problems
     .filter(({ kind }) => kind === 'unkept-data' || kind === 'architecture' || kind === 'replaced-variables')
     .map(({ message }) => `; ${message}`);
+  if (state === 'complete' && deployment?.unconfirmedOn !== undefined)
+    return is(
+      'complete',
+      `version ${version} has ${counts}, but the load balancer on ${deployment.unconfirmedOn} did not confirm the new routes in time, and may answer 503; see its log${notes.join('')}`,
+    );
   if (state === 'complete')
     return is(
       'complete',

@@ -2,6 +2,7 @@
 export { Balancer, listenFault } from './balancer.js';
 export { Certificates } from './certificates.js';
 export { Announcer } from './challenges.js';
+export { Confirmations } from './confirmations.js';
 export { inGroups, labelWarnings, ungroupedWarnings } from './groups.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';

@@ -27,8 +27,8 @@ export class Agenda {
     if (!this.busy.has(owner)) this.onDue();
   }
 
-  changed(subject: Owner | 'agents'): void {
-    if (subject !== 'agents') this.add(subject);
+  changed(subject: Owner | 'agents' | 'balancers'): void {
+    if (subject !== 'agents' && subject !== 'balancers') this.add(subject);
     for (const owner of this.watchers.get(subject) ?? []) this.add(owner);
   }
 

@@ -211,5 +211,5 @@ export interface AgentRefusal {
 
 export const WAITING_PART = 'waiting';
 
-/** What a step can watch: every change of an owner, only its steps with `alerts`, or the agents. */
-export type Subject = Owner | `alerts:${Owner}` | 'agents';
+/** What a step can watch: every change of an owner, only its steps with `alerts`, the agents, or the confirmations of load balancers. */
+export type Subject = Owner | `alerts:${Owner}` | 'agents' | 'balancers';

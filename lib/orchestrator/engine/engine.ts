@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hasEnded } from '../../client/internal/index.js';
-import type { mesos } from '../../wire/index.js';
+import type { api, mesos } from '../../wire/index.js';
 import { Agenda } from './agenda.js';
 import type { Core, Step, Write } from './core.js';
 import { Deliveries } from './deliveries.js';
@@ -52,6 +52,8 @@ export class Engine {
   /** Owners that were in a refused ACCEPT. */
   private readonly suspects: Set<Owner> = new Set();
   private isConnected = false;
+  /** The stopwatch must not start earlier. */
+  private hasConnected = false;
   private scheduled = false;
   private inRound = false;
 
@@ -114,7 +116,7 @@ export class Engine {
   }
 
   connected(): void {
-    this.isConnected = true;
+    this.isConnected = this.hasConnected = true;
     this.world.stopwatch.read(this.ports.clock);
     this.planner.stirred();
     for (const owner of this.world.owners()) this.agenda.add(owner);
@@ -128,6 +130,17 @@ export class Engine {
   /** The allocator may grant more than at the last survey. */
   stirred(): void {
     this.planner.stirred();
+  }
+
+  confirmed(routes: api.ConfirmRoutesRequest): void {
+    const { world } = this;
+    world.balancers.confirm(
+      routes,
+      this.hasConnected ? world.ledMs(world.stopwatch.read(this.ports.clock)) : 0,
+    );
+    const claim = world.claimOf(routes.id);
+    if (claim !== null && claim.value.balancerTaskId === undefined) this.agenda.add(ownerOfKey(claim.key));
+    this.agenda.changed('balancers');
   }
 
   updated(status: mesos.TaskStatus): void {

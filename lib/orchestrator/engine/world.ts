@@ -3,6 +3,7 @@ import { index, unindex, type HostAccess } from '../../base/index.js';
 import type { Resources } from '../../resources/index.js';
 import { acmeSecrets, secretReferences, type Spec } from '../../spec/index.js';
 import type { Silence, api, mesos } from '../../wire/index.js';
+import { Balancers } from './balancers.js';
 import { decodeRecord, ownerOfKey, type Owner } from './records.js';
 import { Stopwatch } from './stopwatch.js';
 
@@ -137,6 +138,8 @@ export interface Claim {
   readonly gang?: string;
   /** Of a job's task: when it was launched. With the job's `timeLimit`, that says when it will have ended. */
   readonly atMs?: number;
+  /** This task of the record is a load balancer that confirms its routes, so the next leader awaits it too. */
+  readonly balancerTaskId?: string;
 }
 
 export interface StoredRecord<T = object> {
@@ -151,6 +154,7 @@ export interface World {
   readonly restoredMs: number | undefined;
   /** A record with a lower version was written before the last restore or recovery, which may have erased later writes. */
   readonly historyStart: number;
+  readonly balancers: Pick<Balancers, 'has' | 'list'>;
   /** How long this leader's orchestrator has worked; unlimited in a view. */
   ledMs(nowMs: number): number;
   /**
@@ -201,6 +205,7 @@ export class Mirror implements World {
   private readonly leaving: Set<string> = new Set();
   private readonly secrets: Map<string, number> = new Map();
   readonly deliveries: Map<string, DeliveryOutcome> = new Map();
+  readonly balancers: Balancers = new Balancers();
   /** By task id. */
   readonly preemptors: Map<string, string> = new Map();
   readonly stopwatch: Stopwatch = new Stopwatch(() => this.stamps());
@@ -359,6 +364,9 @@ export class Mirror implements World {
   private put(key: string, record: StoredRecord<Claim> | null): void {
     const owner = ownerOfKey(key);
     const records = this.records.get(owner) ?? new Map<string, StoredRecord<Claim>>();
+    const [was, is] = [records.get(key)?.value.balancerTaskId, record?.value.balancerTaskId];
+    if (is !== undefined) this.balancers.expect(is);
+    else if (was !== undefined) this.balancers.forget(was);
     this.link(key, records.get(key)?.value, unindex);
     this.link(key, record?.value, index);
     if (record === null) records.delete(key);

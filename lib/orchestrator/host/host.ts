@@ -1,5 +1,7 @@
-import type { TimerHandle } from '../../base/index.js';
+import { utf8Decode, type TimerHandle } from '../../base/index.js';
+import { CALL_METHODS } from '../../master/index.js';
 import type { StateEvent } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
 import { concernsOrchestrator, isInUse } from './feed.js';
 import { Thread, type HostParts } from './thread.js';
 
@@ -18,6 +20,10 @@ export class OrchestratorHost {
 
   /** Returns its stop. */
   start(): () => void {
+    this.parts.replica.handleCalls(CALL_METHODS.confirmRoutes, (_from, body, reply) => {
+      this.thread?.confirmed(JSON.parse(utf8Decode(body)) as api.ConfirmRoutesRequest);
+      reply({ ok: true, revision: 0, body: new Uint8Array() });
+    });
     const forget = this.parts.replica.listen({
       applied: (events) => this.applied(events),
       leadership: () => this.review(),

@@ -68,6 +68,10 @@ export class Thread {
     if (!this.feed.isEmpty) this.schedule();
   }
 
+  confirmed(routes: api.ConfirmRoutesRequest): void {
+    this.send({ kind: 'confirmed', routes });
+  }
+
   stop(): void {
     this.stopped = true;
     this.requester.close();

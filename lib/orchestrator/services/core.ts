@@ -7,6 +7,7 @@ import { placementRequests, releaseUnused } from '../volumes/core/slots.js';
 import { volumeOwners } from '../volumes/core/lookup.js';
 import { withAutoscaledPlaces } from './absent.js';
 import { autoscale } from './autoscale.js';
+import { holdKills } from './balancer-wait.js';
 import { withFailures } from './blame.js';
 import { concernsDependants } from './dependencies.js';
 import { advance, begin, unlessCancelled } from './deployment.js';
@@ -93,8 +94,9 @@ function runPass(pass: Pass): Step {
   stopOtherBuilds(rollout);
   releaseUnused(pass, spec.stateful ? rollout.count : 0);
   const { deliveries, signalled } = stepSignals(rollout);
+  const awaitsBalancer = holdKills(pass);
   const status = {
-    ...keepingReleases(pass.records, advance(rollout)),
+    ...keepingReleases(pass.records, advance(rollout, awaitsBalancer)),
     signalled,
     rebalancing: stepRebalancing(rollout),
     standbys: chooseStandbys(pass, desired, begun),

@@ -2,6 +2,7 @@
 import { rollbackTarget } from '../claims/lifetime.js';
 import { takesTasks } from '../engine/world.js';
 import { awaitsReplacement, placesAtStart, placesNow } from './absent.js';
+import { awaitRoutes } from './balancer-wait.js';
 import { tooManyFailures } from './blame.js';
 import { unblocked } from './dependencies.js';
 import { isActive, type Member, type Pass } from './pass.js';
@@ -81,14 +82,14 @@ function idleOf(pass: Pass, { hash, spec }: DesiredService, before: Status | nul
 }
 
 /** The status after this step. It promotes, or rolls back, by writing the service's main record. */
-export function advance(rollout: Rollout): Status {
+export function advance(rollout: Rollout, awaitsBalancer: boolean): Status {
   const { pass, desired } = rollout;
   const { status, fault } = stepWatch(rollout, rollout.status);
   const { deployment } = status;
   if (isHeld(deployment)) return status;
   if (fault !== null && status.stable?.hash === desired.hash)
     return rolledBack(rollout, failedWith(status, fault, pass.nowMs));
-  if (deployment.state !== 'complete') return underWay(rollout, status);
+  if (deployment.state !== 'complete') return underWay(rollout, status, awaitsBalancer);
   return hasFirstRun(rollout, status) ? beginWatch(rollout, status) : status;
 }
 
@@ -107,7 +108,7 @@ function hasFirstRun(rollout: Rollout, { stable, verdicts }: Status): boolean {
   );
 }
 
-function underWay(rollout: Rollout, status: Status): Status {
+function underWay(rollout: Rollout, status: Status, awaitsBalancer: boolean): Status {
   const { pass, desired, count, spec, absent } = rollout;
   const { nowMs, records } = pass;
   const { deployment } = status;
@@ -128,18 +129,28 @@ function underWay(rollout: Rollout, status: Status): Status {
   const old = pass.members.filter((one) => !isDone(one) && one.phase !== 'unreachable');
   const leaving = pass.members.filter((one) => !isActive(one) && one.phase !== 'unreachable');
   const hasRun = count === 0 || up.some((one) => rollout.isCurrent(one));
-  if (hasRun && available >= count - absent && old.length + leaving.length === 0) {
+  const isReplaced = hasRun && available >= count - absent && old.length + leaving.length === 0;
+  const unconfirmedOn = isReplaced ? awaitRoutes(pass, up, deployment.startedMs) : null;
+  if (unconfirmedOn !== null) {
     const missing = count - available;
     const message =
       missing > 0 ? `${missing} of ${count} instances wait${missing === 1 ? 's' : ''} for an agent` : '';
-    return beginWatch(rollout, change({ state: 'complete', message, finishedMs: nowMs }, { idle: [] }));
+    return beginWatch(
+      rollout,
+      change(
+        { state: 'complete', message, finishedMs: nowMs, ...(unconfirmedOn.length > 0 && { unconfirmedOn }) },
+        { idle: [] },
+      ),
+    );
   }
   if (deployment.state === 'failed') return rolledBack(rollout, status);
   const goal = Math.min(rollout.quota, count - absent);
   const hasPassed = hasRun && available >= goal;
-  // Then nothing is left but to wait for a person, for instances that are stopping, or for `replaceAfter`.
+  // Then nothing is left but to wait for a person, for instances that are stopping, for a load balancer, or for `replaceAfter`.
   const isAhead =
-    (hasPassed && (rollout.gated || !old.some(isActive))) || awaitsReplacement(pass, spec, deployment);
+    awaitsBalancer ||
+    (hasPassed && (rollout.gated || !old.some(isActive))) ||
+    awaitsReplacement(pass, spec, deployment);
   const pulledMs = lastPullProgressMs(rollout);
   const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
   const hasProgressed =

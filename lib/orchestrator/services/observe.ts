@@ -43,6 +43,9 @@ function note(pass: Pass, member: Member): void {
   if (isEvicted !== (evictedMs !== undefined))
     pass.update(member, { evictedMs: isEvicted ? nowMs : undefined });
   noteLoss(pass, member);
+  const balancerTaskId = member.instance.taskIds.find((id) => pass.world.balancers.has(id));
+  if (balancerTaskId !== undefined && member.instance.balancerTaskId === undefined)
+    pass.update(member, { balancerTaskId });
   const upSinceMs = upSince(member.instance);
   if (streak !== undefined && upSinceMs !== null && pass.hasAged(upSinceMs, SETTLED_MS))
     pass.update(member, { streak: undefined, lastUpMs: undefined });

@@ -21,6 +21,8 @@ export class Pass {
   readonly notes: string[] = [];
   readonly watches: Subject[] = [];
   readonly uncounted: Set<string> = new Set();
+  /** The ids of stopped instances that must not be killed yet. */
+  readonly held: Set<string> = new Set();
   readonly outcomes: NonNullable<Step['outcomes']>[number][] = [];
   /** Oldest first. */
   members: Member[];
@@ -60,6 +62,10 @@ export class Pass {
   /** The same for a duration that must never be cut short: only the time that this leader has seen counts. */
   hasLasted(stampMs: number, durationMs: number): boolean {
     return this.hasAged(stampMs, durationMs) && this.isOver(durationMs - this.world.ledMs(this.nowMs));
+  }
+
+  stepAgainIn(delayMs: number): void {
+    this.wakeAtMs = Math.min(this.wakeAtMs, this.nowMs + Math.ceil(delayMs));
   }
 
   /** Whether what its tasks say is current. */
@@ -107,19 +113,21 @@ export class Pass {
   }
 
   /** What the last leader committed may have reached the other masters, and so discovery, only with this one. */
-  private hasDrained({ instance: { id, killAtMs, stoppedMs }, phase, passing }: Member): boolean {
-    if (killAtMs === undefined) return false;
+  private hasDrained({ instance: { id, killAtMs, stoppedMs, unroutedMs }, phase, passing }: Member): boolean {
+    if (killAtMs === undefined || this.held.has(id)) return false;
     const drainMs = (this.records.desired()?.spec.drainDelay ?? 0) * 1000;
     const sinceMs = stoppedMs ?? killAtMs - drainMs;
     // One that had no traffic may become ready before its stop is committed, so only the step after that can tell.
     const stored = this.world.record<Instance>(this.records.keyOf('instance', id))?.value;
     if (drainMs > 0 && stored?.killAtMs === undefined) return false;
     const delayMs = killAtMs - sinceMs || (passing ? drainMs : 0);
-    return phase === 'running' ? this.hasLasted(sinceMs, delayMs) : this.hasAged(sinceMs, delayMs);
+    return phase === 'running'
+      ? this.hasLasted(unroutedMs ?? sinceMs, delayMs)
+      : this.hasAged(sinceMs, delayMs);
   }
 
   private isOver(leftMs: number): boolean {
-    if (leftMs > 0) this.wakeAtMs = Math.min(this.wakeAtMs, this.nowMs + Math.ceil(leftMs));
+    if (leftMs > 0) this.stepAgainIn(leftMs);
     return leftMs <= 0;
   }
 }

@@ -105,6 +105,10 @@ export interface Instance {
   readonly killAtMs?: number;
   /** When `killAtMs` was set. Absent from records that an earlier release wrote. */
   readonly stoppedMs?: number;
+  /** When the load balancers had confirmed its stop, or were awaited no longer. Its drain delay counts from then. */
+  readonly unroutedMs?: number;
+  /** See `Claim`. */
+  readonly balancerTaskId?: string;
 }
 
 /** Of the values that an instance has, by what a change of them causes. */
@@ -191,6 +195,8 @@ export interface Deployment {
   readonly pulledMs?: number;
   /** It waited for instances at its last step, so its deadline runs. Read it with `awaitsInstances`. */
   readonly awaitsInstances?: boolean;
+  /** It completed although the load balancers on these hosts had not confirmed its routes. */
+  readonly unconfirmedOn?: readonly string[];
   readonly failures: number;
   /** It failed because a dependency did. It starts no instance, and its version is not to blame. */
   readonly unmet?: true | undefined;

@@ -237,6 +237,7 @@ function deploymentView(
     rollback_of: desired.rollback?.of ?? 0,
     rollback_reason: desired.rollback?.reason ?? '',
     awaits_promotion_of: state === 'blocked' ? (status?.prerequisites?.promotionOf ?? '') : '',
+    ...(deployment?.unconfirmedOn && { unconfirmed_on: deployment.unconfirmedOn.join(', ') }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { TepuiError } from '../../base/index.js';
 import type { Door, StreamHandlers } from '../../client/internal/index.js';
-import type { SchedulerReply, SchedulerRequest } from '../../wire/index.js';
+import type { SchedulerReply, SchedulerRequest, api } from '../../wire/index.js';
 import type { EnginePorts } from '../engine/ports.js';
 import type { Changes } from '../engine/world.js';
 import type { Batch, Calls, Port, ToMaster, ToWorker } from './messages.js';
@@ -18,7 +18,11 @@ export class MasterLink {
   }
 
   /** `changed` is called with consistent states only. */
-  listen(changed: (changes: Changes) => void, stirred: () => void): void {
+  listen(
+    changed: (changes: Changes) => void,
+    stirred: () => void,
+    confirmed: (routes: api.ConfirmRoutesRequest) => void,
+  ): void {
     const parts: Changes[] = [];
     this.port.on('message', ({ changes, messages }: Batch) => {
       parts.push(changes);
@@ -34,6 +38,7 @@ export class MasterLink {
       });
       for (const message of messages) {
         if (message.kind === 'stirred') stirred();
+        else if (message.kind === 'confirmed') confirmed(message.routes);
         else this.receive(message);
       }
     });
@@ -81,7 +86,7 @@ export class MasterLink {
     this.port.postMessage(message);
   }
 
-  private receive(message: Exclude<ToWorker, { kind: 'stirred' }>): void {
+  private receive(message: Exclude<ToWorker, { kind: 'stirred' | 'confirmed' }>): void {
     if (message.kind === 'reply') return this.streams.get(message.stream)?.message(message.reply);
     const error = message.fault && new TepuiError(message.fault.code, message.fault.message);
     if (message.kind === 'ended') {

@@ -41,6 +41,7 @@ export type ToMaster =
 export type ToWorker =
   | { readonly kind: 'answer'; readonly id: number; readonly value?: unknown; readonly fault?: Fault }
   | { readonly kind: 'stirred' }
+  | { readonly kind: 'confirmed'; readonly routes: api.ConfirmRoutesRequest }
   | { readonly kind: 'reply'; readonly stream: number; readonly reply: SchedulerReply }
   | { readonly kind: 'ended'; readonly stream: number; readonly fault: Fault };
 

@@ -86,6 +86,7 @@ export async function runOrchestrator(
   link.listen(
     (changes) => engine.changed(changes),
     () => engine.stirred(),
+    (routes) => engine.confirmed(routes),
   );
   void framework.start().catch(() => {});
   throw (await framework.whenEnded()) ?? new Error('the framework was closed');

@@ -11,6 +11,7 @@ import { DoorWorld } from '../door-world.js';
 /** Echoes its request, and ends its stream with an error after one message. */
 const echo = serve(discoveryService, {
   list: async ({ service }) => ({ index: 2 ** 40, services: [], removed: [], complete: service === '' }),
+  confirmRoutes: async () => ({}),
   getCertificate: async ({ name }) => ({ pem: name }),
   listHosts: async () => ({
     hosts: [],
