@@ -88,7 +88,7 @@ export function makeTable(options: AgentOptions, parts: TableParts): TaskTable {
       address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
       hostAddress: () => givenHostAddress(infoOf(task)),
       inside: (command) =>
-        containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command),
+        containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command, 'check'),
     }),
     onTaskRemoved: (task) => sandboxes.retire(sandboxOf(folder, task)),
     onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(folder, run)),

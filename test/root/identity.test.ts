@@ -321,7 +321,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
       await exec(ann, ORCHESTRATOR, id, `cd ../.. && mv dir old && ln -s ${closed} dir`);
       assert.equal(
         await exec(ann, ORCHESTRATOR, id, 'pwd'),
-        'cannot enter the working directory dir/open: EACCES',
+        'cannot enter the working directory dir/open: Permission denied',
       );
       await cluster.admin.services.remove('placed');
     });

@@ -4,6 +4,7 @@ import https from 'node:https';
 import net from 'node:net';
 import type { mesos } from '../../wire/index.js';
 import type { Command } from '../holder/port.js';
+import type { InnerCommand } from '../isolation/types.js';
 
 /** From SIGTERM to SIGKILL for a check command that takes too long. */
 const KILL_AFTER_MS = 1000;
@@ -16,7 +17,7 @@ export interface ProbeTarget {
   /** The address of the agent's host that the task was given. */
   hostAddress(): string | undefined;
   /** What to spawn so that `command` runs inside the task's container. */
-  inside(command: Command): Command;
+  inside(command: Command): InnerCommand;
 }
 
 /** The exit code, or null if the command was ended by a signal or could not start. */
@@ -27,11 +28,12 @@ export function probeCommand(
 ): Promise<number | null> {
   const { shell = true, value = '', arguments: args = [] } = info;
   const variables = info.environment?.variables ?? [];
-  const { file, argv, env } = target.inside({
+  const command = target.inside({
     file: shell ? '/bin/sh' : value,
     argv: shell ? ['sh', '-c', value] : args.length > 0 ? args : [value],
     env: Object.fromEntries(variables.map((one) => [one.name, one.value ?? ''])),
   });
+  const { file, argv, env } = command;
   return new Promise((resolve) => {
     const child = spawn(file, argv.slice(1), {
       argv0: argv[0] ?? file,
@@ -49,6 +51,7 @@ export function probeCommand(
       signal.removeEventListener('abort', abort);
       clearTimeout(timer);
       signalGroup(child.pid, 'SIGKILL');
+      if (child.pid !== undefined) command.onExit(child.pid);
       resolve(signal.aborted ? null : code);
     };
     signal.addEventListener('abort', abort);

@@ -8,6 +8,7 @@ const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, NOEXEC: 8 };
 const MNT_DETACH = 2;
 /** The kernel reads 4 KiB of a mount's options. Docker allows 125. */
 const MAX_LAYERS = 160;
+const WRITABLE = ['upperdir=upper', 'workdir=work'];
 
 export const OVERLAY_REMEDY =
   "the agent's data directory must be on a file system that overlayfs can write to, such as ext4";
@@ -26,7 +27,14 @@ export function linkLayers(directory: string, finalDirectory: string, layers: re
 
 /** Mounts the image on `rootfs` of the working directory, below its `upper`. */
 export function mountWritable(rootfs: string): void {
-  mountOverlay(rootfs, 'rootfs', MS.NODEV, ['upperdir=upper', 'workdir=work']);
+  mountOverlay(rootfs, 'rootfs', MS.NODEV, WRITABLE);
+}
+
+/** The options with which `mount` does the same in a bundle. Its link `lower` keeps the paths short and free of commas. */
+export function writableOptions(bundle: string): string {
+  const count = countLayers(fs.readlinkSync(path.join(bundle, 'lower')));
+  const layers = Array.from({ length: count }, (_, i) => `lower/../layers/${i}`).toReversed();
+  return ['nodev', `lowerdir=${[...layers, 'lower'].join(':')}`, ...WRITABLE].join();
 }
 
 /** Returns a descriptor of the image's merged files. No mount table lists them, and they vanish with the descriptor. */

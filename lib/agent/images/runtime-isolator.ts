@@ -14,7 +14,7 @@ import { infoOf, type Provision } from './image-isolator.js';
 import type { Attachment } from './network/cni.js';
 import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
 import { argsOf, environmentOf, hostVariables, replacedVariables, workingDirOf } from './process.js';
-import { bindsOf, giveFetchedFiles, parentsFirst } from './runtime/binds.js';
+import { bindsOf, giveFetchedFiles, hasFixedSources, parentsFirst } from './runtime/binds.js';
 import {
   keepInMemory,
   makeLayers,
@@ -25,7 +25,8 @@ import {
   type BundleRecord,
 } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
-import { execCommand, runtimeCall, startCommand } from './runtime/commands.js';
+import { runtimeCall } from './runtime/commands.js';
+import { execCommand, finishExec } from './runtime/exec.js';
 import { openStreamsHook, visibleLimitsHook, withLateQuota } from './runtime/hooks.js';
 import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci-config.js';
 import {
@@ -40,6 +41,7 @@ import {
   tmpfsData,
 } from './runtime/options.js';
 import { checkProgram } from './runtime/program.js';
+import { prepareStart } from './runtime/start.js';
 import type { ContainerSettings } from './settings.js';
 import { findRuntime } from './tools.js';
 import { unkeptVolumes } from './unkept-volumes.js';
@@ -89,15 +91,14 @@ export class RuntimeIsolator implements Isolator {
       provision.image.config.stopSignal,
       provision.command.shell ?? true,
     );
-    return { ...asRoot(order, startCommand(bundle)), owner, ...(stop && { stop }) };
+    return { ...asRoot(order, prepareStart(bundle, record)), owner, ...(stop && { stop }) };
   }
 
   async restart(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
     if (!hasImage(infoOf(container))) return order;
     const bundle = this.options.bundles.pathOf(container);
     await resetBundle(bundle);
-    // An upgrade may have moved this program since the first start.
-    return { ...order, ...startCommand(bundle) };
+    return { ...order, ...prepareStart(bundle, must(readRecord(bundle), 'the bundle has its record')) };
   }
 
   /** A deployment counts the time for which a service has run. The runtime writes the file once the program has started. */
@@ -120,6 +121,10 @@ export class RuntimeIsolator implements Isolator {
     };
     // With runc 1.1.5, this process may start with the hard `nofile` limit as its soft limit.
     return asRoot(order, execCommand(bundle, record, processJson(process, order.rlimits)));
+  }
+
+  leave(container: Container, pid: number): void {
+    if (hasImage(infoOf(container))) finishExec(this.options.bundles.pathOf(container), pid);
   }
 
   replacedVariables(container: Container): readonly string[] | undefined {
@@ -149,6 +154,7 @@ export class RuntimeIsolator implements Isolator {
       id: container.id,
       ...runtimeCall(runtime, this.options.bundles.pathOf(container), order),
       sources: binds.map(({ source }) => source),
+      hasFixedSources: hasFixedSources(binds, order),
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
       healthcheck: config.healthcheck,

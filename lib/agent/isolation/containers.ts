@@ -9,11 +9,12 @@ import {
 } from '../../base/index.js';
 import type { mesos } from '../../wire/index.js';
 import { throughHelper } from '../holder/exec/command.js';
+import { fitsHostTools, mountsOverLink, throughHostTools } from '../holder/exec/host-tools.js';
 import type { Command, HeldTask, Limitation, SpawnOrder } from '../holder/port.js';
 import { isRoot } from '../processes/identity.js';
 import { taskKey, type TaskRef } from '../types.js';
 import type { ContainerRecords } from './records.js';
-import type { Container, Isolator } from './types.js';
+import type { Container, InnerCommand, Isolator } from './types.js';
 
 export interface ContainersOptions {
   readonly isolators: readonly Isolator[];
@@ -104,13 +105,21 @@ export class Containers {
    * Returns what to spawn, as the agent's user, for `command` to run inside the container: in its cgroups, namespaces and
    * sandbox, as its user, and with its environment plus `command.env`. The process is killed with the container.
    */
-  inside(container: Container, command: Omit<Command, 'env'> & Partial<Command>): Command {
+  inside(
+    container: Container,
+    command: Omit<Command, 'env'> & Partial<Command>,
+    kind: 'check' | 'session' = 'session',
+  ): InnerCommand {
     const base = this.options.records.orderOf(container);
     if (base === undefined || container.pid === null)
       throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
     let order = marked(container, { ...base, ...command, env: { ...base.env, ...command.env } });
     for (const isolator of this.options.isolators) order = isolator.enter?.(container, order) ?? order;
-    return throughHelper(order);
+    const usesTools = fitsHostTools(order) && (kind === 'check' || !mountsOverLink(order));
+    return {
+      ...(usesTools ? throughHostTools(order) : throughHelper(order)),
+      onExit: (pid) => this.each(container, (isolator) => isolator.leave?.(container, pid)),
+    };
   }
 
   /** For a caller who may not run commands as root. Throws PERMISSION_DENIED if the container's user is root by another name. */

@@ -1,7 +1,7 @@
 import type { ImageHealthcheck } from '../checks/image-check.js';
 import type { FrameworkId } from '../../base/index.js';
 import type { api, mesos } from '../../wire/index.js';
-import type { Limitation, SpawnOrder } from '../holder/port.js';
+import type { Command, Limitation, SpawnOrder } from '../holder/port.js';
 import type { TaskRef } from '../types.js';
 
 /** One supervised process with all its descendants: a command task or a custom executor. */
@@ -53,6 +53,8 @@ export interface Isolator {
   reclaim?(): Promise<boolean>;
   /** Changes the order of a further command so that it runs inside the container. */
   enter?(container: Container, order: SpawnOrder): SpawnOrder;
+  /** The process of such a command has exited. */
+  leave?(container: Container, pid: number): void;
   /** The container runs, and its resources may have changed. */
   update?(container: Container): void;
   /** Called every second. A limitation kills the container and is the reason of its tasks' failure. */
@@ -80,4 +82,10 @@ export interface Isolator {
   destroy?(container: Container): void | Promise<void>;
   /** The agent process exits. */
   close?(): void;
+}
+
+/** What to spawn for a further command in a container. */
+export interface InnerCommand extends Command {
+  /** To be called when the spawned process has exited. */
+  onExit(pid: number): void;
 }

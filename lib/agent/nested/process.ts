@@ -3,8 +3,8 @@ import { EventEmitter, once } from 'node:events';
 import { constants } from 'node:os';
 import { TepuiError } from '../../base/index.js';
 import { RELAY_CHUNK_BYTES, type agent, type api } from '../../wire/index.js';
-import type { Command } from '../holder/port.js';
 import { reap } from '../holder/reaper.js';
+import type { InnerCommand } from '../isolation/types.js';
 import { signalNumber } from '../platform/signal-names.js';
 import { drain, type Output, type Stdio } from './stdio.js';
 
@@ -30,7 +30,7 @@ export class NestedProcess {
   private acknowledged: number;
   private inputSequence = 0;
 
-  constructor(command: Command, stdio: Stdio, session: boolean) {
+  constructor(command: InnerCommand, stdio: Stdio, session: boolean) {
     this.stdio = stdio;
     this.acknowledged = session ? 0 : Infinity;
     stdio.input.on('error', () => {}).on('drain', () => this.changes.emit('change'));
@@ -46,7 +46,10 @@ export class NestedProcess {
       });
       child.once('error', (error) => this.notStarted(error));
       if (child.pid !== undefined)
-        reap(child, (code, signal) => this.exited(signal === null ? code! << 8 : signalNumber(signal)!));
+        reap(child, (code, signal) => {
+          command.onExit(child.pid!);
+          this.exited(signal === null ? code! << 8 : signalNumber(signal)!);
+        });
       this.pid = child.pid;
     } catch (error) {
       this.notStarted(error as Error);

@@ -23,9 +23,7 @@ export function hasRlimit(name: string): boolean {
 
 /** Whether only root could give a child of this process that limit. */
 export function exceedsOwnLimit({ name, hard }: Rlimit): boolean {
-  const own = new BigUint64Array(2);
-  libc('getrlimit', NAMES.indexOf(name), own);
-  return BigInt(hard ?? UNLIMITED) > own[1]!;
+  return BigInt(hard ?? UNLIMITED) > ownLimits(name)[1]!;
 }
 
 /** Sets a limit of this process. */
@@ -41,13 +39,25 @@ export function setRlimit({ name, soft, hard }: Rlimit): void {
  * daemon otherwise: a new session, a new parent and an overwritten environment. It needs no privileges.
  */
 export function markProcess(mark: number | undefined): () => void {
-  if (mark === undefined || !LINUX || !process.arch.endsWith('64')) return () => {};
-  const locks = NAMES.indexOf('LOCKS');
-  const before = new BigUint64Array(2);
-  libc('getrlimit', locks, before);
-  if (before[1]! < BigInt(mark)) return () => {};
-  libc('setrlimit', locks, BigUint64Array.of(BigInt(mark), before[1]!));
-  return () => void libc('setrlimit', locks, before);
+  const marked = markAsRlimit(mark);
+  if (marked === undefined) return () => {};
+  const before = ownLimits(marked.name);
+  setRlimit(marked);
+  return () => void libc('setrlimit', NAMES.indexOf(marked.name), before);
+}
+
+/** The limit that `markProcess` sets; undefined if this host allows no mark. */
+export function markAsRlimit(mark: number | undefined): Rlimit | undefined {
+  if (mark === undefined || !LINUX || !process.arch.endsWith('64')) return undefined;
+  const hard = ownLimits('LOCKS')[1]!;
+  return hard < BigInt(mark) ? undefined : { name: 'LOCKS', soft: String(mark), hard: String(hard) };
+}
+
+/** The soft and the hard limit. */
+function ownLimits(name: string): BigUint64Array {
+  const own = new BigUint64Array(2);
+  libc('getrlimit', NAMES.indexOf(name), own);
+  return own;
 }
 
 /** The mark in the text of /proc/PID/limits; NaN if there is none. */

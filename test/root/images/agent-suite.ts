@@ -555,6 +555,26 @@ describe('an agent with images', () => {
       await ending(rig, launched);
     });
 
+    it("runs a check in the container's cgroups, and kills one that outlasts its timeout and ignores SIGTERM", async () => {
+      const check = `trap '' TERM; [ ! -e /hung ] || exit 0
+        [ "$(cat /proc/self/cgroup)" = "$(cat /proc/1/cgroup)" ] && echo $$ > /hung; exec sleep 600`;
+      const watch = `until [ -s /hung ]; do sleep 0.05; done; read p < /hung
+        while grep -q '^State:.[^Z]' /proc/$p/status; do sleep 0.05; done`;
+      const task = {
+        container: docker(plain),
+        command: { value: watch },
+        resources: resources('cpus:1;mem:64'),
+        check: {
+          type: 'COMMAND',
+          command: { command: { value: check } },
+          delay_seconds: 0,
+          interval_seconds: 0,
+          timeout_seconds: 2,
+        },
+      } as const;
+      assert.equal((await ending(rig, launch(rig.master, 'hung', { task }))).state, 'FINISHED');
+    });
+
     keepsContainers();
     takesDockerOptions();
 

@@ -40,6 +40,12 @@ export function bindsOf(
   return [...mounted, ...volumes].sort(parentsFirst);
 }
 
+/** Whether each source is the sandbox itself or a mount of another isolator, which no task can replace. */
+export function hasFixedSources(binds: readonly Mount[], { sandbox, mounts = [] }: SpawnOrder): boolean {
+  const fixed = new Set([sandbox, ...mounts.map(({ source }) => source)].map((one) => fs.realpathSync(one)));
+  return binds.every(({ source }) => fixed.has(source));
+}
+
 /** Files are fetched before the image names its user. No process has run in the sandbox yet, and `chown` follows no link. */
 export async function giveFetchedFiles(
   binds: readonly Mount[],

@@ -16,6 +16,7 @@ import type { OciProcess } from './oci-config.js';
  *     lower           a link to the image's `rootfs`: see `overlay.ts`
  *     upper, work     the writable layer
  *     rootfs, binds   mount points, used only in the runtime's own mount namespace
+ *     start.sh        makes those mounts: see `start.ts`
  *     state, pid      the runtime's
  */
 export interface BundleRecord {
@@ -25,6 +26,8 @@ export interface BundleRecord {
   readonly runOptions: readonly string[];
   /** What is mounted at `binds/0`, `binds/1`, …. */
   readonly sources: readonly string[];
+  /** Whether no task can replace any of `sources`. */
+  readonly hasFixedSources?: boolean;
   /** The options of each tmpfs. They are mounted at the `binds` after those. */
   readonly tmpfs?: readonly string[];
   /** Of the image. */
@@ -40,6 +43,14 @@ export interface BundleRecord {
 }
 
 const DELETE_LIMIT_MS = 20_000;
+
+/** The exit code of a container that could not be set up, as with `docker run`, and how its message begins. */
+export const NOT_STARTED = 125;
+export const CANNOT_START = 'Cannot start the container';
+
+export function runWords(bundle: string, { runtime, runOptions, id }: BundleRecord): string[] {
+  return [...runtime, 'run', ...runOptions, `--pid-file=${bundle}/pid`, id];
+}
 
 export function writeRecord(bundle: string, record: BundleRecord): void {
   write(path.join(bundle, 'record.json'), record);

@@ -3,17 +3,12 @@ import { constants } from 'node:os';
 import { enterOwnMountNamespace, mountFrom } from '../../confined/index.js';
 import { closeOnExec, libc } from '../../platform/libc.js';
 import { mountWritable } from '../overlay.js';
-import { readRecord } from './bundle.js';
+import { CANNOT_START, NOT_STARTED, readRecord, runWords } from './bundle.js';
 
-/**
- * Mounts a container's file systems in a new mount namespace, and then becomes its OCI runtime. The mounts end with
- * that process, so no crash can leave one on the host.
- */
+/** Starts a container that the script of `start.ts` cannot. It follows no link in the source of a mount. */
 
 const MS_NODEV = 4;
 const SIG_DFL = 0;
-/** As with `docker run`. */
-const NOT_STARTED = 125;
 
 /** Not left to the runtime: runc 1.1.5 replaces the mode with that of the image's directory. */
 function mountTmpfs(mountPoint: string, options: string): void {
@@ -22,7 +17,8 @@ function mountTmpfs(mountPoint: string, options: string): void {
 }
 
 function start(bundle: string): void {
-  const { id, runtime, runOptions, sources, tmpfs = [] } = readRecord(bundle)!;
+  const record = readRecord(bundle)!;
+  const { runtime, sources, tmpfs = [] } = record;
   process.chdir(bundle);
   enterOwnMountNamespace();
   mountWritable(fs.readlinkSync('lower'));
@@ -31,12 +27,12 @@ function start(bundle: string): void {
   // Node ignores these signals and closes these files on exec.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);
-  libc('execvp', runtime[0], [...runtime, 'run', ...runOptions, `--pid-file=${bundle}/pid`, id, null]);
+  libc('execvp', runtime[0], [...runWords(bundle, record), null]);
 }
 
 try {
   start(process.argv[2]!);
 } catch (error) {
-  fs.writeSync(2, `Cannot start the container: ${(error as Error).message}\n`);
+  fs.writeSync(2, `${CANNOT_START}: ${(error as Error).message}\n`);
   process.exit(NOT_STARTED);
 }

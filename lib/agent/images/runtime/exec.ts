@@ -1,0 +1,49 @@
+// Further commands in a running container: checks, dumps and `tepui exec`.
+import fs from 'node:fs';
+import path from 'node:path';
+import { removeFile } from '../../confined/index.js';
+import type { Command } from '../../holder/port.js';
+import { killGroup } from '../../holder/signals.js';
+import type { BundleRecord } from './bundle.js';
+import { runtimeEnv } from './commands.js';
+
+/** The task counts as running a moment before the runtime has written the pid file. */
+const EXEC = `
+until [ -e "$BUNDLE/pid" ] || [ ! -d "$BUNDLE" ]; do sleep 0.1; done
+if [ -t 0 ]; then terminal=true; else terminal=false; fi
+exec "$@" --pid-file="$BUNDLE/exec-$$" --process=/dev/fd/3 "$ID" 3<<END
+{"terminal":$terminal,$FIELDS
+END`;
+
+/** `processJson` reaches the runtime through a pipe, since all users of the host could read it in an argument. */
+export function execCommand(bundle: string, { runtime, id }: BundleRecord, processJson: string): Command {
+  return {
+    file: '/bin/sh',
+    argv: ['sh', '-c', EXEC, 'sh', ...runtime, 'exec'],
+    env: { ...runtimeEnv(), BUNDLE: bundle, ID: id, FIELDS: processJson.slice(1) },
+  };
+}
+
+/** A runtime cannot pass SIGKILL on. After the runtime's exit, this kills its command if that is still in the container. */
+export function finishExec(bundle: string, runtimePid: number): void {
+  const name = `exec-${runtimePid}`;
+  const pid = readPid(bundle, name);
+  if (pid === undefined) return;
+  const namespace = mountNamespace(pid);
+  if (namespace !== undefined && namespace === mountNamespace(readPid(bundle, 'pid')))
+    killGroup(pid, 'SIGKILL');
+  removeFile(bundle, name);
+}
+
+function readPid(bundle: string, name: string): number | undefined {
+  try {
+    return Number(fs.readFileSync(path.join(bundle, name), 'latin1'));
+  } catch {
+    // The runtime started nothing, or the container is gone.
+    return undefined;
+  }
+}
+
+function mountNamespace(pid: number | undefined): number | undefined {
+  return pid === undefined ? undefined : fs.statSync(`/proc/${pid}/ns/mnt`, { throwIfNoEntry: false })?.ino;
+}

@@ -1,0 +1,58 @@
+// A container's file systems are mounted in a new mount namespace, by the process that then becomes its OCI runtime.
+// The mounts end with that process, so no crash can leave one on the host.
+import fs from 'node:fs';
+import path from 'node:path';
+import { shellLine, shellWord } from '../../../base/index.js';
+import type { Command } from '../../holder/port.js';
+import { SYSTEM_PATH, hasSystemTools } from '../../platform/system-tools.js';
+import { OVERLAY_REMEDY, writableOptions } from '../overlay.js';
+import { CANNOT_START, NOT_STARTED, runWords, type BundleRecord } from './bundle.js';
+import { nodeCommand, runtimeEnv } from './commands.js';
+
+/** From util-linux 2.39, `mount` prefers system calls that take only 255 bytes for all layers of an image. */
+const MOUNT_ENV = { LIBMOUNT_FORCE_MOUNT2: 'always' };
+
+/** Returns the command that starts the container of a new or reset bundle. */
+export function prepareStart(bundle: string, record: BundleRecord): Command {
+  // `mount` follows links, so it must not get a source that a task could replace by one.
+  const { argv, env } =
+    record.hasFixedSources === true && hasSystemTools()
+      ? prepareMountScript(bundle, record)
+      : nodeCommand('./start-main.js', bundle);
+  // A shell enters cgroups at a fraction of the cost of the supervisor's helper.
+  return { file: '/bin/sh', argv: ['sh', '-c', 'exec "$@"', 'sh', ...argv], env };
+}
+
+function prepareMountScript(bundle: string, record: BundleRecord): Omit<Command, 'file'> {
+  const { sources, tmpfs = [] } = record;
+  const mountPoint = (i: number, isDirectory: boolean): string => {
+    const file = path.join(bundle, 'binds', String(i));
+    if (isDirectory) fs.mkdirSync(file);
+    else fs.writeFileSync(file, '');
+    return file;
+  };
+  const mount = (failure: string, ...words: readonly string[]): string =>
+    `mount --no-mtab --no-canonicalize --internal-only ${shellLine(words)} || fail ${shellWord(failure)}`;
+  const env = runtimeEnv();
+  const lines = [
+    `fail() { printf '${CANNOT_START}: %s\\n' "$1" >&2; exit ${NOT_STARTED}; }`,
+    `cd -P ${shellWord(bundle)} || fail 'its bundle is gone'`,
+    mount(OVERLAY_REMEDY, '-t', 'overlay', '-o', writableOptions(bundle), 'overlay', 'rootfs'),
+    ...sources.map((source, i) =>
+      mount(`cannot mount ${source}`, '--rbind', source, mountPoint(i, fs.statSync(source).isDirectory())),
+    ),
+    ...tmpfs.map((options, i) => {
+      const target = mountPoint(sources.length + i, true);
+      return mount('cannot mount a tmpfs', '-t', 'tmpfs', '-o', `nodev,${options}`, 'tmpfs', target);
+    }),
+    `PATH=${shellWord(env['PATH']!)}`,
+    `exec ${shellLine(runWords(bundle, record))}`,
+  ];
+  // In a file, since an argument holds only 128 KiB.
+  const script = path.join(bundle, 'start.sh');
+  fs.writeFileSync(script, lines.join('\n'));
+  return {
+    argv: ['unshare', '--mount', '--propagation=slave', 'sh', script],
+    env: { ...env, ...MOUNT_ENV, PATH: SYSTEM_PATH },
+  };
+}

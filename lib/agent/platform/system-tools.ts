@@ -1,0 +1,21 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+/** Only root can write to these directories, whatever the agent's own PATH is. */
+export const SYSTEM_PATH = '/usr/bin:/bin:/usr/sbin:/sbin';
+
+const TOOLS = ['env', 'mount', 'nsenter', 'prlimit', 'setpriv', 'unshare'];
+
+let found = false;
+
+/** Whether the host has util-linux and coreutils. BusyBox's programs of the same names lack options that the agent needs. */
+export function hasSystemTools(): boolean {
+  return (found ||= process.platform === 'linux' && TOOLS.every(isFullVersion));
+}
+
+function isFullVersion(tool: string): boolean {
+  const file = SYSTEM_PATH.split(':')
+    .map((directory) => path.join(directory, tool))
+    .find((one) => fs.existsSync(one));
+  return file !== undefined && !/^(busybox|bbsuid|toybox)/.test(path.basename(fs.realpathSync(file)));
+}
