@@ -18,6 +18,8 @@ export class CatalogueCopy {
   private readonly warn: (message: string) => void;
   private timer: NodeJS.Timeout | null = null;
   private saving: Promise<void> = Promise.resolve();
+  /** Only one save waits behind a slow disk. */
+  private nextSave: Promise<void> | undefined;
   private isSaved = true;
   private hasWarned = false;
 
@@ -72,7 +74,11 @@ export class CatalogueCopy {
   }
 
   private save(): Promise<void> {
-    return (this.saving = this.saving.then(() => (this.isSaved ? undefined : this.write())));
+    this.nextSave ??= this.saving.then(() => {
+      this.nextSave = undefined;
+      return this.isSaved ? undefined : this.write();
+    });
+    return (this.saving = this.nextSave);
   }
 
   private async write(): Promise<void> {

@@ -6,9 +6,12 @@ import type { CopySets } from './copy-sets.js';
 
 const RESULT_MS = 30_000;
 const LOOK_MS = 50;
+/** For each set and verb, so that flushes which hang never keep a fence out. */
+const UNFINISHED_STEPS = 16;
 
 interface Step {
   readonly key: string;
+  readonly queue: string;
   readonly done: Promise<boolean>;
   endedMs: number;
 }
@@ -19,6 +22,7 @@ export class CopyCalls {
   private readonly clock: Clock;
   /** The last of each set. */
   private readonly steps: Map<string, Step> = new Map();
+  private readonly unfinished: Set<Step> = new Set();
 
   constructor(sets: CopySets, clock: Clock) {
     this.sets = sets;
@@ -48,8 +52,18 @@ export class CopyCalls {
     for (const [id, { endedMs }] of steps) if (clock.monotonicMs() - endedMs > RESULT_MS) steps.delete(id);
     const key = this.stepKey(call, plan);
     if (steps.get(plan.id)?.key !== key) {
-      const done = this.perform(call, plan).finally(() => (started.endedMs = clock.monotonicMs()));
-      const started: Step = { key, done, endedMs: Infinity };
+      const queue = `${call.verb} ${plan.id}`;
+      if ([...this.unfinished].filter((one) => one.queue === queue).length >= UNFINISHED_STEPS)
+        throw new TepuiError(
+          'OVERLOADED',
+          `${UNFINISHED_STEPS} earlier steps for these volumes have not finished; check the agent's disk`,
+        );
+      const done = this.perform(call, plan).finally(() => {
+        this.unfinished.delete(started);
+        started.endedMs = clock.monotonicMs();
+      });
+      const started: Step = { key, queue, done, endedMs: Infinity };
+      this.unfinished.add(started);
       steps.set(plan.id, started);
     }
     const step = steps.get(plan.id)!;

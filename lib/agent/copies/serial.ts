@@ -1,9 +1,12 @@
 /** Runs asynchronous steps one after another. */
 export class Serial {
+  /** The steps that run or wait. */
+  size = 0;
   private last: Promise<unknown> = Promise.resolve();
 
   run<T>(step: () => T | Promise<T>): Promise<T> {
-    const result = this.last.then(step);
+    this.size++;
+    const result = this.last.then(step).finally(() => this.size--);
     this.last = result.catch(() => {});
     return result;
   }

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TepuiError } from '../../base/index.js';
+import { TepuiError } from '../../base/index.js';
 import { EMPTY_MARKER, Repository } from '../../restic/index.js';
 import { syncFileSystem } from '../../tools/index.js';
 import { required, type api } from '../../wire/index.js';
@@ -11,7 +11,7 @@ import { checkListing } from './listing.js';
 import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
 
 /** A measurement is followed by a pause of `restFactor` times its length. */
-const LIMITS = { atOnce: 2, measureMs: 500, restFactor: 10 } as const;
+const LIMITS = { atOnce: 2, waiting: 256, measureMs: 500, restFactor: 10 } as const;
 
 export interface DownloadOptions {
   readonly files: api.BackupFiles;
@@ -113,17 +113,32 @@ export class Download {
 
 /** Each restic process needs 100 MB or more. */
 export class DownloadQueue {
-  private readonly waiting: Download[] = [];
+  private readonly waiting: Set<Download> = new Set();
   private workers = 0;
 
-  add(download: Download): void {
-    this.waiting.push(download);
+  /** Throws OVERLOADED without calling `create`. The leader then asks again. */
+  add(create: () => Download): Download {
+    if (this.waiting.size >= LIMITS.waiting)
+      throw new TepuiError(
+        'OVERLOADED',
+        `${LIMITS.waiting} other backups wait to be downloaded; this one follows them`,
+      );
+    const download = create();
+    this.waiting.add(download);
     if (this.workers < LIMITS.atOnce) void this.work();
+    return download;
+  }
+
+  remove(download: Download): void {
+    this.waiting.delete(download);
   }
 
   private async work(): Promise<void> {
     this.workers++;
-    while (this.waiting.length > 0) await this.waiting.shift()!.run();
+    for (const download of this.waiting) {
+      this.waiting.delete(download);
+      await download.run();
+    }
     this.workers--;
   }
 }

@@ -129,7 +129,6 @@ export class VolumeTransfers {
   private start(call: api.VolumeCall, volume: VolumeName): Transfer {
     const { store, users, guard } = this.parts;
     const directory = store.pathOf(volume);
-    // A volume has one restore at a time, which limits their number.
     if (call.verb === 'START_RESTORE' && call.backup_files !== undefined)
       return {
         work: this.startDownload(call, call.backup_files, volume),
@@ -176,14 +175,8 @@ export class VolumeTransfers {
   private startDownload(call: api.VolumeCall, files: api.BackupFiles, volume: VolumeName): Download {
     const { store, enforcesSize, resticDir } = this.parts;
     const maxBytes = enforcesSize ? call.size_mb * MEGABYTE : Infinity;
-    const download = new Download(store.stageBeside(volume), {
-      files,
-      resticDir,
-      maxBytes,
-      privileged: call.privileged,
-    });
-    this.downloads.add(download);
-    return download;
+    const options = { files, resticDir, maxBytes, privileged: call.privileged };
+    return this.downloads.add(() => new Download(store.stageBeside(volume), options));
   }
 
   private commit(work: Import | TrashSource | Download, volume: VolumeName, cause: TrashCause): void {
@@ -204,6 +197,7 @@ export class VolumeTransfers {
     this.open.delete(key);
     transfer.timer?.cancel();
     transfer.release();
+    if (transfer.work instanceof Download) this.downloads.remove(transfer.work);
     transfer.work.close()?.catch((error: unknown) => {
       this.parts.logger.warn({ error: String(error) }, 'cannot delete what an import left');
     });

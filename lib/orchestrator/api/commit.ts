@@ -22,6 +22,8 @@ import { withVirtualNumbers } from './virtual-numbers.js';
 
 /** Calls that add a dependency on one service conflict with each other, and one of them wins each round. */
 const ATTEMPTS = 200;
+/** Above the default of `limits.openCalls`, so that one principal's open calls do not fill the line. */
+const LINE_LIMIT = 2_500;
 
 export interface ApiParts {
   readonly replica: Replica;
@@ -63,6 +65,11 @@ export async function commitWrites(
     const isNewWork = writes.some((write) => addsWork(world, write));
     const claims = await readClaimChanges(world, writes);
     if (!dryRun && !hasTurn && (guards.length > 0 || claims.some(({ adds }) => adds))) {
+      if (line.length >= LINE_LIMIT)
+        throw new TepuiError(
+          'OVERLOADED',
+          `${LINE_LIMIT} changes of services wait at this master; try again`,
+        );
       hasTurn = true;
       const turn = new Promise<void>((resolve) => line.push(resolve));
       if (line.length > 1) return turn.then(change);

@@ -8,6 +8,8 @@ import { ownCodec, type api } from '../../wire/index.js';
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches it. */
 const ACCESS_SECRET = '@backups/repository';
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
+/** A caller may name any role. */
+const QUEUED_LISTINGS = 1_000;
 
 export function notConfigured(): TepuiError {
   return new TepuiError(
@@ -84,9 +86,14 @@ export class Repositories {
   }
 
   /** Newest first, as of a moment after this call. It takes a second or more. */
-  list(role: string): Promise<StoredBackup[]> {
+  async list(role: string): Promise<StoredBackup[]> {
     const queued = this.queuedListings.get(role);
     if (queued !== undefined) return queued;
+    if (this.queuedListings.size >= QUEUED_LISTINGS)
+      throw new TepuiError(
+        'OVERLOADED',
+        `${QUEUED_LISTINGS} listings of backups wait at this master; try again`,
+      );
     const listing = this.lastListing.then(() => {
       this.queuedListings.delete(role);
       return this.listNow(role);

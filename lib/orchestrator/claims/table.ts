@@ -81,6 +81,8 @@ export class ClaimTable {
   private readonly byOwner: Map<Owner, Sources & { entries: readonly Entry[] }> = new Map();
   private readonly stale: Set<Owner> = new Set();
   private reading: Promise<void> = Promise.resolve();
+  /** Callers share the read that has not begun. */
+  private nextRead: Promise<void> | undefined;
 
   /** `world` reports all changes up to its result through `changed`. */
   constructor(world: () => World) {
@@ -95,10 +97,12 @@ export class ClaimTable {
   /** Resolves when the table has every change that this master had applied at the call. */
   catchUp(): Promise<void> {
     const read = async (): Promise<void> => {
+      this.nextRead = undefined;
       this.world();
       for (const owner of Array.from(this.stale)) await this.read(owner);
     };
-    return (this.reading = this.reading.then(read, read));
+    this.nextRead ??= this.reading.then(read, read);
+    return (this.reading = this.nextRead);
   }
 
   entriesOf(owner: Owner): readonly Entry[] {

@@ -18,6 +18,8 @@ const RECEIPT = 'receipt.json';
 /** A stream waits for space after so many bytes, and so cannot outrun the growth of the image. */
 const SPACE_CHECK_BYTES = 16 * MEGABYTE;
 const UPTIME_STEP_MS = 10;
+/** A request that the primary has given up stays queued while the disk hangs. */
+const QUEUE_LIMIT = 16;
 
 interface Receipt extends Offer {
   /** The same moment as `uptimeMs`. */
@@ -74,6 +76,7 @@ export class Receiver {
   inventory(epoch: number): Promise<Inventory> {
     this.check(epoch);
     this.abort();
+    this.checkQueue();
     return this.transfers.run(async () => {
       await this.parts.serial.run(this.open);
       return { snapshots: this.parts.snapshots.list(), bootId: this.parts.bootId, uptimeMs: uptimeMs() };
@@ -97,6 +100,7 @@ export class Receiver {
       return writeHint(this.hintFile, receipt);
     }
     this.abort();
+    this.checkQueue();
     const transfer = (this.current = new AbortController());
     const stored = this.transfers.run(() => this.store(receipt, stream, transfer));
     void this.transfers.run(async () => {
@@ -110,6 +114,14 @@ export class Receiver {
 
   abort(): void {
     this.current?.abort(new Error('the copy has given up the transfer'));
+  }
+
+  private checkQueue(): void {
+    if (this.transfers.size >= QUEUE_LIMIT)
+      throw new TransferError(
+        STATUS.failed,
+        `${QUEUE_LIMIT} earlier requests wait for the copy's disk; check that disk`,
+      );
   }
 
   private check(epoch: number): void {
