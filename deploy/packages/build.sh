@@ -45,7 +45,7 @@ release=$(node bin/tepui --version)
 version=$(node -p 'require("./package.json").version')
 # Both package managers sort 1.0.0~rc.1 before 1.0.0.
 package_version=${version//-/\~}
-summary='Highly available cluster manager for Mesos frameworks and ZooKeeper clients'
+summary='Highly available cluster manager for services, Compose files, Mesos frameworks and ZooKeeper clients'
 
 stage_application() {
   mkdir -p "$app"
@@ -110,7 +110,8 @@ Recommends: runc | containerd.io | crun, skopeo, catatonit, containernetworking-
  conntrack, wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
 Suggests: openssh-client, wireguard-go
 Description: $summary
- The master, the agent and the command line, with a Node.js of their own.
+ Its masters share an embedded Raft log on LevelDB, and serve a gRPC API.
+ It has the master, the agent and the command line, with a Node.js of their own.
 END
   cat "$here/after-install.sh" "$here/restart.sh" >"$root/DEBIAN/postinst"
   cp "$here/before-remove.sh" "$root/DEBIAN/prerm"

@@ -20,7 +20,8 @@ Recommends: wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certif
 Suggests: openssh-clients
 
 %description
-The master, the agent and the command line, with a Node.js of their own.
+Its masters share an embedded Raft log on LevelDB, and serve a gRPC API.
+It has the master, the agent and the command line, with a Node.js of their own.
 
 %install
 mkdir -p %{buildroot}

@@ -48,8 +48,9 @@ const CLIENT_COMMANDS: readonly CommandRow[] = [
   ['network', 'hosts', 'Encrypt the traffic between hosts', async () => (await import('./commands/network.js')).addNetwork],
   ['upgrade-check', 'hosts', 'Check that a master or agent can restart now', async () => (await import('./commands/upgrade-check.js')).addUpgradeCheck],
 
-  ['volumes', 'resources', 'List, create, copy and remove persistent volumes', async () => (await import('./commands/volumes.js')).addVolumes],
-  ['backups', 'resources', 'Turn backups on, and list, run and restore them', async () => (await import('./backups/index.js')).addBackups],
+  ['volumes', 'data', 'List, create, copy and remove persistent volumes', async () => (await import('./commands/volumes.js')).addVolumes],
+  ['backups', 'data', 'Turn backups on, and list, run and restore them', async () => (await import('./backups/index.js')).addBackups],
+
   ['roles', 'resources', 'Show the roles with their share, quota and use', async () => (await import('./commands/roles.js')).addRoles],
   ['quota', 'resources', 'List, set and remove the quotas of roles', async () => (await import('./commands/quota.js')).addQuota],
   ['weights', 'resources', 'List and set the weights of roles', async () => (await import('./commands/weights.js')).addWeights],

@@ -1,11 +1,12 @@
 import path from 'node:path';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { UNITS, parseQuantity, type Unit, TepuiError } from '../base/index.js';
 import { Operator, type ConnectionOptions, type ReadConsistency, type TlsOptions } from '../client/index.js';
 import { checkAddresses } from '../client/internal/index.js';
 import { readInput } from '../documents/input/index.js';
 import { withColours } from './colours.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
+import { CONNECTION_HEADING } from './help/groups.js';
 import type { CliIo } from './io.js';
 import { clusterAt, currentContext } from './remembered-cluster.js';
 import { namedContext, readContexts, writeContexts, type SavedContext } from './saved-contexts.js';
@@ -51,16 +52,24 @@ export function collect(value: string, earlier: readonly string[] = []): string[
   return [...earlier, value];
 }
 
+export function connectionFlag(flags: string, description: string): Option {
+  return new Option(flags, description).helpGroup(CONNECTION_HEADING);
+}
+
 export function addClientFlags(command: Command): Command {
-  command.option(
-    '--masters <host:port,…>',
-    `gRPC addresses of masters [TEPUI_MASTERS] (default: ${DEV_MASTERS})`,
+  command.addOption(
+    connectionFlag(
+      '--masters <host:port,…>',
+      `gRPC addresses of masters [TEPUI_MASTERS] (default: ${DEV_MASTERS})`,
+    ),
   );
   return addSharedFlags(addTokenFlag(command));
 }
 
 export function addTokenFlag(command: Command): Command {
-  return command.option('--token <token|@file>', 'your token, or the file that holds it [TEPUI_TOKEN]');
+  return command.addOption(
+    connectionFlag('--token <token|@file>', 'your token, or the file that holds it [TEPUI_TOKEN]'),
+  );
 }
 
 /** The flags of a command that only reads and prints: those of every client, and `--watch`. */
@@ -70,19 +79,28 @@ export function addListingFlags(command: Command): Command {
 
 /** What does not depend on the door. */
 export function addSharedFlags(command: Command): Command {
-  command.option(
-    '--context <context>',
-    'a saved context to take addresses, CA and token from [TEPUI_CONTEXT]',
+  command.addOption(
+    connectionFlag(
+      '--context <context>',
+      'a saved context to take addresses, CA and token from [TEPUI_CONTEXT]',
+    ),
   );
-  command.option('--timeout <duration>', 'how long to keep trying [TEPUI_TIMEOUT] (default: 5s)');
+  command.addOption(
+    connectionFlag('--timeout <duration>', 'how long to keep trying [TEPUI_TIMEOUT] (default: 5s)'),
+  );
   return addTlsFlags(command).option('--json', 'print JSON');
 }
 
 export function addTlsFlags(command: Command): Command {
   return command
-    .option('--ca <file>', 'CA certificate (PEM) to verify the masters with; turns TLS on [TEPUI_TLS_CA]')
-    .option('--cert <file>', 'client certificate (PEM) [TEPUI_TLS_CERT]')
-    .option('--key <file>', 'private key (PEM) of the client certificate [TEPUI_TLS_KEY]');
+    .addOption(
+      connectionFlag(
+        '--ca <file>',
+        'CA certificate (PEM) to verify the masters with; turns TLS on [TEPUI_TLS_CA]',
+      ),
+    )
+    .addOption(connectionFlag('--cert <file>', 'client certificate (PEM) [TEPUI_TLS_CERT]'))
+    .addOption(connectionFlag('--key <file>', 'private key (PEM) of the client certificate [TEPUI_TLS_KEY]'));
 }
 
 /** A command's way to the cluster: what its flags, the environment and the saved contexts say, in that order. */

@@ -19,7 +19,7 @@ export const HOST_COMMANDS: readonly CommandRow[] = [
 
   ['import', 'compatibility', "Move over from Marathon, Chronos or ZooKeeper", async () => (await import('../import/command.js')).addImportCommand],
 
-  ['snapshot', 'recovery', 'Save, inspect and restore the state as a file', async () => (await import('../offline/commands.js')).addOfflineCommands],
+  ['snapshot', 'recovery', "Save and restore the masters' state, not volumes", async () => (await import('../offline/commands.js')).addOfflineCommands],
   ['recover', 'recovery', 'Recover a cluster that has lost its quorum', async () => (await import('../offline/commands.js')).addOfflineCommands],
   ['state', 'recovery', 'Print the state of a stopped master or a snapshot', async () => (await import('../offline/commands.js')).addOfflineCommands],
   ['log', 'recovery', 'Print the Raft log of a stopped master', async () => (await import('../offline/commands.js')).addOfflineCommands],

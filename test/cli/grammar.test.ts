@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { EXAMPLES } from '../../lib/cli/help/examples.js';
 import { GROUPS } from '../../lib/cli/help/groups.js';
 import { commandPath, examplesFor } from '../../lib/cli/help/show-examples.js';
+import { COMMAND_SYNONYMS } from '../../lib/cli/help/synonyms.js';
 import { buildProgram, main } from '../../lib/cli/program/index.js';
 import { ALL_COMMANDS } from '../../lib/main/command-table.js';
 import { Harness } from './harness.js';
@@ -143,11 +144,36 @@ describe('the tree of commands', () => {
     ['services logs web', 'logs'],
     ['get services', 'services list'],
     ['version', '--version'],
+    ['nodes', 'agents'],
+    ['get nodes', 'agents list'],
+    ['node ls', 'agents list'],
+    ['node drain a1', 'agents drain'],
+    ['describe pod web-0', 'tasks show'],
+    ['rollback web', 'rollout undo'],
+    ['services rollback web', 'rollout undo'],
+    ['service rollback web', 'rollout undo'],
+    ['rollout restart web', 'services restart'],
+    ['agents cordon a1', 'agents deactivate'],
+    ['compose down', 'delete'],
+    ['compose logs', 'logs'],
+    ['stack deploy', 'apply'],
+    ['job plan', 'diff'],
+    ['create secret', 'secrets set'],
   ] as const) {
     it(`answers "tepui ${line}" with "tepui ${meant}"`, async () => {
       assert.ok((await run(...words(line))).err.includes(`(Did you mean \`tepui ${meant}\``));
     });
   }
+
+  it("suggests only commands and flags that exist for other tools' words", async () => {
+    for (const [meant, lines] of Object.entries(COMMAND_SYNONYMS)) {
+      const [path, flag] = `tepui ${meant.replace(/^install .*/, 'install')}`.split(' --');
+      const command = [program, ...descendants(program)].find((one) => commandPath(one) === path);
+      assert.ok(command && (flag === undefined || command.options.some((one) => one.name() === flag)), meant);
+      for (const line of lines)
+        assert.ok((await run(...words(line))).err.includes(`\`tepui ${meant}\``), line);
+    }
+  });
 
   it('has no flag whose value is named after a unit', () => {
     const flags = descendants(program).flatMap((one) =>

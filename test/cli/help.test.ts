@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { buildProgram } from '../../lib/cli/program/index.js';
 import { ALL_COMMANDS } from '../../lib/main/command-table.js';
@@ -32,6 +33,20 @@ describe('the help of every command', () => {
     assert.deepEqual(found, []);
   });
 
+  it('lists its own flags before the connection flags', () => {
+    const clients = commands.filter((one) => one.helpInformation().includes('[TEPUI_CONTEXT]'));
+    assert.ok(clients.length > 100);
+    for (const command of clients) {
+      const [own, connection = ''] = command.helpInformation().split('\nConnection options:\n');
+      assert.match(own!, /^Options:$/m, nameOf(command));
+      assert.match(connection, /--context /, nameOf(command));
+      assert.doesNotMatch(
+        connection,
+        /^ {2}-(?!-(?:masters|servers|token|context|timeout|ca|cert|key|auth|auth-file) )/m,
+      );
+    }
+  });
+
   it('describes the command, its arguments and its flags', () => {
     const lacking = commands.flatMap((command) => [
       ...(/^[A-Z].*[^.]$/.test(command.description()) ? [] : [nameOf(command)]),
@@ -40,6 +55,24 @@ describe('the help of every command', () => {
         .map((part) => `${nameOf(command)} ${part.name()}`),
     ]);
     assert.deepEqual(lacking, []);
+  });
+});
+
+describe('the help of the program', () => {
+  it('describes Tepui as the README and the packages do', () => {
+    for (const file of ['README.md', 'package.json', 'deploy/packages/build.sh'])
+      for (const sentence of program.description().toLowerCase().replace('tepui is a ', '').split('. '))
+        assert.ok(readFileSync(file, 'utf8').toLowerCase().includes(sentence), `${file}: ${sentence}`);
+  });
+
+  it('offers `backups` for backing up, and not `snapshot`', () => {
+    const sections = program
+      .helpInformation()
+      .split('\n\n')
+      .filter((one) => /^.*back up/i.test(one))
+      .join('\n');
+    assert.match(sections, /^ {2}backups /m);
+    assert.doesNotMatch(sections, /snapshot/);
   });
 });
 

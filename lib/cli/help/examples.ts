@@ -75,7 +75,8 @@ export const EXAMPLES: readonly string[] = [
 
   'tepui dev --apply shop/',
   'tepui firewall --rules ufw --allow 198.51.100.7',
-  'tepui init --advertise 10.0.0.1',
+  'tepui init --host',
+  'tepui init --host --advertise 10.0.0.1',
   'tepui join host --masters 10.0.0.1:5060 --token @join-token',
   'tepui join master --masters 10.0.0.1:5060 --token @join-token',
   'tepui join agent --masters 10.0.0.1:5060 --token @join-token',

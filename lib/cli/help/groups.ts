@@ -4,14 +4,18 @@ import type { Command } from 'commander';
 export const GROUPS = {
   daily: { title: 'Run services and jobs', example: 'tepui apply -f shop/' },
   inspect: { title: 'Find out what is going on', example: 'tepui explain web' },
+  data: { title: 'Store and back up data', example: 'tepui backups run shop' },
   packages: { title: 'Install data services', example: 'tepui install kafka' },
-  setup: { title: 'Set up a cluster', example: 'tepui dev --apply shop/' },
+  setup: { title: 'Set up a cluster', example: 'tepui init --host' },
   hosts: { title: 'Operate masters and agents', example: 'tepui agents drain a1 --deadline 1h' },
   resources: { title: 'Share resources', example: "tepui quota set batch --limit 'cpus:8;mem:16G'" },
   access: { title: 'Control access', example: 'tepui tokens create alice --policy admin --ttl 30d' },
   compatibility: { title: 'Work with Mesos and ZooKeeper', example: 'tepui zk ls /' },
-  recovery: { title: 'Back up, recover and test', example: 'tepui snapshot save backup.snap' },
+  recovery: { title: 'Recover masters, and test with faults', example: 'tepui chaos run smoke --report out' },
 } as const;
+
+/** In a command's help, the heading of the flags that say how to reach the cluster. */
+export const CONNECTION_HEADING = 'Connection options:';
 
 export type Group = keyof typeof GROUPS;
 

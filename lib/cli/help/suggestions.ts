@@ -2,27 +2,12 @@ import type { Command } from 'commander';
 import { editDistance, shellWord } from '../../base/text/index.js';
 import { EXAMPLES } from './examples.js';
 import { commandPath } from './show-examples.js';
-
-/** What other tools call the common verbs. */
-const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
-  list: ['ls', 'ps'],
-  show: ['get', 'describe', 'inspect', 'info', 'status'],
-  remove: ['rm', 'delete', 'del', 'destroy'],
-};
-
-/** What other tools call top-level commands. */
-const COMMAND_SYNONYMS: ReadonlyMap<string, string> = new Map([
-  ...['ps', 'ls', 'list', 'get'].map((word) => [word, 'tepui services list'] as const),
-  ...['describe', 'inspect'].map((word) => [word, 'tepui services show'] as const),
-  ...['up', 'deploy', 'create'].map((word) => [word, 'tepui apply'] as const),
-  ...['down', 'rm'].map((word) => [word, 'tepui delete'] as const),
-  ['version', 'tepui --version'],
-]);
+import { COMMAND_SYNONYMS, VERB_SYNONYMS } from './synonyms.js';
 
 const LONGEST_VERB = 32;
 
-export function unknownVerbMessage(noun: Command, word: string): string {
-  const lines = word.length > LONGEST_VERB ? [] : meantCommands(noun, word);
+export function unknownVerbMessage(noun: Command, word: string, next?: string): string {
+  const lines = word.length > LONGEST_VERB ? [] : meantCommands(noun, word, next);
   const advice = lines.map((line) => `\`${line}\``).join(' or ');
   return `error: unknown command '${word}'${advice === '' ? '' : `\n(Did you mean ${advice}?)`}`;
 }
@@ -40,11 +25,36 @@ export function misplacedFlagMessage(command: Command, flag: string): string | n
   return `${unknown}\n(A command with flags of its own comes after --, as in \`tepui exec web -- ls -l\`.)`;
 }
 
-function meantCommands(noun: Command, word: string): string[] {
-  const synonym = noun.parent === null ? COMMAND_SYNONYMS.get(word) : undefined;
-  if (synonym !== undefined) return [synonym];
+/** The command for another tool's words, such as `nodes` or `services rollback`. */
+function translate(words: string): string | undefined {
+  return Object.keys(COMMAND_SYNONYMS).find((command) => COMMAND_SYNONYMS[command]!.includes(words));
+}
+
+/** For a command and its verb in either order, such as `node ls` or `get nodes`. */
+function translatePair(first: string, second: string): string | undefined {
+  if (['compose', 'stack', 'swarm'].includes(first))
+    return translate(second) ?? (hasExample(second) ? second : translatePair('services', second));
+  const candidates = (noun: string, word: string): string[] => {
+    const verbs = Object.keys(VERB_SYNONYMS).filter((verb) => VERB_SYNONYMS[verb]!.includes(word));
+    return [translate(noun) ?? noun, `${noun}s`].flatMap((command) =>
+      [word, ...verbs].map((verb) => translate(`${command} ${verb}`) ?? `${command} ${verb}`),
+    );
+  };
+  return [...candidates(first, second), ...candidates(second, first === 'get' ? 'list' : first)].find(
+    (one) => one.split(' ').length <= 2 && hasExample(one),
+  );
+}
+
+function hasExample(command: string): boolean {
+  return EXAMPLES.some((line) => `${line} `.startsWith(`tepui ${command} `));
+}
+
+function meantCommands(noun: Command, word: string, next: string | undefined): string[] {
+  const pair = noun.parent === null && next !== undefined ? translatePair(word, next) : undefined;
+  const synonym = pair ?? translate(noun.parent === null ? word : `${noun.name()} ${word}`);
+  if (synonym !== undefined) return [`tepui ${synonym}`];
   const verbs = noun.createHelp().visibleCommands(noun);
-  const synonyms = verbs.filter((verb) => SYNONYMS[verb.name()]?.includes(word));
+  const synonyms = verbs.filter((verb) => VERB_SYNONYMS[verb.name()]?.includes(word));
   const distances = verbs.map((verb) =>
     Math.min(...[verb.name(), ...verb.aliases()].map((name) => editDistance(word.toLowerCase(), name))),
   );

@@ -41,7 +41,9 @@ export async function buildProgram(
 function rootCommand(io: CliIo): Command {
   return (
     new TepuiCommand('tepui')
-      .description('Tepui, a highly available cluster manager for Mesos frameworks and ZooKeeper clients')
+      .description(
+        'Tepui is a highly available cluster manager for services, Compose files, Mesos frameworks and ZooKeeper clients. Its masters share an embedded Raft log on LevelDB, and serve a gRPC API',
+      )
       .version(release(), '--version', 'print the version and its commit')
       .helpOption('-h, --help', 'show this help')
       .configureOutput({

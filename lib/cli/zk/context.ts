@@ -5,6 +5,8 @@ import {
   DEV_SERVERS,
   addSharedFlags,
   addTokenFlag,
+  collect,
+  connectionFlag,
   read,
   wholeNumber,
   type ClientFlags,
@@ -25,24 +27,26 @@ export interface ZkFlags extends ClientFlags {
 
 export function addZkFlags(command: Command): Command {
   return addLoginFlags(
-    addSharedFlags(addTokenFlag(command)).option(
-      '--servers <host:port,…>',
-      `ZooKeeper addresses [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`,
+    addSharedFlags(addTokenFlag(command)).addOption(
+      connectionFlag(
+        '--servers <host:port,…>',
+        `ZooKeeper addresses [TEPUI_ZK_SERVERS] (default: ${DEV_SERVERS})`,
+      ),
     ),
   );
 }
 
 export function addLoginFlags(command: Command): Command {
   return command
-    .option(
-      '--auth <scheme:secret>',
-      'credentials, such as digest:user:password; other users can see them in the process list [TEPUI_ZK_AUTH]',
-      (one: string, before: readonly string[] | undefined): readonly string[] | undefined => [
-        ...(before ?? []),
-        one,
-      ],
+    .addOption(
+      connectionFlag(
+        '--auth <scheme:secret>',
+        'credentials, such as digest:user:password; other users can see them in the process list [TEPUI_ZK_AUTH]',
+      ).argParser(collect),
     )
-    .option('--auth-file <file>', 'read credentials from a file, one per line [TEPUI_ZK_AUTH_FILE]');
+    .addOption(
+      connectionFlag('--auth-file <file>', 'read credentials from a file, one per line [TEPUI_ZK_AUTH_FILE]'),
+    );
 }
 
 /**
