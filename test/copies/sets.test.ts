@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import koffi from 'koffi';
 import { eventually } from '../support/eventually.js';
 import { DATA, WAIT_MS, makePlan, replicate, sh, switchTo, useHosts } from './support/copy-host.js';
 
@@ -7,6 +8,24 @@ const EVERY_KIND = `mkdir dir; echo one > file; ln file dir/hard; ln -s /etc lin
   chown -h 12:13 . file link; chmod 4750 file; setfattr -n user.note -v 1 file`;
 const LISTING = `for f in $(find . | sort); do stat -c "%N %a %u %g" $f; getfattr -h -d $f; [ ! -f $f ] || cksum $f; done`;
 const SHARED = { ...DATA, id: 'files-0.1-shared' };
+
+function mapFirstPage(file: string): { write(text: string): void; close(): void } {
+  const [libc, fd] = [koffi.load(null), fs.openSync(file, 'r+')];
+  const [bytes, readAndWrite, shared] = [4096, 3, 1];
+  const page: unknown = libc.func('void *mmap(void *, size_t, int, int, int, long)')(
+    null,
+    bytes,
+    readAndWrite,
+    shared,
+    fd,
+    0,
+  );
+  fs.closeSync(fd);
+  return {
+    write: (text) => void libc.func('void *strcpy(void *, const char *)')(page, text),
+    close: () => void libc.func('int munmap(void *, size_t)')(page, bytes),
+  };
+}
 
 describe('a copy set', () => {
   const startHost = useHosts();
@@ -62,6 +81,30 @@ describe('a copy set', () => {
     await switchTo(b, makePlan(2, [b]));
     assert.equal(b.run('head -c 3 file'), 'new');
   });
+
+  for (const type of ['ext4', 'btrfs'] as const)
+    for (const attribute of ['-C', '+C'])
+      it(`on ${type} notices each write to a mapped file with chattr ${attribute} that is never synced`, async () => {
+        const [a, b] = [await startHost('a', type), await startHost('b')];
+        a.run('true');
+        const plan = await replicate([a, b]);
+        a.run(`touch file; chattr ${attribute} file; head -c 1M /dev/zero >> file`);
+        const mapped = mapFirstPage(`${a.run('pwd').trim()}/file`);
+        const flush = (): Promise<number> =>
+          a.finish('FLUSH', plan).then(() => b.status().snapshot!.sequence);
+        try {
+          for (const text of ['one', 'two', 'six']) {
+            const before = await flush();
+            assert.equal(await flush(), before);
+            mapped.write(text);
+            assert.ok((await flush()) > before);
+          }
+        } finally {
+          mapped.close();
+        }
+        await switchTo(b, makePlan(2, [b]));
+        assert.equal(b.run('head -c 3 file'), 'six');
+      });
 
   it('is mounted again after a reboot, and goes on copying without masters', async () => {
     const [a, b] = [await startHost('a'), await startHost('b')];

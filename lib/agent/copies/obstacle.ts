@@ -1,5 +1,6 @@
 import fs from 'node:fs';
-import { findTool, runTool } from '../../tools/index.js';
+import os from 'node:os';
+import { ToolError, findTool, runTool } from '../../tools/index.js';
 import { isOnBtrfs } from './store/btrfs.js';
 
 const PACKAGES = {
@@ -7,6 +8,8 @@ const PACKAGES = {
   'util-linux': ['mount', 'losetup', 'findmnt', 'fallocate'],
 };
 const CAP_SYS_ADMIN = 1n << 21n;
+/** The time of the kernel's index of modules in which btrfs was not found. */
+let lackingIndexMs: number | undefined;
 
 /** Why this agent cannot hold copy sets, with the remedy. Empty if it can. */
 export async function findObstacle(dataDir: string): Promise<string> {
@@ -26,8 +29,15 @@ export async function findObstacle(dataDir: string): Promise<string> {
 
 export async function kernelHasBtrfs(): Promise<boolean> {
   if (/\bbtrfs$/m.test(fs.readFileSync('/proc/filesystems', 'utf8'))) return true;
-  return runTool('modprobe', ['--dry-run', 'btrfs']).then(
-    () => true,
-    () => false,
-  );
+  // An agent without btrfs asks again and again.
+  const indexMs =
+    fs.statSync(`/lib/modules/${os.release()}/modules.dep`, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  if (indexMs === lackingIndexMs || findTool('modprobe') === undefined) return false;
+  try {
+    await runTool('modprobe', ['--dry-run', 'btrfs']);
+    return true;
+  } catch (error) {
+    if (error instanceof ToolError && error.code === 1) lackingIndexMs = indexMs;
+    return false;
+  }
 }

@@ -8,6 +8,11 @@ import type { Gauge } from './watch.js';
 
 const MEGABYTE = 2 ** 20;
 const DIRECTORIES_PER_RUN = 200;
+/** Of the threshold. */
+const NOISE_SHARE = 1 / 256;
+
+type Unit = 'bytes' | 'inodes';
+type Walk = (directories: readonly string[]) => Promise<ReadonlyMap<string, number>>;
 
 export interface DiskUser {
   readonly container: Container;
@@ -41,7 +46,7 @@ export function diskGauges(settings: EvictionSettings, disk: WatchedDisk): Gauge
       const thresholdMb = settings.minFreeDiskMb ?? defaultMinFreeDiskMb((blocks * bsize) / MEGABYTE);
       return { free: bavail * bsize, threshold: blocks === 0 ? 0 : thresholdMb * MEGABYTE };
     },
-    holdings: () => measure(disk, 'bytes'),
+    holdings: () => measure(disk, 'bytes', walkBytes),
     reclaim: disk.reclaim,
   };
   const inodes: Gauge<Container> = {
@@ -54,31 +59,40 @@ export function diskGauges(settings: EvictionSettings, disk: WatchedDisk): Gauge
         threshold: files === 0 ? 0 : (settings.minFreeInodes ?? defaultMinFreeInodes(files)),
       };
     },
-    holdings: () => measure(disk, 'inodes'),
+    holdings: () => measure(disk, 'inodes', walkInodes),
     reclaim: disk.reclaim,
   };
+  const walkBytes = walker(disk, 'bytes', space);
+  const walkInodes = walker(disk, 'inodes', inodes);
   return [space, inodes];
 }
 
-async function measure(
-  disk: WatchedDisk,
-  unit: 'bytes' | 'inodes',
-): Promise<Map<string, Holding<Container>>> {
+/** Repeats its last result while the disk is far from its threshold, and as full as it was. */
+function walker(disk: WatchedDisk, unit: Unit, gauge: Gauge<Container>): Walk {
+  let last: { readonly key: string; readonly free: number; readonly sizes: Map<string, number> } | undefined;
+  return async (directories) => {
+    const [key, { free, threshold }] = [directories.join('\0'), await gauge.level()];
+    if (last?.key === key && free > 2 * threshold && Math.abs(free - last.free) < threshold * NOISE_SHARE)
+      return last.sizes;
+    const waiting = await onFileSystemOf(disk.directory, directories);
+    const sizes = new Map(waiting.map((directory) => [directory, NaN]));
+    while (waiting.length > 0)
+      for (const [directory, size] of await measureTrees(
+        waiting.splice(0, DIRECTORIES_PER_RUN),
+        disk.signal,
+        unit,
+      ))
+        sizes.set(directory, size);
+    last = [...sizes.values()].includes(NaN) ? undefined : { key, free, sizes };
+    return sizes;
+  };
+}
+
+async function measure(disk: WatchedDisk, unit: Unit, walk: Walk): Promise<Map<string, Holding<Container>>> {
   const users = disk.users();
   // Sandboxes come last, so that large volumes do not make their sizes stale.
   const all = [...volumeTrees(users), ...users.map(sandboxTrees)];
-  const waiting = await onFileSystemOf(
-    disk.directory,
-    all.flatMap(({ directories }) => directories),
-  );
-  const sizes = new Map(waiting.map((directory) => [directory, NaN]));
-  while (waiting.length > 0)
-    for (const [directory, size] of await measureTrees(
-      waiting.splice(0, DIRECTORIES_PER_RUN),
-      disk.signal,
-      unit,
-    ))
-      sizes.set(directory, size);
+  const sizes = await walk(all.flatMap(({ directories }) => directories));
   return new Map(
     all.map(({ key, directories, reserved, ...holding }) => {
       const used = directories.reduce((sum, directory) => sum + (sizes.get(directory) ?? 0), 0);

@@ -1,14 +1,13 @@
 import type { Clock, Logger } from '../../base/index.js';
 import { measureTrees } from '../confined/index.js';
 import type { Limitation } from '../holder/port.js';
+import { usedSpace } from '../platform/used-space.js';
 import { requestOf } from './demand.js';
 import type { IsolationSettings } from './settings.js';
+import { TreeSizes, type Quota } from './tree-sizes.js';
 import type { Container, Isolator, Usage } from './types.js';
 
 const MEGABYTE = 2 ** 20;
-const SANDBOXES_PER_RUN = 200;
-/** Measuring may take a tenth of the time. */
-const PAUSE_FACTOR = 10;
 
 export interface VolumeLimit {
   readonly directory: string;
@@ -25,10 +24,8 @@ export class DiskIsolator implements Isolator {
   private readonly logger: Logger;
   private readonly directoriesOf: (container: Container) => string[];
   private readonly volumesOf: (container: Container) => readonly VolumeLimit[];
-  /** Bytes, by directory. */
-  private readonly inVolumes: WeakMap<Container, ReadonlyMap<string, number>> = new WeakMap();
-  /** Bytes; undefined before the first measurement. */
-  private readonly used: Map<Container, number | undefined> = new Map();
+  private readonly sizes: TreeSizes;
+  private readonly watched: Set<Container> = new Set();
   /** The highest that the container has had: the files of an executor's finished tasks stay. */
   private readonly limits: WeakMap<Container, number> = new WeakMap();
   private readonly closed: AbortController = new AbortController();
@@ -48,16 +45,15 @@ export class DiskIsolator implements Isolator {
     this.settings = settings;
     this.clock = clock;
     this.logger = logger;
+    this.sizes = new TreeSizes({ clock, usedSpace, walk: (directories) => this.measure(directories) });
     this.enforces = settings.enforce ? ['disk'] : [];
   }
 
   check(container: Container): Limitation | undefined {
-    // A task that release 0.1.0 launched has neither field, and keeps running as it did.
-    const enforced = this.settings.enforce && (container.task ?? container.executor) !== undefined;
-    const limit = enforced ? this.limitOf(container) : 0;
+    const limit = this.enforcedLimit(container);
     if (limit > 0 || this.volumesOf(container).length > 0) this.watch(container);
-    if (this.used.size > 0 && this.clock.monotonicMs() >= this.nextMs) void this.measureAll();
-    const used = this.used.get(container) ?? 0;
+    if (this.watched.size > 0 && this.clock.monotonicMs() >= this.nextMs) void this.measureAll();
+    const used = this.usedBy(container) ?? 0;
     if (limit === 0 || used <= limit) return this.checkVolumes(container);
     const amounts = `the sandbox has ${Math.ceil(used / MEGABYTE)} MB, and the limit is ${limit / MEGABYTE} MB`;
     return { reason: 'CONTAINER_LIMITATION_DISK', message: `Disk limit exceeded: ${amounts}` };
@@ -65,7 +61,7 @@ export class DiskIsolator implements Isolator {
 
   usage(container: Container): Usage {
     if (container.pid !== null) this.watch(container);
-    const [used, limit] = [this.used.get(container), this.limitOf(container)];
+    const [used, limit] = [this.usedBy(container), this.limitOf(container)];
     return {
       ...(used === undefined ? {} : { disk_used_bytes: String(used) }),
       ...(limit === 0 ? {} : { disk_limit_bytes: String(Math.round(limit)) }),
@@ -73,7 +69,7 @@ export class DiskIsolator implements Isolator {
   }
 
   destroy(container: Container): void {
-    this.used.delete(container);
+    this.watched.delete(container);
   }
 
   close(): void {
@@ -82,7 +78,7 @@ export class DiskIsolator implements Isolator {
 
   private checkVolumes(container: Container): Limitation | undefined {
     for (const { directory, containerPath, limitMb } of this.volumesOf(container)) {
-      const used = this.inVolumes.get(container)?.get(directory) ?? 0;
+      const used = this.sizes.bytesIn(directory) ?? 0;
       if (used <= limitMb * MEGABYTE) continue;
       const amounts = `the volume ${containerPath} has ${Math.ceil(used / MEGABYTE)} MB, and its size is ${limitMb} MB`;
       return {
@@ -99,8 +95,36 @@ export class DiskIsolator implements Isolator {
     return limit;
   }
 
+  private enforcedLimit(container: Container): number {
+    // A task that release 0.1.0 launched has neither field, and keeps running as it did.
+    const enforced = this.settings.enforce && (container.task ?? container.executor) !== undefined;
+    return enforced ? this.limitOf(container) : 0;
+  }
+
+  /** Undefined before the first measurement. */
+  private usedBy(container: Container): number | undefined {
+    if (!this.watched.has(container) || this.sizes.bytesIn(container.sandbox) === undefined) return undefined;
+    return this.sizes.total(this.directoriesOf(container));
+  }
+
   private watch(container: Container): void {
-    if (!this.used.has(container)) this.used.set(container, undefined);
+    if (this.watched.has(container)) return;
+    // A volume may have been emptied or replaced since its last user.
+    const volumes = this.volumesOf(container).map(({ directory }) => directory);
+    const isShared = (volume: string): boolean =>
+      [...this.watched].flatMap(this.volumesOf).some(({ directory }) => directory === volume);
+    this.sizes.forget([...this.directoriesOf(container), ...volumes.filter((one) => !isShared(one))]);
+    this.watched.add(container);
+  }
+
+  private quotasOf(container: Container): Quota[] {
+    return [
+      { directories: this.directoriesOf(container), limitBytes: this.enforcedLimit(container) || Infinity },
+      ...this.volumesOf(container).map(({ directory, limitMb }) => ({
+        directories: [directory],
+        limitBytes: limitMb * MEGABYTE,
+      })),
+    ];
   }
 
   private async measureAll(): Promise<void> {
@@ -108,19 +132,8 @@ export class DiskIsolator implements Isolator {
     // The other containers of this round of checks join first.
     await Promise.resolve();
     const startedMs = this.clock.monotonicMs();
-    const waiting = [...this.used.keys()];
-    while (waiting.length > 0 && !this.closed.signal.aborted) {
-      const batch = waiting.splice(0, SANDBOXES_PER_RUN);
-      const volumes = batch.flatMap(this.volumesOf).map(({ directory }) => directory);
-      const sizes = await this.measure([...batch.flatMap(this.directoriesOf), ...new Set(volumes)]);
-      for (const one of batch) if (this.volumesOf(one).length > 0) this.inVolumes.set(one, sizes);
-      const sizeOf = (one: Container): number =>
-        this.directoriesOf(one).reduce((sum, directory) => sum + (sizes.get(directory) ?? 0), 0);
-      for (const one of batch)
-        if (this.used.has(one)) this.used.set(one, sizes.has(one.sandbox) ? sizeOf(one) : undefined);
-    }
-    const tookMs = this.clock.monotonicMs() - startedMs;
-    this.nextMs = startedMs + Math.max(this.settings.diskCheckMs, PAUSE_FACTOR * tookMs);
+    await this.sizes.update([...this.watched].flatMap((container) => this.quotasOf(container)));
+    this.nextMs = startedMs + this.settings.diskCheckMs;
   }
 
   private measure(directories: readonly string[]): Promise<Map<string, number>> {

@@ -146,6 +146,7 @@ export class ClusterNetwork implements Isolator {
     await (mode === 'end-tasks' ? this.remove() : this.usersDown()).catch((error: Error) =>
       this.options.logger.warn({ error: error.message }, 'cannot leave the cluster network'),
     );
+    this.driver.release();
     if (mode === 'end-tasks') await this.options.encryption.review(undefined, '');
   }
 
@@ -191,7 +192,7 @@ export class ClusterNetwork implements Isolator {
     return (this.probing ??= Promise.all([
       probePeers(layout),
       droppingChains(this.driver.name, ['outgoing', 'published']),
-      probeResolver(layout, this.driver),
+      probeResolver(layout, this.driver.routerFile),
     ])
       .then(([peers, chains, isResolverBlocked]) => ({
         mtu: layout.mtu,
@@ -337,7 +338,11 @@ export class ClusterNetwork implements Isolator {
         if (address === own.hostAddress) await driver.run('host', tool, args);
         else if (netns !== undefined) await driver.run('host', 'nsenter', [`--net=${netns}`, tool, ...args]);
       },
-      host: { table: tasksTable(driver.name), nft: (args, input) => driver.run('host', 'nft', args, input) },
+      host: {
+        table: tasksTable(driver.name),
+        nft: (args, input) =>
+          input === undefined ? driver.show('host', 'nft', args) : driver.run('host', 'nft', args, input),
+      },
     };
     const attached = [...this.containers.values()].flatMap(({ container, address }) =>
       address === undefined ? [] : { container, address },

@@ -7,6 +7,7 @@ import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
 import { turnOnForwarding } from './firewall/tools.js';
 import type { Link, Namespace, Route, RouterNamespace } from './host.js';
 import { TUNNEL, type Layout } from './layout.js';
+import { HOST_LISTINGS, Listings, type ListingTool } from './listings.js';
 import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withoutTable } from './rules.js';
 
 type Place = 'host' | 'router';
@@ -35,11 +36,13 @@ export class NetworkDriver {
   readonly routerFile: string;
   /** The last script for each table, and how nft listed the result. */
   private readonly tables: Map<Place, { readonly script: string; readonly listed: string }> = new Map();
+  private readonly listings: Readonly<Record<Place, Listings>>;
 
   constructor(name: string) {
     this.name = name;
     this.directory = path.join(RUN_DIR, name);
     this.routerFile = path.join(this.directory, 'router');
+    this.listings = { host: HOST_LISTINGS, router: new Listings(this.routerFile) };
   }
 
   get exists(): boolean {
@@ -53,7 +56,19 @@ export class NetworkDriver {
 
   async run(place: Place, tool: string, args: readonly string[], input = ''): Promise<string> {
     const [file = tool, ...entry] = place === 'host' ? [] : ['nsenter', `--net=${this.routerFile}`, tool];
-    return (await runTool(file, [...entry, ...args], { input, timeoutMs: TOOL_LIMIT_MS })).toString();
+    return (
+      await runTool(file, [...entry, ...args], { name: tool, input, timeoutMs: TOOL_LIMIT_MS })
+    ).toString();
+  }
+
+  /** For a command that changes nothing. */
+  show(place: Place, tool: ListingTool, args: readonly string[]): Promise<string> {
+    return this.listings[place].read(tool, args, () => this.run(place, tool, args));
+  }
+
+  /** Until the next listing, nothing of this process keeps the router's namespace alive. */
+  release(): void {
+    this.listings.router.forget();
   }
 
   async read(place: Place): Promise<Namespace> {
@@ -87,7 +102,7 @@ export class NetworkDriver {
 
   /** May be repeated. It leaves the host's forwarding on, which others may need. */
   async remove(): Promise<void> {
-    if (!this.exists) return;
+    if (!this.exists) return this.release();
     // The kernel would remove it with the namespace, but only some time later.
     if (this.routerId !== undefined && hasTunnel(await this.read('router')))
       await this.batch('router', 'ip', [`link delete ${TUNNEL}`]);
@@ -95,11 +110,13 @@ export class NetworkDriver {
     await this.setIptables([]);
     await this.run('host', 'nft', ['-f', '-'], withoutTable(this.name) + withoutTable(tasksTable(this.name)));
     this.tables.clear();
+    this.release();
     unmountNamespace(this.routerFile);
     await removeTree(this.directory);
   }
 
   private async makeRouter(): Promise<void> {
+    this.release();
     await removeTree(this.directory);
     fs.mkdirSync(path.dirname(RUN_DIR), { recursive: true, mode: 0o755 });
     fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 });
@@ -126,7 +143,8 @@ export class NetworkDriver {
 
   /** Also where a firewall's reload has removed or emptied it. */
   async setTable(place: Place, name: string, script: string): Promise<number> {
-    const list = (): Promise<string> => this.run(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');
+    const list = (): Promise<string> =>
+      this.show(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');
     const last = this.tables.get(place);
     if (last?.script === script && last.listed !== '' && last.listed === (await list())) return 0;
     await this.run(place, 'nft', ['-f', '-'], script);
@@ -139,9 +157,8 @@ export class NetworkDriver {
     isOurs: (rule: string) => boolean = (rule) => iptablesRules(this.name).includes(rule),
   ): Promise<number> {
     if (findTool('iptables') === undefined) return 0;
-    const iptables = (line: string): Promise<string> =>
-      this.run('host', 'iptables', ['-w', ...line.split(' ')]);
-    const present = `${await iptables('-S FORWARD')}${await iptables('-S INPUT')}`
+    const list = (chain: string): Promise<string> => this.show('host', 'iptables', ['-w', '-S', chain]);
+    const present = `${await list('FORWARD')}${await list('INPUT')}`
       .split('\n')
       .map((line) => line.slice('-A '.length))
       .filter(isOurs);
@@ -149,16 +166,20 @@ export class NetworkDriver {
       ...present.filter((rule) => !wanted.includes(rule)).map((rule) => `-D ${rule}`),
       ...wanted.filter((rule) => !present.includes(rule)).map((rule) => `-I ${rule}`),
     ];
-    for (const command of commands) await iptables(command);
+    for (const command of commands) await this.run('host', 'iptables', ['-w', ...command.split(' ')]);
     return commands.length;
   }
 
-  async list<T>(place: Place, tool: string, args: string): Promise<T[]> {
-    return JSON.parse((await this.run(place, tool, ['-json', ...args.split(' ')])).trim() || '[]') as T[];
+  async list<T>(place: Place, tool: ListingTool, args: string): Promise<T[]> {
+    return JSON.parse((await this.show(place, tool, ['-json', ...args.split(' ')])).trim() || '[]') as T[];
   }
 
   async batch(place: Place, tool: string, lines: readonly string[]): Promise<number> {
-    if (lines.length > 0) await this.run(place, tool, ['-batch', '-'], `${lines.join('\n')}\n`);
+    if (lines.length === 0) return 0;
+    // Some changes of a device that is down have no event.
+    await this.run(place, tool, ['-batch', '-'], `${lines.join('\n')}\n`).finally(() =>
+      this.listings[place].forget(),
+    );
     return lines.length;
   }
 }

@@ -1,8 +1,7 @@
 // How `tepui doctor` tries the way to other agents. A peer's router refuses a datagram with an ICMP error, so no process of the peer has to answer.
 import { createSocket } from 'node:dgram';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { NetworkProbe } from '../../wire/index.js';
-import type { NetworkDriver } from './driver.js';
+import { openDatagramSocket } from '../platform/netlink.js';
 import { RESOLVER_PORT, type Layout } from './layout.js';
 
 const MOST_PEERS = 16;
@@ -10,8 +9,8 @@ const DISCARD_PORT = 9;
 const HEADER_BYTES = 28;
 const TRIES = 4;
 const TRY_MS = 300;
-/** Below the time that the doctor waits. */
-const RESOLVER_LIMIT_MS = 2000;
+const AF_INET = 2;
+const DNS_HEADER_BYTES = 12;
 
 /** In a large cluster, each agent tries those that follow it. */
 export function probePeers({ own, peers, mtu }: Layout): Promise<NetworkProbe['peers']> {
@@ -25,22 +24,25 @@ export function probePeers({ own, peers, mtu }: Layout): Promise<NetworkProbe['p
   );
 }
 
-/** Whether queries from the router are lost on their way to the agent's resolver. False if the host is too busy to tell. */
-export function probeResolver({ own }: Layout, driver: NetworkDriver): Promise<boolean> {
-  // A bare header gets an error for an answer.
-  const script = `
-    const socket = require('node:dgram').createSocket('udp4').on('message', () => process.exit());
-    const send = (left) => {
-      if (left === 0) return socket.close(() => console.log('lost'));
-      socket.send(Buffer.alloc(12), ${RESOLVER_PORT}, '${own.hostAddress}');
-      setTimeout(send, ${TRY_MS}, left - 1);
+/** Whether queries from the router are lost on their way to the agent's resolver. False if that cannot be tried. */
+export function probeResolver({ own }: Layout, routerFile: string): Promise<boolean> {
+  const socket = createSocket('udp4');
+  let timer: NodeJS.Timeout | undefined;
+  return new Promise<boolean>((resolve, reject) => {
+    const send = (left: number): void => {
+      if (left === 0) return resolve(true);
+      // A bare header gets an error for an answer.
+      socket.send(Buffer.alloc(DNS_HEADER_BYTES), RESOLVER_PORT, own.hostAddress);
+      timer = setTimeout(send, TRY_MS, left - 1);
     };
-    send(${TRIES});`;
-  const isLost = driver.run('router', process.execPath, ['-e', script]).then(
-    (output) => output !== '',
-    () => false,
-  );
-  return Promise.race([isLost, pause(RESOLVER_LIMIT_MS, false, { ref: false })]);
+    socket.on('error', reject).on('message', () => resolve(false));
+    socket.bind({ fd: openDatagramSocket(AF_INET, 0, routerFile) }, () => send(TRIES));
+  })
+    .catch(() => false)
+    .finally(() => {
+      clearTimeout(timer);
+      socket.close();
+    });
 }
 
 function arrives(address: string, bytes: number): Promise<boolean> {

@@ -1,9 +1,10 @@
 import { createRequire } from 'node:module';
-import { getSystemErrorName } from 'node:util';
+import { getSystemErrorName, promisify } from 'node:util';
 import type * as Koffi from 'koffi';
 
 /** The system calls that Node lacks. Koffi is loaded at the first call, so masters and the CLI never load it. */
 const PROTOTYPES = {
+  bind: 'int bind(int fd, const void *address, unsigned int length)',
   execvp: 'int execvp(const char *file, const char **argv)',
   fcntl: 'int fcntl(int fd, int command, ...)',
   getpagesize: 'int getpagesize()',
@@ -28,7 +29,9 @@ const PROTOTYPES = {
   setrlimit: 'int setrlimit(int resource, void *limits)',
   setxattr: 'int setxattr(const char *path, const char *name, void *value, size_t size, int flags)',
   signal: 'intptr_t signal(int signal, intptr_t handler)',
+  socket: 'int socket(int family, int type, int protocol)',
   sync_file_range: 'int sync_file_range(int fd, int64_t offset, int64_t count, unsigned int flags)',
+  syncfs: 'int syncfs(int fd)',
   syscall: 'long syscall(long number, ...)',
   umount2: 'int umount2(const char *target, int flags)',
   unlockpt: 'int unlockpt(int fd)',
@@ -37,21 +40,32 @@ const PROTOTYPES = {
 } as const;
 
 type Name = keyof typeof PROTOTYPES;
+type NativeFunction = ReturnType<ReturnType<typeof Koffi.load>['func']>;
 
 const F_SETFD = 2;
 const require = createRequire(import.meta.url);
-const functions = new Map<Name, (...args: unknown[]) => unknown>();
+const functions = new Map<Name, NativeFunction>();
 let koffi: typeof Koffi | undefined;
 
 /** Returns the function's result. A result of -1 is thrown as an error with a `code`, as Node's own calls do. */
 export function libc(name: Name, ...args: unknown[]): number {
+  const result = Number(load(name)(...args));
+  if (result !== -1) return result;
+  const code = getSystemErrorName(-koffi!.errno());
+  throw Object.assign(new Error(`${name} ${code}`), { code });
+}
+
+/** Runs in one of Node's threads for files. A failure is only the result -1. */
+export async function libcInThread(name: Name, ...args: unknown[]): Promise<number> {
+  const call = load(name);
+  return Number(await promisify((done) => call.async(...args, done))());
+}
+
+function load(name: Name): NativeFunction {
   koffi ??= require('koffi') as typeof Koffi;
   const call = functions.get(name) ?? koffi.load(null).func(PROTOTYPES[name]);
   functions.set(name, call);
-  const result = Number(call(...args));
-  if (result !== -1) return result;
-  const code = getSystemErrorName(-koffi.errno());
-  throw Object.assign(new Error(`${name} ${code}`), { code });
+  return call;
 }
 
 export function closeOnExec(fd: number, closes: boolean): void {

@@ -2,7 +2,7 @@ import type { TimerHandle, Timers } from '../../base/index.js';
 import { measureTrees } from '../confined/index.js';
 
 const MEGABYTE = 2 ** 20;
-/** A measurement that takes longer is kept for `KEPT_MS`, so that an open page does not keep a disk busy. */
+/** A measurement is kept for `KEPT_MS` for each `SLOW_MS` that it took, so that an open page does not keep a disk busy. */
 const SLOW_MS = 1_000;
 const KEPT_MS = 300_000;
 
@@ -39,12 +39,16 @@ export class VolumeMeter {
   }
 
   private async measure(directory: string): Promise<number | undefined> {
-    let isSlow = false;
-    const timer = this.timers.after(SLOW_MS, () => (isSlow = true));
+    let keptMs = 0;
+    const count = (): void => {
+      keptMs += KEPT_MS;
+      timer = this.timers.after(SLOW_MS, count);
+    };
+    let timer = this.timers.after(SLOW_MS, count);
     const bytes = (await measureTrees([directory], this.closed.signal).catch(() => null))?.get(directory);
     timer.cancel();
-    if (isSlow && !this.closed.signal.aborted) {
-      const expiry = this.timers.after(KEPT_MS, () => {
+    if (keptMs > 0 && !this.closed.signal.aborted) {
+      const expiry = this.timers.after(keptMs, () => {
         this.expiries.delete(expiry);
         this.forget(directory);
       });

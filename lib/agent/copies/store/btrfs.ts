@@ -1,7 +1,8 @@
 import fs from 'node:fs';
-import { DISK_WORK, runTool, syncFileSystem } from '../../../tools/index.js';
+import { DISK_WORK, runTool } from '../../../tools/index.js';
 import { removeTree } from '../../confined/index.js';
 import { libc } from '../../platform/libc.js';
+import { flushIdleFileSystem } from './flush.js';
 
 const MAGIC = 0x9123683e;
 const SUBVOLUME_INODE = 256;
@@ -36,7 +37,7 @@ export async function hasChanged(subvolume: string, snapshot: string): Promise<b
   };
   if (isNewer()) return true;
   // A write counts only once it has left the page cache.
-  await syncFileSystem(subvolume);
+  await flushIdleFileSystem(subvolume);
   return isNewer();
 }
 

@@ -1,3 +1,4 @@
+import fs from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Logger } from '../../../base/index.js';
 import { runTool } from '../../../tools/index.js';
@@ -42,9 +43,11 @@ export class NameMountKeeper implements Isolator {
     const version = hostFilesVersion();
     if (this.covered.get(container) === version) return;
     this.covered.set(container, version);
+    const remount = { pid: container.pid, mounts: this.mountsOf(container) };
+    if (isIntact(remount)) return;
     // One process serves all containers of this round.
     if (this.due.length === 0) queueMicrotask(() => void this.remount());
-    this.due.push({ pid: container.pid, mounts: this.mountsOf(container) });
+    this.due.push(remount);
   }
 
   private async remount(): Promise<void> {
@@ -54,5 +57,22 @@ export class NameMountKeeper implements Isolator {
       this.logger.warn({ error: error.message }, "cannot restore a task's resolv.conf; restart the task"),
     );
     this.isBusy = false;
+  }
+}
+
+/** A DHCP client may rewrite the host's file at each renewal, which leaves the mounts in place. */
+function isIntact({ pid, mounts }: Remount): boolean {
+  try {
+    // The task's own paths could lead anywhere, so this reads only its table of mounts.
+    const rows = fs
+      .readFileSync(`/proc/${pid}/mountinfo`, 'utf8')
+      .split('\n')
+      .map((line) => line.split(' '));
+    return mounts.every(({ source, target }) => {
+      const ending = source.split('/').slice(-2).join('/');
+      return rows.findLast(([, , , , point]) => point === target)?.[3]?.endsWith(ending) === true;
+    });
+  } catch {
+    return false;
   }
 }

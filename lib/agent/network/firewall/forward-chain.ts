@@ -1,6 +1,6 @@
 // Docker and ufw make iptables' FORWARD chain drop by default, and the plug-in `firewall` admits no connection to a container.
 import { BRIDGE_DEVICE } from '../../images/network/networks.js';
-import { iptables } from './tools.js';
+import { iptables, listing } from './tools.js';
 
 /** As `iptables -S` prints it. The comment keeps it apart from an equal rule of the operator's. */
 const RULE = `-o ${BRIDGE_DEVICE} -m conntrack --ctstate DNAT -m comment --comment tepui -j ACCEPT`;
@@ -18,7 +18,7 @@ export function closesBridgePorts(listed: string): boolean {
 
 /** The rule overrules only the chain's default, so the operator's rules go first. Like the bridge, it outlasts the containers. */
 export async function setBridgePortsOpen(isOpen: boolean): Promise<void> {
-  const listed = await iptables('-S', 'FORWARD');
+  const listed = await listing('iptables', '-w', '-S', 'FORWARD');
   if (listed.includes(RULE) === isOpen) return;
   if (!isOpen) return void (await iptables('-D', 'FORWARD', ...RULE.split(' ')));
   if (!refusesByDefault(listed)) return;

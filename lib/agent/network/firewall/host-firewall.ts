@@ -6,7 +6,7 @@ import { BRIDGE_DEVICE, isOnBridge } from '../../images/network/networks.js';
 import { ruleGroupsOf, type RuleGroup } from './container-rules.js';
 import { closesBridgePorts, setBridgePortsOpen } from './forward-chain.js';
 import { droppingChains, trustInFirewalld } from './other-tables.js';
-import { iptables, turnOnForwarding } from './tools.js';
+import { listing, turnOnForwarding } from './tools.js';
 
 export interface HostFirewallOptions {
   /** Whether the agent may overrule the defaults of the host's firewall. */
@@ -94,7 +94,8 @@ export class HostFirewall {
     const all = [...this.watched.values()];
     if (all.length === 0) return NOTHING;
     turnOnForwarding();
-    const listed = (await iptables('-S')) + (await iptables('-t', 'nat', '-S'));
+    const listed =
+      (await listing('iptables', '-w', '-S')) + (await listing('iptables', '-w', '-t', 'nat', '-S'));
     const failures: Error[] = [];
     for (const one of all) await this.restore(one, listed).catch((error: Error) => failures.push(error));
     const bridged = all.filter(({ attachment }) => isOnBridge(attachment));

@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import type { Logger, Timers } from '../../../base/index.js';
 import { isLoopbackAddress } from '../../../net/index.js';
 import type { api } from '../../../wire/index.js';
-import { SS_FLAGS, isSshServer, parseSockets, type Socket } from './listeners.js';
-import { toolOutput } from './tools.js';
+import { SS_FLAGS, isSshServer, listeningInodes, parseSockets, type Socket } from './listeners.js';
+import { listing, toolOutput } from './tools.js';
 
 export const RULES_FILE = '/etc/tepui/firewall.nft';
 export const RULES_TABLE = 'inet tepui-firewall';
@@ -72,14 +72,14 @@ export class HostRules {
 
   private async repair(): Promise<void> {
     const setName = `${RULES_TABLE} ${LISTENING_SET}`;
-    const listSet = (): Promise<string> => toolOutput('nft', [`list set ${setName}`]);
+    const listSet = (): Promise<string> => listing('nft', `list set ${setName}`);
     const set = await listSet().catch(() => null);
     if (set === null) {
       await toolOutput('nft', ['-f', RULES_FILE]);
       this.options.logger.warn({}, 'the rules of `tepui firewall` were missing, and are loaded again');
     }
     // To name the processes, `ss` reads every open descriptor of the host. The inodes show whether that is needed.
-    const sockets = String((await toolOutput('ss', [...SS_FLAGS, '--extended'])).match(/ino:\d+/g));
+    const sockets = String(await listeningInodes());
     if (this.applied?.sockets === sockets && this.applied.set === set) return;
     const ports = portsToClose(parseSockets(await toolOutput('ss', [...SS_FLAGS, '--processes'])));
     const additions = ports.map((one) => `add element ${setName} { ${one} }\n`);

@@ -1,5 +1,7 @@
 // The sockets that listen on this host, as `ss` lists them.
 import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { NETLINK, dump } from '../../platform/netlink.js';
 
 export interface Socket {
   readonly protocol: 'tcp' | 'udp';
@@ -16,6 +18,33 @@ export interface Socket {
 
 export const SS_FLAGS: readonly string[] = ['--no-header', '--listening', '--numeric', '--tcp', '--udp'];
 const CLUSTER_CGROUP = /\/tepui-(?:[\da-f]{32}|(?:agent|master)\.service|agent-tasks\.scope)(?:\/|$)/m;
+/** By their files in /proc/net. A UDP socket without a peer is in the state TCP_CLOSE. */
+const KINDS = {
+  tcp: { family: 2, protocol: 6, state: 10 },
+  tcp6: { family: 10, protocol: 6, state: 10 },
+  udp: { family: 2, protocol: 17, state: 7 },
+  udp6: { family: 10, protocol: 17, state: 7 },
+} as const;
+/** SOCK_DIAG_BY_FAMILY */
+const DIAG = { type: 20, requestBytes: 56, inodeAt: 68 } as const;
+
+/** Of the sockets that `ss` would list with `SS_FLAGS`. */
+export async function listeningInodes(): Promise<number[]> {
+  const lists = Object.entries(KINDS).map(async ([file, { family, protocol, state }]) => {
+    const body = Buffer.alloc(DIAG.requestBytes);
+    body.set([family, protocol]);
+    body.writeUInt32LE(1 << state, 4);
+    try {
+      return dump(NETLINK.sockDiag, { type: DIAG.type, body }, (one) => one.readUInt32LE(DIAG.inodeAt));
+    } catch {
+      // The kernel lacks the module. The file costs more, since it has every connection too.
+      const lines = (await readFile(`/proc/net/${file}`, 'utf8').catch(() => '')).split('\n');
+      const rows = lines.map((line) => line.trim().split(/ +/));
+      return rows.filter((row) => parseInt(row[3] ?? '', 16) === state).map((row) => Number(row[9]));
+    }
+  });
+  return (await Promise.all(lists)).flat();
+}
 
 /** `listing` is the output of `ss` with `SS_FLAGS` and `--processes`. */
 export function parseSockets(listing: string): Socket[] {

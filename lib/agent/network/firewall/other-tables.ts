@@ -1,6 +1,6 @@
 // The nftables tables of other software. No rule in a table of Tepui's can overrule their drops.
 import { findTool } from '../../../tools/index.js';
-import { toolOutput } from './tools.js';
+import { listing, toolOutput } from './tools.js';
 
 type Statement = Readonly<Record<string, unknown>> & {
   readonly match?: { readonly op: string; readonly left: unknown; readonly right: unknown };
@@ -44,6 +44,7 @@ export async function trustInFirewalld(device: string): Promise<void> {
   // Each call of firewall-cmd takes 0.4 s of CPU time.
   if (findTool('nft') === undefined)
     throw new Error('firewalld is installed, but nft is not; install nftables');
+  if (!(await list('chains')).some(({ chain }) => chain?.table === 'firewalld')) return;
   const rules = await rulesIn('inet', 'firewalld');
   const hasZone = rules.some(({ expr }) => expr.some((one) => selects(one, device, 'outgoing')));
   if (rules.length > 0 && !hasZone)
@@ -91,7 +92,6 @@ async function rulesIn(family: string, table: string): Promise<Rule[]> {
 }
 
 async function list(...what: string[]): Promise<Entry[]> {
-  return (
-    JSON.parse(await toolOutput('nft', ['--json', '--terse', 'list', ...what])) as { nftables: Entry[] }
-  ).nftables;
+  return (JSON.parse(await listing('nft', '--json', '--terse', 'list', ...what)) as { nftables: Entry[] })
+    .nftables;
 }

@@ -1,11 +1,17 @@
 import fs from 'node:fs';
 import { runTool } from '../../../tools/index.js';
+import { HOST_LISTINGS, type ListingTool } from '../listings.js';
 
 const TOOL_LIMIT_MS = 20_000;
 const FORWARDING = '/proc/sys/net/ipv4/ip_forward';
 
 export async function toolOutput(tool: string, args: readonly string[], input: string = ''): Promise<string> {
   return (await runTool(tool, args, { input, timeoutMs: TOOL_LIMIT_MS })).toString();
+}
+
+/** For a command that changes nothing. */
+export function listing(tool: ListingTool, ...args: string[]): Promise<string> {
+  return HOST_LISTINGS.read(tool, args, () => toolOutput(tool, args));
 }
 
 export function iptables(...args: string[]): Promise<string> {

@@ -1,0 +1,106 @@
+import fs from 'node:fs';
+import { findTool } from '../../tools/index.js';
+import { NETLINK, deviceIndex, queuedMessages, subscribe } from '../platform/netlink.js';
+import { TUNNEL } from './layout.js';
+
+export type ListingTool = 'ip' | 'bridge' | 'nft' | 'iptables';
+
+const GROUPS = {
+  links: 0x1,
+  neighbours: 0x4,
+  addresses: 0x10,
+  routes: 0x40,
+  rules: 0x80,
+  nftables: 0x40,
+} as const;
+/** RTM_NEWNEIGH and RTM_DELNEIGH */
+const NEIGHBOUR_EVENTS: readonly number[] = [28, 29];
+
+interface Subscription {
+  readonly fd: number;
+  /** By command line. All began after the subscription. */
+  readonly outputs: Map<string, Promise<string>>;
+}
+
+/** Keeps what tools have listed about a network namespace, until the kernel reports a change of it. */
+export class Listings {
+  private readonly routerFile: string | undefined;
+  /** By netlink protocol. */
+  private readonly subscriptions: Map<number, Subscription> = new Map();
+
+  /** Without a file, for the host. */
+  constructor(routerFile?: string) {
+    this.routerFile = routerFile;
+  }
+
+  /** Calls `run` unless its last output still holds. Counters and IPv6 addresses in that may be old. */
+  read(tool: ListingTool, args: readonly string[], run: () => Promise<string>): Promise<string> {
+    const outputs = this.currentOutputs(tool);
+    const key = [tool, ...args].join(' ');
+    const output = outputs?.get(key) ?? run();
+    outputs?.set(key, output);
+    output.catch(() => outputs?.delete(key));
+    return output;
+  }
+
+  /** Also lets go of the namespace. */
+  forget(): void {
+    for (const protocol of this.subscriptions.keys()) this.unsubscribe(protocol);
+  }
+
+  /** Undefined where changes have no events, as with iptables-legacy. */
+  private currentOutputs(tool: ListingTool): Subscription['outputs'] | undefined {
+    const protocol = tool === 'ip' || tool === 'bridge' ? NETLINK.route : NETLINK.netfilter;
+    try {
+      if (tool === 'iptables' && !fs.realpathSync.native(findTool(tool)!).endsWith('-nft-multi'))
+        return undefined;
+      const known = this.subscriptions.get(protocol);
+      if (known !== undefined && !hasChanges(known.fd)) return known.outputs;
+      // A new socket is quicker than reading the rest of the queue.
+      this.unsubscribe(protocol);
+      const fresh: Subscription = {
+        fd: subscribe(protocol, this.groupsOf(protocol), this.routerFile),
+        outputs: new Map(),
+      };
+      this.subscriptions.set(protocol, fresh);
+      return fresh.outputs;
+    } catch {
+      return undefined;
+    }
+  }
+
+  private groupsOf(protocol: number): number {
+    const { links, addresses, routes, rules, neighbours, nftables } = GROUPS;
+    if (protocol === NETLINK.netfilter) return nftables;
+    return links | addresses | routes | rules | (this.routerFile === undefined ? 0 : neighbours);
+  }
+
+  private unsubscribe(protocol: number): void {
+    const known = this.subscriptions.get(protocol);
+    if (known !== undefined) fs.closeSync(known.fd);
+    this.subscriptions.delete(protocol);
+  }
+}
+
+export const HOST_LISTINGS: Listings = new Listings();
+
+/** ARP changes the neighbours of all devices but the tunnel all the time. */
+function hasChanges(fd: number): boolean {
+  let tunnel: number | undefined;
+  try {
+    for (const { type, body } of queuedMessages(fd))
+      if (!NEIGHBOUR_EVENTS.includes(type) || body.readInt32LE(4) === (tunnel ??= tunnelIndex(fd)))
+        return true;
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+function tunnelIndex(fd: number): number {
+  try {
+    return deviceIndex(fd, TUNNEL);
+  } catch {
+    return 0;
+  }
+}

@@ -1,0 +1,93 @@
+// Sockets to the kernel, on Linux. No call waits.
+import fs from 'node:fs';
+import { libc } from './libc.js';
+
+export const NETLINK = { route: 0, sockDiag: 4, netfilter: 12 } as const;
+
+export interface NetlinkMessage {
+  readonly type: number;
+  readonly body: Buffer;
+}
+
+const AF_NETLINK = 16;
+/** SOCK_DGRAM, SOCK_NONBLOCK and SOCK_CLOEXEC */
+const DATAGRAMS = 2 | 0o4000 | 0o2000000;
+const CLONE_NEWNET = 0x40000000;
+const SIOCGIFINDEX = 0x8933;
+const HEADER_BYTES = 16;
+const DUMP_REQUEST = 0x301;
+const [ERROR, DONE] = [2, 3];
+const received = Buffer.allocUnsafeSlow(32_768);
+
+/** Returns a descriptor. `netns` is the file of a network namespace, which the socket keeps alive. */
+export function openDatagramSocket(family: number, protocol: number, netns?: string): number {
+  if (netns === undefined) return libc('socket', family, DATAGRAMS, protocol);
+  const fds: number[] = [];
+  try {
+    for (const file of ['/proc/thread-self/ns/net', netns]) fds.push(fs.openSync(file, 'r'));
+    // Only this thread moves. Entering its own namespace first proves that it may return.
+    for (const fd of fds) libc('setns', fd, CLONE_NEWNET);
+    try {
+      return openDatagramSocket(family, protocol);
+    } finally {
+      libc('setns', fds[0], CLONE_NEWNET);
+    }
+  } finally {
+    for (const fd of fds) fs.closeSync(fd);
+  }
+}
+
+/** The kernel queues the events of these groups, which are bits, for the descriptor. */
+export function subscribe(protocol: number, groups: number, netns?: string): number {
+  const fd = openDatagramSocket(AF_NETLINK, protocol, netns);
+  const address = Buffer.from(Uint32Array.of(AF_NETLINK, 0, groups).buffer);
+  try {
+    libc('bind', fd, address, address.length);
+    return fd;
+  } catch (error) {
+    fs.closeSync(fd);
+    throw error;
+  }
+}
+
+/** A body is valid until the next message. Throws ENOBUFS if the kernel has dropped some. */
+export function* queuedMessages(fd: number): Generator<NetlinkMessage> {
+  const readable = Buffer.from(Uint32Array.of(fd, 1).buffer);
+  while (libc('poll', readable, 1, 0) > 0) {
+    const bytes = fs.readSync(fd, received);
+    for (let at = 0; at + HEADER_BYTES <= bytes;) {
+      const length = Math.max(HEADER_BYTES, received.readUInt32LE(at));
+      yield { type: received.readUInt16LE(at + 4), body: received.subarray(at + HEADER_BYTES, at + length) };
+      at += (length + 3) & ~3;
+    }
+  }
+}
+
+export function dump<T>(protocol: number, request: NetlinkMessage, parse: (body: Buffer) => T): T[] {
+  const fd = openDatagramSocket(AF_NETLINK, protocol);
+  try {
+    const header = Uint32Array.of(
+      HEADER_BYTES + request.body.length,
+      request.type | (DUMP_REQUEST << 16),
+      0,
+      0,
+    );
+    fs.writeSync(fd, Buffer.concat([Buffer.from(header.buffer), request.body]));
+    const found: T[] = [];
+    for (const { type, body } of queuedMessages(fd)) {
+      if (type !== DONE && type !== ERROR) found.push(parse(body));
+      else if (body.readInt32LE() === 0) return found;
+    }
+    throw new Error('the kernel has refused a netlink request');
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+/** In the namespace of the socket. Throws ENODEV. */
+export function deviceIndex(fd: number, name: string): number {
+  const request = Buffer.alloc(40);
+  request.write(name);
+  libc('ioctl', fd, SIOCGIFINDEX, 'void *', request);
+  return request.readInt32LE(16);
+}

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { usedSpace } from '../../lib/agent/platform/used-space.js';
+import { runTool, startTool, toolCounts } from '../../lib/tools/index.js';
+import { debianPackages } from '../support/debian-packages.js';
+import { eventually } from '../support/eventually.js';
+import { tempFolder } from '../support/temp-folder.js';
+
+for (const type of ['ext4', 'btrfs'])
+  describe(`a disk with ${type}`, () => {
+    const folder = tempFolder();
+    const disk = path.join(folder.path, 'disk');
+    const sh = (script: string): Buffer =>
+      execFileSync('sh', ['-ec', `PATH=$PATH:/sbin; ${script}`], { cwd: folder.path });
+
+    before(() => {
+      debianPackages('btrfs-progs');
+      sh(`mkdir disk; truncate -s 512M image; mkfs.${type} -q image; mount -o loop image disk`);
+    });
+
+    after(() => {
+      sh('umount --lazy disk');
+      folder.remove();
+    });
+
+    it('counts writes that are not flushed yet as used space', async () => {
+      const before = await usedSpace(disk);
+      fs.writeFileSync(path.join(disk, 'file'), Buffer.alloc(4 << 20, 1));
+      assert.ok((await usedSpace(disk)) - before >= 4 << 20);
+    });
+
+    if (type === 'ext4')
+      it('that hangs keeps no caller of a tool waiting, and collects no processes', async () => {
+        const args = [path.join(disk, 'new')];
+        const stuck = (): number => toolCounts().get('touch')!.stuck.size;
+        sh('fsfreeze --freeze disk');
+        try {
+          const tool = startTool('touch', args);
+          const isBlocked = (): boolean =>
+            /rwsem|start_write/.test(fs.readFileSync(`/proc/${tool.child.pid}/wchan`, 'utf8'));
+          await eventually(isBlocked, 30_000, 'the tool hangs');
+          tool.kill();
+          assert.equal((await tool.failure)!.message, 'touch was stopped');
+          assert.equal(stuck(), 1);
+          await assert.rejects(runTool('touch', args), /still hangs in the kernel/);
+        } finally {
+          sh('fsfreeze --unfreeze disk');
+        }
+        await eventually(() => stuck() === 0, 30_000, 'the tool has exited');
+        await runTool('touch', args);
+      });
+  });

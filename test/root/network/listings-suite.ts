@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { createServer } from 'node:net';
+import { NetworkDriver } from '../../../lib/agent/network/driver.js';
+import { SS_FLAGS, listeningInodes } from '../../../lib/agent/network/firewall/listeners.js';
+import { RESOLVER_PORT, TUNNEL, type Layout } from '../../../lib/agent/network/layout.js';
+import type { ListingTool } from '../../../lib/agent/network/listings.js';
+import { probeResolver } from '../../../lib/agent/network/probe.js';
+import { toolCounts } from '../../../lib/tools/index.js';
+import { sh } from './neighbour.js';
+
+const MAC = '02:00:00:00:00:01';
+const CHANGES = [
+  ['host', 'ip link show uplink', 'ip link set uplink mtu 1400'],
+  ['host', 'ip -4 address show', 'ip address add 10.7.0.1/32 dev lo'],
+  ['host', 'ip route show table 7', 'ip route del blackhole 10.8.0.0/16 table 7'],
+  ['host', 'ip rule show', 'ip rule add to 10.8.0.0/16 table 7'],
+  ['host', 'iptables -S', 'iptables -P FORWARD DROP'],
+  ['host', 'nft list ruleset', 'nft flush ruleset'],
+  ['router', 'nft list ruleset', 'nft add table ip own'],
+  ['router', `ip neigh show dev ${TUNNEL}`, `ip neigh add 10.6.0.1 dev ${TUNNEL} lladdr ${MAC}`],
+  ['router', `ip neigh show dev ${TUNNEL}`, `ip neigh del 10.6.0.1 dev ${TUNNEL}`],
+  ['router', `bridge fdb show dev ${TUNNEL}`, `bridge fdb add ${MAC} dev ${TUNNEL} dst 10.5.0.2`],
+  ['router', `bridge fdb show dev ${TUNNEL}`, `bridge fdb del ${MAC} dev ${TUNNEL}`],
+] as const;
+
+describe("the agent's view of the network", () => {
+  const driver = new NetworkDriver('listed');
+  const inRouter = (script: string): Promise<string> => driver.run('router', 'sh', ['-ec', script]);
+  const runs = (tool: string): number => toolCounts().get(tool)!.runs.ok;
+
+  before(async () => {
+    sh(`mkdir -p ${driver.directory}; touch ${driver.routerFile}; unshare --net=${driver.routerFile} true
+      ip link add uplink type veth peer name uplink netns ${driver.routerFile}
+      ip route add blackhole 10.8.0.0/16 table 7`);
+    await inRouter(`ip link add ${TUNNEL} up type vxlan id 1 dstport 4789`);
+  });
+
+  for (const [place, listing, change] of CHANGES)
+    it(`runs \`${listing}\` in the ${place} again only after \`${change}\``, async () => {
+      const [tool, ...args] = listing.split(' ') as [ListingTool, ...string[]];
+      const [before, count] = [await driver.show(place, tool, args), runs(tool)];
+      assert.deepEqual([await driver.show(place, tool, args), runs(tool)], [before, count]);
+      await driver.run(place, 'sh', ['-c', change]);
+      assert.notEqual(await driver.show(place, tool, args), before);
+    });
+
+  it("ignores other devices' neighbours, but finds a change whose event they have pushed out", async () => {
+    const routes = (): Promise<string> => driver.show('router', 'ip', ['route', 'show', 'table', 'all']);
+    const churn = (times: number): string =>
+      `seq ${times} | sed 's/.*/neigh add 10.6.0.2 dev uplink lladdr ${MAC}\\nneigh del 10.6.0.2 dev uplink/' | ip -batch -`;
+    const [before, count] = [await routes(), runs('ip')];
+    await inRouter(churn(2));
+    assert.deepEqual([await routes(), runs('ip')], [before, count]);
+    await inRouter(`${churn(5000)}; ip route add blackhole 10.4.0.0/16`);
+    assert.match(await routes(), /10\.4\.0\.0/);
+  });
+
+  it('has the listening sockets that ss has', async () => {
+    const sockets = [
+      createServer().listen(0, '127.0.0.1'),
+      createServer().listen(0),
+      createSocket('udp4').bind(0),
+    ];
+    await Promise.all(sockets.map((socket) => once(socket, 'listening')));
+    const expected = sh(`ss ${SS_FLAGS.join(' ')} --extended`).match(/(?<=ino:)\d+/g)!;
+    assert.equal(expected.length, sockets.length);
+    assert.deepEqual(new Set(await listeningInodes()), new Set(expected.map(Number)));
+    for (const socket of sockets) socket.close();
+  });
+
+  it("shows whether the host drops the router's queries, and leaves no descriptor open", async () => {
+    sh('ip address add 10.5.0.2/24 dev uplink; ip link set uplink up');
+    await inRouter('ip address add 10.5.0.1/24 dev uplink; ip link set uplink up');
+    const resolver = createSocket('udp4', (query, { port, address }) => resolver.send(query, port, address));
+    await once(resolver.bind(RESOLVER_PORT, '10.5.0.2'), 'listening');
+    const isBlocked = (): Promise<boolean> =>
+      probeResolver({ own: { hostAddress: '10.5.0.2' } } as Layout, driver.routerFile);
+    const descriptors = fs.readdirSync('/proc/self/fd');
+    assert.equal(await isBlocked(), false);
+    sh('iptables -A INPUT -i uplink -j DROP');
+    assert.equal(await isBlocked(), true);
+    assert.deepEqual(fs.readdirSync('/proc/self/fd'), descriptors);
+  });
+});
