@@ -35,7 +35,8 @@ export function runToolSync(
     killSignal: 'SIGKILL',
     maxBuffer: LIMITS.outputBytes,
   });
-  const code = (error as NodeJS.ErrnoException | undefined)?.code ?? status ?? signal!;
+  const failure: NodeJS.ErrnoException | undefined = error;
+  const code = failure?.code ?? status ?? signal!;
   countRun(
     file,
     code === 0 ? 'ok' : code === 'ETIMEDOUT' || code === 'ENOBUFS' ? 'killed' : 'failed',

@@ -3,11 +3,24 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { createServer } from 'node:net';
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { lineLogger } from '../../../lib/agent/holder/line-logger.js';
+import { NameMountKeeper } from '../../../lib/agent/images/network/name-mount-keeper.js';
+import type { Container } from '../../../lib/agent/isolation/types.js';
 import { NetworkDriver } from '../../../lib/agent/network/driver.js';
+import {
+  HostRules,
+  LISTENING_SET,
+  RULES_FILE,
+  RULES_TABLE,
+  rulesHeader,
+} from '../../../lib/agent/network/firewall/host-rules.js';
 import { SS_FLAGS, listeningInodes } from '../../../lib/agent/network/firewall/listeners.js';
 import { RESOLVER_PORT, TUNNEL, type Layout } from '../../../lib/agent/network/layout.js';
 import type { ListingTool } from '../../../lib/agent/network/listings.js';
 import { probeResolver } from '../../../lib/agent/network/probe.js';
+import { SYSTEM } from '../../../lib/client/system/index.js';
 import { toolCounts } from '../../../lib/tools/index.js';
 import { sh } from './neighbour.js';
 
@@ -83,5 +96,51 @@ describe("the agent's view of the network", () => {
     sh('iptables -A INPUT -i uplink -j DROP');
     assert.equal(await isBlocked(), true);
     assert.deepEqual(fs.readdirSync('/proc/self/fd'), descriptors);
+  });
+});
+
+describe('what the agent keeps in force', () => {
+  before(() => sh('cp -a /etc /run/etc; mount --bind /run/etc /etc; mkdir -p /etc/tepui'));
+
+  it('takes no tool for the rules of `tepui firewall`, which are back one review after a flush', async () => {
+    const table = `table ${RULES_TABLE} { set ${LISTENING_SET} { type inet_proto . inet_service; }; }\n`;
+    fs.writeFileSync(RULES_FILE, rulesHeader({ agent: '/agent', hosts: [], allowed: [] }) + table);
+    let reported: (fault: unknown) => void;
+    const rules = new HostRules({
+      dataDir: '/agent',
+      onReport: (report) => reported(report?.fault),
+      timers: { ...SYSTEM.timers, after: () => ({ cancel() {} }) },
+      logger: lineLogger(),
+    });
+    const review = (): Promise<unknown> =>
+      new Promise((resolve) => {
+        reported = resolve;
+        rules.start();
+      });
+    await review();
+    const counts = structuredClone(toolCounts());
+    assert.deepEqual([await review(), toolCounts()], ['', counts]);
+    sh('nft flush ruleset');
+    await review();
+    assert.equal(sh('nft list tables'), `table ${RULES_TABLE}`);
+  });
+
+  it("takes a process for a task's /etc/hosts only once its mount is gone", async () => {
+    sh('mkdir /run/bundle; touch /run/bundle/hosts; mount --bind /run/bundle/hosts /etc/hosts');
+    const keeper = new NameMountKeeper(
+      () => [{ source: '/run/bundle/hosts', target: '/etc/hosts', readOnly: true }],
+      lineLogger(),
+    );
+    const container = { pid: process.pid } as Container;
+    keeper.recover([container]);
+    for (const [change, startsNode] of [
+      ['touch', false],
+      ['umount', true],
+    ] as const) {
+      sh(`${change} /etc/hosts`);
+      keeper.check(container);
+      await nextTurn();
+      assert.equal(toolCounts().has(path.basename(process.execPath)), startsNode);
+    }
   });
 });

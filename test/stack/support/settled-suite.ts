@@ -65,6 +65,17 @@ describe('a settled cluster with command checks, load balancers, a copy, backups
     assert.deepEqual(new Set(await cluster.healthyContainers()), healthy);
   });
 
+  it('looks at its network, disks and copies without tools', async () => {
+    const tools = /\/(ip|bridge|nft|iptables|ss|conntrack|du|sync|btrfs|losetup|findmnt)$/;
+    // Three checks span 20 s, which is more than any period of the agent or the doctor.
+    const hasRested = (host: Server): boolean => {
+      const programs = executionsOn(host).map(({ program }) => program);
+      const since = programs.slice(programs.findLastIndex((program) => tools.test(program)) + 1);
+      return since.filter((program) => program === HOST_CHECK).length >= 3;
+    };
+    await eventually(() => site.hosts.every(hasRested), 300_000, 'no tool runs between three checks', 2000);
+  });
+
   it('is traced well enough to show a Node process that a task starts', async () => {
     await site.tepui('exec', 'plain', '--', process.execPath, '--version');
     await site.until('the trace has it', () => nodeStarts().includes(`"${process.execPath}", "--version"`));
