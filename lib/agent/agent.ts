@@ -294,7 +294,7 @@ export class Agent {
     );
     // The former one may be the id that was removed: then each registration whose answer is lost would leave an agent behind.
     this.incarnation = randomHex(this.options.random, 8);
-    void network.leave();
+    void network.withdraw();
     table.abandonAll(() => {
       if (this.options.rejoinAfterRemoval === false) fs.writeFileSync(folder.removalMark, '');
       void network.leaveEncryption();

@@ -125,13 +125,13 @@ export class ClusterNetwork implements Isolator {
   }
 
   /** The agent was removed. What it has on the host goes with the last container. */
-  leave(): Promise<void> {
+  withdraw(): Promise<void> {
     this.disconnected();
     this.offered = withEncryption({ ...this.offered, plan: NO_PLAN.plan }, this.offered.plan);
     return this.review();
   }
 
-  /** After `leave`, once no task is left that could send plain text. */
+  /** After `withdraw`, once no task is left that could send plain text. */
   leaveEncryption(): Promise<void> {
     this.offered = { ...NO_PLAN };
     return this.review();
