@@ -130,8 +130,10 @@ export class Site {
     }
   }
 
+  /** Through the program's shell line, as systemd does, since that line sets up a master's process. */
   startDaemon(host: Server, role: Role): void {
-    host.start(role, [process.execPath, this.program, role, '--config', path.join(host.dir, `${role}.yaml`)]);
+    const withThisNode = ['env', `PATH=${path.dirname(process.execPath)}:${process.env['PATH']}`];
+    host.start(role, [...withThisNode, 'sh', this.program, role, '--config', path.join(host.dir, `${role}.yaml`)]);
   }
 
   async revive(host: Server): Promise<void> {
