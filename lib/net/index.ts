@@ -9,6 +9,7 @@ export { GRPC_STATUS, asTepuiError, errorFromStatus, statusOf } from './status.j
 export {
   channelCredentials,
   loadTls,
+  reloadTls,
   renewCredentials,
   serverContext,
   serverCredentials,

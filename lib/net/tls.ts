@@ -20,11 +20,25 @@ export interface TlsMaterial {
 
 /** Reads and checks the files. Throws TLS, naming the file or what does not fit. */
 export function loadTls(files: TlsFiles, caSetting: string = 'tls.ca'): TlsMaterial {
-  const material = {
+  return checkTls(files, readTls(files, caSetting));
+}
+
+/** As `loadTls`, but returns `known` itself if the files still hold that. The check takes milliseconds. */
+export function reloadTls(files: TlsFiles, known: TlsMaterial): TlsMaterial {
+  const found = readTls(files, 'tls.ca');
+  const isSame = found.cert.equals(known.cert) && found.key.equals(known.key) && found.ca.equals(known.ca);
+  return isSame ? known : checkTls(files, found);
+}
+
+function readTls(files: TlsFiles, caSetting: string): TlsMaterial {
+  return {
     cert: read('tls.cert', files.cert),
     key: read('tls.key', files.key),
     ca: read(caSetting, files.ca),
   };
+}
+
+function checkTls(files: TlsFiles, material: TlsMaterial): TlsMaterial {
   try {
     createSecureContext(material);
     // A context compares them only if both are of one algorithm.

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { TepuiError, type Clock, type Logger } from '../base/index.js';
-import { loadTls, type TlsFiles, type TlsMaterial } from '../net/index.js';
+import { reloadTls, type TlsFiles, type TlsMaterial } from '../net/index.js';
 
 export interface LoadedTls {
   readonly files: TlsFiles;
@@ -38,14 +38,14 @@ export class CertificateWatch {
     const { files, doors, clock, logger } = this.options;
     let found: TlsMaterial;
     try {
-      found = loadTls(files);
+      found = reloadTls(files, this.material);
       if (!found.cert.equals(this.material.cert)) checkDates(files.cert, found.cert, clock.wallMs());
     } catch (error) {
       this.complain(error);
       return;
     }
     this.complaint = '';
-    if (isSame(found, this.material)) return;
+    if (found === this.material) return;
     this.material = found;
     for (const door of doors) door.renew(found);
     logger.info({ cert: files.cert, ca: files.ca }, 'certificates renewed');
@@ -67,8 +67,4 @@ function checkDates(file: string, pem: Buffer, nowMs: number): void {
   const { validFrom, validTo } = new X509Certificate(pem);
   if (nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo)) return;
   throw new TepuiError('TLS', `${file} is not valid now, only from ${validFrom} to ${validTo}`);
-}
-
-function isSame(a: TlsMaterial, b: TlsMaterial): boolean {
-  return a.cert.equals(b.cert) && a.key.equals(b.key) && a.ca.equals(b.ca);
 }
