@@ -5,7 +5,7 @@ import { checkApart, checkExposure, isLoopback, parseAddress } from './addresses
 import { listenOf } from './config/doors.js';
 import { OFF, OPTIONAL_DOORS, type MasterConfig } from './config/schema.js';
 import { keepDescriptors } from './descriptors.js';
-import { tuneEngine } from './engine.js';
+import { sizeHeapByLoad, tuneEngine } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { fileLogger } from './logging.js';
 import { issueMasterCertificate } from './master-certificate.js';
@@ -58,6 +58,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
     logger.warn({}, warning);
   }
   tuneEngine();
+  sizeHeapByLoad();
   keepDescriptors({ peerPort: parseAddress(listen.peer).port, clock: SYSTEM.clock, logger });
   const process_ = new MasterProcess(config, listen, secrets, logger);
   // What is up by then would go on without the rest, and even lead.
