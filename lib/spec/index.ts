@@ -9,10 +9,10 @@ export type { JobInput, JobSpec } from './job.js';
 export { launchProblems } from './launch.js';
 export { keepsAddresses, onChangeOf } from './lookup-rules.js';
 export type { Lookup } from './lookups.js';
-export { groupOf, inGroup, instanceHostName, looksPublic } from './host-names.js';
+export { groupOf, inGroup, instanceHostName, looksPublic, serviceLabels } from './dns-labels.js';
 export { identityOf, parseSpec, shapeOfKind, type Spec } from './parse.js';
 export { mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
-export { withDefaultRoles } from './names.js';
+export { withDefaultRoles } from './default-roles.js';
 export {
   decodeSpec,
   encodeSpec,
@@ -31,15 +31,7 @@ export {
   usesSecret,
 } from './secrets.js';
 export { RENDER_LIMIT_MS, renderSpec, type Endpoint } from './templates.js';
-export {
-  containersOf,
-  findCycle,
-  findWaitCycle,
-  isOneOff,
-  prerequisitesOf,
-  requiredJobs,
-  serviceLabels,
-} from './views.js';
+export { containersOf, findCycle, findWaitCycle, isOneOff, prerequisitesOf, requiredJobs } from './views.js';
 export { JOB_PREFIX, sandboxPath, serviceName } from './fields.js';
 export { MARATHON_ANNOTATION, marathonVariables, podVariables } from './marathon/environment.js';
 export { labelRoutes, type LabelRoute } from './marathon/haproxy-labels.js';

@@ -1,10 +1,11 @@
 import { z } from 'zod';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
-import { checkWorkload, defaultRole, refuseRepeats, refusing, workloadFields } from './workload.js';
+import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
 import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
 import { checkDependsOnStart, dependsOnStart } from './depends-on-start.js';
+import { defaultRole } from './default-roles.js';
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),

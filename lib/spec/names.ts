@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { roleFault } from '../resources/index.js';
 import { dependency, label, line, seconds } from './fields.js';
-import { defaultRole, refuseRepeats, type Refuse } from './workload.js';
+import { refuseRepeats, type Refuse } from './workload.js';
 
 /** As in lib/wire, which this module cannot import. */
 export const CLUSTER_NETWORK = 'cluster';
@@ -99,10 +99,4 @@ export function checkNameFields(
   }
   if (spec.allowFrom?.anyRole === true && spec.allowFrom.roles !== undefined)
     refuse(['allowFrom', 'roles'], 'does not go with anyRole: remove one');
-}
-
-/** Sorted. The roles of specs without `role` admit each other: their author has asked for no wall between a service and its database. */
-export function withDefaultRoles(roles: readonly string[]): string[] {
-  const defaults = [defaultRole(false), defaultRole(true)];
-  return [...new Set(roles.flatMap((one) => (defaults.includes(one) ? defaults : [one])))].sort();
 }

@@ -4,9 +4,9 @@ import { jobName, line, serviceName } from './fields.js';
 import { jobSchema, type JobSpec } from './job.js';
 import { serviceSchema, type ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './stored/defaults.js';
-import { defaultRole } from './workload.js';
 import { toStoredForm } from './stored/volumes.js';
 import { volumeSchema } from './volume.js';
+import { defaultRole } from './default-roles.js';
 
 export type Spec = ServiceSpec | JobSpec;
 

@@ -18,7 +18,6 @@ import { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 import {
   checkProcess,
   checkWorkload,
-  defaultRole,
   refuseRepeats,
   refusing,
   workloadFields,
@@ -28,6 +27,7 @@ import { backup } from './backup.js';
 import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
 import { checkCopyFields, copyFields } from './copies.js';
+import { defaultRole } from './default-roles.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;

@@ -17,11 +17,6 @@ export function containerPath(index: number): KeyPath {
   return index === 0 ? [] : ['sidecars', index - 1];
 }
 
-/** In DNS, `shop/web` is `web.shop`. */
-export function serviceLabels(name: string): string {
-  return name.split('/').reverse().join('.');
-}
-
 /** `PORT_ADMIN_API` for the port `admin-api`. */
 export function portVariable(name: string): string {
   return `PORT_${name.toUpperCase().replaceAll('-', '_')}`;

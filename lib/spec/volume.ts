@@ -2,8 +2,9 @@
 import { z } from 'zod';
 import { backup } from './backup.js';
 import { megabytes, serviceName } from './fields.js';
-import { defaultRole, refusing, workloadFields } from './workload.js';
+import { refusing, workloadFields } from './workload.js';
 import { checkCopyFields, copyFields } from './copies.js';
+import { defaultRole } from './default-roles.js';
 
 /** Only this much is reserved for a volume without a size, which may then hold any amount. */
 const RESERVED_MB = 100;

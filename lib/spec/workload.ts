@@ -60,10 +60,6 @@ type Workload = z.output<z.ZodObject<typeof workloadFields>>;
 type Path = readonly (string | number)[];
 export type Refuse = (path: Path, message: string) => void;
 
-export function defaultRole(hasVolumes: boolean): string {
-  return hasVolumes ? 'services' : '*';
-}
-
 export function refusing(context: z.RefinementCtx): Refuse {
   return (path, message) => context.addIssue({ code: 'custom', path: [...path], message });
 }

@@ -3,8 +3,9 @@ import path from 'node:path';
 import { z } from 'zod';
 import type { KeyPath } from '../../documents/index.js';
 import { canonicalJson } from '../canonical.js';
-import { defaultRole, type Refuse } from '../workload.js';
+import { type Refuse } from '../workload.js';
 import { isEmpty } from './reading.js';
+import { defaultRole } from '../default-roles.js';
 
 export interface Notes {
   readonly refuse: Refuse;
