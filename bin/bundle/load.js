@@ -1,6 +1,6 @@
 'use strict';
 // Loads a bundle's files with V8's compiled code, which `require` of Node 20 does not take.
-const { existsSync, readFileSync, renameSync, writeFileSync } = require('node:fs');
+const { existsSync, openSync, readFileSync, renameSync, writeFileSync } = require('node:fs');
 const Module = require('node:module');
 const path = require('node:path');
 const { Script } = require('node:vm');
@@ -12,12 +12,17 @@ const { bundleFile } = require('./manifest.js');
  */
 function loadBundle(bundle, { id, deferred = {} }) {
   const uncompiled = new Map();
+  // An upgrade may replace the files long before a process needs a deferred one.
+  const opened = new Map();
   const load = (file) => {
     if (require.cache[file] !== undefined) return require.cache[file].exports;
     // V8 compares only the length of the source, and compiled code fits one build of Node.
     const compiledFile = `${file}.${id}-${process.version}-${process.arch}.v8`;
     const cachedData = readIfPossible(compiledFile);
-    const script = new Script(Module.wrap(readFileSync(file, 'utf8')), { filename: file, cachedData });
+    const script = new Script(Module.wrap(readFileSync(opened.get(file) ?? file, 'utf8')), {
+      filename: file,
+      cachedData,
+    });
     if (cachedData === undefined) uncompiled.set(compiledFile, script);
     const part = new Module(file);
     require.cache[file] = part;
@@ -29,6 +34,7 @@ function loadBundle(bundle, { id, deferred = {} }) {
   const requirePart = (name) => {
     const file = bundleFile(bundle, name);
     if (!Object.hasOwn(deferred, name)) return load(file);
+    if (!opened.has(file)) opened.set(file, openSync(file));
     const getters = deferred[name].map((key) => [key, { enumerable: true, get: () => load(file)[key] }]);
     return Object.defineProperties({}, Object.fromEntries(getters));
   };

@@ -22,8 +22,25 @@ const DEFERRED = [
   },
 ];
 
-/** How each bundle is split into files. An agent defers nothing, since an upgrade may replace the files while it runs. */
-const SPLITTING = { agent: true, client: { groups: DEFERRED }, master: true };
+/** Loading these does nothing but define their exports. */
+const PURE_LIBRARIES =
+  /\/node_modules\/(?:re2js\/|(?:@grpc\/grpc-js\/build\/src|protobufjs|yaml\/dist)\/index\.js$)/;
+
+/** What lib/main/master-main.ts imports, so that it is loaded and compiled with the bundle's entry. */
+const MASTER_START = /\/lib\/(?:main\/(?:commands|prepare-process)|cli\/program\/run|node\/run-master)\.js$/;
+
+/** Only some constraints and schedules need these. */
+const RARELY_USED = DEFERRED.filter(({ name }) => /re2js|temporal/.test(name));
+
+/** How each bundle is split into files. All that a master starts with is in one file, since calls between files are slower. */
+const SPLITTING = {
+  agent: true,
+  client: { groups: DEFERRED },
+  master: {
+    groups: [...RARELY_USED, { name: 'master', tags: ['$initial'], includeDependenciesRecursively: false }],
+  },
+  orchestrator: { groups: RARELY_USED },
+};
 
 /** At the top of each file of a bundle. */
 const SOURCE_LOCATORS = `
@@ -91,12 +108,10 @@ function neverLoads(bundle, name, importer) {
   );
 }
 
-/** V8 keeps a script's text, at two bytes a character if it has one beyond Latin-1. */
-function toAscii(code) {
-  return code.replaceAll(
-    /[\u0080-\uffff]/g,
-    (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+/** Undefined leaves it to the bundler. A process uses little of the modules that it imports, and would keep the rest in memory. */
+function hasSideEffects(file) {
+  if (libraryOf(file) === undefined) return MASTER_START.test(file);
+  return PURE_LIBRARIES.test(file) ? false : undefined;
 }
 
 async function make(bundle) {
@@ -116,19 +131,23 @@ async function make(bundle) {
     // The first has native code. A client needs the second only for gRPC's own debugging services.
     external: ['classic-level', ...(bundle === 'client' ? ['@grpc/proto-loader'] : [])],
     preserveEntrySignatures: 'allow-extension',
-    plugins: [{ name: 'sources', load, resolveDynamicImport, renderChunk: toAscii }],
-    checks: { eval: false, ineffectiveDynamicImport: false, pluginTimings: false },
-    // Clients, agents and threads use little of the modules that they import, and somebody waits while they start.
-    treeshake: bundle === 'master' || {
-      moduleSideEffects: (id) => /\/node_modules\/(?!re2js\/)/.test(id) && undefined,
+    plugins: [{ name: 'sources', load, resolveDynamicImport }],
+    checks: {
+      eval: false,
+      ineffectiveChunkOptimization: false,
+      ineffectiveDynamicImport: false,
+      pluginTimings: false,
     },
+    treeshake: { moduleSideEffects: hasSideEffects },
     // `thinStamps` would take a module whose constants were all inlined for unused.
     optimization: bundle === 'client' ? { inlineConst: false } : {},
     output: {
       format: 'cjs',
       strict: true,
       comments: false,
-      intro: SOURCE_LOCATORS + (bundle === 'client' ? READER : ''),
+      // V8 keeps a script's text, at two bytes a character if it has one beyond Latin-1.
+      minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+      intro: SOURCE_LOCATORS + READER,
       dir: directory,
       entryFileNames: path.basename(bundleFile(bundle)),
       chunkFileNames: '[name].cjs',
@@ -143,11 +162,10 @@ async function make(bundle) {
     deferred: Object.fromEntries(deferred.map(({ fileName, exports }) => [`./${fileName}`, exports])),
   };
   const files = output.map(({ fileName }) => bundleFile(bundle, fileName));
+  if (bundle === 'client') thinStamps(stamps, output);
+  for (const file of [require.resolve('./precompute.js'), ...schemaFiles()]) stamps.set(file, stampOf(file));
+  files.push(...precompute(bundle));
   if (bundle === 'client') {
-    thinStamps(stamps, output);
-    for (const file of [require.resolve('./precompute.js'), ...schemaFiles()])
-      stamps.set(file, stampOf(file));
-    files.push(...precompute());
     manifest.hostCommands = require(COMMAND_TABLE).HOST_COMMANDS.map(([name]) => name);
     writeFileSync(bundleFile(bundle, 'licenses.txt'), licences(output.flatMap(({ moduleIds }) => moduleIds)));
   }

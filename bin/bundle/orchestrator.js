@@ -1,6 +1,7 @@
 'use strict';
 // What the orchestrator's thread starts with: its bundle, or else the files that the bundle is made of.
-const { bundleFile, isCurrent } = require('./manifest.js');
+const { loadBundle } = require('./load.js');
+const { isCurrent, readManifest } = require('./manifest.js');
 
-if (isCurrent('orchestrator')) require(bundleFile('orchestrator'));
+if (isCurrent('orchestrator')) loadBundle('orchestrator', readManifest('orchestrator'));
 else void import('../../dist/lib/orchestrator/worker/main.js');

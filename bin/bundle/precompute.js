@@ -1,5 +1,5 @@
 'use strict';
-// Works out for the client commands what follows from the schemas alone. lib/base/precomputed.ts reads it.
+// Works out for the bundles what follows from the schemas alone. lib/base/precomputed.ts reads it.
 const { readdirSync, writeFileSync } = require('node:fs');
 const path = require('node:path');
 const { serialize } = require('node:v8');
@@ -20,25 +20,16 @@ function schemaFiles() {
     .map((file) => path.join(directory, file));
 }
 
+const built = (file) => require(path.join(root, 'dist', 'lib', file));
+let layouts;
+
 /** Returns the files that it wrote. */
-function precompute() {
-  const built = (file) => require(path.join(root, 'dist', 'lib', file));
-  const { shapeOfKind } = built('spec/parse.js');
-  const { methodLayouts } = built('wire/protos.js');
-  const layoutsOf = ({ methods }) =>
-    new Map(
-      Object.values(methods)
-        .flatMap((method) => methodLayouts(method.path))
-        .map((one) => [one.fullName, one]),
-    );
-  const values = [
-    ...['service', 'job', 'volume'].map((kind) => [`shape-${kind}`, shapeOfKind(kind)]),
-    ...Object.values(built('wire/generated/services.js'))
-      .filter(({ name }) => name.startsWith('tepui.v1.'))
-      .map((service) => [service.name, layoutsOf(service)]),
-  ];
-  return values.map(([name, value]) => {
-    const file = bundleFile('client', `${name}.bin`);
+function precompute(bundle) {
+  layouts ??= built('wire/protos.js').layoutTable(schemaFiles());
+  const kinds = bundle === 'client' ? ['service', 'job', 'volume'] : [];
+  const shapes = kinds.map((kind) => [`shape-${kind}`, built('spec/parse.js').shapeOfKind(kind)]);
+  return [['layouts', layouts], ...shapes].map(([name, value]) => {
+    const file = bundleFile(bundle, `${name}.bin`);
     writeFileSync(file, serialize(value));
     return file;
   });

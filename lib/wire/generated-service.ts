@@ -1,5 +1,4 @@
 // Services and messages whose codecs come from their schema alone. See bin/generate-services.js.
-import { precomputed } from '../base/index.js';
 import { checkSize, decodeError, type MessageCodec } from './codec.js';
 import {
   CLIENT_MESSAGE_LIMIT_BYTES,
@@ -107,9 +106,7 @@ export function generatedService<M>(
   outlines: Readonly<Record<keyof M, Outline>>,
 ): Service<M> {
   const [request, response] = OTHER_OPTIONS[name] ?? [REQUEST, REPLY];
-  const findLayout = (message: string): MessageLayout =>
-    (precomputed(name) as ReadonlyMap<string, MessageLayout> | undefined)?.get(message) ??
-    ownLayout(message, file);
+  const findLayout = (message: string): MessageLayout => ownLayout(message, file);
   const methods = Object.entries<Outline>(outlines).map(([key, outline]) => [
     key,
     {

@@ -1,10 +1,17 @@
 import { readdirSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import protobuf, { type IConversionOptions, type Method, type Root, type Type } from 'protobufjs';
+import protobuf, {
+  type IConversionOptions,
+  type Method,
+  type ReflectionObject,
+  type Root,
+  type Type,
+} from 'protobufjs';
 import { fileDescriptors } from './file-descriptors.js';
 import { layoutOf, type MessageLayout } from './message/layout.js';
 import { decodeProtobuf, encodeProtobuf } from './message/protobuf.js';
+import { serializeFields, storedLayouts, type LayoutTable } from './message/stored-layouts.js';
 
 /** The folder of schemas: at the package's root, in a checkout and in an installed package alike. */
 export const PROTOS: string = fileURLToPath(new URL('../../../protos/', import.meta.url));
@@ -53,11 +60,13 @@ export interface MessageType {
 }
 
 export function messageLayout(file: SchemaFile, name: string): MessageLayout {
-  return layoutOf(rootWith(file).lookupType(name));
+  return storedLayouts()?.message(name) ?? layoutOf(rootWith(file).lookupType(name));
 }
 
 /** A message of protos/tepui, or one that a file there imports. Without `file`, all of protos/tepui/v1 may be read. */
 export function ownLayout(name: string, file?: string): MessageLayout {
+  const stored = storedLayouts()?.message(name);
+  if (stored !== undefined) return stored;
   const known =
     root.lookup(name, [protobuf.Type]) ??
     root.loadSync(file ?? ownFiles(), { keepCase: true }).lookupType(name);
@@ -66,6 +75,8 @@ export function ownLayout(name: string, file?: string): MessageLayout {
 
 /** The request and the response of the method with this gRPC path. */
 export function methodLayouts(path: string): readonly [MessageLayout, MessageLayout] {
+  const stored = storedLayouts()?.method(path);
+  if (stored !== undefined) return stored;
   const name = path.replaceAll('/', '.');
   const method = (root.lookup(name) ??
     root.loadSync(filesWith(path.split('/').at(-2)!), { keepCase: true }).lookup(name)) as Method;
@@ -86,19 +97,38 @@ function ownFiles(): string[] {
 
 /** A message of a schema file, by its full name. */
 export function messageType(file: SchemaFile, name: string): MessageType {
-  const type = rootWith(file).lookupType(name);
   const { reading } = FILES[file];
   if (reading === MESOS) {
-    const layout = layoutOf(type);
+    const layout = messageLayout(file, name);
     return {
       serialize: (message) => encodeProtobuf(layout, message),
       deserialize: (bytes) => decodeProtobuf(layout, bytes),
     };
   }
+  const type = rootWith(file).lookupType(name);
   return {
     serialize: (message) => type.encode(type.fromObject(message)).finish() as Buffer,
     deserialize: (bytes) => type.toObject(type.decode(bytes), reading),
   };
+}
+
+/** The layouts of all messages and methods in these schema files, for the build to store. */
+export function layoutTable(files: string[]): LayoutTable {
+  const messages = new Map<string, string>();
+  const methods = new Map<string, [string, string]>();
+  const nameOf = ({ fullName }: ReflectionObject): string => fullName.slice(1);
+  const visit = (node: ReflectionObject): void => {
+    if (node instanceof protobuf.Type) messages.set(nameOf(node), serializeFields(layoutOf(node)));
+    if (node instanceof protobuf.Service)
+      for (const { name, resolvedRequestType, resolvedResponseType } of node.methodsArray)
+        methods.set(`/${nameOf(node)}/${name}`, [
+          nameOf(resolvedRequestType!),
+          nameOf(resolvedResponseType!),
+        ]);
+    if (node instanceof protobuf.Namespace) node.nestedArray.forEach(visit);
+  };
+  visit(newRoot().loadSync(files, { keepCase: true }).resolveAll());
+  return { messages, methods };
 }
 
 /** All schemas of protos/tepui/v1 and what they import, read anew with their comments. */

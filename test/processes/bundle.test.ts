@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import {
   cpSync,
+  mkdirSync,
   readFileSync,
   readdirSync,
   renameSync,
@@ -13,6 +14,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { deserialize } from 'node:v8';
 import { shapeOfKind } from '../../lib/spec/index.js';
+import { StoredLayouts, type LayoutTable } from '../../lib/wire/message/stored-layouts.js';
 import { ownLayout } from '../../lib/wire/protos.js';
 import { tempFolder } from '../support/temp-folder.js';
 
@@ -108,8 +110,39 @@ describe('The bundles', () => {
     const stored = (name: string): unknown =>
       deserialize(readFileSync(within(`checkout/dist/bundle/client/${name}.bin`)));
     assert.deepEqual(stored('shape-service'), shapeOfKind('service'));
-    const layouts = stored('tepui.v1.Orchestrator') as Map<string, unknown>;
-    assert.deepEqual(layouts.get('tepui.v1.ApplyRequest'), ownLayout('tepui.v1.ApplyRequest'));
+    const layouts = new StoredLayouts(stored('layouts') as LayoutTable);
+    assert.deepEqual(layouts.message('tepui.v1.ApplyRequest'), ownLayout('tepui.v1.ApplyRequest'));
+  });
+
+  it('have no character for which V8 would keep their text at two bytes each', () => {
+    const files = readdirSync(within('checkout/dist/bundle'), { recursive: true, encoding: 'utf8' });
+    const isWide = (file: string): boolean =>
+      /[\u0100-\uffff]/.test(readFileSync(within('checkout/dist/bundle', file), 'utf8'));
+    assert.deepEqual(
+      files.filter((file) => file.endsWith('.cjs') && isWide(file)),
+      [],
+    );
+  });
+
+  it('give the resolver no large library', () => {
+    const { length } = readFileSync(within('checkout/dist/bundle/resolver/tepui.cjs'));
+    assert.ok(length < 250_000, `the resolver has ${length} bytes of code`);
+  });
+
+  it('load a deferred library after an upgrade has removed its file', () => {
+    const directory = within('checkout/dist/bundle/sample');
+    mkdirSync(directory);
+    writeFileSync(`${directory}/tepui.cjs`, "exports.library = require('./library.cjs');");
+    writeFileSync(`${directory}/library.cjs`, "console.log('loaded'); exports.release = 'old';");
+    const script = `
+      const { exports } = require(process.argv[1]).loadBundle('sample', { deferred: { './library.cjs': ['release'] } });
+      fs.rmSync(process.argv[2], { recursive: true });
+      console.log('removed');
+      console.log(exports.library.release);`;
+    assert.equal(
+      node('-e', script, within('checkout/bin/bundle/load.js'), directory),
+      'removed\nloaded\nold\n',
+    );
   });
 
   it('stay in use in a checkout that was moved', () => {

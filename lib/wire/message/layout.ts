@@ -1,4 +1,4 @@
-import protobuf, { type Enum, type Field, type Type } from 'protobufjs';
+import protobuf, { type Field, type Type } from 'protobufjs';
 import { assert } from '../../base/index.js';
 
 const WIRE_TYPES = {
@@ -61,20 +61,22 @@ const layouts = new Map<Type, MessageLayout>();
 export function layoutOf(type: Type): MessageLayout {
   const known = layouts.get(type);
   if (known !== undefined) return known;
+  return buildLayout(type.fullName.slice(1), (layout) => {
+    layouts.set(type, layout);
+    return type.fieldsArray.toSorted((a, b) => a.id - b.id).map(fieldLayout);
+  });
+}
+
+/** `makeFields` gets the layout while that is still empty, since a type may contain itself. */
+export function buildLayout(
+  fullName: string,
+  makeFields: (layout: MessageLayout) => readonly FieldLayout[],
+): MessageLayout {
   const fields: FieldLayout[] = [];
   const byNumber: FieldLayout[] = [];
   const required: FieldLayout[] = [];
-  const layout = {
-    fullName: type.fullName.slice(1),
-    fields,
-    byNumber,
-    required,
-    namesOneofs: !isMesos(type),
-  };
-  // Registered before its fields are, since a type may contain itself.
-  layouts.set(type, layout);
-  for (const declared of type.fieldsArray.toSorted((a, b) => a.id - b.id)) {
-    const field = fieldLayout(declared);
+  const layout = { fullName, fields, byNumber, required, namesOneofs: !isMesos(fullName) };
+  for (const field of makeFields(layout)) {
     fields.push(field);
     byNumber[field.number] = field;
     if (field.label === 'required') required.push(field);
@@ -82,8 +84,8 @@ export function layoutOf(type: Type): MessageLayout {
   return layout;
 }
 
-function isMesos(type: Type | Enum): boolean {
-  return type.fullName.startsWith('.mesos.');
+function isMesos(fullName: string): boolean {
+  return fullName.startsWith('mesos.');
 }
 
 function fieldLayout(field: Field): FieldLayout {
@@ -102,16 +104,18 @@ function fieldLayout(field: Field): FieldLayout {
     declaredDefault: options['default'],
     deprecated: options['deprecated'] === true,
     oneof: partOf === null ? null : { name: partOf.name, members: partOf.oneof },
-    enum: type instanceof protobuf.Enum ? enumLayout(type) : null,
+    enum:
+      type instanceof protobuf.Enum
+        ? enumLayout(Object.entries(type.values), isMesos(type.fullName.slice(1)))
+        : null,
     message: type instanceof protobuf.Type ? layoutOf(type) : null,
   };
 }
 
-function enumLayout(type: Enum): EnumLayout {
-  const entries = Object.entries(type.values);
+export function enumLayout(entries: readonly [string, number][], closed: boolean): EnumLayout {
   return {
     numbers: new Map(entries),
     names: new Map(entries.map(([name, number]) => [number, name])),
-    closed: isMesos(type),
+    closed,
   };
 }
