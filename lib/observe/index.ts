@@ -3,3 +3,5 @@ export { MasterTimings } from './metrics/timings.js';
 export { Observer, type ObserverOptions } from './observer.js';
 export type { AnswerProcess, ProcessQuestion } from './questions.js';
 export { Peers } from './peers.js';
+export type { Finding } from './doctor/finding.js';
+export { workloadFindings } from './doctor/workloads.js';

@@ -1,14 +1,13 @@
 import type { Access } from '../auth/index.js';
 import { askSilentAgents } from '../master/index.js';
-import { readServices, type ServiceView } from '../orchestrator/index.js';
-import type { ObservedMaster } from './source.js';
+import { readServices, type ApiParts, type ServiceView } from '../orchestrator/index.js';
 
 const ANSWER_MS = 1500;
 
 /** As this master knows them. Without a leader's word on the agents, the state of every instance is unknown. */
-export async function observedServices(source: ObservedMaster, access: Access): Promise<ServiceView[]> {
-  const { replica, orchestrator, timers } = source;
-  if (orchestrator.world().owners().length === 0) return [];
+export async function observedServices(parts: ApiParts, access: Access): Promise<ServiceView[]> {
+  const { replica, view, timers } = parts;
+  if (view.world().owners().length === 0) return [];
   const silent = await new Promise<ReadonlySet<string> | null>((resolve) => {
     if (replica.leadership().kind === 'none') return resolve(null);
     const timer = timers.after(ANSWER_MS, () => resolve(null));
@@ -17,7 +16,7 @@ export async function observedServices(source: ObservedMaster, access: Access): 
       .finally(() => timer.cancel());
   });
   return readServices(
-    orchestrator,
+    view,
     access,
     silent ?? new Set(replica.machine.agents.list().map(({ agentId }) => agentId)),
   );

@@ -23,6 +23,18 @@ export { OrchestratorView } from './host/view.js';
 export { jobsHandlers } from './jobs/handlers.js';
 export { readLastRuns, type LastRun } from './jobs/last-runs.js';
 export { usesClusterNetwork } from './launch/network.js';
+export {
+  manualOption,
+  option,
+  optionGiven,
+  type Precondition,
+  type Remedy,
+  type RemedyOption,
+  type RemedyStep,
+} from './remedies/remedy.js';
+export { describeRemedy } from './remedies/text.js';
+export { readVolumeFacts, type AgentState, type VolumeFacts } from './remedies/volume-facts.js';
+export { parseVolumeName } from './volumes/volume.js';
 export { serviceNames, serviceView, type ServiceView } from './services/view.js';
 export type { Desired, WaitingRecord } from './engine/core.js';
 export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';

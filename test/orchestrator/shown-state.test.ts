@@ -94,7 +94,7 @@ describe('what is shown of a service', () => {
       /^unreachable: 2 instances are unreachable, on agents a[01].test, a[01].test$/,
     );
     assert.deepEqual(codes(), ['warning service-degraded']);
-    assert.match(findings()[0]!.remedy, /tepui services replace/);
+    assert.match(findings()[0]!.remedy, /^Start agent a[01].test again.*copy or backup/);
   });
 
   it('a service without a ready instance is down for people, and degraded in the API', async () => {

@@ -1,8 +1,9 @@
 // Findings about the backups in restic repositories.
 import { formatAge } from '../../base/index.js';
+import { manualOption, option, optionGiven, type Remedy } from '../../orchestrator/index.js';
 import type { api } from '../../wire/index.js';
 import { argument, counted, listed } from '../words.js';
-import { CLUSTER, type Finding } from './finding.js';
+import { CLUSTER, advising, type Finding } from './finding.js';
 
 export function repositoryFindings(
   { enabled, subjects, repositories }: api.BackupStatus,
@@ -28,8 +29,11 @@ function unconfiguredFindings(subjects: readonly api.BackupSubject[]): Finding[]
       subject: '',
       summary: `Nothing backs up ${counted(names.length, 'volume')}`,
       evidence: [listed(names)],
-      remedy:
-        'Turn backups on, or write `backup: false` on volumes that need none; see docs/guides/backups.md.',
+      ...advising([
+        manualOption(
+          'Turn backups on, or write `backup: false` on volumes that need none; see docs/guides/backups.md.',
+        ),
+      ]),
       command: 'tepui backups configure --help',
     },
   ];
@@ -44,14 +48,14 @@ function subjectFindings(
     goodMs === 0
       ? 'it has no consistent backup'
       : `its last consistent backup is ${formatAge(nowMs - goodMs)} old`;
-  const finding = (code: Finding['code'], summary: string, cause: string, remedy: string): Finding[] => [
+  const finding = (code: Finding['code'], summary: string, cause: string, ...remedy: Remedy): Finding[] => [
     {
       code,
       severity: 'warning',
       ...(role === '' ? CLUSTER : { subject_kind: 'volume', subject: name }),
       summary,
       evidence: [cause, last],
-      remedy,
+      ...advising(remedy),
       command: `tepui backups run ${argument(name)}`,
     },
   ];
@@ -60,14 +64,18 @@ function subjectFindings(
       'backup-failed',
       `The backup of ${what} failed`,
       message,
-      'Remove the cause. Tepui tries again by itself, at least every 30 minutes.',
+      optionGiven(
+        { kind: 'cause-removed', advice: 'Remove the cause.' },
+        { kind: 'run-backup', volume: name },
+      ),
+      option({ kind: 'wait', until: 'Tepui tries again, within 30 minutes' }),
     );
   if (state === 'inconsistent')
     return finding(
       'backup-inconsistent',
       `The last backup of ${what} is inconsistent`,
       message,
-      'A database may not start from it; see docs/guides/backups.md#databases.',
+      manualOption('A database may not start from it; see docs/guides/backups.md#databases.'),
     );
   if (state !== 'overdue') return [];
   const cause = running ? 'it is still running' : 'it waits for other backups, a move or a restore';
@@ -75,7 +83,7 @@ function subjectFindings(
     'backup-overdue',
     `The backup of ${what} is overdue`,
     cause,
-    'Run `tepui backups` to see what takes so long.',
+    manualOption('Run `tepui backups` to see what takes so long.'),
   );
 }
 

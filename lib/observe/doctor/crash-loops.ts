@@ -1,11 +1,12 @@
 import { downloadRemedy, formatDuration, shellWord, type FrameworkId } from '../../base/index.js';
 import { reasonNumber } from '../../master/mesos/index.js';
+import { manualOption } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import { frameworkName } from '../names.js';
 import type { Event } from '../timeline/event.js';
 import { workloadOf } from '../timeline/workload-events.js';
 import { argument } from '../words.js';
-import type { Finding } from './finding.js';
+import { advising, type Finding } from './finding.js';
 
 const CRASH_LOOP = { failures: 3, withinMs: 15 * 60_000 } as const;
 /** The task was lost with its host, through no fault of its own. */
@@ -61,7 +62,7 @@ function findingOf(machine: Machine, chain: readonly Event[], nowMs: number): Fi
       `${chain.length} failed one after the other in the last ${formatDuration(nowMs - chain[0]!.timeMs)}`,
       `${id}: ${last.detail}`,
     ],
-    remedy: download ?? "Read the last one's output.",
+    ...advising([manualOption(download ?? "Read the last one's output.")]),
     command: `tepui ${download === null ? 'logs --stderr' : 'timeline'} --framework ${shellWord(frameworkId)} ${argument(id)}`,
   };
 }

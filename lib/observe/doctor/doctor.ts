@@ -1,7 +1,7 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { askSilentAgents } from '../../master/index.js';
 import type { Observation } from '../../notify/index.js';
-import { copiedVolumes, keptWrites, backupStatus, readLastRuns } from '../../orchestrator/index.js';
+import { readLastRuns } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Peers } from '../peers.js';
@@ -10,7 +10,6 @@ import type { Timeline } from '../timeline/timeline.js';
 import { visibleTo } from '../timeline/visibility.js';
 import { acmeFindings } from './acme.js';
 import { agentFindings } from './agents.js';
-import { repositoryFindings } from './backups.js';
 import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } from './cluster.js';
 import { crashLoopFindings } from './crash-loops.js';
 import { drainFindings } from './drains.js';
@@ -28,16 +27,13 @@ import {
 import { encryptionFindings } from './encryption.js';
 import { networkFindings } from './network.js';
 import { receiverFindings } from './receivers.js';
-import { rebuildFindings } from './rebuild.js';
 import { missingKeyFindings } from './restores.js';
-import { restoreFindings } from './volume-restores.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
-import { observedServices } from '../services.js';
-import { hidesOtherDiagnoses, serviceFindings } from './services.js';
+import { hidesOtherDiagnoses } from './services.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
 import { tokenFindings } from './tokens.js';
-import { copyFindings, keptWritesFindings } from './copies.js';
+import { examineWorkloads } from './workloads.js';
 
 /** The newest events in which loops and flapping are looked for. */
 const EVENTS = 2000;
@@ -50,7 +46,7 @@ export async function examine(
   access: Access,
 ): Promise<api.DoctorReply> {
   const { findings, measurements } = await examineFully(source, peers, timeline, access);
-  const shown = ranked(findings).map(({ identity: _identity, ...finding }) => finding);
+  const shown = ranked(findings).map(({ identity: _identity, options: _options, ...finding }) => finding);
   return { findings: shown, measurements, master: source.replica.memberId };
 }
 
@@ -73,9 +69,11 @@ export async function observe(
     .map(({ agentId }) => agentId);
   const failedJobs = new Set(findings.flatMap(({ code, subject }) => (code === 'job-failed' ? subject : [])));
   return {
-    findings: findings.filter(
-      (one) => one.code !== 'crash-loop' || one.subject_kind !== 'job' || !failedJobs.has(one.subject),
-    ),
+    findings: findings
+      .filter(
+        (one) => one.code !== 'crash-loop' || one.subject_kind !== 'job' || !failedJobs.has(one.subject),
+      )
+      .map(({ options: _options, ...finding }) => finding),
     obscured: new Set([
       ...agentIds.map((id) => `agent ${id}`),
       ...masters.flatMap(({ id, report }) => (report === null ? `master ${id}` : [])),
@@ -92,31 +90,24 @@ async function examineFully(
   access: Access,
 ): Promise<{ findings: Finding[]; measurements: api.DoctorMeasurement[]; masters: Surveyed[] }> {
   const { replica, clock, timing } = source;
-  const [masters, ofNetwork, missingKeys, copied, kept] = await Promise.all([
+  const [masters, ofNetwork, missingKeys, workloads] = await Promise.all([
     survey(source, peers),
     networkFindings(replica.machine, source.agents.relay),
     source.missingKeys(),
-    copiedVolumes(volumeParts(source), access),
-    keptWrites(volumeParts(source), access),
+    examineWorkloads(volumeParts(source), access),
   ]);
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
-  const backups = await backupStatus({ replica, clock, view: source.orchestrator }, access);
   const warnings = await source.specWarnings(access);
   const conflicts = await source.claimConflicts(access);
   const acmeHosts = await source.acmeHosts(access);
   const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
-  const services = await observedServices(source, access);
+  const { services, backups } = workloads;
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
-  const ofRebuild = rebuildFindings(machine, source.orchestrator.world(), access);
-  // A shared volume has the status of a service too.
-  const ofServices = serviceFindings(services, nowMs).filter(
-    ({ subject }) => !ofRebuild.some((one) => one.subject === subject),
-  );
   const diagnosed = new Set(
-    ofServices.flatMap(({ code, subject }) => (code === 'crash-loop' ? subject : [])),
+    workloads.findings.flatMap(({ code, subject }) => (code === 'crash-loop' ? subject : [])),
   );
   const expiringTokens = masters
     .flatMap(({ report }) => report?.expiringTokens ?? [])
@@ -128,20 +119,15 @@ async function examineFully(
     ...skewFindings(masters),
     ...versionFindings(masters),
     ...backupFindings(masters, nowMs, backups.enabled),
-    ...repositoryFindings(backups, nowMs),
     ...authFindings(masters),
     ...tokenFindings(expiringTokens, nowMs),
     ...stateFindings(machine),
     ...missingKeyFindings(missingKeys),
-    ...ofRebuild,
     ...agentFindings(machine, events, nowMs),
     ...encryptionFindings(replica.machine),
     ...ofNetwork,
-    ...restoreFindings(source.orchestrator.world(), access),
-    ...copyFindings(copied),
-    ...keptWritesFindings(kept),
     ...drainFindings(machine, services, nowMs),
-    ...ofServices,
+    ...workloads.findings,
     ...crashLoopFindings(machine, events, nowMs).filter(
       ({ subject_kind: kind, subject }) => kind !== 'service' || !diagnosed.has(subject),
     ),

@@ -1,3 +1,4 @@
+import { describeRemedy, type Remedy } from '../../orchestrator/index.js';
 import { FINDING_CODES, type api } from '../../wire/index.js';
 
 export interface Finding extends api.DoctorFinding {
@@ -5,6 +6,12 @@ export interface Finding extends api.DoctorFinding {
   readonly severity: 'critical' | 'warning';
   /** What notifications recognise the problem by, together with its code. Default: the subject. */
   readonly identity?: string;
+  /** For volumes and services: what the text in `remedy` is made from. */
+  readonly options?: Remedy;
+}
+
+export function advising(options: Remedy): Required<Pick<Finding, 'remedy' | 'options'>> {
+  return { remedy: describeRemedy(options), options };
 }
 
 export const CLUSTER = { subject_kind: 'cluster', subject: '' } as const;

@@ -3,7 +3,7 @@ import type { World } from '../../orchestrator/index.js';
 import { describeProgress, readRebuild, restoreObstacle } from '../../orchestrator/rebuild/index.js';
 import type { Machine } from '../../state/index.js';
 import { argument } from '../words.js';
-import { CLUSTER, type Finding } from './finding.js';
+import { CLUSTER, advising, type Finding } from './finding.js';
 
 const REHEARSAL = {
   code: 'rehearsal',
@@ -35,7 +35,7 @@ export function rebuildFindings(machine: Machine, world: World, access: Access):
       subject: lost.name,
       summary: `The volume ${lost.name} is not restored, so its users cannot start`,
       evidence: [obstacle.cause],
-      remedy: obstacle.remedy,
+      ...advising(obstacle.remedy),
       command: `tepui backups list ${argument(name)}`,
     };
   });

@@ -1,8 +1,15 @@
 import { downloadRemedy, formatDuration, shownServiceState } from '../../base/index.js';
-import type { ServiceView } from '../../orchestrator/index.js';
-import type { api } from '../../wire/index.js';
+import {
+  manualOption,
+  option,
+  optionGiven,
+  type Remedy,
+  type ServiceView,
+  type VolumeFacts,
+} from '../../orchestrator/index.js';
 import { argument } from '../words.js';
-import type { Finding } from './finding.js';
+import { advising, type Finding } from './finding.js';
+import { recoveryOptions } from './recovery.js';
 
 /** Without progress, a deployment is stuck after this long: sooner if something is known to be in its way. */
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
@@ -21,12 +28,16 @@ const PASSING = [
 ];
 
 /** At most one for each service. */
-export function serviceFindings(services: readonly ServiceView[], nowMs: number): Finding[] {
+export function serviceFindings(
+  services: readonly ServiceView[],
+  nowMs: number,
+  volumes: readonly VolumeFacts[] = [],
+): Finding[] {
   return services.flatMap((view) => {
     const verdict = diagnose(view, nowMs);
     if (verdict === null) return [];
     const { name, ready, desired, unknown, state, problems, waiting } = view.status;
-    const { code, summary, facts = [], cause = problems.find(({ remedy }) => remedy !== '') } = verdict;
+    const { code, summary, facts = [], cause = view.advice } = verdict;
     const isDown = desired > 0 && ready + unknown === 0 && state !== 'deploying';
     return {
       code,
@@ -41,10 +52,40 @@ export function serviceFindings(services: readonly ServiceView[], nowMs: number)
         ...problems.map(({ message }) => message),
         ...waiting.map(({ reason }) => `waiting: ${reason}`),
       ],
-      remedy: cause?.remedy ?? 'Remove what the instances wait for, or read their output.',
+      ...advising(verdict.cause?.options ?? serviceOptions(view, volumes)),
       command: cause?.command || `tepui explain --kind service ${argument(name)}`,
     };
   });
+}
+
+/** The names under which the volumes of a service with a finding are stored. */
+export function volumesInDoubt(view: ServiceView, nowMs: number): string[] {
+  const { name, sharedVolumes } = view.spec;
+  return diagnose(view, nowMs) === null ? [] : [name, ...sharedVolumes.map(({ from }) => from)];
+}
+
+/** No other remedy helps an instance that cannot reach its volumes. */
+function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly VolumeFacts[]): Remedy {
+  const { instances, desired, waiting, state } = status;
+  const isUp = (ordinal: number): boolean =>
+    instances.some((one) => one.ordinal === ordinal && one.state === 'running' && one.current);
+  const awaited = volumes.filter(({ name, holder }) => {
+    if (state === 'deleting') return false;
+    if (holder.name !== spec.name) return spec.sharedVolumes.some(({ from }) => from === name);
+    return name === spec.name || (holder.ordinal < desired && !isUp(holder.ordinal));
+  });
+  const recovery = awaited.map(recoveryOptions).find((options) => options.length > 0);
+  if (recovery !== undefined) return recovery;
+  const general = advice?.options ?? [
+    manualOption('Remove what the instances wait for, or read their output.'),
+  ];
+  // Only a wait for resources has a time.
+  if (!waiting.some(({ since_ms: sinceMs }) => sinceMs > 0)) return general;
+  if (awaited.length === 0) return [...general, option({ kind: 'add-agent' })];
+  const movable = awaited.find(({ operation }) => operation === null);
+  return movable === undefined
+    ? general
+    : [...general, optionGiven({ kind: 'spare-agent' }, { kind: 'move-volume', volume: movable.name })];
 }
 
 /** A service gets only its gravest diagnosis. A rollback, which alone has an identity, is the least grave. */
@@ -61,7 +102,7 @@ export function isRecentRollback(
 
 interface Diagnosis extends Pick<Finding, 'code' | 'summary' | 'identity'> {
   readonly facts?: readonly string[];
-  readonly cause?: Pick<api.ServiceProblem, 'remedy' | 'command'> | undefined;
+  readonly cause?: ServiceView['advice'];
 }
 
 function diagnose({ status, progressMs }: ServiceView, nowMs: number): Diagnosis | null {
@@ -94,7 +135,7 @@ function diagnose({ status, progressMs }: ServiceView, nowMs: number): Diagnosis
     identity: `${name} ${deployment.rollback_of}`,
     facts: [deployment.rollback_reason],
     cause: {
-      remedy: `${cure} Then apply the spec again.`,
+      options: [manualOption(`${cure} Then apply the spec again.`)],
       command: `tepui rollout history ${argument(name)}`,
     },
   };

@@ -1,7 +1,6 @@
 import type { Access } from '../../auth/index.js';
-import { listRestores, type World } from '../../orchestrator/index.js';
-import { argument } from '../words.js';
-import type { Finding } from './finding.js';
+import { listRestores, option, optionGiven, type World } from '../../orchestrator/index.js';
+import { advising, type Finding } from './finding.js';
 
 export function restoreFindings(world: World, access: Access): Finding[] {
   return listRestores(world, access)
@@ -13,7 +12,15 @@ export function restoreFindings(world: World, access: Access): Finding[] {
       subject: name,
       summary: `The restore of ${name} has failed${retrying ? ', and is tried again' : ''}`,
       evidence: [message],
-      remedy: `Remove the cause${retrying ? '' : ' and repeat the restore'}, or give it up with \`tepui backups restore ${argument(name)} --cancel\`.`,
+      ...advising([
+        optionGiven(
+          { kind: 'cause-removed', advice: 'Remove the cause.' },
+          retrying
+            ? { kind: 'wait', until: 'the next attempt' }
+            : { kind: 'manual', advice: 'repeat the restore.' },
+        ),
+        option({ kind: 'cancel-restore', volume: name }),
+      ]),
       command: 'tepui backups restores',
     }));
 }

@@ -69,7 +69,9 @@ export class MasterMetrics {
   async families(): Promise<Family[]> {
     const { replica, master, timings, host, backups } = this.source;
     const [facts, { newestMs }] = await Promise.all([hostFacts(host), backups()]);
-    const services = (await observedServices(this.source, FULL_ACCESS)).map(({ status }) => status);
+    const services = (await observedServices(volumeParts(this.source), FULL_ACCESS)).map(
+      ({ status }) => status,
+    );
     const copied = await copiedVolumes(volumeParts(this.source), FULL_ACCESS);
     const saved = await backupStatus({ ...this.source, view: this.source.orchestrator }, FULL_ACCESS);
     const nowMs = this.source.clock.wallMs();

@@ -5,6 +5,7 @@ import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import { isUnderWay } from '../volumes/core/move-records.js';
 import { lastMoveOf } from '../volumes/stored.js';
+import { manualOption, option, optionGiven, type Remedy } from '../remedies/remedy.js';
 import { JOIN_PATIENCE_MS } from './agents.js';
 import { isRestorable, readRebuild, type Lost, type RebuildState } from './records.js';
 
@@ -34,25 +35,30 @@ export function rebuildWarnings({ replica, view }: ApiParts): string[] {
 }
 
 /** Why the holder's volumes do not come back by themselves. Null while all goes well. */
-export function restoreObstacle(lost: Lost, world: World): { cause: string; remedy: string } | null {
+export function restoreObstacle(lost: Lost, world: World): { cause: string; remedy: Remedy } | null {
   const move = lastMoveOf(world, lost.holder);
   const waiting = world.record<WaitingRecord>(partKey(ownerOf('service', lost.holder.name), WAITING_PART));
-  const replace = `\`tepui volumes replace ${lost.name}\``;
+  const volume = lost.name;
+  const replace = { kind: 'replace-volume', volume } as const;
+  const empty = optionGiven({ kind: 'data-given-up', volume }, replace);
   if (move?.state === 'placing' && move.to === undefined && waiting !== null)
     return {
       cause: 'no agent can take it',
-      remedy: `Join an agent that has enough resources, or change the constraints. \`tepui explain ${lost.holder.name}\` gives the reason.`,
+      remedy: [
+        option({ kind: 'add-agent' }),
+        manualOption(`Change the constraints. \`tepui explain ${lost.holder.name}\` gives the reason.`),
+      ],
     };
   if (move?.state === 'failed')
     return {
       cause: `its restore has ended: ${move.message}`,
-      remedy: `Run \`tepui backups restore ${lost.name}\`, or start empty with ${replace}.`,
+      remedy: [option({ kind: 'restore-backup', volume, allowEmpty: false }), empty],
     };
   if (isRestorable(lost) || (move !== undefined && isUnderWay(move))) return null;
   return lost.volumes.some(({ source }) => source === 'dump-only')
     ? {
         cause: 'only dumps of it were saved',
-        remedy: `Start empty with ${replace}, and load the output of \`tepui backups dump\`.`,
+        remedy: [option(replace, { kind: 'manual', advice: 'load the output of `tepui backups dump`.' })],
       }
-    : { cause: 'it has no backup', remedy: `Start empty with ${replace}.` };
+    : { cause: 'it has no backup', remedy: [empty] };
 }

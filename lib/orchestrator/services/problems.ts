@@ -3,6 +3,8 @@ import { downloadRemedy, formatDuration, replacedVariablesNote, shellWord } from
 import type { ServiceSpec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
+import { manualOption, option, optionGiven, type Remedy, type RemedyOption } from '../remedies/remedy.js';
+import { describeRemedy } from '../remedies/text.js';
 import type { Retry } from './records.js';
 import { copiedVolumeOf } from '../copies/core/members.js';
 
@@ -18,10 +20,15 @@ export interface Evidence {
   readonly retries: readonly Retry[];
 }
 
+export interface Problem extends api.ServiceProblem {
+  /** What the text in `remedy` is made from. */
+  readonly options: Remedy;
+}
+
 type Instances = readonly api.InstanceStatus[];
 
 /** The most important first. Why instances are not placed is in `waiting`. */
-export function serviceProblems(world: World, evidence: Evidence): api.ServiceProblem[] {
+export function serviceProblems(world: World, evidence: Evidence): Problem[] {
   const { instances, ready, desired } = evidence.status;
   const staying = instances.filter(({ draining }) => !draining);
   const inState = (state: string): Instances => staying.filter((one) => one.state === state);
@@ -49,7 +56,7 @@ export function serviceProblems(world: World, evidence: Evidence): api.ServicePr
 }
 
 /** The message of a failure has the same note. An instance that passes a check has shown that the values suit it. */
-function replacedVariables(world: World, { spec }: Evidence, running: Instances): api.ServiceProblem[] {
+function replacedVariables(world: World, { spec }: Evidence, running: Instances): Problem[] {
   const isChecked = (spec.health ?? spec.ready) !== undefined;
   const doubtful = running.find(({ current, ready }) => current && !(isChecked && ready));
   const names = new Set(doubtful?.task_ids.flatMap((id) => world.task(id)?.replacedVariables ?? []));
@@ -57,7 +64,7 @@ function replacedVariables(world: World, { spec }: Evidence, running: Instances)
 }
 
 /** Docker would give each VOLUME of an image a directory that outlives the container. */
-function unkeptData(world: World, instances: Instances): api.ServiceProblem[] {
+function unkeptData(world: World, instances: Instances): Problem[] {
   const taskIds = instances.find(({ current }) => current)?.task_ids ?? [];
   const paths = [...new Set(taskIds.flatMap((id) => world.task(id)?.unkeptVolumes ?? []))];
   if (paths.length === 0) return [];
@@ -70,8 +77,9 @@ function unkeptData(world: World, instances: Instances): api.ServiceProblem[] {
   ];
 }
 
-function problem(kind: string, message: string, remedy = '', command = ''): api.ServiceProblem {
-  return { kind, message, remedy, command, agent_id: '' };
+function problem(kind: string, message: string, advice: Remedy | string = [], command = ''): Problem {
+  const options = typeof advice === 'string' ? [manualOption(advice)] : advice;
+  return { kind, message, options, remedy: describeRemedy(options), command, agent_id: '' };
 }
 
 function counted(count: number, one: string, many: string): string {
@@ -94,14 +102,19 @@ function logsCommand(taskId: string | undefined): string {
   return taskId === undefined ? '' : `tepui logs ${shellWord(taskId)} --stderr`;
 }
 
-function failedDeployment({ status }: Evidence): api.ServiceProblem[] {
+function failedDeployment({ status }: Evidence): Problem[] {
   const { name, deployment } = status;
   if (deployment?.state !== 'failed') return [];
   return [
     problem(
       'deployment-failed',
       `the deployment of version ${deployment.version} failed: ${deployment.message}`,
-      `${deploymentRemedy(status)}${deployment.version > 1 ? ' If an earlier version ran well, `tepui rollout undo` goes back to it.' : ''}`,
+      [
+        deploymentRemedy(status),
+        ...(deployment.version > 1
+          ? [manualOption('If an earlier version ran well, go back to it with `tepui rollout undo`.')]
+          : []),
+      ],
       `tepui rollout history ${shellWord(name)}`,
     ),
   ];
@@ -114,23 +127,24 @@ function deploymentRemedy({
   last_failure: last,
   waiting,
   instances,
-}: Evidence['status']): string {
-  const again = `\`tepui services restart ${shellWord(name)}\` tries this version again.`;
+}: Evidence['status']): RemedyOption {
+  const again = (advice: string): RemedyOption =>
+    optionGiven({ kind: 'cause-removed', advice }, { kind: 'restart-service', service: name });
   const failure = last?.version === version ? last : undefined;
   const download = downloadRemedy(failure?.message ?? '');
   const isAny = (...states: string[]): boolean =>
     instances.some((one) => one.current && states.includes(one.state));
-  if (download !== null) return `${download} ${again}`;
-  if (isAny('unreachable', 'unknown')) return `Check the agents that the masters do not hear. ${again}`;
+  if (download !== null) return again(download);
+  if (isAny('unreachable', 'unknown')) return again('Check the agents that the masters do not hear.');
   if (failure?.exit_status !== undefined)
-    return "Read the program's output, and correct the spec or what the program needs.";
+    return manualOption("Read the program's output, and correct the spec or what the program needs.");
   if (failure === undefined && isAny('starting'))
-    return `Check that the agents can download its image and its files. ${again}`;
-  if (waiting.length > 0) return `Provide what the instances wait for, or change the spec. ${again}`;
-  return `Correct the cause, in the spec or in the cluster. ${again}`;
+    return again('Check that the agents can download its image and its files.');
+  if (waiting.length > 0) return again('Provide what the instances wait for, or change the spec.');
+  return again('Correct the cause, in the spec or in the cluster.');
 }
 
-function crashes({ status, retries }: Evidence, staying: Instances): api.ServiceProblem[] {
+function crashes({ status, retries }: Evidence, staying: Instances): Problem[] {
   const { last_failure: failure } = status;
   const streaks = [...staying.map((one) => one.failures_in_a_row), ...retries.map(({ streak }) => streak)];
   const looping = streaks.filter((streak) => streak >= CRASH_LOOP_STREAK);
@@ -157,28 +171,40 @@ function crashes({ status, retries }: Evidence, staying: Instances): api.Service
   ];
 }
 
-function unreachable(world: World, { spec }: Evidence, instances: Instances): api.ServiceProblem[] {
+function unreachable(world: World, { spec }: Evidence, instances: Instances): Problem[] {
   if (instances.length === 0) return [];
   const { replaceAfter, replaceWhenGone = false } = spec.unreachable;
   const sooner = replaceWhenGone === false ? '' : ', or within seconds if its host alone is gone';
-  const restore =
-    spec.sharedVolumes.length > 0 ? 'bring its volumes back with `tepui backups restore`, and ' : '';
-  const remedy = spec.stateful
-    ? 'Start the agent again. If its host is gone for good, `tepui backups restore SERVICE:ORDINAL` starts the instance elsewhere from its backup, and `tepui services replace` with empty volumes. If it returns under a new id, `tepui volumes adopt` gives the instance its data back.'
-    : replaceAfter === 'never' || spec.sharedVolumes.length > 0 || spec.instances === 'per-agent'
-      ? `Start the agent again. If its host is gone for good, ${restore}remove it with \`tepui agents remove\`.`
-      : `Start the agent again. Otherwise an instance is replaced when it has been unreachable for ${formatDuration(replaceAfter * 1000)}${sooner}.`;
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
-  const copied = copiedVolumeOf(world, spec, instances[0]!.agent_id);
-  if (copied !== null) {
-    const failover = `tepui volumes failover ${shellWord(copied)}`;
-    const advice = `Start the agent again. Or make sure that its host is off, and go on with a copy: \`${failover} --host-is-off\`.`;
-    return [problem('unreachable', message, advice, `${failover} --dry-run`)];
+  const [start, remove] = agentOptions(world, instances);
+  // Only the doctor asks the agents and reads the backups.
+  if (spec.stateful || spec.sharedVolumes.length > 0) {
+    const elsewhere =
+      spec.volumes.length + spec.sharedVolumes.length > 0
+        ? 'Ask `tepui doctor` which copy or backup can take over.'
+        : 'If its host is gone for good, run `tepui services replace`.';
+    return [problem('unreachable', message, [start, manualOption(elsewhere)], 'tepui agents')];
   }
-  return [problem('unreachable', message, remedy, 'tepui agents')];
+  const otherwise =
+    replaceAfter === 'never' || spec.instances === 'per-agent'
+      ? remove
+      : option({
+          kind: 'wait',
+          until: `an instance is replaced, when it has been unreachable for ${formatDuration(replaceAfter * 1000)}${sooner}`,
+        });
+  return [problem('unreachable', message, [start, otherwise], 'tepui agents')];
 }
 
-function unknown(world: World, instances: Instances): api.ServiceProblem[] {
+/** For the agent of the first instance. */
+function agentOptions(world: World, [first]: Instances): [start: RemedyOption, remove: RemedyOption] {
+  const agent = { id: first!.agent_id, name: agentName(world, first!.agent_id) || first!.host };
+  return [
+    option({ kind: 'start-agent', agent }),
+    optionGiven({ kind: 'host-gone', agent }, { kind: 'remove-agent', agent }),
+  ];
+}
+
+function unknown(world: World, instances: Instances): Problem[] {
   if (instances.length === 0) return [];
   return [
     problem(
@@ -190,18 +216,18 @@ function unknown(world: World, instances: Instances): api.ServiceProblem[] {
   ];
 }
 
-function unready(running: Instances, { spec, status }: Evidence): api.ServiceProblem[] {
+function unready(running: Instances, { spec, status }: Evidence): Problem[] {
   const sick = running.filter(({ healthy }) => healthy === false);
   // The idle side of a blue/green deployment passes its checks, and still is not ready.
   const mayBeIdle = spec.update.strategy === 'blue-green' && status.deployment?.state !== 'complete';
   const pending = running.filter(
     (one) => !one.ready && one.healthy !== false && !(mayBeIdle && one.ready_ms > 0),
   );
-  const about = (kind: string, instances: Instances, one: string, many: string): api.ServiceProblem[] =>
+  const about = (kind: string, instances: Instances, one: string, many: string): Problem[] =>
     instances
       .slice(0, 1)
       .map(({ task_ids: [taskId] }) =>
-        problem(kind, counted(instances.length, one, many), '', logsCommand(taskId)),
+        problem(kind, counted(instances.length, one, many), [], logsCommand(taskId)),
       );
   return [
     ...about('unhealthy', sick, 'fails its health check', 'fail their health check'),
@@ -213,14 +239,14 @@ function pullMessage(world: World, { task_ids: ids }: api.InstanceStatus): strin
   return ids.map((id) => world.task(id)).find((task) => task?.pullSteps !== undefined)?.message;
 }
 
-function pulling(world: World, all: Instances): api.ServiceProblem[] {
+function pulling(world: World, all: Instances): Problem[] {
   const instances = all.filter((one) => pullMessage(world, one) !== undefined);
   if (instances.length === 0) return [];
   const who = `${counted(instances.length, 'waits', 'wait')} for an image, on ${agents(world, instances)}`;
   return [problem('pulling', `${who} (${pullMessage(world, instances[0]!)})`)];
 }
 
-function otherArchitecture(world: World, instances: Instances): api.ServiceProblem[] {
+function otherArchitecture(world: World, instances: Instances): Problem[] {
   const taskIds = instances.find(({ current }) => current)?.task_ids ?? [];
   const [warning] = taskIds.flatMap((id) => world.task(id)?.architectureWarning ?? []);
   if (warning === undefined) return [];
@@ -233,18 +259,18 @@ function otherArchitecture(world: World, instances: Instances): api.ServiceProbl
   ];
 }
 
-function starting(world: World, instances: Instances): api.ServiceProblem[] {
+function starting(world: World, instances: Instances): Problem[] {
   if (instances.length === 0) return [];
   return [
     problem('starting', `${counted(instances.length, 'is', 'are')} starting, on ${agents(world, instances)}`),
   ];
 }
 
-function stopping(world: World, instances: Instances): api.ServiceProblem[] {
+function stopping(world: World, instances: Instances): Problem[] {
   const lost = instances.filter(({ state }) => state === 'unknown' || state === 'unreachable');
   if (lost.length > 0) {
     const message = `${counted(lost.length, 'is', 'are')} to be stopped, but the leader does not hear from ${agents(world, lost)}`;
-    return [problem('unknown', message, 'Check the host and its agent.', 'tepui agents')];
+    return [problem('unknown', message, agentOptions(world, lost), 'tepui agents')];
   }
   return instances.length === 0
     ? []
@@ -252,7 +278,7 @@ function stopping(world: World, instances: Instances): api.ServiceProblem[] {
 }
 
 /** One for each draining agent that the service has not begun to leave. */
-function drains(world: World, evidence: Evidence, staying: Instances): api.ServiceProblem[] {
+function drains(world: World, evidence: Evidence, staying: Instances): Problem[] {
   const held = new Map<string, api.InstanceStatus[]>();
   for (const one of staying) {
     if (one.state === 'unreachable' || world.agent(one.agent_id)?.mode !== 'draining') continue;

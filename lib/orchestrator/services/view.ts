@@ -6,7 +6,7 @@ import { isHeard, type World } from '../engine/world.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import { countToResume } from './autoscale.js';
 import { conditionOf } from './condition.js';
-import { agentName, serviceProblems } from './problems.js';
+import { agentName, serviceProblems, type Problem } from './problems.js';
 import {
   ServiceRecords,
   isOf,
@@ -26,6 +26,8 @@ export interface ServiceView {
   readonly status: Omit<api.ServiceStatus, 'spec_json'>;
   /** When the spec last changed, or its deployment last advanced. */
   readonly progressMs: number;
+  /** Of the first problem that has a remedy. */
+  readonly advice?: Pick<Problem, 'options' | 'command'> | undefined;
 }
 
 const NO_AGENTS: ReadonlySet<string> = new Set();
@@ -104,10 +106,11 @@ export function serviceView(
     retries: count > facts.updated ? records.retries() : [],
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
-  const shown = { ...facts, problems };
+  const shown = { ...facts, problems: problems.map(({ options: _options, ...problem }) => problem) };
   return {
     spec,
     status: { ...shown, state: serviceState(shown, desired, stateAsService(world, name)) },
+    advice: problems.find(({ options }) => options.length > 0),
     progressMs: Math.max(desired.updatedMs, progressMs - stalledMs),
   };
 }

@@ -1,0 +1,108 @@
+// The ways to get the data of a volume back to its users. None has a command that would be refused.
+import {
+  manualOption,
+  option,
+  optionGiven,
+  type AgentState,
+  type Precondition,
+  type Remedy,
+  type RemedyOption,
+  type VolumeFacts,
+} from '../../orchestrator/index.js';
+
+/** A copy or a backup. */
+interface Source {
+  readonly ageMs: number;
+  readonly options: Remedy;
+}
+
+export function isAway(agent: AgentState | null): boolean {
+  return agent === null || ['silent', 'lost', 'removed'].includes(agent.state);
+}
+
+/** What makes the agent take tasks again. */
+export function reviveAgent(agent: AgentState | null): Remedy {
+  if (agent === null || agent.state === 'working') return [];
+  if (isAway(agent)) return [option({ kind: 'start-agent', agent })];
+  return [option({ kind: agent.state === 'faulty' ? 'repair-agent' : 'reactivate-agent', agent })];
+}
+
+/** Empty if the volume is ready on a working agent. */
+export function recoveryOptions(facts: VolumeFacts): Remedy {
+  const { name: volume, agent, operation, orphanedOn, set } = facts;
+  if (operation === 'restore') return [waitFor('the restore')];
+  if (!isAway(agent) && !facts.isMissing) return optionsInPlace(facts);
+  if (orphanedOn !== null && operation === null)
+    return [option({ kind: 'adopt-volume', volume, agent: orphanedOn })];
+  const revival = reviveAgent(agent);
+  if (isAway(agent) && set?.failsOverByItself && set.failoverTo !== null)
+    return [...revival, waitFor('the automatic failover')];
+  const copies = copySources(facts);
+  // A restore is refused while another operation lasts, and while the agent may only be restarting.
+  if (operation !== null)
+    return [...revival, ...newestFirst(copies), waitFor(`the ${operation}`), ...removal(agent)];
+  if (agent?.state === 'silent') return [...revival, ...newestFirst(copies)];
+  const hasData = facts.backup !== null || copies.some(({ ageMs }) => ageMs > 0) || Boolean(set?.failoverTo);
+  const empty: RemedyOption = {
+    given: [{ kind: 'data-given-up', volume }, ...hostOff(agent)],
+    steps: [{ kind: 'replace-volume', volume }],
+  };
+  return [...revival, ...newestFirst([...copies, ...backupSources(facts)]), ...(hasData ? [] : [empty])];
+}
+
+/** For a volume whose agent answers and has the data. */
+function optionsInPlace(facts: VolumeFacts): Remedy {
+  const { agent, set } = facts;
+  if (set === null || set.isConfirmed) return reviveAgent(agent);
+  const awaited = set.copies.find((one) => one.agent.state === 'silent' || one.agent.state === 'lost')?.agent;
+  return awaited === undefined
+    ? newestFirst(copySources(facts))
+    : [...reviveAgent(awaited), ...removal(awaited)];
+}
+
+function waitFor(what: string): RemedyOption {
+  return option({ kind: 'wait', until: `${what} has ended` });
+}
+
+function removal(agent: AgentState | null): Remedy {
+  return agent?.state === 'lost'
+    ? [optionGiven({ kind: 'host-gone', agent }, { kind: 'remove-agent', agent })]
+    : [];
+}
+
+/** The tasks of an agent that does not answer may still run. */
+function hostOff(agent: AgentState | null): Precondition[] {
+  return agent !== null && isAway(agent) ? [{ kind: 'host-off', agent }] : [];
+}
+
+function newestFirst(sources: readonly Source[]): Remedy {
+  return sources.toSorted((a, b) => a.ageMs - b.ageMs).flatMap(({ options }) => options);
+}
+
+/** A copy that cannot take over is listed with its cure, unless a copy that can is as new. */
+function copySources({ name: volume, agent: primary, set, operation }: VolumeFacts): Source[] {
+  if (set === null) return [];
+  const chosen = set.copies.find(({ agent }) => agent.id === set.failoverTo);
+  return set.copies.flatMap(({ agent, ageMs }): Source | [] => {
+    if (agent === chosen?.agent)
+      return {
+        ageMs: ageMs!,
+        options: [{ given: hostOff(primary), steps: [{ kind: 'fail-over', volume }] }],
+      };
+    if (agent.state === 'removed') return [];
+    if (isAway(agent)) return chosen === undefined ? { ageMs: 0, options: reviveAgent(agent) } : [];
+    if (ageMs === null || ageMs >= (chosen?.ageMs ?? Infinity)) return [];
+    if (agent.state !== 'working') return { ageMs, options: reviveAgent(agent) };
+    if (operation === 'failover' || chosen !== undefined) return [];
+    const advice = `Remove what keeps the users off agent ${agent.name}, which has a copy; \`tepui volumes show\` names it.`;
+    return { ageMs, options: [manualOption(advice)] };
+  });
+}
+
+/** A restore that leaves some volumes empty comes after every copy. */
+function backupSources({ agent, backup }: VolumeFacts): Source[] {
+  if (backup === null) return [];
+  const { volume, ageMs, isPartial } = backup;
+  const steps = [{ kind: 'restore-backup', volume, allowEmpty: isPartial }] as const;
+  return [{ ageMs: isPartial ? Infinity : ageMs, options: [{ given: hostOff(agent), steps }] }];
+}
