@@ -26,9 +26,12 @@ export function runtimeCall(
   };
 }
 
-/** Go preempts goroutines with SIGURG, which runc 1.1 would pass on to the container. */
+/**
+ * Go preempts goroutines with SIGURG, which runc 1.1 would pass on to the container. And runc does nothing in parallel, so
+ * further threads only cost CPU time.
+ */
 export function runtimeEnv(): Record<string, string> {
-  return { PATH: toolPath(), GODEBUG: 'asyncpreemptoff=1' };
+  return { PATH: toolPath(), GODEBUG: 'asyncpreemptoff=1', GOMAXPROCS: '1' };
 }
 
 export function nodeCommand(script: string, bundle: string): Command {
