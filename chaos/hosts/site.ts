@@ -56,7 +56,8 @@ export class Site {
   readonly hosts: readonly Server[];
   readonly clock: FairClock = new FairClock(() => this.hosts.flatMap((host) => host.pids()));
   operator!: Operator;
-  private readonly program: string;
+  /** The bin/tepui of the daemons and commands that start from now on. */
+  program: string;
   private commandEnv: NodeJS.ProcessEnv = {};
   private readonly mounted: string[] = [];
 

@@ -32,6 +32,12 @@ export const RELEASE_0_2: Release = {
   build: ['bin/build.js'],
 };
 
+const RELEASE_0_3: Release = {
+  commit: 'ea588cb6',
+  variable: 'TEPUI_RELEASE_0_3',
+  build: ['bin/build.js'],
+};
+
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Builds a release from this repository's history into `directory`, with the dependencies of its own lock file. */
@@ -77,4 +83,8 @@ export function buildLastRelease(): string {
 
 export function buildRelease02(): string {
   return programOf(RELEASE_0_2);
+}
+
+export function buildRelease03(): string {
+  return programOf(RELEASE_0_3);
 }
