@@ -86,7 +86,12 @@ export function advance(rollout: Rollout, awaitsBalancer: boolean): Status {
   const { pass, desired } = rollout;
   const { status, fault } = stepWatch(rollout, rollout.status);
   const { deployment } = status;
-  if (isHeld(deployment)) return status;
+  // By the time that it may begin, the instances of a lost host may have been given up.
+  if (isHeld(deployment))
+    return {
+      ...status,
+      deployment: { ...deployment, lost: placesNow(pass, deployment, rollout.count).lost },
+    };
   if (fault !== null && status.stable?.hash === desired.hash)
     return rolledBack(rollout, failedWith(status, fault, pass.nowMs));
   if (deployment.state !== 'complete') return underWay(rollout, status, awaitsBalancer);

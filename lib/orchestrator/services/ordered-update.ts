@@ -47,14 +47,14 @@ export function updateInOrder(rollout: Rollout, seats: readonly Seat[], unprepar
   // Those whose agents are away use up the disruption budget.
   const mayStop = (others: number): boolean =>
     others === away.length && others < Math.max(1, spec.maxUnavailable);
-  const servesNobody = (seat: Seat): boolean =>
-    neverReady(seat) ||
-    (unproven(seat) && !seat.member!.passing) ||
-    (!isUp(seat) && mayStop(down.length - 1));
   // Ordinals that are being added count towards a quorum too. Those without room may need the update to make some.
   const isGrowing =
     launchObstacle(pass) === undefined &&
     seats.some((seat) => !started.includes(seat) && (seat.slot === null || canReturn(seat)));
+  const servesNobody = (seat: Seat): boolean =>
+    neverReady(seat) ||
+    (unproven(seat) && !seat.member!.passing) ||
+    (!isUp(seat) && mayStop(down.length - 1) && !(isGrowing && seat.member!.passing));
   const inTurn = (): Seat | undefined =>
     candidates.filter(canReturn).find(servesNobody) ??
     (mayStop(down.length) && !isGrowing ? candidates.find(canReturn) : undefined);

@@ -12,8 +12,10 @@ export function beginWatch({ pass, desired, count }: Rollout, status: Status): S
   if (isKnown && (count === 0 || status.watch !== undefined || status.verdicts?.[hash] === 'proven'))
     return { ...status, stable: { version, hash } };
   if (count === 0) return status;
+  // A crash loop is complete between its crashes, so a version that has failed its watch must pass a whole one.
+  const hasFailedWatch = isKnown && status.verdicts?.[hash] === 'failed';
   return {
-    ...withVerdict(status, hash, 'deployed'),
+    ...withVerdict(status, hash, hasFailedWatch ? undefined : 'deployed'),
     stable: { version, hash },
     watch: { sinceMs: pass.nowMs, failures: 0 },
   };
