@@ -2,7 +2,9 @@ import { Command, InvalidArgumentError } from 'commander';
 import { Cases } from './cases.js';
 import { drawScenario } from './draw.js';
 import { huntMutants } from './hunt.js';
+import { keep, keptScenarios } from './kept.js';
 import { simulate } from './run.js';
+import type { Scenario } from './scenario.js';
 import { formatScenario, shrink } from './shrink.js';
 
 interface Flags {
@@ -11,6 +13,8 @@ interface Flags {
   readonly shrink?: true;
   readonly rule?: string;
   readonly bail?: true;
+  readonly kept?: true;
+  readonly keep?: true;
   readonly mutants?: true | string[];
 }
 
@@ -21,35 +25,43 @@ function parseSeeds(text: string): [number, number] {
   return [Number(from), Number(to)];
 }
 
-async function trace(seed: number, { shrink: shrinks, rule: only }: Flags): Promise<boolean> {
-  let scenario = drawScenario(seed);
-  const rule = shrinks ? (await simulate(scenario, { rule: only })).time.violation?.rule : undefined;
-  if (rule !== undefined) scenario = await shrink(scenario, rule);
-  const { violation } = (await simulate(scenario, { print: console.log, rule: only })).time;
+const KEPT = new Map(keptScenarios().map((scenario) => [scenario.seed!, scenario]));
+
+function scenarioOf(seed: number): Scenario {
+  return KEPT.get(seed) ?? drawScenario(seed);
+}
+
+async function trace(seed: number, { shrink: shrinks, rule }: Flags): Promise<boolean> {
+  let scenario = scenarioOf(seed);
+  if (shrinks)
+    scenario = await shrink(scenario, async (one) => (await simulate(one, { rule })).time.violation);
+  const { violation } = (await simulate(scenario, { print: console.log, rule })).time;
   if (shrinks) console.log(formatScenario(scenario));
   console.log(`seed ${seed}: ${violation?.message ?? 'passed'}`);
   return violation === null;
 }
 
-async function search({ seeds: [from, to], rule, bail }: Flags): Promise<boolean> {
+async function search({ seeds: [from, to], rule, bail, kept, keep: keeps }: Flags): Promise<boolean> {
+  const seeds = kept ? [...KEPT.keys()] : Array.from({ length: to - from + 1 }, (_, i) => from + i);
   let [failed, tasks, simulatedMs] = [0, 0, 0];
   const cases = new Cases();
-  for (let seed = from; seed <= to; seed++) {
-    const cluster = await simulate(drawScenario(seed), { rule, cases });
+  for (const seed of seeds) {
+    const cluster = await simulate(scenarioOf(seed), { rule, cases });
     const { violation, nowMs } = cluster.time;
     tasks += cluster.tasks.size;
     simulatedMs += nowMs;
     if (violation === null) continue;
     failed++;
     console.log(`seed ${seed} at ${(nowMs / 1000).toFixed(1)} s: ${violation.message}`);
+    if (keeps) keep(scenarioOf(seed));
     if (bail) return false;
   }
   const { user, system } = process.cpuUsage();
   const [hours, cpuSeconds] = [(simulatedMs / 3_600_000).toFixed(1), ((user + system) / 1e6).toFixed(0)];
   console.log(
-    `${to - from + 1 - failed} of ${to - from + 1} seeds passed: ${tasks} tasks, ${hours} simulated hours, ${cpuSeconds} s of CPU`,
+    `${seeds.length - failed} of ${seeds.length} seeds passed: ${tasks} tasks, ${hours} simulated hours, ${cpuSeconds} s of CPU`,
   );
-  const shortfalls = cases.shortfalls(to - from + 1);
+  const shortfalls = kept ? [] : cases.shortfalls(seeds.length);
   console.log([cases.format(), ...shortfalls].join('\n'));
   if (failed > 0) console.log('To see why: npm run sim -- services --seed N --shrink');
   return failed === 0 && shortfalls.length === 0;
@@ -63,6 +75,8 @@ const flags = new Command('npm run sim -- services')
   .option('--seed <n>', 'run one seed, and print its trace', parseSeeds)
   .option('--shrink', 'with --seed: first reduce it to what breaks the rule, and print that scenario')
   .option('--rule <name>', 'check only this rule')
+  .option('--kept', 'run the seeds that have ever failed, instead of --seeds')
+  .option('--keep', 'add those of --seeds that fail to the kept seeds')
   .option('--bail', 'stop at the first seed that fails')
   .option(
     '--mutants [name...]',

@@ -20,6 +20,8 @@ export class Releases implements Observer {
   /** By name, oldest first. A scenario gives no service the name of a job. */
   private readonly history = new Map<string, Release[]>();
   private readonly byTask = new Map<string, Release>();
+  /** When the masters decided to launch each task. */
+  readonly claimedMs: Map<string, number> = new Map();
   private readonly cluster: Parts;
 
   constructor(cluster: Parts) {
@@ -83,7 +85,11 @@ export class Releases implements Observer {
 
   private claim(name: string, { taskIds = [], version }: Claim & { version?: number }): void {
     const release = this.of<Spec>(name).findLast((one) => one.version === (version ?? one.version));
-    for (const id of taskIds) if (release !== undefined && !this.byTask.has(id)) this.byTask.set(id, release);
+    for (const id of taskIds) {
+      if (release === undefined || this.byTask.has(id)) continue;
+      this.byTask.set(id, release);
+      this.claimedMs.set(id, this.cluster.time.nowMs);
+    }
   }
 }
 

@@ -25,7 +25,7 @@ export async function simulate(scenario: Scenario, options: RunOptions = {}): Pr
     time.every(1_000, () => masters.electedMs < Infinity && events.emit('tick', masters.leader!));
     await time.sleep(calmAt * 1000 + 1);
     stopFaults(cluster, neglected);
-    await settle(cluster, neglected);
+    await settle(cluster, neglected, SETTLE_MS + queuedMs(cluster, scenario));
     events.emit('settled', masters.leader!);
   });
   return cluster;
@@ -44,9 +44,18 @@ function stopFaults(cluster: Cluster, neglected: readonly string[]): void {
   }
 }
 
-async function settle(cluster: Cluster, neglected: readonly string[]): Promise<void> {
+/** The runs that people ask for wait for each other. This is how long they take if every attempt uses up its time limit. */
+function queuedMs({ releases }: Cluster, { steps }: Scenario): number {
+  return releases.jobs().reduce((sum, { spec }) => {
+    const { count, parallelism = count, retries, timeLimit = 0 } = spec;
+    const runs = steps.filter(([, verb, name]) => verb === 'run' && name === spec.name).length;
+    return sum + runs * Math.ceil(count / parallelism) * (retries + 1) * timeLimit * 1000;
+  }, 0);
+}
+
+async function settle(cluster: Cluster, neglected: readonly string[], limitMs: number): Promise<void> {
   const { time, masters, events } = cluster;
-  const endMs = time.nowMs + SETTLE_MS;
+  const endMs = time.nowMs + limitMs;
   for (let busyMs = time.nowMs; time.nowMs - busyMs < QUIET_MS; await time.sleep(2_500)) {
     const leader = masters.electedMs < Infinity ? masters.leader : null;
     if (leader !== null) tidyUp(cluster, leader, neglected);
@@ -58,7 +67,7 @@ async function settle(cluster: Cluster, neglected: readonly string[]): Promise<v
     if (open === undefined) continue;
     busyMs = time.nowMs;
     if (open !== null && busyMs > endMs)
-      throw new Violation(open.rule, `${SETTLE_MS / 1000} s after the faults, ${open.what}`);
+      throw new Violation(open.rule, `${limitMs / 1000} s after the faults, ${open.what}`);
   }
 }
 

@@ -1,19 +1,28 @@
 import { inspect } from 'node:util';
-import { simulate } from './run.js';
+import type { Violation } from '../violation.js';
 import type { Scenario, Step } from './scenario.js';
 
-/** Leaves out steps, specs and keys for as long as the same rule is broken. */
-export async function shrink(scenario: Scenario, rule: string): Promise<Scenario> {
+/** Leaves out steps, specs and keys for as long as the first violation stays the same. */
+export async function shrink(
+  scenario: Scenario,
+  run: (scenario: Scenario) => Promise<Violation | null>,
+): Promise<Scenario> {
+  const wanted = signature(await run(scenario));
   let best = scenario;
-  for (let isSmaller = true; isSmaller;) {
+  for (let isSmaller = wanted !== undefined; isSmaller;) {
     isSmaller = false;
     for (let i = 0, all = smaller(best); i < all.length; i++) {
-      if ((await simulate(all[i]!, { rule })).time.violation?.rule !== rule) continue;
+      if (signature(await run(all[i]!)) !== wanted) continue;
       [best, isSmaller] = [all[i--]!, true];
       all = smaller(best);
     }
   }
   return best;
+}
+
+/** The rule, the service and the wording, without the ids and numbers that change as steps are left out. */
+function signature(violation: Violation | null): string | undefined {
+  return violation?.message.split('\n', 1)[0]!.replaceAll(/\b[\da-f]{8,}\b|\d+/g, '#');
 }
 
 /** As source text, for `pin`. */

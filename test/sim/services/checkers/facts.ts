@@ -43,7 +43,7 @@ export function peerOf({ lookups }: ServiceSpec): string | undefined {
   return lookups?.['peer']?.service;
 }
 
-/** Whether the address that the task has looked up is out of traffic, or has been since the task's launch. */
+/** Whether the address that the task has looked up is out of traffic or of a port that its service has dropped, or has been since the task's launch. */
 export function mayBeStale(cluster: Cluster, task: Task): boolean {
   const peer = peerOf(serviceOf(task)!.spec);
   return (
@@ -54,6 +54,9 @@ export function mayBeStale(cluster: Cluster, task: Task): boolean {
         (one) =>
           `${one.agent.ip}:${one.env['PORT0']}` === task.env['PEER'] &&
           one.program.isGood &&
+          cluster.releases
+            .since(peer, task.launchedMs)
+            .every(({ spec }) => spec.ports[0]?.name === serviceOf(one)!.spec.ports[0]?.name) &&
           Math.max(one.launchedMs, one.agent.cutMs, ...failuresOf(one)) < task.launchedMs,
       )
   );

@@ -81,7 +81,12 @@ export class Placement extends Checker implements Observer {
     const asked = releases.of(spec.name).find((one) => Number(one.spec.instances) > task.ordinal!);
     const sinceMs = (spec.stateful ? asked!.fromMs : launchedMs) - lagMs;
     const peers = standing(all);
-    const isStopping = (one: Task): boolean => balancer.leftMs.has(one) || operator.killed.has(one.id);
+    // The idle side of a blue/green deployment has no traffic to leave when its service is stopped.
+    const isStopping = (one: Task): boolean =>
+      balancer.leftMs.has(one) ||
+      operator.killed.has(one.id) ||
+      (!balancer.routed(spec.name).includes(one) &&
+        releases.since(spec.name, one.launchedMs).some((later) => later.spec.instances === 0));
     const isUnsettled = (one: Task): boolean =>
       Math.max(one.agent.cutMs + AGENT_TIMEOUT_MS, one.agent.drainedMs) > sinceMs ||
       isStopping(one) ||

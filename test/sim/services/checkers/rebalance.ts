@@ -27,7 +27,7 @@ export class Rebalance extends Checker implements Observer {
     );
     if (others.length < Number(spec.instances)) return;
     if (!release.program.isGood) return this.excuse('a bad program');
-    if (task.release !== release && task.agent.cutMs >= sinceMs)
+    if (releases.claimedMs.get(task.id)! < task.agent.cutMs)
       return this.excuse('an earlier launch has reached a returning agent');
     const [here, most] = [countOn(task.agent, others), mostOnOneAgent(others)];
     this.expect(
