@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { flushIdleFileSystem } from '../../lib/agent/copies/store/flush.js';
 import { usedSpace } from '../../lib/agent/platform/used-space.js';
 import { runTool, startTool, toolCounts } from '../../lib/tools/index.js';
 import { debianPackages } from '../support/debian-packages.js';
@@ -30,6 +31,21 @@ for (const type of ['ext4', 'btrfs'])
       fs.writeFileSync(path.join(disk, 'file'), Buffer.alloc(4 << 20, 1));
       assert.ok((await usedSpace(disk)) - before >= 4 << 20);
     });
+
+    if (type === 'btrfs')
+      it("is flushed by a tool while Node's threads are blocked", async () => {
+        sh('mkfifo pipe');
+        const pipe = fs.openSync(path.join(folder.path, 'pipe'), 'r+');
+        const reads = Array.from(
+          { length: 64 },
+          () => new Promise((resolve) => fs.read(pipe, Buffer.alloc(1), 0, 1, null, resolve)),
+        );
+        const before = toolCounts().get('sync')?.runs.ok ?? 0;
+        await flushIdleFileSystem(disk).finally(() => fs.writeSync(pipe, Buffer.alloc(reads.length)));
+        await Promise.all(reads);
+        fs.closeSync(pipe);
+        assert.equal(toolCounts().get('sync')!.runs.ok, before + 1);
+      });
 
     if (type === 'ext4')
       it('that hangs keeps no caller of a tool waiting, and collects no processes', async () => {
