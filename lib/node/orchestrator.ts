@@ -3,11 +3,9 @@ import { SYSTEM } from '../client/internal/index.js';
 import { CoordinationService } from '../coordination/index.js';
 import { ServiceDirectory } from '../discovery/index.js';
 import {
-  CopyDriver,
-  LeaseDriver,
   OrchestratorHost,
   OrchestratorView,
-  VolumeMover,
+  VolumeDriver,
   numberStoredApps,
   spawnWorker,
   type ApiParts,
@@ -48,7 +46,10 @@ export function makeOrchestrator(
     logger,
     spawn: spawnWorker,
   });
-  const mover = new VolumeMover({ replica, view, repositories, clock, timers, relay: agents.relay }, logger);
+  const volumes = new VolumeDriver(
+    { replica, view, repositories, clock, timers, relay: agents.relay },
+    logger,
+  );
   return {
     replica,
     view,
@@ -61,9 +62,7 @@ export function makeOrchestrator(
         view.start(),
         view.listen(() => sizeHeapFor(view.size)),
         host.start(),
-        mover.start(),
-        new CopyDriver({ replica, view, clock, timers, relay: agents.relay }, logger).start(),
-        new LeaseDriver({ replica, view, clock, timers, relay: agents.relay }, logger).start(),
+        volumes.start(),
         numberStoredApps({ replica, view, clock, timers }, logger),
       ];
       return () => stops.forEach((stop) => stop());

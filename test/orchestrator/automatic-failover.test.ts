@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { LeaderLease, OUTSTANDING_MS } from '../../lib/leases/index.js';
-import { setWrite, type CopySet } from '../../lib/orchestrator/copies/core/records.js';
-import { failoverWrites } from '../../lib/orchestrator/copies/leases/decisions.js';
+import { setWrite, type CopySet } from '../../lib/orchestrator/volumes/core/copies/records.js';
+import { failoverWrites } from '../../lib/orchestrator/volumes/core/copies/leases.js';
 import { copiesView } from '../../lib/orchestrator/copies/view.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { allVolumes } from '../../lib/orchestrator/volumes/stored.js';

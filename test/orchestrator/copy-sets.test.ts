@@ -1,20 +1,24 @@
 import assert from 'node:assert/strict';
 import { deleteWrites, releaseWrites } from '../../lib/orchestrator/api/changes.js';
-import { moveWrite } from '../../lib/orchestrator/copies/core/member-moves.js';
-import { directoryNames } from '../../lib/orchestrator/copies/core/members.js';
-import type { CopySet } from '../../lib/orchestrator/copies/core/records.js';
 import { failoverWrites, planFailover } from '../../lib/orchestrator/copies/failover.js';
 import { plannedMoveWrites } from '../../lib/orchestrator/copies/planned-move.js';
 import { copiesView } from '../../lib/orchestrator/copies/view.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
+import { directoryNames } from '../../lib/orchestrator/volumes/core/copies/members.js';
+import type { CopySet } from '../../lib/orchestrator/volumes/core/copies/records.js';
+import { holdsDrain } from '../../lib/orchestrator/volumes/core/copies/switches.js';
 import { reservationLabel } from '../../lib/orchestrator/volumes/core/reservations.js';
-import { allVolumes, lastMoveOf, slotOf } from '../../lib/orchestrator/volumes/stored.js';
+import {
+  allVolumes,
+  lastMoveOf,
+  moveWrite,
+  shownMoves,
+  slotOf,
+} from '../../lib/orchestrator/volumes/stored.js';
 import { quantityOf } from '../../lib/resources/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 import { ModelCopies, allSets } from './support/model-copies.js';
-import { shownMoves } from '../../lib/orchestrator/volumes/core/move-records.js';
-import { holdsDrain } from '../../lib/orchestrator/copies/core/switches.js';
 
 /** `SEEDS=FIRST-LAST` replays or widens the search. */
 const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1').split('-').map(Number);
@@ -312,7 +316,7 @@ describe('copy sets', () => {
     move();
     await settle();
     cluster.call(({ world }) => [
-      moveWrite(world, DB, { ...lastMoveOf(world, DB)!, abort: 'it was cancelled' }),
+      moveWrite(DB.name, { ...lastMoveOf(world, DB)!, abort: 'it was cancelled' }),
     ]);
     await settle();
     assert.deepEqual([runningOn(), set().epoch, reserved('cpus')], [['a0'], 2, [1]]);

@@ -1,17 +1,18 @@
 import assert from 'node:assert/strict';
-import { moveKey, type Move } from '../../lib/orchestrator/volumes/core/move-records.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
+import type { Move, Transfer } from '../../lib/orchestrator/volumes/core/move-records.js';
 import { holdingOf } from '../../lib/orchestrator/volumes/core/reservations.js';
+import { lastMoveOf, moveWrite } from '../../lib/orchestrator/volumes/stored.js';
 import { convert, destroyVolumes, toMesos } from '../../lib/resources/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 describe('a move whose copy is finished', () => {
   let cluster: ModelCluster;
   let records: ServiceRecords;
-  let copied: Move;
+  let copied: Transfer;
 
-  const move = (): Move => cluster.truth.record<Move>(moveKey(records, 0))!.value;
-  const write = (value: Move): void => cluster.call(() => [{ key: moveKey(records, 0), value }]);
+  const move = (): Transfer => lastMoveOf(cluster.truth, { name: records.name, ordinal: 0 }) as Transfer;
+  const write = (value: Move): void => cluster.call(() => [moveWrite(records.name, value)]);
   const oldVolumes = (): number => holdingOf(cluster.truth, copied.from).volumes.length;
 
   async function outcome(): Promise<unknown[]> {
@@ -26,7 +27,7 @@ describe('a move whose copy is finished', () => {
     await cluster.healthy('db');
     const { reservation, role, agentId } = records.slots()[0]!;
     const from = { reservation, role, agentId };
-    write({ id: 'move', ordinal: 0, state: 'placing', message: '', startedMs: 0, from });
+    write({ kind: 'transfer', id: 'move', ordinal: 0, state: 'placing', message: '', startedMs: 0, from });
     await cluster.until(() => move().state === 'copying');
     cluster.leader.die();
     write((copied = { ...move(), state: 'copied', xattrsVerified: true }));

@@ -1,13 +1,19 @@
 import assert from 'node:assert/strict';
 import { between, pick } from '../../lib/base/index.js';
-import { checkKeysKnown } from '../../lib/orchestrator/api/levels.js';
 import { planApply } from '../../lib/orchestrator/api/apply.js';
 import { deleteWrites, killWrites, restartWrites, scaleWrites } from '../../lib/orchestrator/api/changes.js';
-import { moveKey, type Move } from '../../lib/orchestrator/volumes/core/move-records.js';
+import { checkKeysKnown } from '../../lib/orchestrator/api/levels.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { fellowHolders, groupOf } from '../../lib/orchestrator/volumes/core/move-groups.js';
+import type { Move, Transfer } from '../../lib/orchestrator/volumes/core/move-records.js';
 import { placeWrites, removeWrites } from '../../lib/orchestrator/volumes/named-handlers.js';
-import { allVolumes, lastMoveOf, sharedVolume, slotOf } from '../../lib/orchestrator/volumes/stored.js';
+import {
+  allVolumes,
+  lastMoveOf,
+  moveWrite,
+  sharedVolume,
+  slotOf,
+} from '../../lib/orchestrator/volumes/stored.js';
 import { volumeId } from '../../lib/resources/index.js';
 import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
@@ -33,7 +39,8 @@ describe('shared volumes', () => {
   let cluster: ModelCluster;
 
   const placeOf = (name: string) => sharedVolume(cluster.truth, name)?.place ?? null;
-  const lastMove = (name: string, ordinal = 0) => lastMoveOf(cluster.truth, { name, ordinal });
+  const lastMove = (name: string, ordinal = 0) =>
+    lastMoveOf(cluster.truth, { name, ordinal }) as Transfer | undefined;
   const agentOf = (name: string): string => placeOf(name)!.agentId;
   const agentsOfTasks = (): string[] => [...new Set(cluster.live().map(({ facts }) => facts.agentId))];
   const volumeIds = (agentId: string): string[] =>
@@ -41,9 +48,8 @@ describe('shared volumes', () => {
   const otherAgent = (name: string): string => [...cluster.agents.keys()].find((id) => id !== agentOf(name))!;
   const remove = (name: string, delete_volumes = false): void =>
     cluster.call((situation) => deleteWrites(situation, { name, delete_volumes }));
-  const writeMove = (name: string, value: Move): void =>
-    cluster.call(() => [{ key: moveKey(new ServiceRecords(cluster.truth, name), value.ordinal), value }]);
-  const changeMove = (name: string, changes: Partial<Move>): void =>
+  const writeMove = (name: string, value: Move): void => cluster.call(() => [moveWrite(name, value)]);
+  const changeMove = (name: string, changes: Partial<Transfer>): void =>
     writeMove(name, { ...lastMove(name)!, ...changes });
   const stateOfMove = (name: string): string | undefined => lastMove(name)?.state;
 
@@ -66,7 +72,16 @@ describe('shared volumes', () => {
     for (const name of group) {
       const { reservation, role, agentId } = placeOf(name)!;
       const from = { reservation, role, agentId };
-      writeMove(name, { id, ordinal: 0, state: 'placing', message: '', startedMs: 0, from, group });
+      writeMove(name, {
+        kind: 'transfer',
+        id,
+        ordinal: 0,
+        state: 'placing',
+        message: '',
+        startedMs: 0,
+        from,
+        group,
+      });
     }
   }
 
@@ -306,7 +321,16 @@ describe('shared volumes', () => {
       const holder = { name: 'db', ordinal: 1 };
       const from = slotOf(cluster.truth, holder)!;
       const group = groupOf(cluster.truth, 'db', from);
-      const move: Move = { id: 'm', ordinal: 1, state: 'placing', message: '', startedMs: 0, from, ...group };
+      const move: Move = {
+        kind: 'transfer',
+        id: 'm',
+        ordinal: 1,
+        state: 'placing',
+        message: '',
+        startedMs: 0,
+        from,
+        ...group,
+      };
       const all = [holder, ...fellowHolders('db', move)];
       for (const one of all)
         writeMove(one.name, { ...move, ordinal: one.ordinal, from: slotOf(cluster.truth, one)! });

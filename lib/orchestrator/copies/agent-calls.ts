@@ -2,8 +2,8 @@ import { TepuiError, type AgentId } from '../../base/index.js';
 import type { Given, api } from '../../wire/index.js';
 import { isHeard } from '../engine/world.js';
 import { askEach, callVolumes, type VolumeParts } from '../volumes/agent-calls.js';
-import type { CopySet } from './core/records.js';
-import { reportingAgents, type Reports } from './core/reports.js';
+import type { CopySet } from '../volumes/core/copies/records.js';
+import { reportingAgents, type Reports } from '../volumes/core/copies/reports.js';
 
 /** An agent that has just died must not hold up the others' reports. */
 const REPORT_MS = 2_000;
@@ -28,15 +28,17 @@ export async function askReports(
   const agentIds = [...new Set(sets.flatMap((set) => reportingAgents(world, set)))].filter((id) =>
     isHeard(world.agent(id)),
   );
-  const answers = await askEach(agentIds, (agentId) =>
-    unlessLate(parts, callCopies(parts, agentId, { verb: 'STATUS' })),
-  );
+  const answers = await askEach(agentIds, (agentId) => askStatus(parts, agentId));
   return ({ id }) =>
     new Map(
       answers.flatMap((answer, i) =>
         answer === null ? [] : [[agentIds[i]!, answer.sets.find((one) => one.id === id) ?? null] as const],
       ),
     );
+}
+
+export function askStatus(parts: VolumeParts, agentId: string): Promise<api.CopyAnswer | null> {
+  return unlessLate(parts, callCopies(parts, agentId, { verb: 'STATUS' }));
 }
 
 /** Null if the agent refuses, or is slow to answer. */

@@ -15,11 +15,11 @@ import { checkNotRestoring, moveStatus } from '../volumes/move-handlers.js';
 import { findVolumes } from '../volumes/named-handlers.js';
 import { lastMoveOf, slotOf, volumesOf } from '../volumes/stored.js';
 import { askReports } from './agent-calls.js';
-import { snapshotId } from './core/calls.js';
-import { presentMembers } from './core/members.js';
-import { copySetOf, liveCopies, switchOf, type CopySet } from './core/records.js';
-import { bestCopy, compareSnapshots, type Reports } from './core/reports.js';
-import { beginFailover } from './core/switches.js';
+import { snapshotId } from '../volumes/core/copies/calls.js';
+import { presentMembers } from '../volumes/core/copies/members.js';
+import { copySetOf, liveCopies, switchOf, type CopySet } from '../volumes/core/copies/records.js';
+import { bestCopy, compareSnapshots, type Reports } from '../volumes/core/copies/reports.js';
+import { beginFailover } from '../volumes/core/copies/switches.js';
 import { checkMayChange, plannedMoveWrites } from './planned-move.js';
 import { copyView, volumeNamesIn } from './view.js';
 

@@ -7,7 +7,7 @@ import type { ApiParts } from '../api/commit.js';
 import type { World } from '../engine/world.js';
 import { slotOf, volumesOf } from '../volumes/stored.js';
 import { instanceVolumeName } from '../volumes/volume.js';
-import { liveCopies, type CopySet } from './core/records.js';
+import { liveCopies, type CopySet } from '../volumes/core/copies/records.js';
 import { setIndexOf } from './set-index.js';
 import { COPY_HOST, changedAgent } from '../../master/health/index.js';
 

@@ -4,11 +4,11 @@ import type { Situation } from '../api/apply.js';
 import type { Write } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { agentName } from '../services/problems.js';
-import { isMoving } from './core/member-moves.js';
-import { presentMembers } from './core/members.js';
-import { agentTest } from './core/places.js';
-import { isConfirmed, type CopySet } from './core/records.js';
-import { beginMove, type SwitchOrder } from './core/switches.js';
+import { isMoving } from '../volumes/core/copies/member-moves.js';
+import { presentMembers } from '../volumes/core/copies/members.js';
+import { agentTest } from '../volumes/core/copies/places.js';
+import { isConfirmed, type CopySet } from '../volumes/core/copies/records.js';
+import { beginMove, type SwitchOrder } from '../volumes/core/copies/switches.js';
 
 export function checkMayChange(world: World, access: Access, { role, members }: CopySet): void {
   for (const { name } of presentMembers(world, members)) access.check('service.write', { role, name });

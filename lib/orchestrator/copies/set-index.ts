@@ -2,7 +2,7 @@ import { remembered } from '../../base/index.js';
 import type { Owner } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
 import { volumeOwner } from '../volumes/stored.js';
-import { setsUnder, type CopySet } from './core/records.js';
+import { setsUnder, type CopySet } from '../volumes/core/copies/records.js';
 
 /** Finds the copy sets without a look at every service. */
 class SetIndex {

@@ -8,8 +8,8 @@ import { nameSome } from '../volumes/core/users.js';
 import { slotOf, volumesOf } from '../volumes/stored.js';
 import type { Volume } from '../volumes/volume.js';
 import { askReports } from './agent-calls.js';
-import { askedCopies, presentMembers } from './core/members.js';
-import { agentTest, diskWant, otherAgents } from './core/places.js';
+import { askedCopies, presentMembers } from '../volumes/core/copies/members.js';
+import { agentTest, diskWant, otherAgents } from '../volumes/core/copies/places.js';
 import {
   claimingSet,
   copySetOf,
@@ -18,9 +18,9 @@ import {
   switchOf,
   type Copy,
   type CopySet,
-} from './core/records.js';
-import { LAG_MS, bestCopy, usableSnapshot, type Reports } from './core/reports.js';
-import { automaticView, describeMixedModes } from './leases/decisions.js';
+} from '../volumes/core/copies/records.js';
+import { LAG_MS, bestCopy, usableSnapshot, type Reports } from '../volumes/core/copies/reports.js';
+import { automaticView, describeMixedModes } from '../volumes/core/copies/leases.js';
 
 const REASONS_SHOWN = 3;
 

@@ -1,9 +1,8 @@
 // Begins the restore of each set of volumes that are mounted together. The core of volumes does the rest.
 import { companionHolders, restoreWrites } from '../backups/restore/writes.js';
 import { takesTasks, type World } from '../engine/world.js';
-import { ServiceRecords } from '../services/records.js';
-import { isUnderWay, moveKey } from '../volumes/core/move-records.js';
-import { lastMoveOf, slotOf } from '../volumes/stored.js';
+import { isUnderWay } from '../volumes/core/move-records.js';
+import { lastMoveOf, moveWrite, slotOf } from '../volumes/stored.js';
 import { isRestorable, lostKey, type Change, type Lost, type RebuildState } from './records.js';
 
 const ID_PREFIX = 'rebuild-';
@@ -20,8 +19,7 @@ export function stepLost(state: RebuildState, world: World, nowMs: number): Chan
     else if (move === undefined && isRestorable(lost)) unbegun.set(lostKey(holder), lost);
     else if (move?.id.startsWith(ID_PREFIX) && move.state === 'placing' && move.to !== undefined) {
       if (Math.abs(nowMs - move.startedMs) < SUCCESSOR_PATIENCE_MS) continue;
-      const key = moveKey(new ServiceRecords(world, holder.name), holder.ordinal);
-      changes.push({ rebuild: [], orchestrator: [{ key, value: { ...move, to: undefined } }] });
+      changes.push({ rebuild: [], orchestrator: [moveWrite(holder.name, { ...move, to: undefined })] });
     }
   }
   for (const { holder, role, oldAgentId } of unbegun.values()) {

@@ -6,10 +6,16 @@ import { agentName } from '../../state/index.js';
 import { readHistory, volumeKey } from '../backups/records.js';
 import { companionHolders } from '../backups/restore/writes.js';
 import { askReports, unlessLate } from '../copies/agent-calls.js';
-import { copySetOf, isConfirmed, liveCopies, switchOf, type CopySet } from '../copies/core/records.js';
-import { usableSnapshot, type Reports } from '../copies/core/reports.js';
+import {
+  copySetOf,
+  isConfirmed,
+  liveCopies,
+  switchOf,
+  type CopySet,
+} from '../volumes/core/copies/records.js';
+import { usableSnapshot, type Reports } from '../volumes/core/copies/reports.js';
 import { planFailover } from '../copies/failover.js';
-import { maxLossMs } from '../copies/leases/decisions.js';
+import { maxLossMs } from '../volumes/core/copies/leases.js';
 import { isHeard, isLost, type World } from '../engine/world.js';
 import type { VolumeParts } from '../volumes/agent-calls.js';
 import { NO_AGENT, isUnderWay } from '../volumes/core/move-records.js';

@@ -30,7 +30,7 @@ import { stepSignals } from './signals.js';
 import { chooseStandbys } from './standbys.js';
 import { stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
-import { isLeftBehind } from '../copies/core/members.js';
+import { isLeftBehind } from '../volumes/core/copies/members.js';
 
 const NOTES_KEPT = 20;
 

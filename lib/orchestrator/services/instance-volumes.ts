@@ -50,8 +50,7 @@ export function instanceFault(pass: Pass, spec: ServiceSpec, slot: Slot | null):
   for (const { from } of spec.sharedVolumes) {
     const { place, lastMove } = sharedVolume(world, from) ?? {};
     if (place?.role !== spec.role) return `waits for the volume ${from} to be placed`;
-    if (slot === null && lastMove !== undefined && isUnderWay(lastMove))
-      return `waits for the volume ${from} to be moved`;
+    if (slot === null && isUnderWay(lastMove)) return `waits for the volume ${from} to be moved`;
     if (slot !== null && slot.agentId !== place.agentId)
       return `cannot start: ${describeSplit(from, name, place.agentId)}`;
   }

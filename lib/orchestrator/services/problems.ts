@@ -6,7 +6,7 @@ import type { World } from '../engine/world.js';
 import { manualOption, option, optionGiven, type Remedy, type RemedyOption } from '../remedies/remedy.js';
 import { describeRemedy } from '../remedies/text.js';
 import type { Retry } from './records.js';
-import { copiedVolumeOf } from '../copies/core/members.js';
+import { copiedVolumeOf } from '../volumes/core/copies/members.js';
 
 /** So many failures in a row are a crash loop. */
 const CRASH_LOOP_STREAK = 3;

@@ -24,7 +24,7 @@ import { flatName, isHeld, type Instance, type Slot, type Version } from './reco
 import { holdingOf, portsOf, reserved, unreserve, volumePath } from '../volumes/core/reservations.js';
 import type { Rollout } from './rollout.js';
 import { updateInOrder, type Seat } from './ordered-update.js';
-import { awaitsSet, launchEpochs, sharedSlots } from '../copies/core/members.js';
+import { awaitsSet, launchEpochs, sharedSlots } from '../volumes/core/copies/members.js';
 
 export function stepStateful(rollout: Rollout): void {
   const { pass, count } = rollout;

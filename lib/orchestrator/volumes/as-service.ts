@@ -7,13 +7,16 @@ import { concernsDependants } from '../services/dependencies.js';
 import { begin, stallOf, unlessCancelled } from '../services/deployment.js';
 import { Pass } from '../services/pass.js';
 import { ServiceRecords, type Deployment } from '../services/records.js';
+import { withCopySets } from './core/copies/step.js';
+import { assertInvariants } from './core/invariants.js';
 import { stepVolume } from './core/step.js';
 import { declarationOf, sharedVolume } from './stored.js';
-import { withCopySets } from '../copies/core/step.js';
 
 /** The core of the owners `service/NAME`. The core of services also deletes the records of a volume. */
 export function stepServiceOrVolume(name: string, world: World, nowMs: number): Step {
-  return withCopySets(name, world, nowMs, stepOwner(name, world, nowMs));
+  const step = withCopySets(name, world, nowMs, stepOwner(name, world, nowMs));
+  assertInvariants(world, step.writes ?? []);
+  return step;
 }
 
 function stepOwner(name: string, world: World, nowMs: number): Step {

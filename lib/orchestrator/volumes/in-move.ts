@@ -2,11 +2,12 @@
 import { TepuiError } from '../../base/index.js';
 import { volumeId, type Resources } from '../../resources/index.js';
 import type { World } from '../engine/world.js';
-import { isUnderWay, movesOf } from './core/move-records.js';
+import { setsUnder } from './core/copies/records.js';
+import { isUnderWay } from './core/move-records.js';
 import { reservationLabel } from './core/reservations.js';
 import { borrowersIn } from './core/users.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
-import { setsUnder } from '../copies/core/records.js';
+import { movesOf } from './stored.js';
 
 /** `VolumeStatus.move` describes them. */
 type Part = 'source' | 'target' | 'abandoned' | 'kept' | 'copy';

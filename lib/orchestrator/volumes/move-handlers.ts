@@ -1,4 +1,4 @@
-// The calls that begin, cancel and list moves. They only write the record that the core and the copier then follow.
+// The calls that begin, cancel and list moves. They only write the record that the core then follows.
 import { randomUUID } from 'node:crypto';
 import type { Access } from '../../auth/index.js';
 import { TepuiError, type AgentId } from '../../base/index.js';
@@ -9,27 +9,25 @@ import type { VolumesMethods, api } from '../../wire/index.js';
 import type { Situation } from '../api/apply.js';
 import { commitWrites } from '../api/commit.js';
 import { findService } from '../api/rights.js';
+import { plannedMoveWrites } from '../copies/planned-move.js';
 import type { World } from '../engine/world.js';
+import type { ServiceRecords, Slot } from '../services/records.js';
+import { checkCopies, type VolumeParts } from './agent-calls.js';
+import { copySetOf, type CopySet } from './core/copies/records.js';
+import { fellowHolders, groupOf } from './core/move-groups.js';
 import {
-  shownMoves,
   isConverting,
   isPastReturn,
   isRestore,
   isRestoring,
   isUnderWay,
-  moveKey,
-  movesOf,
   type Move,
+  type Transfer,
 } from './core/move-records.js';
-import type { ServiceRecords, Slot } from '../services/records.js';
-import { fellowHolders, groupOf } from './core/move-groups.js';
-import { slotOf, sharedVolume } from './stored.js';
-import { instanceVolumeName } from './volume.js';
-import { checkCopies, type VolumeParts } from './agent-calls.js';
 import { allServiceRecords, type KnownVolume } from './inventory.js';
 import { findOrphans } from './orphans.js';
-import { copySetOf, type CopySet } from '../copies/core/records.js';
-import { plannedMoveWrites } from '../copies/planned-move.js';
+import { moveWrite, movesOf, sharedVolume, shownMoves, slotOf } from './stored.js';
+import { instanceVolumeName } from './volume.js';
 
 /** An older leader would start the instance in the middle of its copy. */
 const LEVEL_OF_MOVES = 13;
@@ -61,22 +59,20 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
       status = moveStatus(situation.world, records.name, move);
       if (move === last) return [];
       const set =
-        move.id === last?.id || move.adoption ? null : setToMove(situation.world, records.name, move);
+        move.id === last?.id || move.kind === 'adoption'
+          ? null
+          : setToMove(situation.world, records.name, move);
       if (set !== null)
         return plannedMoveWrites(situation, set, { id: move.id, to: move.to, nowMs: situation.nowMs });
       const isNewGroup = move.group !== undefined && move.id !== last?.id;
       const fellows = isNewGroup ? fellowHolders(records.name, move) : [];
       return [
-        { key: moveKey(records, move.ordinal), value: move },
+        moveWrite(records.name, move),
         ...fellows.map((holder) => {
           const fellow = findSubject(situation.world, situation.access, { ...request, ...holder });
-          const value = {
-            ...begin(fellow, situation, { ...request, id: move.id }),
-            to: move.to,
-            group: move.group,
-            groupInstances: move.groupInstances,
-          };
-          return { key: moveKey(fellow.records, holder.ordinal), value };
+          const { id, to, group, groupInstances } = move;
+          const begun = begin(fellow, situation, { ...request, id });
+          return moveWrite(fellow.records.name, { ...begun, to, group, groupInstances });
         }),
       ];
     });
@@ -114,14 +110,14 @@ export function moveHandlers(parts: VolumeParts): Handlers<MoveMethods> {
         );
       return change(caller, request, (subject, situation) => {
         if (subject.slot.reservation !== slot.reservation) invalid('the instance was replaced meanwhile');
-        return { ...begin(subject, situation, request), ...found, adoption: true };
+        return { ...begin(subject, situation, request), ...found, kind: 'adoption' };
       });
     },
 
     cancelMove: (request, caller) =>
       change(caller, { ...request, id: '' }, ({ volumeName, last }) => {
         if (last === undefined || last.state === 'done') invalid(`${volumeName} has no move under way`);
-        if (last.copies !== undefined && last.state === 'copied')
+        if (last.kind === 'switch' && last.state === 'copied')
           invalid(`${volumeName} has switched to its copy already`);
         if (isPastReturn(last))
           invalid('the agent is already giving the volumes back, which cannot be cancelled');
@@ -248,7 +244,7 @@ function begin(
   { slot, last, title }: Subject,
   { mastersBelow, nowMs }: Situation,
   { id }: api.MoveInstanceRequest,
-): Move {
+): Transfer {
   const { ordinal, reservation, role, agentId } = slot;
   const behind = mastersBelow(LEVEL_OF_MOVES);
   if (behind?.length === 0)
@@ -259,11 +255,12 @@ function begin(
   if (last !== undefined && isUnderWay(last))
     invalid(`${title} is being moved already; wait for that, or stop it with --cancel`);
   const from = { reservation, role, agentId };
-  return { id: id || randomUUID(), ordinal, state: 'placing', message: '', startedMs: nowMs, from };
+  const common = { id: id || randomUUID(), ordinal, message: '', startedMs: nowMs, from };
+  return { kind: 'transfer', state: 'placing', ...common };
 }
 
 export function moveStatus(world: World, name: string, move: Move): api.MoveStatus {
-  const { ordinal, id, state, message, from, to = '', copiedBytes = 0, startedMs, adoption = false } = move;
+  const { ordinal, id, state, message, from, to = '', startedMs } = move;
   return {
     name,
     ordinal,
@@ -272,10 +269,10 @@ export function moveStatus(world: World, name: string, move: Move): api.MoveStat
     message,
     from_agent_id: from.agentId,
     to_agent_id: to,
-    copied_bytes: copiedBytes,
+    copied_bytes: 'set' in move ? 0 : (move.copiedBytes ?? 0),
     started_ms: startedMs,
-    adoption,
-    ...(move.copies && { switch_kind: move.copies.kind }),
+    adoption: move.kind === 'adoption',
+    ...(move.kind === 'switch' && { switch_kind: move.cause }),
     ...(sharedVolume(world, name) && { volume: name }),
   };
 }

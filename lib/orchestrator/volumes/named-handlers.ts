@@ -109,7 +109,7 @@ export function removeWrites(situation: Situation, name: string): Write[] {
   access.check('service.write', { role, name: holder.name });
   const inUse = (why: string): TepuiError => new TepuiError('VOLUME_IN_USE', `the volume ${name} ${why}`);
   checkNotRestoring(name, lastMove);
-  if (lastMove !== undefined && isUnderWay(lastMove))
+  if (isUnderWay(lastMove))
     throw inUse(`is being moved; wait for that, or run \`tepui volumes move ${name} --cancel\``);
   if (isShared) return deleteWrites(situation, { name: holder.name, delete_volumes: true });
   const records = new ServiceRecords(world, holder.name);

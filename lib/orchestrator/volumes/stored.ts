@@ -1,14 +1,16 @@
-// Reads volumes from the records of command level 13, which masters of 0.2.0 share with this release. There, an instance's
+// Reads and writes volumes in the records of command level 13, which masters of 0.2.0 share with this release. There, an instance's
 // volumes are in its slot, and a shared volume has the records of a service with one slot and no instance.
+import { remembered } from '../../base/index.js';
 import { quantityOf, volumeId } from '../../resources/index.js';
 import { volumeSpecOf, type VolumeSpec } from '../../spec/index.js';
-import { PROTOCOL_OF_SHARED_VOLUMES, SHARED_VOLUME_SUFFIX } from '../../wire/index.js';
-import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
+import { PROTOCOL_OF_SHARED_VOLUMES } from '../../wire/index.js';
+import type { Write } from '../engine/core.js';
+import { ownerOf, partKey, splitOwner, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { requestOf } from '../launch/index.js';
-import { ServiceRecords, type DesiredService, type Slot } from '../services/records.js';
-import { moveKey, type Move } from './core/move-records.js';
-import { holdingOf, volumePath, type Needs } from './core/reservations.js';
+import { ServiceRecords, type DesiredService, type Release, type Slot } from '../services/records.js';
+import type { Move, Restore } from './core/move-records.js';
+import { diskNeeds, holdingOf, volumePath, type Needs } from './core/reservations.js';
 import { instanceVolumeName, type Holder, type Volume } from './volume.js';
 
 /** What the spec of a shared volume asks for. */
@@ -29,11 +31,7 @@ export function declarationOf(world: World, name: string): Declaration | null {
   if (desired === null || volume === null) return null;
   const { spec, grant } = desired;
   const needs: Needs = {
-    role: spec.role,
-    demand: [],
-    ports: [],
-    volumes: spec.volumes,
-    idSuffix: SHARED_VOLUME_SUFFIX,
+    ...diskNeeds(spec.role, spec.volumes, true),
     request: () => ({
       needs: { protocol: PROTOCOL_OF_SHARED_VOLUMES, key: 'sharedVolumes' },
       ...requestOf(spec, grant),
@@ -110,8 +108,67 @@ export function slotOf(world: World, { name, ordinal }: Holder): Slot | null {
   return world.record<Slot>(new ServiceRecords(world, name).keyOf('slot', ordinal))?.value ?? null;
 }
 
-export function lastMoveOf(world: World, { name, ordinal }: Holder): Move | undefined {
-  return world.record<Move>(moveKey(new ServiceRecords(world, name), ordinal))?.value;
+export function slotWrite(name: string, slot: Slot): Write {
+  return { key: partKey(volumeOwner(name), `slot/${slot.ordinal}`), value: slot };
+}
+
+export function releaseWrite(name: string, place: Release, hold?: Release['hold']): Write {
+  const { reservation, role, agentId } = place;
+  const value: Release = { reservation, role, agentId, ...(hold && { hold }) };
+  return { key: partKey(volumeOwner(name), `release/${reservation}`), value };
+}
+
+/** The fields that tell the kinds apart in `#move/ORDINAL`. The last three need command level 14. */
+interface StoredMove {
+  readonly adoption?: true;
+  readonly restore?: Restore;
+  readonly copies?: { readonly set: string; readonly kind: 'conversion' | 'move' | 'failover' };
+  readonly previous?: StoredMove | undefined;
+}
+
+const readMove = remembered(({ adoption, copies, previous, ...rest }: StoredMove): Move => {
+  if (copies?.kind === 'conversion')
+    return { ...rest, kind: 'conversion', set: copies.set, previous: previous && readMove(previous) } as Move;
+  if (copies !== undefined) return { ...rest, kind: 'switch', set: copies.set, cause: copies.kind } as Move;
+  return { ...rest, kind: rest.restore ? 'restore' : adoption ? 'adoption' : 'transfer' } as Move;
+});
+
+function storedMove(move: Move): StoredMove {
+  const common = { ...move, kind: undefined, set: undefined, cause: undefined, previous: undefined };
+  if (move.kind === 'adoption') return { ...common, adoption: true };
+  if (move.kind === 'switch') return { ...common, copies: { set: move.set, kind: move.cause } };
+  if (move.kind !== 'conversion') return common;
+  const { set, kind, previous } = move;
+  return { ...common, copies: { set, kind }, previous: previous && storedMove(previous) };
+}
+
+export function moveKey({ name, ordinal }: Holder): string {
+  return partKey(volumeOwner(name), `move/${ordinal}`);
+}
+
+export function moveWrite(name: string, move: Move): Write {
+  return { key: moveKey({ name, ordinal: move.ordinal }), value: storedMove(move) };
+}
+
+export function lastMoveOf(world: World, holder: Holder): Move | undefined {
+  const stored = world.record<StoredMove>(moveKey(holder))?.value;
+  return stored && readMove(stored);
+}
+
+/** Oldest first. */
+export function movesOf(world: World, records: ServiceRecords): Move[] {
+  const moves = world.parts<StoredMove>(records.key, 'move/').map(({ value }) => readMove(value));
+  return moves.sort((a, b) => a.startedMs - b.startedMs || a.ordinal - b.ordinal);
+}
+
+/** Those that clients follow, which leaves out conversions. */
+export function shownMoves(world: World, records: ServiceRecords): Move[] {
+  return movesOf(world, records).flatMap((one) => (one.kind === 'conversion' ? (one.previous ?? []) : one));
+}
+
+/** The move was last written before a restore or recovery of the state, which may have erased its end. */
+export function isStaleMove(world: World, name: string, { ordinal }: Move): boolean {
+  return world.record(moveKey({ name, ordinal }))!.version < world.historyStart;
 }
 
 /** The slot of a shared volume that is ready for its users. */

@@ -11,7 +11,7 @@ import { isConverting, isRestoring, isUnderWay } from './core/move-records.js';
 import { standingSpec } from './core/users.js';
 import { slotOf, awaitsImport, declarationOf, volumeOwner } from './stored.js';
 import { instanceVolumeName, type Holder, type Volume } from './volume.js';
-import { awaitsSet } from '../copies/core/members.js';
+import { awaitsSet } from './core/copies/members.js';
 
 interface User extends api.VolumeUser {
   readonly role: string;
@@ -106,7 +106,7 @@ function stateOf(world: World, volume: Volume, users: readonly User[], silent: R
   if (place === null) return 'unplaced';
   if (isRestoring(lastMove)) return 'restoring';
   if (isConverting(lastMove)) return 'converting';
-  if (lastMove !== undefined && isUnderWay(lastMove)) return 'moving';
+  if (isUnderWay(lastMove)) return 'moving';
   if (place.id === null) return 'lost';
   if (world.agent(place.agentId)?.status !== 'connected' || silent.has(place.agentId)) return 'unreachable';
   const slot = slotOf(world, holder);

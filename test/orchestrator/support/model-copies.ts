@@ -4,19 +4,19 @@ import {
   afterRefusal,
   dueCalls,
   type DueCall,
-} from '../../../lib/orchestrator/copies/core/calls.js';
-import { directoryNames } from '../../../lib/orchestrator/copies/core/members.js';
+} from '../../../lib/orchestrator/volumes/core/copies/calls.js';
+import { directoryNames } from '../../../lib/orchestrator/volumes/core/copies/members.js';
 import {
   liveCopies,
   setWrite,
   setsUnder,
   type CopySet,
-} from '../../../lib/orchestrator/copies/core/records.js';
+} from '../../../lib/orchestrator/volumes/core/copies/records.js';
 import {
   afterReports,
   reportingAgents,
   type Reports,
-} from '../../../lib/orchestrator/copies/core/reports.js';
+} from '../../../lib/orchestrator/volumes/core/copies/reports.js';
 import { isHeard, type World } from '../../../lib/orchestrator/engine/world.js';
 import type { api } from '../../../lib/wire/index.js';
 import type { ModelCluster, ModelTask } from './model-cluster.js';

@@ -10,7 +10,7 @@ import type { Spawned } from '../../../lib/orchestrator/host/thread.js';
 import {
   OrchestratorHost,
   OrchestratorView,
-  VolumeMover,
+  VolumeDriver,
   jobsHandlers,
   orchestratorHandlers,
   volumesHandlers,
@@ -131,7 +131,7 @@ export class Masters {
     const names = new ClusterNames(replica, directory);
     const parts = { ...context, view, relay: agents.relay };
     const repositories = { access: () => Promise.reject(new Error('the simulator has no backups')) };
-    const mover = new VolumeMover({ ...parts, repositories }, context.logger);
+    const mover = new VolumeDriver({ ...parts, repositories }, context.logger);
     const contact = allowingForSlowHeartbeats(master.contact);
     const reach = new ReachLoop(context, { contact, relay: agents.relay, isNeeded: () => true });
     for (const part of [master, agents, reach, view, orchestrator, mover, names]) part.start();

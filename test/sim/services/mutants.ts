@@ -283,7 +283,7 @@ export const MUTANTS: readonly Mutant[] = [
     'volumes',
     'one-volume-copied',
     'a move copies only the first volume of an instance',
-    'orchestrator/volumes/copy',
+    'orchestrator/volumes/driver/transfer',
     'of volumes)',
     'of volumes.slice(0, 1))',
   ),

@@ -7,10 +7,9 @@ import type { Situation } from '../../api/apply.js';
 import { commitWrites } from '../../api/commit.js';
 import { checkLevel } from '../../api/levels.js';
 import type { Write } from '../../engine/core.js';
-import { ServiceRecords } from '../../services/records.js';
 import { fellowHolders } from '../../volumes/core/move-groups.js';
-import { hasReachedSwap, isRestore, isUnderWay, moveKey } from '../../volumes/core/move-records.js';
-import { lastMoveOf } from '../../volumes/stored.js';
+import { hasReachedSwap, isRestore, isUnderWay } from '../../volumes/core/move-records.js';
+import { lastMoveOf, moveWrite } from '../../volumes/stored.js';
 import type { BackupParts } from '../parts.js';
 import { BACKUPS_LEVEL, readHistory, volumeKey } from '../records.js';
 import { DumpReaders } from './dumps.js';
@@ -105,7 +104,7 @@ function cancelWrites({ world, access }: Situation, name: string): Write[] {
   if (name === '') invalid('name a volume, a service or a group');
   const named = findRestores(world, access, name).filter(({ move }) => move.state !== 'done');
   if (named.length === 0) invalid(`${name} has no restore under way`);
-  const writes = new Map<string, object>();
+  const writes = new Map<string, Write>();
   for (const first of named) {
     access.check('service.write', { role: first.move.from.role, name: first.holder.name });
     const together = [first.holder, ...fellowHolders(first.holder.name, first.move)].flatMap((holder) => {
@@ -120,12 +119,11 @@ function cancelWrites({ world, access }: Situation, name: string): Write[] {
     const abort = isSwapping
       ? 'it was cancelled during the swap, so each volume has all its old or all its restored files'
       : 'it was cancelled';
-    for (const { holder, move } of together)
-      writes.set(moveKey(new ServiceRecords(world, holder.name), holder.ordinal), {
-        ...move,
-        ...(isUnderWay(move) && { abort }),
-        restore: { ...move.restore, cancelled: true },
-      });
+    for (const { holder, move } of together) {
+      const restore = { ...move.restore, cancelled: true } as const;
+      const write = moveWrite(holder.name, { ...move, ...(isUnderWay(move) && { abort }), restore });
+      writes.set(write.key, write);
+    }
   }
-  return [...writes].map(([key, value]) => ({ key, value }));
+  return [...writes.values()];
 }

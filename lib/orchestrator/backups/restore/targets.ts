@@ -100,7 +100,7 @@ export function checkHolder(
   const lastMove = lastMoveOf(world, holder);
   const all = isShared ? name : instanceVolumeName(holder);
   checkNotRestoring(all, lastMove);
-  if (lastMove !== undefined && isUnderWay(lastMove))
+  if (isUnderWay(lastMove))
     throw new TepuiError(
       'VOLUME_IN_USE',
       `${all} is being moved; wait for that, or run \`tepui volumes move ${all} --cancel\``,

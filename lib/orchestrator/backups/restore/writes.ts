@@ -2,10 +2,10 @@
 import type { StoredBackup } from '../../../restic/index.js';
 import type { Write } from '../../engine/core.js';
 import type { World } from '../../engine/world.js';
-import { ServiceRecords, flatName, type Slot } from '../../services/records.js';
-import { NO_AGENT, moveKey, type RestoreMove } from '../../volumes/core/move-records.js';
+import { flatName, type Slot } from '../../services/records.js';
+import { NO_AGENT, type RestoreMove } from '../../volumes/core/move-records.js';
 import { companionsOf, instancesAmong, standingSpec } from '../../volumes/core/users.js';
-import { sharedVolume, slotOf, volumeOwner, volumesOf } from '../../volumes/stored.js';
+import { moveWrite, sharedVolume, slotOf, slotWrite, volumeOwner, volumesOf } from '../../volumes/stored.js';
 import type { Holder } from '../../volumes/volume.js';
 
 export interface RestoredHolder {
@@ -36,14 +36,11 @@ export interface RestoreOptions {
 
 /** All the units get their files together, or none does. */
 export function restoreWrites(world: World, units: readonly RestoreUnit[], options: RestoreOptions): Write[] {
-  return plannedMoves(world, units, options).flatMap(({ holder, slot, move }) => {
-    const records = new ServiceRecords(world, holder.name);
-    // An unchanged slot makes this conflict with its removal.
-    return [
-      { key: records.keyOf('slot', holder.ordinal), value: slot },
-      { key: moveKey(records, holder.ordinal), value: move },
-    ];
-  });
+  // An unchanged slot makes this conflict with its removal.
+  return plannedMoves(world, units, options).flatMap(({ holder, slot, move }) => [
+    slotWrite(holder.name, slot),
+    moveWrite(holder.name, move),
+  ]);
 }
 
 export function plannedMoves(
@@ -60,6 +57,7 @@ export function plannedMoves(
       const inPlace = isIntactOn(world, holder, to);
       const sources = volumes.flatMap(({ path, backup }) => (backup === undefined ? [] : { path, backup }));
       const move: RestoreMove = {
+        kind: 'restore',
         id,
         ordinal: holder.ordinal,
         state: inPlace ? 'staging' : 'placing',

@@ -7,7 +7,7 @@ import { whyUnusable } from '../../services/absent.js';
 import { slotOf, awaitsImport, sharedVolume, volumeOwner } from '../stored.js';
 import { isBeingRestored, isClosed, type Place, type Volume } from '../volume.js';
 import type { Share } from './share.js';
-import { awaitsSet, launchEpochs, sharedSlots } from '../../copies/core/members.js';
+import { awaitsSet, launchEpochs, sharedSlots } from './copies/members.js';
 import { isConverting } from './move-records.js';
 
 export interface Located {

@@ -4,7 +4,7 @@ import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
 import { lastMoveOf, sharedVolume, volumeOwner } from '../stored.js';
 import type { Holder } from '../volume.js';
-import type { Move } from './move-records.js';
+import { isRestore, type Move } from './move-records.js';
 import { companionsOf, instancesAmong, standingSpec } from './users.js';
 
 type Group = Pick<Move, 'group' | 'groupInstances'>;
@@ -59,8 +59,7 @@ export function followedMove(pass: Pass, move: Move): Move | undefined {
 
 /** Users run on for as long as the copy could not begin. */
 export function whyNotStop(pass: Pass, move: Move): string | null {
-  const ends =
-    move.adoption === true || move.restore !== undefined ? [move.target!] : [move.from, move.target!];
+  const ends = move.kind === 'adoption' || isRestore(move) ? [move.target!] : [move.from, move.target!];
   if (ends.some(({ agentId }) => pass.world.agent(agentId)?.status !== 'connected'))
     return 'waits for both agents to be connected';
   const [unplaced] = fellowsOf(pass, move).find(([, one]) => one?.state === 'placing') ?? [];

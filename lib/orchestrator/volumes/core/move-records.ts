@@ -1,20 +1,19 @@
 import type { StoredBackup } from '../../../restic/index.js';
-import { partKey } from '../../engine/records.js';
-import type { World } from '../../engine/world.js';
-import type { Release, ServiceRecords, Slot } from '../../services/records.js';
+import type { Release, Slot } from '../../services/records.js';
 
 /** Agents know the calls that copy volumes from this protocol on. */
 export const PROTOCOL_OF_COPIES = 2;
 
-/**
- * `#move/ORDINAL`: the last move of a stateful instance or a shared volume. The API begins and cancels it, the leader's copier takes it from
- * `copying` to `copied` or sets `abort`, and the core does the rest.
- */
-export interface Move {
+/** The last operation on the volumes of a stateful instance, or on a shared volume. `stored.ts` reads and writes its record. */
+export type Move = Transfer | Adoption | RestoreMove | ConversionMove | SwitchMove;
+
+/** `copying` means that the users have stopped. */
+type SharedState = 'placing' | 'waiting' | 'stopping' | 'copying' | 'copied' | 'done' | 'failed';
+
+export interface Operation<State = SharedState> {
   readonly id: string;
   readonly ordinal: number;
-  /** Only a restore has `staging`. */
-  readonly state: 'placing' | 'staging' | 'waiting' | 'stopping' | 'copying' | 'copied' | 'done' | 'failed';
+  readonly state: State;
   /** What it waits for, why it failed, or what its copy has left out. */
   readonly message: string;
   readonly startedMs: number;
@@ -23,27 +22,54 @@ export interface Move {
   readonly to?: string | undefined;
   /** The new reservation, which is written here before it is made. Absent once the move is over. */
   readonly target?: Slot | undefined;
-  /** That of `target`, for the engine. */
-  readonly agentId?: string | undefined;
-  /** The volumes of `target`. */
-  readonly volumes?: readonly MovedVolume[] | undefined;
-  /** Nothing is copied: `to` has the directories as orphans. */
-  readonly adoption?: true;
-  /** The files come from backups. Needs command level 14. */
-  readonly restore?: Restore;
-  /** It is part of a change of the copy set with this key, which also ends it. Needs command level 14. */
-  readonly copies?: { readonly set: string; readonly kind: 'conversion' | 'move' | 'failover' };
-  /** Of a conversion: the move that had ended before. A conversion follows a restore at once, while clients await its result. */
-  readonly previous?: Move | undefined;
   /** The shared volumes that move together under this id, itself included. The first chooses the agent. */
-  readonly group?: readonly string[];
+  readonly group?: readonly string[] | undefined;
   /** The stateful instances that mount the volumes of `group`, and move with them. For a restore: all other holders that it covers. */
-  readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[];
+  readonly groupInstances?: readonly { readonly name: string; readonly ordinal: number }[] | undefined;
   /** Why it is to be given up. */
   readonly abort?: string;
+}
+
+/** An operation that reserves its own target, which the driver then fills. */
+interface Filling<State = SharedState> extends Operation<State> {
+  /** That of `target`, for the engine. */
+  readonly agentId?: string | undefined;
+  readonly volumes?: readonly MovedVolume[] | undefined;
   readonly copiedBytes?: number;
+}
+
+export type FillingMove = Transfer | Adoption | RestoreMove;
+
+/** The files pass through the leader to another agent. */
+export interface Transfer extends Filling {
+  readonly kind: 'transfer';
   /** Both agents compared extended attributes and ACLs. Release 0.2.0 neither does that nor writes this. */
   readonly xattrsVerified?: boolean;
+}
+
+/** Nothing is copied: `to` has the directories as orphans. */
+export interface Adoption extends Filling {
+  readonly kind: 'adoption';
+}
+
+export interface RestoreMove extends Filling<SharedState | 'staging'> {
+  readonly kind: 'restore';
+  readonly restore: Restore;
+}
+
+/** The volumes join or leave the copy set that has the key `set`. */
+export interface ConversionMove extends Operation {
+  readonly kind: 'conversion';
+  readonly set: string;
+  /** The move that had ended before. A conversion follows a restore at once, while clients await its result. */
+  readonly previous: Move | undefined;
+}
+
+/** A member's part in the switch of the copy set that has the key `set`. */
+export interface SwitchMove extends Operation {
+  readonly kind: 'switch';
+  readonly set: string;
+  readonly cause: 'move' | 'failover';
 }
 
 export interface Restore {
@@ -69,8 +95,6 @@ export interface RestoreSource {
   readonly backup: StoredBackup;
 }
 
-export type RestoreMove = Move & { readonly restore: Restore };
-
 /** The `agentId` of a slot that a restore has made for volumes that did not exist. It keeps users from getting empty ones. */
 export const NO_AGENT = '';
 
@@ -83,36 +107,17 @@ export interface MovedVolume {
   readonly directory?: string | undefined;
 }
 
-export function moveKey(records: ServiceRecords, ordinal: number): string {
-  return partKey(records.key, `move/${ordinal}`);
-}
-
-/** Oldest first. */
-export function movesOf(world: World, records: ServiceRecords): Move[] {
-  return world
-    .parts<Move>(records.key, 'move/')
-    .map(({ value }) => value)
-    .sort((a, b) => a.startedMs - b.startedMs || a.ordinal - b.ordinal);
-}
-
-/** Those that clients follow, which leaves out conversions. */
-export function shownMoves(world: World, records: ServiceRecords): Move[] {
-  return movesOf(world, records).flatMap((move) =>
-    move.copies?.kind === 'conversion' ? (move.previous ?? []) : move,
-  );
-}
-
-export function isUnderWay({ state }: Move): boolean {
-  return state !== 'done' && state !== 'failed';
+export function isUnderWay(move: Move | undefined): boolean {
+  return move !== undefined && move.state !== 'done' && move.state !== 'failed';
 }
 
 /** From here on the new reservation may hold the only copy, so giving it up would delete the data. */
-export function isPastReturn({ adoption, state }: Move): boolean {
-  return adoption === true && (state === 'copying' || state === 'copied');
+export function isPastReturn({ kind, state }: Move): boolean {
+  return kind === 'adoption' && (state === 'copying' || state === 'copied');
 }
 
 export function isRestore(move: Move | undefined): move is RestoreMove {
-  return move?.restore !== undefined;
+  return move?.kind === 'restore';
 }
 
 export function isRestoring(move: Move | undefined): boolean {
@@ -121,7 +126,7 @@ export function isRestoring(move: Move | undefined): boolean {
 
 /** Its volumes are joining or leaving a copy set. */
 export function isConverting(move: Move | undefined): boolean {
-  return move?.copies?.kind === 'conversion' && isUnderWay(move);
+  return move?.kind === 'conversion' && isUnderWay(move);
 }
 
 /** Its users have stopped, so its files may be replaced, or have been. */

@@ -5,10 +5,12 @@ import type { Want } from '../../engine/core.js';
 import { splitOwner } from '../../engine/records.js';
 import type { Pass } from '../../services/pass.js';
 import type { Release, Slot } from '../../services/records.js';
+import { moveWrite, releaseWrite } from '../stored.js';
 import { followedMove, whyNotStop } from './move-groups.js';
-import { moveKey, type Move, type MovedVolume } from './move-records.js';
+import { isRestore, type FillingMove, type Move, type MovedVolume } from './move-records.js';
+import { withRoomFor } from './placing.js';
 import { holdingOf, reserveWant, volumePath, type Needs } from './reservations.js';
-import { borrowersOf, nameSome } from './users.js';
+import { borrowersOf, companionsOf, nameSome } from './users.js';
 
 /** What differs between the move of a shared volume and that of a stateful instance. */
 export interface Mover {
@@ -23,6 +25,17 @@ export interface Mover {
   stopUsers(move: Move): Move;
 }
 
+export function sharedMover(pass: Pass, needs: Needs): Mover {
+  const { world, records } = pass;
+  return {
+    needs,
+    subject: () => records.name,
+    choose: (want) => withRoomFor(world, want, companionsOf(world, records.name, needs.role)),
+    isUsed: ({ from }) => borrowersOf(world, from.reservation).length > 0,
+    stopUsers: (move) => closeShared(pass, move),
+  };
+}
+
 export function volumesOf({ world }: Pass, place: Release): MovedVolume[] {
   return holdingOf(world, place).volumes.map((one) => ({
     path: volumePath(one)!,
@@ -30,31 +43,32 @@ export function volumesOf({ world }: Pass, place: Release): MovedVolume[] {
   }));
 }
 
-export function release(pass: Pass, { reservation, role, agentId }: Slot, hold?: Release['hold']): void {
-  const value: Release = { reservation, role, agentId, ...(hold && { hold }) };
-  pass.write({ key: pass.records.keyOf('release', reservation), value });
+/** The slot after its switch to another reservation. */
+export function switchedTo(slot: Slot, { reservation, agentId, host, ip, ports }: Slot): Slot {
+  return { ...slot, reservation, agentId, host, ip, ports };
 }
 
-export function over(move: Move, state: 'done' | 'failed', message: string): Move {
+export function over<Kind extends Move>(move: Kind, state: 'done' | 'failed', message: string): Kind {
   return { ...move, state, message, target: undefined, agentId: undefined, volumes: undefined };
 }
 
-export function giveUp(pass: Pass, move: Move, why: string): Move {
-  if (move.target !== undefined && move.restore?.inPlace !== true) release(pass, move.target, 'abandoned');
+export function giveUp(pass: Pass, move: FillingMove, why: string): Move {
+  if (move.target !== undefined && !(isRestore(move) && move.restore.inPlace))
+    pass.write(releaseWrite(pass.records.name, move.target, 'abandoned'));
   return over(move, 'failed', why);
 }
 
 /** In a group, the first volume chooses the agent and the others wait for that. */
-export function wantTarget(pass: Pass, mover: Mover, move: Move, slot: Slot): void {
+export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Slot): void {
   const want = targetWant(pass, mover.needs, move, slot);
   const first = followedMove(pass, move);
-  if (first === move) pass.wants.push(move.adoption === true ? want : mover.choose(want));
+  if (first === move) pass.wants.push(move.kind === 'adoption' ? want : mover.choose(want));
   else if (first?.target !== undefined)
     pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
 }
 
 /** Reserves on another agent what is needed, with every volume that the slot has. */
-function targetWant(pass: Pass, needs: Needs, move: Move, slot: Slot): Want {
+function targetWant(pass: Pass, needs: Needs, move: FillingMove, slot: Slot): Want {
   const { world, records } = pass;
   // A volume that lacks the space to grow where it is gets its full size.
   const volumes = (move.volumes ?? volumesOf(pass, slot)).map((one) => ({
@@ -68,16 +82,17 @@ function targetWant(pass: Pass, needs: Needs, move: Move, slot: Slot): Want {
     request: {
       ...want.request,
       agentId: move.to,
-      exceptAgentId: move.adoption || move.restore ? undefined : slot.agentId,
+      exceptAgentId: move.kind === 'transfer' ? slot.agentId : undefined,
     },
     grant(grant) {
       const { writes, operations } = want.grant(grant);
       const target = writes[0]!.value as Slot;
       const { agentId } = target;
-      const state = move.restore === undefined ? 'waiting' : 'staging';
-      const value: Move = { ...move, state, message: '', to: agentId, agentId, target, volumes };
+      const placed = { ...move, message: '', to: agentId, agentId, target, volumes };
+      const next: Move =
+        placed.kind === 'restore' ? { ...placed, state: 'staging' } : { ...placed, state: 'waiting' };
       return {
-        writes: [{ key: moveKey(records, slot.ordinal), value }],
+        writes: [moveWrite(records.name, next)],
         operations: operations.map((operation) => withOrphanIds(operation, volumes)),
       };
     },

@@ -1,22 +1,22 @@
 // Moves the volumes of one holder. Until the one commit that rewrites its slot, the old copy counts.
-import type { World } from '../../engine/world.js';
+import type { Pass } from '../../services/pass.js';
+import type { Slot } from '../../services/records.js';
+import { isStaleMove, moveKey, moveWrite, movesOf, releaseWrite, slotWrite } from '../stored.js';
+import { stepMemberMove } from './copies/member-moves.js';
 import { awaitsFellowCopies, fellowFault } from './move-groups.js';
 import {
   PROTOCOL_OF_COPIES,
   isPastReturn,
   isRestore,
   isUnderWay,
-  moveKey,
-  movesOf,
+  type Adoption,
   type Move,
   type MovedVolume,
+  type Transfer,
 } from './move-records.js';
-import type { Pass } from '../../services/pass.js';
-import type { Slot } from '../../services/records.js';
-import { giveUp, over, release, volumesOf, wantTarget, type Mover } from './move-steps.js';
+import { giveUp, over, switchedTo, volumesOf, wantTarget, type Mover } from './move-steps.js';
 import { holdingOf } from './reservations.js';
 import { isResultKept, stepRestore } from './restores.js';
-import { stepMemberMove } from '../../copies/core/member-moves.js';
 
 export interface Moves {
   /** The ordinals that have a move under way. A drain leaves their instances to it. */
@@ -33,20 +33,18 @@ export function stepMoves(pass: Pass, mover: Mover | null): Moves {
   const { world, records } = pass;
   let placing: Move | undefined;
   for (const before of movesOf(world, records)) {
-    const key = moveKey(records, before.ordinal);
+    const key = moveKey({ name: records.name, ordinal: before.ordinal });
     if (!isUnderWay(before)) {
       if (mover === null && !isResultKept(pass, before)) pass.write({ key, value: null });
       continue;
     }
     const slot = records.slots().find(({ reservation }) => reservation === before.from.reservation);
-    const move = isRestore(before)
-      ? stepRestore(pass, mover, before, slot, placing)
-      : stepMove(pass, mover, before, slot, placing);
+    const move = stepMove(pass, mover, before, slot, placing);
     // One at a time, so that constraints count every other instance where it is and where it is going.
-    if (before.copies === undefined && before.state === 'placing' && move.state === 'placing')
+    if (before.kind !== 'switch' && before.state === 'placing' && move.state === 'placing')
       placing ??= before;
     if (move.state === 'done') moves.switched = true;
-    if (JSON.stringify(move) !== JSON.stringify(before)) pass.write({ key, value: move });
+    if (JSON.stringify(move) !== JSON.stringify(before)) pass.write(moveWrite(records.name, move));
     moves.moving.add(move.ordinal);
     if (!['placing', 'staging', 'waiting'].includes(move.state)) moves.held.add(move.ordinal);
     if (isUnderWay(move) && mover !== null) pass.notes.push(`${mover.subject(move)} ${describe(move)}`);
@@ -62,11 +60,13 @@ function stepMove(
   slot: Slot | undefined,
   placing: Move | undefined,
 ): Move {
-  if (move.copies !== undefined) return stepMemberMove(pass, mover, move);
+  if (move.kind === 'restore') return stepRestore(pass, mover, move, slot, placing);
+  if (move.kind === 'conversion' || move.kind === 'switch') return stepMemberMove(pass, mover, move);
   if (slot === undefined) return giveUp(pass, move, 'the instance was replaced');
   const fault = faultOf(pass, move, slot, mover);
   if (fault !== null) return giveUp(pass, move, fault);
-  if (mayBeStale(pass.world, moveKey(pass.records, move.ordinal), move))
+  // After the snapshot, the move may have been given up and the old copy used again. So the driver compares the two.
+  if (move.kind === 'transfer' && move.state === 'copied' && isStaleMove(pass.world, pass.records.name, move))
     return { ...move, state: 'copying', message: '' };
   if (move.state === 'copied') return awaitsFellowCopies(pass, move) ? move : switchOver(pass, move, slot);
   if (mover === null) return move;
@@ -76,16 +76,12 @@ function stepMove(
   return { ...move, message: '' };
 }
 
-/** After the snapshot, the move may have been given up and the old copy used again. So the copier compares the two. */
-function mayBeStale(world: World, key: string, { state, adoption }: Move): boolean {
-  return state === 'copied' && adoption !== true && world.record(key)!.version < world.historyStart;
-}
-
-function describe({ adoption, restore, copies, state, message, target }: Move): string {
-  if (copies?.kind === 'conversion') return `is getting or losing its copies: ${message || state}`;
-  if (restore !== undefined)
-    return `is being restored from a backup: ${restore.failure ?? (message || state)}`;
-  const what = adoption === true ? 'is getting its volumes back' : 'is being moved';
+function describe(move: Move): string {
+  const { kind, state, message, target } = move;
+  if (kind === 'conversion') return `is getting or losing its copies: ${message || state}`;
+  if (isRestore(move))
+    return `is being restored from a backup: ${move.restore.failure ?? (message || state)}`;
+  const what = kind === 'adoption' ? 'is getting its volumes back' : 'is being moved';
   return `${what}${target === undefined ? '' : ` to ${target.host}`}: ${message || state}`;
 }
 
@@ -93,7 +89,7 @@ function pathsOf(volumes: readonly MovedVolume[]): string {
   return JSON.stringify(volumes.map(({ path }) => path).sort());
 }
 
-function faultOf(pass: Pass, move: Move, slot: Slot, mover: Mover | null): string | null {
+function faultOf(pass: Pass, move: Transfer | Adoption, slot: Slot, mover: Mover | null): string | null {
   const { world } = pass;
   const to = move.to === undefined ? undefined : world.agent(move.to);
   if (to === null) return 'the new agent was removed';
@@ -108,7 +104,7 @@ function faultOf(pass: Pass, move: Move, slot: Slot, mover: Mover | null): strin
   if (to !== undefined && to.mode !== 'active') return `the agent on ${to.hostname} is ${to.mode}`;
   if ((to?.protocol ?? PROTOCOL_OF_COPIES) < PROTOCOL_OF_COPIES)
     return `upgrade the agent on ${to?.hostname}, or name another`;
-  if (move.adoption === true) return null;
+  if (move.kind === 'adoption') return null;
   if (holdingOf(world, slot).all.length === 0) return `the instance has nothing left on ${slot.host}`;
   if (world.agent(slot.agentId)?.status === 'unreachable') return `the agent on ${slot.host} is unreachable`;
   if (move.volumes !== undefined && pathsOf(move.volumes) !== pathsOf(volumesOf(pass, slot)))
@@ -120,22 +116,16 @@ function faultOf(pass: Pass, move: Move, slot: Slot, mover: Mover | null): strin
 }
 
 /** The slot, the release of the old copy and the move are committed together, and not if a cancellation came first. */
-function switchOver(pass: Pass, move: Move, slot: Slot): Move {
-  const { reservation, agentId, host, ip, ports } = move.target!;
-  pass.write({
-    key: pass.records.keyOf('slot', slot.ordinal),
-    value: { ...slot, reservation, agentId, host, ip, ports },
-  });
-  if (move.adoption === true || move.xattrsVerified === true) {
-    release(pass, slot);
-    return over(move, 'done', move.message);
-  }
-  release(pass, slot, 'kept');
+function switchOver(pass: Pass, move: Transfer | Adoption, slot: Slot): Move {
+  const { name } = pass.records;
+  const hold = move.kind === 'adoption' || move.xattrsVerified === true ? undefined : 'kept';
+  pass.write(slotWrite(name, switchedTo(slot, move.target!)), releaseWrite(name, slot, hold));
+  if (hold === undefined) return over(move, 'done', move.message);
   const warning = `release 0.2.0 took part in the copy, which may lack extended attributes and ACLs, so the original stays on ${slot.host}; delete it with \`tepui volumes remove\``;
   return over(move, 'done', move.message === '' ? warning : `${move.message}; ${warning}`);
 }
 
-function advance(pass: Pass, mover: Mover, move: Move, target: Slot): Move {
+function advance(pass: Pass, mover: Mover, move: Transfer | Adoption, target: Slot): Move {
   if (move.state === 'copying') return move;
   // Its leader was lost before the reservation was made.
   if (holdingOf(pass.world, target).all.length === 0)

@@ -12,15 +12,15 @@ import {
   type Resource,
   type Resources,
 } from '../../../resources/index.js';
-import type { mesos } from '../../../wire/index.js';
-import type { Want } from '../../engine/core.js';
+import type { ServiceSpec } from '../../../spec/index.js';
+import { SHARED_VOLUME_SUFFIX, type mesos } from '../../../wire/index.js';
 import { footprintOf } from '../../engine/amounts.js';
+import type { Want } from '../../engine/core.js';
 import { PRINCIPAL, RESERVATION_LABEL } from '../../engine/placement.js';
 import type { World } from '../../engine/world.js';
 import { portResources } from '../../launch/index.js';
-import type { ServiceSpec } from '../../../spec/index.js';
-import { spaceToGrow, type Sizes } from './growth.js';
 import { flatName, type Release, type ServiceRecords, type Slot } from '../../services/records.js';
+import { grow, spaceToGrow, type Sizes } from './growth.js';
 
 /** What a reservation is to have. */
 export interface Needs extends Sizes {
@@ -32,6 +32,12 @@ export interface Needs extends Sizes {
   readonly idSuffix?: string;
   /** Which agents suit it, if it lacks these ports. */
   request(ports: ServiceSpec['ports']): Want['request'];
+}
+
+/** For volumes alone, on any agent. */
+export function diskNeeds(role: string, volumes: Sizes['volumes'], isShared: boolean): Needs {
+  const suffix = isShared && { idSuffix: SHARED_VOLUME_SUFFIX };
+  return { role, demand: [], ports: [], volumes, ...suffix, request: () => ({ role, cpus: 0, memMb: 0 }) };
 }
 
 export interface Holding {
@@ -151,6 +157,23 @@ export function reserveWant(
   };
 }
 
+/** Adds the space that is reserved for their growth to volumes that no launch will grow. Null if they have their sizes. */
+export function growthWant(world: World, sizes: Sizes, place: Release): Want | null {
+  const { all, volumes } = holdingOf(world, place);
+  const { operations } = grow(sizes, volumes, place.role);
+  return operations.length === 0 ? null : wantOn(place, all, operations);
+}
+
+/** Operations on what is reserved already. */
+export function wantOn(
+  { role, agentId }: Release,
+  held: Resources,
+  operations: mesos.OfferOperation[],
+): Want {
+  const request = { role, agentId, cpus: 0, memMb: 0 };
+  return { request, reserved: held, grant: () => ({ writes: [], operations }) };
+}
+
 /** Gives back a reservation: all of it, or all but its volumes. Null if there is nothing to give back. */
 export function releaseWant(world: World, slot: Release, withVolumes: boolean): Want | null {
   const { volumes: all, plain } = holdingOf(world, slot);
@@ -163,11 +186,7 @@ export function releaseWant(world: World, slot: Release, withVolumes: boolean): 
       type: 'DESTROY',
       destroy: { volumes: toMesos(volumes, { allocatedTo: slot.role }) },
     });
-  return {
-    request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
-    reserved: add(reserved(plain, slot), volumes),
-    grant: () => ({ writes: [], operations }),
-  };
+  return wantOn(slot, add(reserved(plain, slot), volumes), operations);
 }
 
 export function unreserve(plain: Resources, slot: Release): mesos.OfferOperation[] {

@@ -1,17 +1,16 @@
 // A restore is a move whose files come from backups. They are downloaded in `staging`, while the users run, and swapped in
 // during `copying`.
-import { SHARED_VOLUME_SUFFIX } from '../../../wire/index.js';
+import type { api } from '../../../wire/index.js';
 import { PROTOCOL_OF_BACKUPS } from '../../backups/records.js';
+import type { Want } from '../../engine/core.js';
 import { isHeard, isLost, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
-import { declarationOf } from '../stored.js';
-import { awaitsFellowCopies, fellowsOf } from './move-groups.js';
-import { hasReachedSwap, isUnderWay, moveKey, type Move, type RestoreMove } from './move-records.js';
-import { closeShared, giveUp, over, release, wantTarget, type Mover } from './move-steps.js';
-import { withRoomFor } from './placing.js';
-import { holdingOf, type Needs } from './reservations.js';
-import { borrowersOf, companionsOf } from './users.js';
+import { declarationOf, isStaleMove, lastMoveOf, releaseWrite, slotWrite } from '../stored.js';
+import { awaitsFellowCopies, fellowHolders, fellowsOf } from './move-groups.js';
+import { hasReachedSwap, isRestore, isUnderWay, type Move, type RestoreMove } from './move-records.js';
+import { giveUp, over, sharedMover, switchedTo, wantTarget, type Mover } from './move-steps.js';
+import { diskNeeds, holdingOf, type Needs } from './reservations.js';
 
 const RESULT_KEPT_MS = 86_400_000;
 
@@ -24,18 +23,16 @@ export function stepRestore(
   placing: Move | undefined,
 ): Move {
   const fault = slot === undefined ? 'the volume was replaced or removed' : findFault(pass, mover, move);
-  const next =
-    fault === null
-      ? advance(pass, mover ?? keptMover(pass, move), move, slot!, placing)
-      : giveUp(pass, move, fault);
-  return isUnderWay(next)
-    ? next
-    : { ...next, restore: { ...move.restore, failure: undefined, endedMs: pass.nowMs } };
+  const own = mover ?? sharedMover(pass, diskNeeds(move.from.role, [], move.restore.isShared));
+  const next = fault === null ? advance(pass, own, move, slot!, placing) : giveUp(pass, move, fault);
+  if (isUnderWay(next)) return next;
+  return { ...next, kind: 'restore', restore: { ...move.restore, failure: undefined, endedMs: pass.nowMs } };
 }
 
 /** Clients and the doctor must be able to read how the restore or failover of a volume without a spec has ended. */
-export function isResultKept(pass: Pass, { restore, copies, startedMs }: Move): boolean {
-  const sinceMs = copies !== undefined && pass.records.slots().length > 0 ? startedMs : restore?.endedMs;
+export function isResultKept(pass: Pass, move: Move): boolean {
+  const isOfSet = 'set' in move && pass.records.slots().length > 0;
+  const sinceMs = isRestore(move) ? move.restore.endedMs : isOfSet ? move.startedMs : undefined;
   if (sinceMs === undefined || pass.records.desired()?.deleted === true) return false;
   return !pass.hasAged(sinceMs, RESULT_KEPT_MS);
 }
@@ -47,8 +44,7 @@ function findFault(pass: Pass, mover: Mover | null, move: RestoreMove): string |
   const agent = move.to === undefined ? undefined : world.agent(move.to);
   if (agent === null) return 'its agent was removed';
   // It may have ended since that snapshot, and would then replace newer files.
-  const isStale = world.record(moveKey(records, move.ordinal))!.version < world.historyStart;
-  if (isStale && !(restore.retries && move.state === 'placing'))
+  if (isStaleMove(world, records.name, move) && !(restore.retries && move.state === 'placing'))
     return "the cluster's state was restored or recovered meanwhile; check which files the volumes have";
   const fellows = fellowsOf(pass, move);
   const [name, failed] = fellows.find(([, one]) => one === undefined || one.state === 'failed') ?? [];
@@ -98,7 +94,7 @@ function lacksFiles(world: World, { state, target }: Move): boolean {
   return state === 'placing' || state === 'staging';
 }
 
-function wantPlace(pass: Pass, mover: Mover, move: Move, slot: Slot): void {
+function wantPlace(pass: Pass, mover: Mover, move: RestoreMove, slot: Slot): void {
   // There the instance's old reservation has its ports, CPUs and memory, which it gets again after the switch.
   const isSameAgent = move.to === slot.agentId;
   const needs: Needs = {
@@ -109,52 +105,40 @@ function wantPlace(pass: Pass, mover: Mover, move: Move, slot: Slot): void {
       needs: { protocol: PROTOCOL_OF_BACKUPS, key: 'backup' },
     }),
   };
-  wantTarget(
-    pass,
-    { ...mover, needs, choose: (want) => (isSameAgent ? want : mover.choose(want)) },
-    move,
-    slot,
-  );
+  wantTarget(pass, { ...mover, needs, ...(isSameAgent && { choose: (want: Want) => want }) }, move, slot);
 }
 
 function finish(pass: Pass, move: RestoreMove, slot: Slot): Move {
   const { sources, inPlace } = move.restore;
-  const { reservation, agentId, host, ip, ports } = inPlace ? slot : move.target!;
   const restored = sources.map(({ path }) => path);
   const used = [...new Set([...(inPlace ? (slot.used ?? []) : []), ...restored])];
   const volumes = [...new Set([...(slot.volumes ?? []), ...restored])];
   const value: Slot = {
-    ...slot,
-    reservation,
-    agentId,
-    host,
-    ip,
-    ports,
+    ...(inPlace ? slot : switchedTo(slot, move.target!)),
     volumes,
     ...(move.restore.isShared && volumes.length > 0 && { shared: slot.shared ?? { limitMb: undefined } }),
     used: used.length === 0 ? undefined : used,
   };
-  pass.write({ key: pass.records.keyOf('slot', slot.ordinal), value });
-  if (!inPlace) release(pass, slot);
+  pass.write(slotWrite(pass.records.name, value));
+  if (!inPlace) pass.write(releaseWrite(pass.records.name, slot));
   return over(move, 'done', move.message);
 }
 
-/** For volumes that no spec asks for. A shared one may have users all the same. */
-function keptMover(pass: Pass, { from, restore }: RestoreMove): Mover {
-  const { world, records } = pass;
-  const { role, reservation } = from;
-  return {
-    needs: {
-      role,
-      demand: [],
-      ports: [],
-      volumes: [],
-      ...(restore.isShared && { idSuffix: SHARED_VOLUME_SUFFIX }),
-      request: () => ({ role, cpus: 0, memMb: 0 }),
-    },
-    subject: () => records.name,
-    choose: (want) => withRoomFor(world, want, companionsOf(world, records.name, role)),
-    isUsed: () => borrowersOf(world, reservation).length > 0,
-    stopUsers: (move) => closeShared(pass, move),
-  };
+/** Whether the users of all volumes of the restore have stopped, or one of these volumes has its new files. */
+export function maySwap(world: World, name: string, move: RestoreMove): boolean {
+  const fellows = fellowHolders(name, move)
+    .map((holder) => lastMoveOf(world, holder))
+    .map((one) => (one?.id === move.id ? one : undefined));
+  const isReady = fellows.every(hasReachedSwap) || fellows.some((one) => one?.state === 'copied');
+  return move.state === 'copying' && isReady;
+}
+
+export function afterDownloads(move: RestoreMove, replies: readonly api.TransferReply[]): RestoreMove {
+  const isStaged = replies.every(({ done }) => done);
+  const copiedBytes = replies.reduce((sum, { offset }) => sum + offset, 0);
+  const totalBytes = replies.reduce((sum, one) => sum + (one.total_bytes ?? 0), 0);
+  const failure = isStaged || copiedBytes > 0 ? undefined : move.restore.failure;
+  const next = { ...move, copiedBytes, restore: { ...move.restore, totalBytes, failure } };
+  if (move.state !== 'staging' && move.state !== 'waiting') return next;
+  return isStaged ? { ...next, state: 'waiting' } : { ...next, state: 'staging', message: '' };
 }

@@ -7,7 +7,7 @@ import { parseVolumeName } from '../volume.js';
 import { NO_AGENT, isRestoring } from './move-records.js';
 import { holdingOf, releaseWant, volumePath } from './reservations.js';
 import { borrowersIn } from './users.js';
-import { copySetOf, liveCopies } from '../../copies/core/records.js';
+import { copySetOf, liveCopies } from './copies/records.js';
 
 /** `#place/ORDINAL`: the volumes of this ordinal are to be created, although its instance does not start yet. */
 export function placementRequests({ world, records }: Pass): StoredRecord<{ readonly ordinal: number }>[] {

@@ -4,12 +4,11 @@ import { ownerOf } from '../../engine/records.js';
 import { takesTasks } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
-import { declarationOf, readySlot, slotOf, volumeOwner, type Declaration } from '../stored.js';
-import { grow } from './growth.js';
-import { closeShared, type Mover } from './move-steps.js';
+import { declarationOf, readySlot, slotOf, slotWrite, volumeOwner, type Declaration } from '../stored.js';
+import { sharedMover } from './move-steps.js';
 import { stepMoves } from './moves.js';
 import { withRoomFor } from './placing.js';
-import { holdingOf, reserveWant, volumePath } from './reservations.js';
+import { growthWant, holdingOf, reserveWant, volumePath } from './reservations.js';
 import { keptSlots, releaseUnused, slotFault } from './slots.js';
 import { borrowersOf, companionsOf, instancesAmong, mounts, sharersIn } from './users.js';
 
@@ -17,7 +16,8 @@ import { borrowersOf, companionsOf, instancesAmong, mounts, sharersIn } from './
 type Progress = 'waits' | 'proceeds';
 
 export function stepVolume(pass: Pass, volume: Declaration): Progress {
-  const progress = stepMoves(pass, moverOf(pass, volume)).moving.size > 0 ? 'waits' : provide(pass, volume);
+  const { moving } = stepMoves(pass, sharedMover(pass, volume.needs));
+  const progress = moving.size > 0 ? 'waits' : provide(pass, volume);
   releaseUnused(pass, 1);
   return progress;
 }
@@ -29,21 +29,10 @@ function provide(pass: Pass, volume: Declaration): Progress {
   if (slot === undefined) return place(pass, volume);
   const fault = slotFault(world, slot, volume.role, volume.name);
   if (fault !== null) return wait(pass, `${volume.name} ${fault}`);
-  const holding = holdingOf(world, slot);
-  const missing = reserveWant(world, records, volume.needs, 0, slot);
-  const { operations } = grow(volume.needs, missing === null ? holding.volumes : [], slot.role);
-  if (missing === null && operations.length === 0) {
-    publish(pass, volume, slot);
-    return 'proceeds';
-  }
-  if (!takesTasks(world.agent(slot.agentId))) return wait(pass, `waits for its agent on ${slot.host}`);
-  pass.wants.push(
-    missing ?? {
-      request: { role: slot.role, agentId: slot.agentId, cpus: 0, memMb: 0 },
-      reserved: holding.all,
-      grant: () => ({ writes: [], operations }),
-    },
-  );
+  const want = reserveWant(world, records, volume.needs, 0, slot) ?? growthWant(world, volume.needs, slot);
+  if (want === null) publish(pass, volume, slot);
+  else if (takesTasks(world.agent(slot.agentId))) pass.wants.push(want);
+  else return wait(pass, `waits for its agent on ${slot.host}`);
   return 'proceeds';
 }
 
@@ -82,8 +71,7 @@ function publish(pass: Pass, { name, path, unlimited }: Declaration, slot: Slot)
     wasUsed: slot.used?.includes(path) === true || hasRun(pass, name, slot),
     limitMb: unlimited ? undefined : quantityOf(held, 'disk') / 1000,
   });
-  if (JSON.stringify(value) !== JSON.stringify(slot))
-    pass.write({ key: pass.records.keyOf('slot', 0), value });
+  if (JSON.stringify(value) !== JSON.stringify(slot)) pass.write(slotWrite(name, value));
 }
 
 function hasRun(pass: Pass, volumeName: string, { reservation }: Slot): boolean {
@@ -93,15 +81,4 @@ function hasRun(pass: Pass, volumeName: string, { reservation }: Slot): boolean 
   return borrowersOf(world, reservation)
     .flatMap(({ taskIds }) => taskIds)
     .some((id) => ['TASK_RUNNING', 'TASK_FINISHED'].includes(world.task(id)?.state ?? ''));
-}
-
-function moverOf(pass: Pass, { name, role, needs }: Declaration): Mover {
-  const { world } = pass;
-  return {
-    needs,
-    subject: () => name,
-    choose: (want) => withRoomFor(world, want, companionsOf(world, name, role)),
-    isUsed: ({ from }) => borrowersOf(world, from.reservation).length > 0,
-    stopUsers: (move) => closeShared(pass, move),
-  };
 }

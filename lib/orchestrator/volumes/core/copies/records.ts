@@ -1,10 +1,10 @@
 // The record of a copy set: the volumes that are copied as of one moment, and switch together.
-import type { DeclineReason, LeaseRecord } from '../../../leases/index.js';
-import type { Write } from '../../engine/core.js';
-import { ownerOf, partKey, type Owner } from '../../engine/records.js';
-import type { World } from '../../engine/world.js';
-import type { Slot } from '../../services/records.js';
-import type { Holder } from '../../volumes/volume.js';
+import type { DeclineReason, LeaseRecord } from '../../../../leases/index.js';
+import type { Write } from '../../../engine/core.js';
+import { ownerOf, partKey, type Owner } from '../../../engine/records.js';
+import type { World } from '../../../engine/world.js';
+import type { Slot } from '../../../services/records.js';
+import type { Holder } from '../../volume.js';
 
 /** `service/HOME#copies/ID`. Needs command level 14. */
 export interface CopySet {

@@ -1,9 +1,10 @@
 // Keeps the number of a set's copies. A copy is retired only when enough others are current.
-import type { Write } from '../../engine/core.js';
-import { isHeard, takesTasks } from '../../engine/world.js';
-import type { Pass } from '../../services/pass.js';
+import type { Write } from '../../../engine/core.js';
+import { isHeard, takesTasks } from '../../../engine/world.js';
+import type { Pass } from '../../../services/pass.js';
+import { releaseWrite } from '../../stored.js';
 import { presentMembers } from './members.js';
-import { adjustmentWant, agentTest, diskWant, newCopyWant, releasePlace } from './places.js';
+import { adjustmentWant, agentTest, diskWant, newCopyWant } from './places.js';
 import {
   copyOn,
   isSameHolder,
@@ -61,7 +62,7 @@ function releaseUnused({ world }: Pass, set: CopySet): Write[] {
   const kept = new Set(copies.flatMap(({ places }) => places));
   const unused = set.copies.flatMap(({ places }) => places).filter((place) => !kept.has(place));
   if (unused.length === 0 && copies.length === set.copies.length) return [];
-  return [setWrite({ ...set, copies }), ...unused.map((place) => releasePlace(world, place))];
+  return [setWrite({ ...set, copies }), ...unused.map((place) => releaseWrite(place.name, place))];
 }
 
 function noteAbsences({ world, nowMs }: Pass, set: CopySet): Write[] {

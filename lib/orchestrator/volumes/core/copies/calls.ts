@@ -1,7 +1,7 @@
 // What the leader must ask of agents for a set, and what their answers change.
-import type { api } from '../../../wire/index.js';
-import { isHeard, type World } from '../../engine/world.js';
-import { agentName } from '../../services/problems.js';
+import type { api } from '../../../../wire/index.js';
+import { isHeard, type World } from '../../../engine/world.js';
+import { agentName } from '../../../services/problems.js';
 import { presentMembers } from './members.js';
 import {
   isConfirmed,

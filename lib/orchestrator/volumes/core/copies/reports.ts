@@ -1,7 +1,7 @@
 // What the agents' reports say about a set: which copies are current, and after a restore of the state, who is the primary.
-import type { api } from '../../../wire/index.js';
-import type { Write } from '../../engine/core.js';
-import { takesTasks, type World } from '../../engine/world.js';
+import type { api } from '../../../../wire/index.js';
+import type { Write } from '../../../engine/core.js';
+import { takesTasks, type World } from '../../../engine/world.js';
 import { directoryNames, presentMembers } from './members.js';
 import { agentTest, hasPlaces } from './places.js';
 import {

@@ -1,62 +1,55 @@
 // The leader's part of one move: it reads each volume from the old agent and writes it to the new one.
-import { TepuiError } from '../../base/index.js';
-import { asTepuiError } from '../../net/index.js';
-import { currentState } from '../../replica/index.js';
-import { agentName } from '../../state/index.js';
-import type { Given, api } from '../../wire/index.js';
-import type { Move } from './core/move-records.js';
-import { callVolumes, copiesXattrs, type VolumeParts } from './agent-calls.js';
-import { limitMbOf, type KnownVolume } from './inventory.js';
-import { LedMove, PASSING, volumeIn } from './led-move.js';
-import { volumesOf } from './stored.js';
+import { TepuiError } from '../../../base/index.js';
+import { asTepuiError } from '../../../net/index.js';
+import { currentState } from '../../../replica/index.js';
+import { agentName } from '../../../state/index.js';
+import type { Given, api } from '../../../wire/index.js';
+import type { Release } from '../../services/records.js';
+import { callVolumes, copiesXattrs } from '../agent-calls.js';
+import type { Adoption, Transfer } from '../core/move-records.js';
+import { afterFailure } from '../core/work.js';
+import { limitMbOf, type KnownVolume } from '../inventory.js';
+import { volumesOf } from '../stored.js';
+import { PASSING, Tenure, volumeIn } from './tenure.js';
 
 const LIMITS = { patienceMs: 30_000, retryMs: 100, attempts: 3, reportMs: 2_000 } as const;
 
 /** The agents keep the state of each volume's copy under the move's id, so the next leader goes on where this one stops. */
 export class MoveCopy {
-  private readonly parts: VolumeParts;
   private readonly service: string;
-  private readonly move: Move;
-  private readonly record: LedMove;
+  private readonly move: Transfer | Adoption;
+  private readonly tenure: Tenure;
   private readonly warnings: Set<string> = new Set();
   /** The names of the agents that were too old for extended attributes at some call. */
   private readonly oldAgents: Set<string> = new Set();
   private bytes = 0;
   private reportedMs = -Infinity;
 
-  constructor(parts: VolumeParts, service: string, move: Move, term: number) {
-    this.parts = parts;
+  constructor(tenure: Tenure, service: string, move: Transfer | Adoption) {
+    this.tenure = tenure;
     this.service = service;
     this.move = move;
-    this.record = new LedMove(parts, service, move, term, wantsCopy);
   }
 
   /** Rejects only if it cannot record the outcome. */
   async run(): Promise<void> {
-    const { adoption, from, target, volumes = [] } = this.move;
+    const { tenure, service } = this;
+    const { kind, from, target, volumes = [] } = this.move;
     try {
       for (const { path, directory } of volumes) {
-        if (adoption !== true)
-          await this.copy(volumeIn(this.parts, from, path), volumeIn(this.parts, target!, path));
-        else if (directory !== undefined)
-          await this.call(volumeIn(this.parts, target!, path), { verb: 'ADOPT', directory });
+        const at = (place: Release): KnownVolume => volumeIn(tenure.parts, place, path);
+        if (kind === 'transfer') await this.copy(at(from), at(target!));
+        else if (directory !== undefined) await this.call(at(target!), { verb: 'ADOPT', directory });
       }
     } catch (error) {
       const { code, message } = asTepuiError(error);
-      // An adoption is tried again, since some of its volumes may be in their new place.
-      if (adoption === true) return this.record.update({ message });
-      const names = [...this.oldAgents].join(' and ');
-      const advice = `; if the volume has extended attributes or ACLs, upgrade ${names} first`;
-      return this.record.update({
-        abort: code === 'COPY_FAILED' && names !== '' ? message + advice : message,
-      });
+      const names = kind === 'transfer' && code === 'COPY_FAILED' ? [...this.oldAgents].join(' and ') : '';
+      const advice = names && `; if the volume has extended attributes or ACLs, upgrade ${names} first`;
+      return tenure.update(service, this.move, (move) => afterFailure(move, message + advice));
     }
-    await this.record.update({
-      state: 'copied',
-      message: [...this.warnings].join('; '),
-      copiedBytes: this.bytes,
-      xattrsVerified: this.oldAgents.size === 0,
-    });
+    const message = [...this.warnings].join('; ');
+    const result = { message, copiedBytes: this.bytes, xattrsVerified: this.oldAgents.size === 0 };
+    await tenure.update(service, this.move, (move) => ({ ...move, ...result, state: 'copied' }));
   }
 
   private async copy(source: KnownVolume, target: KnownVolume): Promise<void> {
@@ -67,7 +60,7 @@ export class MoveCopy {
       } catch (error) {
         if (asTepuiError(error).code !== 'COPY_LOST' || attempt === LIMITS.attempts) throw error;
       } finally {
-        if (this.record.leads())
+        if (this.tenure.leads())
           await Promise.allSettled([source, target].map((one) => this.send(one, { verb: 'CLOSE' })));
       }
     }
@@ -102,7 +95,7 @@ export class MoveCopy {
 
   private async transfer(source: KnownVolume, target: KnownVolume): Promise<number> {
     const holder = { name: this.service, ordinal: this.move.ordinal };
-    const volume = volumesOf(this.parts.view.world(), holder).find(({ path }) => path === source.path);
+    const volume = volumesOf(this.tenure.parts.view.world(), holder).find(({ path }) => path === source.path);
     await this.call(source, {
       verb: 'START_EXPORT',
       exact: true,
@@ -124,7 +117,7 @@ export class MoveCopy {
       this.report(this.bytes + offset);
     }
     // A leader that was replaced must not swap the files of an instance that runs by now.
-    await currentState(this.parts.replica);
+    await currentState(this.tenure.parts.replica);
     await this.call(target, { verb: 'COMMIT' });
     return offset;
   }
@@ -138,24 +131,25 @@ export class MoveCopy {
   }
 
   private async ask(volume: KnownVolume, call: Given<api.VolumeCall>): Promise<api.VolumeAnswer> {
-    const { clock, timers } = this.parts;
+    const { clock } = this.tenure.parts;
     for (const sinceMs = clock.monotonicMs(); ;) {
-      if (this.record.current() === null) throw new TepuiError('COPY_FAILED', 'the move is over');
+      if (this.tenure.current(this.service, this.move) === null)
+        throw new TepuiError('COPY_FAILED', 'the move is over');
       try {
         return await this.send(volume, call);
       } catch (cause) {
         const { code, message } = asTepuiError(cause);
         if (!PASSING.has(code) || clock.monotonicMs() - sinceMs >= LIMITS.patienceMs)
           throw new TepuiError(code, `volume ${volume.path} on agent ${agentName(volume.agent)}: ${message}`);
-        await new Promise<void>((resolve) => timers.after(LIMITS.retryMs, resolve));
+        await this.tenure.pause(LIMITS.retryMs);
       }
     }
   }
 
   private send({ agent, name }: KnownVolume, call: Given<api.VolumeCall>): Promise<api.VolumeAnswer> {
-    const present = this.parts.replica.machine.agents.get(agent.agentId) ?? agent;
+    const present = this.tenure.parts.replica.machine.agents.get(agent.agentId) ?? agent;
     if (!copiesXattrs(present)) this.oldAgents.add(agentName(agent));
-    return callVolumes(this.parts, agent, {
+    return callVolumes(this.tenure.parts, agent, {
       ...call,
       volume: name,
       transfer: `move/${this.move.target!.reservation}`,
@@ -163,13 +157,9 @@ export class MoveCopy {
   }
 
   private report(copiedBytes: number): void {
-    const nowMs = this.parts.clock.monotonicMs();
+    const nowMs = this.tenure.parts.clock.monotonicMs();
     if (nowMs - this.reportedMs < LIMITS.reportMs) return;
     this.reportedMs = nowMs;
-    this.record.update({ copiedBytes }).catch(() => {});
+    this.tenure.update(this.service, this.move, (move) => ({ ...move, copiedBytes })).catch(() => {});
   }
-}
-
-export function wantsCopy({ state, abort, restore, copies }: Move): boolean {
-  return state === 'copying' && abort === undefined && restore === undefined && copies === undefined;
 }

@@ -1,24 +1,24 @@
 // Which agents may have a copy, and the disk that a copy reserves.
-import { quantityOf } from '../../../resources/index.js';
-import { kindOf, type Spec } from '../../../spec/index.js';
-import { SHARED_VOLUME_SUFFIX } from '../../../wire/index.js';
-import type { Desired, Grant, Want, Write } from '../../engine/core.js';
-import { ownerOf } from '../../engine/records.js';
-import { unsuitable } from '../../engine/rooms.js';
-import { takesTasks, whyNoCopies, type AgentFacts, type World } from '../../engine/world.js';
-import { demandOf, requestOf } from '../../launch/index.js';
-import { constraintTest } from '../../services/constraints.js';
-import { ServiceRecords, flatName, type Slot } from '../../services/records.js';
-import { grow } from '../../volumes/core/growth.js';
+import { quantityOf } from '../../../../resources/index.js';
+import { kindOf, type Spec } from '../../../../spec/index.js';
+import type { Desired, Grant, Want } from '../../../engine/core.js';
+import { ownerOf } from '../../../engine/records.js';
+import { unsuitable } from '../../../engine/rooms.js';
+import { takesTasks, whyNoCopies, type AgentFacts, type World } from '../../../engine/world.js';
+import { demandOf, requestOf } from '../../../launch/index.js';
+import { constraintTest } from '../../../services/constraints.js';
+import { ServiceRecords, flatName, type Slot } from '../../../services/records.js';
+import { volumesOf } from '../../stored.js';
+import type { Holder } from '../../volume.js';
 import {
+  diskNeeds,
+  growthWant,
   holdingOf,
   releaseWant,
   reserveWant,
   volumePath,
   type Needs,
-} from '../../volumes/core/reservations.js';
-import { volumesOf } from '../../volumes/stored.js';
-import type { Holder } from '../../volumes/volume.js';
+} from '../reservations.js';
 import { presentMembers, specsOf } from './members.js';
 import {
   liveCopies,
@@ -63,13 +63,6 @@ export function toPlace(
   { ordinal, reservation, role, agentId, host, ip, ports }: Slot,
 ): CopyPlace {
   return { name, ordinal, reservation, role, agentId, host, ip, ports };
-}
-
-export function releasePlace(world: World, { name, reservation, role, agentId }: CopyPlace): Write {
-  return {
-    key: new ServiceRecords(world, name).keyOf('release', reservation),
-    value: { reservation, role, agentId },
-  };
 }
 
 /** Whether the copy's agent has a volume for each of the set's. */
@@ -120,30 +113,12 @@ export function adjustmentWant(world: World, set: CopySet, copy: Copy): Want | n
   return want === undefined ? null : { ...want, optionalOn: new Set([copy.agentId]) };
 }
 
-function growthWant(world: World, needs: Needs, place: CopyPlace): Want | null {
-  const { role, agentId } = place;
-  const { all, volumes } = holdingOf(world, place);
-  const { operations } = grow(needs, volumes, role);
-  if (operations.length === 0) return null;
-  return {
-    request: { role, agentId, cpus: 0, memMb: 0 },
-    reserved: all,
-    grant: () => ({ writes: [], operations }),
-  };
-}
-
 function needsOf(world: World, { role }: CopySet, member: SetMember): Needs {
   const volumes = volumesOf(world, member).filter(({ path }) =>
     member.volumes.some((one) => one.path === path),
   );
-  return {
-    role,
-    demand: [],
-    ports: [],
-    volumes: volumes.map(({ path, sizeMb }) => ({ path, size: sizeMb })),
-    ...(volumes[0]?.isShared && { idSuffix: SHARED_VOLUME_SUFFIX }),
-    request: () => ({ role, cpus: 0, memMb: 0 }),
-  };
+  const sizes = volumes.map(({ path, sizeMb }) => ({ path, size: sizeMb }));
+  return diskNeeds(role, sizes, volumes[0]?.isShared === true);
 }
 
 /** The disk that the copy lacks, for all members at once. */

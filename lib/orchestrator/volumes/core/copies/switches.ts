@@ -1,15 +1,15 @@
 // A planned move and a failover: stop the users, send the last increment, fence the copy, switch in one commit, and promote.
 // A failover leaves out the first two while the primary is silent.
-import type { Write } from '../../engine/core.js';
-import { isHeard, isLost, takesTasks, type World } from '../../engine/world.js';
-import { whyUnusable } from '../../services/absent.js';
-import type { Pass } from '../../services/pass.js';
-import { agentName } from '../../services/problems.js';
-import { over } from '../../volumes/core/move-steps.js';
-import { lastMoveOf, slotOf } from '../../volumes/stored.js';
-import { beginMoves, haveUsersStopped, isMoving, moveWrite, movesIn, slotWrite } from './member-moves.js';
+import type { Write } from '../../../engine/core.js';
+import { isHeard, isLost, takesTasks, type World } from '../../../engine/world.js';
+import { whyUnusable } from '../../../services/absent.js';
+import type { Pass } from '../../../services/pass.js';
+import { agentName } from '../../../services/problems.js';
+import { lastMoveOf, moveWrite, releaseWrite, slotOf, slotWrite } from '../../stored.js';
+import { over, switchedTo } from '../move-steps.js';
+import { beginMoves, haveUsersStopped, isMoving, movesIn } from './member-moves.js';
 import { memberAt, presentMembers } from './members.js';
-import { agentTest, hasPlaces, releasePlace, toPlace } from './places.js';
+import { agentTest, hasPlaces, toPlace } from './places.js';
 import {
   copyOn,
   isConfirmed,
@@ -108,7 +108,7 @@ export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
   if (change.phase === 'done')
     return [
       setWrite({ ...set, change: undefined, failure: undefined }),
-      ...moves.map(({ member, move }) => moveWrite(world, member, over(move, 'done', ''))),
+      ...moves.map(({ member, move }) => moveWrite(member.name, over(move, 'done', ''))),
     ];
   if (change.phase === 'promoting')
     return world.agent(set.primary) === null
@@ -185,7 +185,7 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
   const doubt = change.epoch - set.epoch >= EPOCH_LEAP && { epoch: set.epoch, history: -1 };
   return [
     setWrite({ ...set, epoch: takesEpoch ? change.epoch : set.epoch, ...doubt, change: undefined, failure }),
-    ...movesIn(world, set).map(({ member, move }) => moveWrite(world, member, over(move, 'failed', message))),
+    ...movesIn(world, set).map(({ member, move }) => moveWrite(member.name, over(move, 'failed', message))),
   ];
 }
 
@@ -207,14 +207,14 @@ function awaitCopy({ world, nowMs }: Pass, set: CopySet, change: Switch): Write[
   return [
     setWrite({ ...set, change: { ...change, to, phase: 'stopping', sinceMs: nowMs } }),
     ...movesIn(world, set).map(({ member, move }) =>
-      moveWrite(world, member, { ...move, to, message: '', target: placeOf(copy, member) }),
+      moveWrite(member.name, { ...move, to, message: '', target: placeOf(copy, member) }),
     ),
   ];
 }
 
 function noteInMoves(world: World, set: CopySet, message: string): Write[] {
   return movesIn(world, set).flatMap(({ member, move }) =>
-    move.message === message ? [] : moveWrite(world, member, { ...move, message }),
+    move.message === message ? [] : moveWrite(member.name, { ...move, message }),
   );
 }
 
@@ -223,9 +223,8 @@ export function commitSwitch(world: World, set: CopySet, change: Switch): Write[
   const copy = copyOn(set, change.to)!;
   const exchanges = presentMembers(world, set.members).map((member) => {
     const [before, move] = [slotOf(world, member)!, lastMoveOf(world, member)];
-    const { reservation, agentId, host, ip, ports } =
-      (move?.id === change.id ? move.target : undefined) ?? placeOf(copy, member)!;
-    return { member, before, after: { ...before, reservation, agentId, host, ip, ports } };
+    const target = (move?.id === change.id ? move.target : undefined) ?? placeOf(copy, member)!;
+    return { member, before, after: switchedTo(before, target) };
   });
   const former = {
     agentId: set.primary,
@@ -252,10 +251,10 @@ export function commitSwitch(world: World, set: CopySet, change: Switch): Write[
       copies: set.copies.map((one) => (one === copy ? former : { ...one, isCurrent: false })),
       change: { ...change, phase: 'promoting' },
     }),
-    ...exchanges.map(({ member, after }) => slotWrite(world, member, after)),
+    ...exchanges.map(({ member, after }) => slotWrite(member.name, after)),
     ...movesIn(world, set).map(({ member, move }) =>
-      moveWrite(world, member, { ...move, state: 'copied', message: '' }),
+      moveWrite(member.name, { ...move, state: 'copied', message: '' }),
     ),
-    ...unused.map((place) => releasePlace(world, place)),
+    ...unused.map((place) => releaseWrite(place.name, place)),
   ];
 }

@@ -1,12 +1,14 @@
 // Volumes join and leave a set while their users are stopped.
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Write } from '../../engine/core.js';
-import { isHeard, type World } from '../../engine/world.js';
-import type { Pass } from '../../services/pass.js';
-import type { Slot } from '../../services/records.js';
-import { lastMoveOf, awaitsImport, slotOf, volumeOwner } from '../../volumes/stored.js';
-import { beginMoves, haveUsersStopped, isMoving, moveWrite, movesIn, slotWrite } from './member-moves.js';
+import type { Write } from '../../../engine/core.js';
+import { splitOwner } from '../../../engine/records.js';
+import { isHeard, type World } from '../../../engine/world.js';
+import type { Pass } from '../../../services/pass.js';
+import type { Slot } from '../../../services/records.js';
+import { awaitsImport, moveKey, moveWrite, slotOf, slotWrite, volumeOwner } from '../../stored.js';
+import { borrowersIn } from '../users.js';
+import { beginMoves, haveUsersStopped, isMoving, movesIn } from './member-moves.js';
 import { mountGroup, presentMembers, wantedMembers } from './members.js';
 import {
   claimedMembers,
@@ -17,8 +19,6 @@ import {
   type CopySet,
   type SetMember,
 } from './records.js';
-import { borrowersIn } from '../../volumes/core/users.js';
-import { splitOwner } from '../../engine/records.js';
 
 /** Each attempt restarts the users. */
 const RETRY_MS = 3_600_000;
@@ -88,13 +88,12 @@ function beginConversion(
   if (jobs.some(({ reservation }) => changed.some((one) => one.reservation === reservation))) return [];
   return [
     setWrite(set),
-    ...all.map((one) => slotWrite(world, one, { ...slotOf(world, one)!, copySet: setKey(set) })),
+    ...all.map((one) => slotWrite(one.name, { ...slotOf(world, one)!, copySet: setKey(set) })),
     ...beginMoves(world, set, changed, (one) => ({
       state: 'waiting',
       startedMs: nowMs,
       to: set.primary,
       target: slotOf(world, one)!,
-      previous: lastMoveOf(world, one),
     })),
   ];
 }
@@ -106,7 +105,11 @@ function volumesIn(members: readonly SetMember[], { reservation }: SetMember): S
 export function stepConversion({ world }: Pass, set: CopySet, change: Conversion): Write[] {
   const end = (next: CopySet): Write[] => [
     setWrite({ ...next, change: undefined }),
-    ...movesIn(world, set).map(({ member, move }) => moveWrite(world, member, move.previous ?? null)),
+    ...movesIn(world, set).map(({ member, move }) =>
+      move.kind === 'conversion' && move.previous
+        ? moveWrite(member.name, move.previous)
+        : { key: moveKey(member), value: null },
+    ),
   ];
   if (change.phase === 'done')
     return end({

@@ -1,16 +1,16 @@
 // The core of copy sets. It runs after the step of a set's home, and may write the slots and moves of every member.
-import type { Step, Write } from '../../engine/core.js';
-import { ownerOf } from '../../engine/records.js';
-import type { World } from '../../engine/world.js';
-import { Pass } from '../../services/pass.js';
-import { standingSpec } from '../../volumes/core/users.js';
-import { volumeOwner } from '../../volumes/stored.js';
+import type { Step, Write } from '../../../engine/core.js';
+import { ownerOf } from '../../../engine/records.js';
+import type { World } from '../../../engine/world.js';
+import { Pass } from '../../../services/pass.js';
+import { standingSpec } from '../users.js';
+import { volumeOwner } from '../../stored.js';
 import { createSet, followSpecs, stepConversion } from './conversions.js';
 import { awaitsSet, mountGroup, presentMembers } from './members.js';
 import { claimedMembers, isConfirmed, setKey, setsUnder, type CopySet } from './records.js';
 import { REVIEW_MS, replenish } from './replenish.js';
 import { leaveDrainedAgent, stepSwitch } from './switches.js';
-import { copiesIn } from '../../launch/index.js';
+import { copiesIn } from '../../../launch/index.js';
 
 /** The two never write in the same step, since both write slots and moves. Every write causes another step. */
 export function withCopySets(name: string, world: World, nowMs: number, own: Step): Step {

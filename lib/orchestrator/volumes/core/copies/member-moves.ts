@@ -1,29 +1,26 @@
 // A change of a set gives its members a move each. The members' own steps take those as far as `copying`, which means that
 // their users have stopped. The set's step does the rest.
-import type { Want, Write } from '../../engine/core.js';
-import { ownerOfKey } from '../../engine/records.js';
-import type { World } from '../../engine/world.js';
-import type { Pass } from '../../services/pass.js';
-import { ServiceRecords, type Slot } from '../../services/records.js';
-import { followedMove } from '../../volumes/core/move-groups.js';
-import { isUnderWay, moveKey, type Move } from '../../volumes/core/move-records.js';
-import { closeShared, over, type Mover } from '../../volumes/core/move-steps.js';
-import { holdingOf, reserveWant } from '../../volumes/core/reservations.js';
-import { lastMoveOf, sharedVolume } from '../../volumes/stored.js';
-import type { Holder } from '../../volumes/volume.js';
+import type { Want, Write } from '../../../engine/core.js';
+import { ownerOfKey } from '../../../engine/records.js';
+import type { World } from '../../../engine/world.js';
+import type { Pass } from '../../../services/pass.js';
+import type { Slot } from '../../../services/records.js';
+import { lastMoveOf, moveWrite, sharedVolume } from '../../stored.js';
+import type { Holder } from '../../volume.js';
+import { followedMove } from '../move-groups.js';
+import {
+  isUnderWay,
+  type ConversionMove,
+  type Move,
+  type Operation,
+  type SwitchMove,
+} from '../move-records.js';
+import { closeShared, over, type Mover } from '../move-steps.js';
+import { holdingOf, reserveWant, wantOn } from '../reservations.js';
 import { claimedMembers, setKey, type CopySet, type SetMember } from './records.js';
 
-export function moveWrite(world: World, { name, ordinal }: Holder, value: Move | null): Write {
-  return { key: moveKey(new ServiceRecords(world, name), ordinal), value };
-}
-
-export function slotWrite(world: World, { name, ordinal }: Holder, value: Slot): Write {
-  return { key: new ServiceRecords(world, name).keyOf('slot', ordinal), value };
-}
-
 export function isMoving(world: World, holder: Holder): boolean {
-  const move = lastMoveOf(world, holder);
-  return move !== undefined && isUnderWay(move);
+  return isUnderWay(lastMoveOf(world, holder));
 }
 
 /** The moves for the set's change. */
@@ -31,7 +28,7 @@ export function beginMoves(
   world: World,
   set: CopySet,
   members: readonly SetMember[],
-  details: (member: SetMember) => Pick<Move, 'state' | 'startedMs' | 'to' | 'target' | 'previous'>,
+  details: (member: SetMember) => Pick<Operation, 'state' | 'startedMs' | 'to' | 'target'>,
 ): Write[] {
   const { id, kind } = set.change!;
   const group = members.flatMap(({ name }) => sharedVolume(world, name)?.name ?? []);
@@ -39,12 +36,15 @@ export function beginMoves(
     group.includes(name) ? [] : { name, ordinal },
   );
   return members.map((member) =>
-    moveWrite(world, member, {
+    moveWrite(member.name, {
       id,
       ordinal: member.ordinal,
       message: '',
       from: { reservation: member.reservation, role: set.role, agentId: set.primary },
-      copies: { set: setKey(set), kind },
+      set: setKey(set),
+      ...(kind === 'conversion'
+        ? { kind, previous: lastMoveOf(world, member) }
+        : { kind: 'switch', cause: kind }),
       ...(group.length > 0 && { group, groupInstances }),
       ...details(member),
     }),
@@ -63,10 +63,9 @@ export function haveUsersStopped(world: World, set: CopySet): boolean {
 }
 
 /** Without a mover, no spec asks for the volumes. */
-export function stepMemberMove(pass: Pass, mover: Mover | null, move: Move): Move {
-  const key = move.copies!.set;
-  pass.watches.push(ownerOfKey(key));
-  const set = pass.world.record<CopySet>(key)?.value;
+export function stepMemberMove(pass: Pass, mover: Mover | null, move: ConversionMove | SwitchMove): Move {
+  pass.watches.push(ownerOfKey(move.set));
+  const set = pass.world.record<CopySet>(move.set)?.value;
   if (set?.change?.id !== move.id) return over(move, 'failed', 'a failover took its place');
   if (move.state === 'copying' || move.state === 'copied' || move.target === undefined) return move;
   if (move.state === 'placing') return makeRoom(pass, mover, move, move.target);
@@ -82,9 +81,7 @@ function makeRoom(pass: Pass, mover: Mover | null, move: Move, target: Slot): Mo
   if (first !== move && first?.state === 'placing') return move;
   const placed: Move = { ...move, state: 'waiting', message: '' };
   if (mover === null) return placed;
-  const write = (slot: Slot): Write[] => [
-    { key: moveKey(records, move.ordinal), value: { ...placed, target: slot } },
-  ];
+  const write = (slot: Slot): Write[] => [moveWrite(records.name, { ...placed, target: slot })];
   const want = reserveWant(world, records, { ...mover.needs, volumes: [] }, move.ordinal, target);
   pass.uncounted.add(records.keyOf('slot', move.ordinal));
   if (want !== null)
@@ -103,10 +100,7 @@ function makeRoom(pass: Pass, mover: Mover | null, move: Move, target: Slot): Mo
 
 /** It is granted if the users of a shared volume fit on the agent, and takes nothing. */
 function roomCheck(world: World, mover: Mover, target: Slot, writes: readonly Write[]): Want {
-  const want = mover.choose({
-    request: { role: target.role, agentId: target.agentId, cpus: 0, memMb: 0 },
-    reserved: holdingOf(world, target).all,
-    grant: () => ({ writes, operations: [] }),
-  });
+  const held = wantOn(target, holdingOf(world, target).all, []);
+  const want = mover.choose({ ...held, grant: () => ({ writes, operations: [] }) });
   return { ...want, request: { ...want.request, scalars: { ...want.request.scalars, disk: 0 } } };
 }

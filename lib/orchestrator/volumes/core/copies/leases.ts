@@ -5,18 +5,18 @@ import {
   type DeclineReason,
   type LeaderLease,
   type LeasedSet,
-} from '../../../leases/index.js';
-import { DEFAULT_MAX_LOSS } from '../../../spec/index.js';
-import type { api } from '../../../wire/index.js';
-import type { Write } from '../../engine/core.js';
-import { isHeard, type World } from '../../engine/world.js';
-import { isRestoring } from '../../volumes/core/move-records.js';
-import { standingSpec } from '../../volumes/core/users.js';
-import { lastMoveOf, volumeOwner } from '../../volumes/stored.js';
-import { presentMembers } from '../core/members.js';
-import { liveCopies, setWrite, switchOf, type CopySet } from '../core/records.js';
-import { bestCopy, type Reports } from '../core/reports.js';
-import { beginFailover } from '../core/switches.js';
+} from '../../../../leases/index.js';
+import { DEFAULT_MAX_LOSS } from '../../../../spec/index.js';
+import type { api } from '../../../../wire/index.js';
+import type { Write } from '../../../engine/core.js';
+import { isHeard, type World } from '../../../engine/world.js';
+import { isRestoring } from '../move-records.js';
+import { standingSpec } from '../users.js';
+import { lastMoveOf, volumeOwner } from '../../stored.js';
+import { presentMembers } from './members.js';
+import { liveCopies, setWrite, switchOf, type CopySet } from './records.js';
+import { bestCopy, type Reports } from './reports.js';
+import { beginFailover } from './switches.js';
 
 const WHY_DECLINED: Readonly<Record<DeclineReason, string>> = {
   restored: "the cluster's state was restored, and that agent has not reported since",
@@ -78,6 +78,12 @@ export function describeMixedModes(world: World, set: CopySet): string {
   return isMixed
     ? 'its failover stays manual until all volumes with `copies` that are mounted together have `failover: automatic`'
     : '';
+}
+
+/** Whether `failoverWrites` may have something to decide, so that reports are worth asking for. */
+export function isLeaseInDoubt(world: World, set: CopySet, lease: LeaderLease, nowMs: number): boolean {
+  if (set.declined !== undefined || switchOf(set)?.awaitsLease === true) return true;
+  return !lease.isOutstanding(nowMs) && maxLossMs(world, set) !== null;
 }
 
 /** Begins an automatic failover, or lets one go on to its promotion. The reports must be newer than the set's record. */

@@ -1,13 +1,13 @@
 // Which volumes belong in a set, and what a set changes for the launches of their users.
-import { volumeId } from '../../../resources/index.js';
-import type { Spec } from '../../../spec/index.js';
-import type { api } from '../../../wire/index.js';
-import { whyNoCopies, type World } from '../../engine/world.js';
-import type { Instance, Slot } from '../../services/records.js';
-import { holdingOf, volumePath } from '../../volumes/core/reservations.js';
-import { companionsOf, instancesAmong, standingSpec } from '../../volumes/core/users.js';
-import { volumesUnder, sharedVolume, slotOf, volumeOwner } from '../../volumes/stored.js';
-import { instanceVolumeName, type Holder } from '../../volumes/volume.js';
+import { volumeId } from '../../../../resources/index.js';
+import type { Spec } from '../../../../spec/index.js';
+import type { api } from '../../../../wire/index.js';
+import { whyNoCopies, type World } from '../../../engine/world.js';
+import type { Instance, Slot } from '../../../services/records.js';
+import { holdingOf, volumePath } from '../reservations.js';
+import { companionsOf, instancesAmong, standingSpec } from '../users.js';
+import { volumesUnder, sharedVolume, slotOf, volumeOwner } from '../../stored.js';
+import { instanceVolumeName, type Holder } from '../../volume.js';
 import {
   liveCopies,
   claimedMembers,
@@ -17,7 +17,7 @@ import {
   type CopySet,
   type SetMember,
 } from './records.js';
-import { copiesIn } from '../../launch/index.js';
+import { copiesIn } from '../../../launch/index.js';
 
 /** Null if the holder's volumes are only kept. */
 export function askedCopies(world: World, name: string, role: string): number | null {

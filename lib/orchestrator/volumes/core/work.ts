@@ -1,0 +1,59 @@
+// What the records ask of the driver, and what the outcomes change.
+import { takesTasks, type World } from '../../engine/world.js';
+import { ServiceRecords, type Release } from '../../services/records.js';
+import { isStaleMove, movesOf } from '../stored.js';
+import { dueCalls, type DueCall } from './copies/calls.js';
+import { setsUnder, type CopySet } from './copies/records.js';
+import {
+  hasReachedSwap,
+  type Adoption,
+  type FillingMove,
+  type Move,
+  type RestoreMove,
+  type Transfer,
+} from './move-records.js';
+import { holdingOf } from './reservations.js';
+import { borrowersIn } from './users.js';
+
+export type Work =
+  | { readonly kind: 'transfer'; readonly move: Transfer | Adoption }
+  | { readonly kind: 'restore'; readonly move: RestoreMove }
+  /** `inspect`: look for files in the target of a move that was given up. `discard`: delete where no offers are made. */
+  | { readonly kind: 'inspect' | 'discard'; readonly release: Release }
+  | { readonly kind: 'call'; readonly set: CopySet; readonly call: DueCall };
+
+/** By a key that stays the same while the work is due. Its outcome counts only for that long. */
+export function dueWork(world: World, name: string): Map<string, Work> {
+  const records = new ServiceRecords(world, name);
+  const due = new Map<string, Work>();
+  for (const move of movesOf(world, records).filter((one) => needsFiles(world, name, one)))
+    if (move.kind === 'restore') due.set(`restore ${move.target!.reservation}`, { kind: 'restore', move });
+    else due.set(move.target!.reservation, { kind: 'transfer', move });
+  for (const release of records.releases()) {
+    const { agentId, reservation, hold } = release;
+    if (world.agent(agentId)?.status !== 'connected' || hold === 'kept') continue;
+    if (hold === 'abandoned') due.set(reservation, { kind: 'inspect', release });
+    else if (takesTasks(world.agent(agentId)) || holdingOf(world, release).all.length === 0) continue;
+    else if ([...records.instances(), ...borrowersIn(world)].every((one) => one.reservation !== reservation))
+      due.set(reservation, { kind: 'discard', release });
+  }
+  for (const set of setsUnder(world, records.key))
+    for (const call of dueCalls(world, set))
+      due.set(`${set.id} ${JSON.stringify(call)}`, { kind: 'call', set, call });
+  return due;
+}
+
+export function needsFiles(world: World, name: string, move: Move): move is FillingMove {
+  if ('set' in move || move.abort !== undefined) return false;
+  if (move.kind !== 'restore') return move.state === 'copying';
+  const hasTarget = ['staging', 'waiting', 'stopping', 'copying'].includes(move.state);
+  return hasTarget && !isStaleMove(world, name, move);
+}
+
+/** Once some volumes may have their new files, the operation is tried again instead of given up. */
+export function afterFailure(move: FillingMove, failure: string, isPassing: boolean = false): Move {
+  if (move.kind === 'adoption') return { ...move, message: failure };
+  if (move.kind === 'restore' && (isPassing || move.restore.retries || hasReachedSwap(move)))
+    return { ...move, restore: { ...move.restore, failure } };
+  return { ...move, abort: failure };
+}

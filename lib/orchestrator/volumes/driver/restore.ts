@@ -1,0 +1,135 @@
+// The leader's part of one restore: it has the agent download the files, and swap them in once all users have stopped.
+import { TepuiError, type AgentId } from '../../../base/index.js';
+import { asTepuiError } from '../../../net/index.js';
+import { currentState } from '../../../replica/index.js';
+import { agentName } from '../../../state/index.js';
+import type { Given, api } from '../../../wire/index.js';
+import { callVolumes } from '../agent-calls.js';
+import type { RestoreMove, RestoreSource } from '../core/move-records.js';
+import { afterDownloads, maySwap } from '../core/restores.js';
+import { afterFailure } from '../core/work.js';
+import { limitMbOf } from '../inventory.js';
+import { volumesOf } from '../stored.js';
+import { PASSING, Tenure, volumeIn } from './tenure.js';
+
+/** Polls slow down as a state lasts. `patienceMs`: how long a passing fault goes unreported. */
+const LIMITS = {
+  shortestPollMs: 50,
+  longestPollMs: 2_000,
+  reportMs: 1_000,
+  patienceMs: 15_000,
+  retryMs: 15_000,
+} as const;
+
+/** The agent keeps the downloads under the restore's id, so the next leader goes on. An agent that restarts begins anew. */
+export class RestoreRun {
+  private readonly holderName: string;
+  private readonly move: RestoreMove;
+  private readonly tenure: Tenure;
+  private repository: api.RepositoryAccess | undefined;
+  private reportedMs = -Infinity;
+  private failingSinceMs: number | undefined;
+
+  constructor(tenure: Tenure, holderName: string, move: RestoreMove) {
+    this.tenure = tenure;
+    this.holderName = holderName;
+    this.move = move;
+  }
+
+  async run(): Promise<void> {
+    const { clock } = this.tenure.parts;
+    let [state, sinceMs] = [this.move.state, clock.monotonicMs()];
+    for (let move = this.current(); move !== null; move = this.current()) {
+      await this.step(move).then(
+        () => (this.failingSinceMs = undefined),
+        (error: unknown) => this.handleFailure(asTepuiError(error)),
+      );
+      const next = this.current()?.state;
+      if (next === undefined) break;
+      if (next !== state) [state, sinceMs] = [next, clock.monotonicMs()];
+      await this.tenure.pause(
+        Math.min(LIMITS.longestPollMs, LIMITS.shortestPollMs + (clock.monotonicMs() - sinceMs) / 20),
+      );
+    }
+    await this.close();
+  }
+
+  private async step(move: RestoreMove): Promise<void> {
+    const { sources } = this.move.restore;
+    this.repository ??= await this.tenure.parts.repositories.access(this.move.from.role);
+    const replies = await Promise.all(sources.map((source) => this.download(source)));
+    const isStaged = replies.every(({ done }) => done);
+    if (!isStaged || !maySwap(this.tenure.parts.view.world(), this.holderName, move))
+      return this.report(replies, isStaged);
+    const held = await Promise.all(sources.map((source) => this.call(source, { verb: 'HOLD' })));
+    if (held.some((one) => one.in_use))
+      throw new TepuiError(
+        'VOLUME_IN_USE',
+        'a task still uses the volume, such as that of a job with volumesFrom',
+      );
+    // A leader that was replaced must not swap the files of an instance that runs by now.
+    await currentState(this.tenure.parts.replica);
+    if (this.current() === null) return;
+    for (const source of sources) await this.call(source, { verb: 'COMMIT' });
+    const message = replies.flatMap(({ warnings }) => warnings).join('; ');
+    await this.tenure.update(this.holderName, move, (one) => ({ ...one, state: 'copied', message }));
+  }
+
+  private download(source: RestoreSource): Promise<api.TransferReply> {
+    const { ordinal, target, restore } = this.move;
+    const volume = volumesOf(this.tenure.parts.view.world(), { name: this.holderName, ordinal }).find(
+      ({ path }) => path === source.path,
+    );
+    return this.call(source, {
+      verb: 'START_RESTORE',
+      backup_files: { repository: this.repository, id: source.backup.id, root: source.backup.root },
+      size_mb: limitMbOf(volume, volumeIn(this.tenure.parts, target!, source.path)),
+      privileged: restore.privileged,
+    });
+  }
+
+  private async report(replies: readonly api.TransferReply[], isStaged: boolean): Promise<void> {
+    const nowMs = this.tenure.parts.clock.monotonicMs();
+    if (!isStaged && nowMs - this.reportedMs < LIMITS.reportMs) return;
+    this.reportedMs = nowMs;
+    await this.tenure.update(this.holderName, this.move, (move) => afterDownloads(move, replies));
+  }
+
+  private async handleFailure({ code, message }: TepuiError): Promise<void> {
+    const { clock, replica } = this.tenure.parts;
+    // The record names a new volume before that is created.
+    const isPassing = PASSING.has(code) || code === 'COPY_LOST' || code === 'UNKNOWN_VOLUME';
+    this.failingSinceMs ??= clock.monotonicMs();
+    if (isPassing && clock.monotonicMs() - this.failingSinceMs < LIMITS.patienceMs) return;
+    const agent = replica.machine.agents.get(this.move.target!.agentId as AgentId);
+    const failure = agent === null ? message : `agent ${agentName(agent)}: ${message}`;
+    await this.tenure.update(this.holderName, this.move, (move) => afterFailure(move, failure, isPassing));
+    if (isPassing || this.current() === null) return;
+    // The operator may correct the credentials meanwhile.
+    this.repository = undefined;
+    await this.close();
+    await this.tenure.pause(LIMITS.retryMs);
+  }
+
+  private async close(): Promise<void> {
+    if (this.tenure.leads())
+      await Promise.allSettled(
+        this.move.restore.sources.map((source) => this.call(source, { verb: 'CLOSE' })),
+      );
+  }
+
+  private async call({ path }: RestoreSource, call: Given<api.VolumeCall>): Promise<api.TransferReply> {
+    const { agent, name } = volumeIn(this.tenure.parts, this.move.target!, path);
+    return (
+      await callVolumes(this.tenure.parts, agent, {
+        ...call,
+        volume: name,
+        transfer: `backup/${this.move.id}`,
+      })
+    ).transfer!;
+  }
+
+  private current(): RestoreMove | null {
+    return this.tenure.current(this.holderName, this.move);
+  }
+}
