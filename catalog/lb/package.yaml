@@ -1,5 +1,5 @@
 name: lb
-version: 1.2.0
+version: 1.3.0
 description: The load balancer on every agent, with HTTPS. The agents need HAProxy
 
 parameters:
@@ -118,13 +118,14 @@ services:
     # HAProxy reads the keys from files in TMPDIR, which must not reach a disk.
     # `tepui apply` reads status.json, to say where a Compose file's ports are served.
     # An agent of release 0.2.0 has a `tepui lb` without the flags for stopping.
+    # Agents recognise the line with `exec`, and give the task precedence over others.
     command: |
       rm -f status.json floating
       export HOME="$MESOS_SANDBOX"
       [ ! -d /dev/shm ] || export TMPDIR=/dev/shm
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
       stopping='--stop-delay ${{ params.stopDelay }} --stop-grace ${{ params.stopGrace }}${% if params.readyPort > 0 %} --ready-port ${{ params.readyPort }}${% endif %}'
-      "$TEPUI_PROGRAM" lb --help | grep -q -e --stop-delay || stopping=
+      ${% if params.program == '' %}[ "$LB_HAS_STOP_FLAGS" ] && [ "$TEPUI_PROGRAM" != tepui ] || ${% endif %}"$TEPUI_PROGRAM" lb --help | grep -q -e --stop-delay || stopping=
       exec "$TEPUI_PROGRAM" lb $stopping --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
         ${% if params.masters == empty %}--learn-masters${% endif %} \
@@ -133,8 +134,10 @@ services:
         ${% if params.floatingInterface != '' %}--floating-interface ${{ params.floatingInterface }}${% endif %} \
         ${% if params.moveCommand != '' %}--move-command="$MOVE_COMMAND" --move-timeout ${{ params.moveTimeout }}${% endif %} \
         ${% for group in params.groups %}--group='${{ group }}' ${% endfor %}--no-saved-keys --state-file routes --status-file status.json${% if params.label != '' %} --label ${{ params.label }}${% endif %}
+    # Only the shell's built-in commands run. Without a floating address, a check that has passed cannot fail.
     ready:
-      command: test -e status.json${% if params.floatingAddress != '' %} && cat floating && grep -qx -e active -e standby floating${% endif %}
+      interval: ${% if params.floatingAddress != '' %}2s${% else %}10s${% endif %}
+      command: test -e status.json${% if params.floatingAddress != '' %} && read -r state < floating && printf '%s\n' "$state" && case $state in active | standby) ;; *) false ;; esac${% endif %}
 
 commands:
   floating:

@@ -1,5 +1,13 @@
 export { toolCounts, type ToolCount } from './counts.js';
 export { ToolError } from './error.js';
 export { findTool, toolPath } from './path.js';
+export {
+  demoteIfLong,
+  demoteWith,
+  hasRaisedSession,
+  raiseCpuPriority,
+  raiseSession,
+  threadsOf,
+} from './priority.js';
 export { DISK_WORK, runTool, runToolSync, syncFileSystem } from './run.js';
 export { startTool, type RunningTool, type ToolCall } from './start.js';

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { countFor, countRun } from './counts.js';
 import { ToolError } from './error.js';
 import { toolPath } from './path.js';
+import { demoteIfLong, hasRaisedSession } from './priority.js';
 import { Progress, orElse, withDescendants } from './progress.js';
 
 export interface ToolCall {
@@ -12,7 +13,7 @@ export interface ToolCall {
   readonly cleanEnv?: boolean;
   readonly input?: string | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** One minute by default. Infinity needs `stallMs`, or a `signal` with a rule of the caller's. */
+  /** One minute by default. Infinity needs `stallMs`, or a `signal` with a rule of the caller's. A tool with more time gets no precedence over tasks. */
   readonly timeoutMs?: number;
   /** On Linux, how long the tool may make no progress. */
   readonly stallMs?: number;
@@ -90,7 +91,13 @@ export function supervise(
       'EBUSY',
       'an earlier run still hangs in the kernel. Look for a failing disk or mount in `dmesg`',
     );
-  const child = spawn(file, args, { cwd: call.cwd ?? '/', env: environmentFor(call) });
+  const isHeavy = timeoutMs > LIMITS.timeoutMs;
+  const child = spawn(file, args, {
+    cwd: call.cwd ?? '/',
+    env: environmentFor(call),
+    detached: isHeavy && hasRaisedSession(),
+  });
+  if (isHeavy) demoteIfLong(child);
   child.on(
     'error',
     (error: NodeJS.ErrnoException) => child.pid === undefined && settle(errorFor(error.code!)),

@@ -1,14 +1,15 @@
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { closeSync } from 'node:fs';
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
+import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { TepuiError, index } from '../../base/index.js';
+import { ToolError, raiseSession, runTool } from '../../tools/index.js';
 import { lockAgainstAgeing } from './ageing.js';
 import {
   CERTIFICATE_LIST,
@@ -36,6 +37,9 @@ const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
 /** A replaced worker lives for as long as one of its connections does, and takes memory. */
 const MOST_OLD_WORKERS = 16;
+/** Each worker would start a thread of 256 KB for every core. An included file can set another `nbthread`. */
+const MOST_THREADS = 8;
+const THREAD_LIMIT = availableParallelism() > MOST_THREADS ? `\nglobal\n  nbthread ${MOST_THREADS}\n` : '';
 
 /** One HAProxy in master-worker mode. A reload starts a new worker, and the old ones finish their connections. */
 export class Haproxy {
@@ -110,10 +114,10 @@ export class Haproxy {
     await writeFile(file, pem, { mode: 0o600 });
     await writeFile(config, `frontend trial\n  bind unix@/dev/null ssl crt ${quoted(file)}\n`);
     try {
-      await promisify(execFile)(this.options.program, ['-c', '-f', config]);
+      await this.check(['-f', config]);
       return null;
     } catch (error) {
-      if (typeof (error as { code?: unknown }).code !== 'number') throw error;
+      if (!(error instanceof ToolError) || typeof error.code !== 'number') throw error;
       return 'HAProxy cannot load its certificate; OpenSSL refuses short keys and SHA-1 signatures';
     } finally {
       await rm(file, { force: true });
@@ -125,8 +129,8 @@ export class Haproxy {
     const { program, includes } = this.options;
     const files = (first: string): string[] => [first, ...includes].flatMap((file) => ['-f', file]);
     this.lockFd ??= lockAgainstAgeing(this.directory);
-    await writeFile(`${this.file}.new`, config);
-    await promisify(execFile)(program, ['-c', ...files(`${this.file}.new`)]).catch((error: unknown) => {
+    await writeFile(`${this.file}.new`, config + THREAD_LIMIT);
+    await this.check(files(`${this.file}.new`)).catch((error: unknown) => {
       throw refusalOf(program, error as NodeJS.ErrnoException & { stderr?: string });
     });
     await rename(`${this.file}.new`, this.file);
@@ -142,6 +146,11 @@ export class Haproxy {
       'CONFIG',
       'HAProxy did not start with the new configuration; its own output says why',
     );
+  }
+
+  /** The program and the included files may be named by relative paths. */
+  private async check(args: readonly string[]): Promise<void> {
+    await runTool(this.options.program, ['-c', ...args], { cwd: '.', env: { PATH: process.env['PATH'] } });
   }
 
   private async endOldestWorkers(): Promise<void> {
@@ -208,6 +217,7 @@ export class Haproxy {
     for (const output of [child.stdout!, child.stderr!]) output.setEncoding('utf8').on('data', onOutput);
     child.on('error', (error) => onOutput(`${error.message}\n`));
     const master = isOrphan ? identityOf(Number(await readAll(child.stdio[3] as Readable))) : null;
+    if (master !== null) raiseSession(master.pid);
     this.child = isOrphan ? null : child;
     this.adopted = master && { master, listeners: [] };
   }

@@ -1,5 +1,5 @@
 import type { Haproxy } from '../haproxy.js';
-import { findPlacement, removeAddress, renewAddress, type Placement } from './host-address.js';
+import { HeldAddress, findPlacement, type Placement } from './host-address.js';
 import { Keepalived } from './keepalived.js';
 import { Majority } from './majority.js';
 import { MoveCommand, type MoveSettings } from './move-command.js';
@@ -24,6 +24,7 @@ export interface FloatingOptions {
 
 const TICK_MS = 500;
 const RENEW_TICKS = 4;
+const HAPROXY_CHECK_TICKS = 3;
 const HAPROXY_SILENCE_TICKS = 10;
 /** How long a host whose command fails leaves the election to the others. */
 const REST_TICKS = 40;
@@ -40,7 +41,8 @@ export class FloatingAddress {
   private timer: NodeJS.Timeout | undefined;
   private work: Promise<void> | null = null;
   private peers: readonly string[] = [];
-  private held: { readonly device: string; readonly renewedTick: number } | null = null;
+  private held: HeldAddress | null = null;
+  private renewedTick = 0;
   private move: MoveCommand | null = null;
   private moveFailureTick = 0;
   private moveFailure: string | null = null;
@@ -119,10 +121,11 @@ export class FloatingAddress {
   private checkFitness(others: readonly string[]): string | null {
     const { haproxy, move } = this.options;
     if (this.isResigned) return 'the load balancer stops';
-    haproxy.command('show version').then(
-      (answer) => /^\d/.test(answer) && (this.haproxyTick = this.ticks),
-      () => {},
-    );
+    if (this.ticks - this.haproxyTick >= HAPROXY_CHECK_TICKS)
+      haproxy.command('show version').then(
+        (answer) => /^\d/.test(answer) && (this.haproxyTick = this.ticks),
+        () => {},
+      );
     const isCutOff = move !== undefined && !this.majority.tick(others);
     if (!haproxy.running || this.ticks - this.haproxyTick > HAPROXY_SILENCE_TICKS)
       return 'HAProxy does not answer';
@@ -151,12 +154,13 @@ export class FloatingAddress {
   private async holdOn(device: string | null): Promise<void> {
     const { address } = this.options;
     if (this.held !== null && this.held.device !== device) {
-      await removeAddress(address, this.held.device);
+      await this.held.remove();
       this.held = null;
     }
-    if (device === null || (this.held !== null && this.ticks - this.held.renewedTick < RENEW_TICKS)) return;
-    await renewAddress(address, device);
-    this.held = { device, renewedTick: this.ticks };
+    if (device === null || (this.held !== null && this.ticks - this.renewedTick < RENEW_TICKS)) return;
+    const held = this.held ?? new HeldAddress(address, device);
+    await held.renew();
+    [this.held, this.renewedTick] = [held, this.ticks];
   }
 
   private status(obstacle: string | null): FloatingStatus {

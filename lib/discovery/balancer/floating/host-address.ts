@@ -1,11 +1,12 @@
 // The floating address on this host's interfaces.
-import { execFile } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
-import { promisify } from 'node:util';
 import { FLOATING_LABELS, ipv4ToNumber } from '../../../base/index.js';
+import { runTool, startTool, type RunningTool } from '../../../tools/index.js';
 
 /** The kernel removes the address this long after its last renewal, so a killed load balancer leaves none behind. */
 export const LIFETIME_SECONDS = 10;
+/** So many renewals take a minute, which bounds the harm of an `ip` that hangs. */
+const RENEWALS_PER_BATCH = 30;
 
 export interface Placement {
   /** This host's own address, from which VRRP is sent. */
@@ -13,11 +14,6 @@ export interface Placement {
   readonly sourceDevice: string;
   /** The interface that gets the floating address. */
   readonly device: string;
-}
-
-/** Tasks have no sbin directories on their PATH. */
-export function toolEnv(): NodeJS.ProcessEnv {
-  return { PATH: `${process.env['PATH']}:/usr/sbin:/sbin` };
 }
 
 /** Returns the reason if this host cannot hold the address. `members` has the address of each load balancer. */
@@ -50,19 +46,60 @@ export function addressWords(address: string, device: string): string[] {
   return [`${address}/32`, 'dev', device, 'scope', 'host'];
 }
 
-export async function renewAddress(address: string, device: string): Promise<void> {
-  const seconds = String(LIFETIME_SECONDS);
-  const words = ['replace', ...addressWords(address, device), 'valid_lft', seconds, 'preferred_lft', seconds];
-  const label = device === 'lo' ? FLOATING_LABELS.loopback : FLOATING_LABELS.link;
-  // An older `ip` refuses a label that does not begin with the device's name. The address then keeps the label from keepalived.
-  await ipAddress([...words, 'label', label]).catch(() => ipAddress(words));
+/** The address on one interface. Most renewals are lines to an `ip -batch`, which exits at its first error. */
+export class HeldAddress {
+  readonly device: string;
+  private readonly address: string;
+  private batch: { readonly tool: RunningTool; readonly line: string; left: number } | null = null;
+
+  constructor(address: string, device: string) {
+    this.address = address;
+    this.device = device;
+  }
+
+  async renew(): Promise<void> {
+    const { address, device, batch } = this;
+    if (batch !== null && batch.left > 0 && batch.tool.child.stdin.writable) {
+      batch.left--;
+      batch.tool.child.stdin.write(batch.line);
+      return;
+    }
+    await this.endBatch();
+    const seconds = String(LIFETIME_SECONDS);
+    const words = [
+      'replace',
+      ...addressWords(address, device),
+      'valid_lft',
+      seconds,
+      'preferred_lft',
+      seconds,
+    ];
+    const label = device === 'lo' ? FLOATING_LABELS.loopback : FLOATING_LABELS.link;
+    // An older `ip` refuses a label that does not begin with the device's name. The address then keeps the label from keepalived.
+    const line = await ipAddress([...words, 'label', label]).catch(() => ipAddress(words));
+    const tool = startTool('ip', ['-batch', '-'], {
+      cleanEnv: true,
+      timeoutMs: RENEWALS_PER_BATCH * LIFETIME_SECONDS * 1000,
+    });
+    tool.child.stdout.resume();
+    this.batch = { tool, line, left: RENEWALS_PER_BATCH };
+  }
+
+  async remove(): Promise<void> {
+    await this.endBatch();
+    // Mostly keepalived has removed it. Otherwise it expires.
+    await ipAddress(['delete', `${this.address}/32`, 'dev', this.device]).catch(() => {});
+  }
+
+  private async endBatch(): Promise<void> {
+    this.batch?.tool.kill();
+    await this.batch?.tool.failure;
+    this.batch = null;
+  }
 }
 
-export async function removeAddress(address: string, device: string): Promise<void> {
-  // Mostly keepalived has removed it. Otherwise it expires.
-  await ipAddress(['delete', `${address}/32`, 'dev', device]).catch(() => {});
-}
-
-async function ipAddress(words: readonly string[]): Promise<void> {
-  await promisify(execFile)('ip', ['address', ...words], { env: toolEnv() });
+/** Resolves with the same command as a line for `ip -batch`. */
+async function ipAddress(words: readonly string[]): Promise<string> {
+  await runTool('ip', ['address', ...words], { cleanEnv: true, timeoutMs: LIFETIME_SECONDS * 1000 });
+  return `address ${words.join(' ')}\n`;
 }

@@ -4,8 +4,9 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { FLOATING_LABELS, vrrpRouterId } from '../../../base/index.js';
+import { raiseSession, toolPath } from '../../../tools/index.js';
 import { signalIfAlive } from '../haproxy.js';
-import { LIFETIME_SECONDS, addressWords, toolEnv, type Placement } from './host-address.js';
+import { LIFETIME_SECONDS, addressWords, type Placement } from './host-address.js';
 
 export interface Election extends Placement {
   readonly address: string;
@@ -92,11 +93,12 @@ export class Keepalived {
       `--use-file=${file}`,
     ];
     const child = spawn('bash', ['--norc', '-c', WATCHDOG, 'watchdog', ...flags, ...pidFiles], {
-      env: toolEnv(),
+      env: { PATH: toolPath() },
       stdio: ['pipe', 'ignore', 'pipe'],
       detached: true,
     });
     [this.child, this.state] = [child, 'starting'];
+    if (child.pid !== undefined) raiseSession(child.pid);
     let lastLines: string[] = [];
     child.stdin.on('error', () => {});
     child.on('error', ({ message }) => lastLines.push(message));
