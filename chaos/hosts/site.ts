@@ -38,6 +38,8 @@ interface SiteOptions {
   readonly size?: number;
   /** Another release's bin/tepui. */
   readonly program?: string;
+  /** For `tepui join agent`. */
+  readonly agentFlags?: readonly string[];
 }
 
 interface Initialized {
@@ -58,6 +60,7 @@ export class Site {
   operator!: Operator;
   /** The bin/tepui of the daemons and commands that start from now on. */
   program: string;
+  private readonly agentFlags: readonly string[];
   private commandEnv: NodeJS.ProcessEnv = {};
   private readonly mounted: string[] = [];
 
@@ -65,11 +68,12 @@ export class Site {
   constructor(
     dir: string,
     signal: AbortSignal,
-    { prefix = 'host', firstNumber = 1, size = 3, program = TEPUI }: SiteOptions = {},
+    { prefix = 'host', firstNumber = 1, size = 3, program = TEPUI, agentFlags = [] }: SiteOptions = {},
   ) {
     this.dir = dir;
     this.signal = signal;
     this.program = program;
+    this.agentFlags = agentFlags;
     this.hosts = Array.from(
       { length: size },
       (_, i) => new Server(`${prefix}${i + 1}`, firstNumber + i, dir),
@@ -112,7 +116,9 @@ export class Site {
       TEPUI_TIMEOUT: '60s',
     };
     await Promise.all(others.map((host) => this.install(host, 'master', join.master.command)));
-    await Promise.all(this.hosts.map((host) => this.install(host, 'agent', join.agent.command)));
+    await Promise.all(
+      this.hosts.map((host) => this.install(host, 'agent', join.agent.command, this.agentFlags)),
+    );
     await this.untilWhole();
     return printed;
   }
@@ -134,7 +140,14 @@ export class Site {
   /** Through the program's shell line, as systemd does, since that line sets up a master's process. */
   startDaemon(host: Server, role: Role): void {
     const withThisNode = ['env', `PATH=${path.dirname(process.execPath)}:${process.env['PATH']}`];
-    host.start(role, [...withThisNode, 'sh', this.program, role, '--config', path.join(host.dir, `${role}.yaml`)]);
+    host.start(role, [
+      ...withThisNode,
+      'sh',
+      this.program,
+      role,
+      '--config',
+      path.join(host.dir, `${role}.yaml`),
+    ]);
   }
 
   async revive(host: Server): Promise<void> {

@@ -7,6 +7,7 @@ import {
   runAgentProcess,
   type AgentOptions,
 } from '../agent/index.js';
+import { protectWithoutChildren } from '../agent/settings/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { release } from '../cli/index.js';
 import { upstreamsOf } from '../dns/index.js';
@@ -26,6 +27,7 @@ import { echoWarnings, fileLogger } from './logging.js';
 import { loadEstimator } from './modules.js';
 import { agentMonitor } from './monitoring.js';
 import { keepDirectoriesSearchable, openProcessFolder, writePid } from './process-folder.js';
+import { takeCpuPrecedence } from './precedence.js';
 import { readinessNotifier } from './service-manager.js';
 
 /** The checks that need neither the masters nor the data directory; `tepui config check` makes them too. */
@@ -44,6 +46,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   const file = fileLogger(config.dataDir, config.logLevel, { agent: config.id }, config.logRotation);
   const logger = echoWarnings(file);
   dieOnUncaught(logger);
+  protectWithoutChildren();
   const notifyReady = readinessNotifier(logger);
   const fd = lifelineFd(process.env);
   const masters = new KnownMasters(config, logger);
@@ -108,6 +111,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   writePid(config.dataDir);
   renewal.start();
   notifyReady();
+  await takeCpuPrecedence(logger);
 }
 
 function estimatorOf({ oversubscription }: AgentConfig): AgentOptions['estimator'] {

@@ -1,4 +1,4 @@
-import { lifelineFd, watchLifeline } from '../agent/settings/index.js';
+import { lifelineFd, protectWithoutChildren, watchLifeline } from '../agent/settings/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
 import { checkApart, checkExposure, isLoopback, parseAddress } from './addresses.js';
@@ -12,6 +12,7 @@ import { issueMasterCertificate } from './master-certificate.js';
 import { loadMasterModules } from './modules.js';
 import { checkPortsFree } from './ports.js';
 import { openProcessFolder } from './process-folder.js';
+import { takeCpuPrecedence } from './precedence.js';
 import { readinessNotifier } from './service-manager.js';
 import { readSecrets, type Secrets } from './secrets.js';
 import { MasterProcess } from './master-process.js';
@@ -51,6 +52,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   openProcessFolder(config.dataDir, PRIVATE);
   const logger = fileLogger(config.dataDir, config.logLevel, { member: config.id }, config.logRotation);
   dieOnUncaught(logger);
+  protectWithoutChildren();
   const notifyReady = readinessNotifier(logger);
   if (config.auth === undefined) warnings.push(NO_AUTH_WARNING);
   for (const warning of warnings) {
@@ -69,4 +71,5 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   const fd = lifelineFd(process.env);
   if (fd !== undefined) watchLifeline(fd, stop);
   notifyReady();
+  await takeCpuPrecedence(logger);
 }

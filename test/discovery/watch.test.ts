@@ -42,6 +42,17 @@ describe('a watch of the catalogue', () => {
   );
 
   it(
+    'cannot be confirmed by a team, which could delay every deployment that way',
+    withTeams(async ({ leader: { replica, directory } }) => {
+      const handlers = discoveryHandlers(replica, directory, null as never);
+      const request = { id: 'own', host: 'edge', revision: 0, stopping: false };
+      await assert.rejects(async () => handlers.confirmRoutes(request, callerOf('red')), {
+        code: 'PERMISSION_DENIED',
+      });
+    }),
+  );
+
+  it(
     'removes nothing when the token expires, so a load balancer keeps its routes',
     withTeams(async (cluster) => {
       assert.deepEqual(await watchAcross(cluster, () => false), ['+r', '', '']);

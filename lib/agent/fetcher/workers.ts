@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { demoteIfLong } from '../../tools/index.js';
 import type { Job, Report } from './job.js';
 
 /** The only variables that a worker inherits: it runs as the task's user. */
@@ -72,6 +73,7 @@ function runProcess({ job, cwd, fds, signal, onStarted }: Run): Promise<Done> {
       detached: true,
       stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...fds],
     });
+    demoteIfLong(child);
     let last: Report | undefined;
     const kill = (): void => void child.kill('SIGKILL');
     signal.addEventListener('abort', kill, { once: true });

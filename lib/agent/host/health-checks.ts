@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { demoteIfLong } from '../../tools/index.js';
 import type { Logger, Timers } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 
@@ -81,6 +82,7 @@ export function runCommand({ command, timeoutMs }: HostCheckSettings): Promise<s
       env,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
+    demoteIfLong(child);
     let output = '';
     const take = (text: string): void => void (output = (output + text).trimStart().slice(0, MESSAGE_LENGTH));
     const killGroup = (): void => {

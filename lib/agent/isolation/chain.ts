@@ -10,6 +10,7 @@ import type { SecretIsolator } from '../secrets/isolator.js';
 import { VolumeFiller, type FillerOptions } from '../volumes/filler.js';
 import { VOLUME_SETTINGS } from '../volumes/settings.js';
 import { AccessIsolator, type AccessOptions } from './access.js';
+import { BalancerIsolator } from './balancer.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
 import { MemoryProtection } from './cgroups/protection.js';
 import { DevicesIsolator } from './devices.js';
@@ -42,6 +43,7 @@ export function isolatorChain(
     settings,
     openParents(settings, logger),
     new MemoryProtection(options.timers, logger),
+    logger,
   );
   const devices = new DevicesIsolator(
     settings,
@@ -62,6 +64,7 @@ export function isolatorChain(
     secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
+    new BalancerIsolator((container) => cgroups.cgroup(container)),
     hostTasks,
     new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits),
     devices,

@@ -233,6 +233,8 @@ export class Containers {
     const { records, isolators } = this.options;
     for (const name of records.restartable()) if (this.get(name) === undefined) this.track(name);
     for (const isolator of isolators) isolator.recover?.([...this.live.values()]);
+    // An earlier release gave the load balancer no precedence.
+    for (const { name, isBalancer } of this.live.values()) if (isBalancer) this.update(name);
     this.recovered = true;
   }
 

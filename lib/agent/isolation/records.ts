@@ -15,6 +15,7 @@ import {
   type TaskRef,
   type TaskToRun,
 } from '../types.js';
+import { isTrustedBalancer } from './trusted-balancer.js';
 import type { Container } from './types.js';
 
 type Demand = ReturnType<Container['tasks']>[number];
@@ -105,6 +106,7 @@ export class ContainerRecords {
       ...(info === undefined ? {} : { task: info }),
       launch: readTaskLaunch(task.frameworkId, info),
       ...(task.restartPolicy && { restartable: true }),
+      ...(isTrustedBalancer(task, info) && { isBalancer: true }),
       ...(task.held && { held: true }),
       pid: null,
       tasks: () => [this.demandOf(task)],

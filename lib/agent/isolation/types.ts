@@ -23,6 +23,8 @@ export interface Container {
   readonly launch: api.TaskLaunch;
   /** It outlives its process, which is started again in it, and lasts until its task ends. */
   readonly restartable?: true;
+  /** It runs the cluster's load balancer, which has precedence over other tasks. */
+  readonly isBalancer?: true;
   /** It waits at the barrier before its start. */
   readonly held?: true;
   /** The process that the supervisor started; null while there is none. */

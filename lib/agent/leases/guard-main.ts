@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { SYSTEM } from '../../client/system/index.js';
 import { RENEW_MS } from '../../leases/index.js';
+import { raiseCpuPriority } from '../../tools/index.js';
 import { raisePriority } from '../backups/pause/priority.js';
 import { COPIES } from '../copies/store/layout.js';
 import { CopyConnection } from '../copies/stream/connection.js';
@@ -23,6 +24,7 @@ const files = new LeaseFiles(folder.root, platform.bootId);
 acquireLock(files.guardLock, platform);
 protectFromOomKiller();
 raisePriority();
+raiseCpuPriority(process.pid);
 
 const pem = fs.readFileSync(path.join(folder.root, COPIES, 'identity.pem'), 'utf8');
 const identity = { credentials: () => Promise.resolve({ cert: pem, key: pem }) };

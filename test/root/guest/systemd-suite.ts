@@ -81,6 +81,7 @@ describe("an agent in the shipped unit of systemd's", () => {
     assert.match(cgroupOf('later'), new RegExp(`^${SCOPE}/tepui-[0-9a-f]{32}$`));
     assert.equal(systemctl('show', '--property=Delegate', '--value', 'tepui-agent-tasks.scope'), 'yes');
     await eventually(() => lowMb(SCOPE) === 48, WAIT_MS);
+    await eventually(() => readControl(SCOPE, 'cpu.weight') === '25', WAIT_MS);
   });
 
   it('restarts no task, and loses no limit, when systemd reloads and the unit restarts', () => {

@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { demoteIfLong, hasRaisedSession } from '../../../tools/index.js';
 import type { Reserve } from './space.js';
 
 /** See `TreeMirror`. */
@@ -41,7 +42,13 @@ export class Copier {
   }
 
   private start(): ChildProcess {
-    const child = fork(new URL('./main.js', import.meta.url), { env: {}, execArgv: [], stdio: 'ignore' });
+    const child = fork(new URL('./main.js', import.meta.url), {
+      env: {},
+      execArgv: [],
+      stdio: 'ignore',
+      detached: hasRaisedSession(),
+    });
+    demoteIfLong(child);
     this.closed = new Promise((resolve) => child.on('error', () => resolve()).on('exit', () => resolve()));
     return child;
   }

@@ -1,6 +1,7 @@
 // The resolver's process. It runs in the agent's data directory, and listens for DNS from the agent's first update on.
 import fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
+import { raiseCpuPriority } from '../../../tools/index.js';
 import { dnsServer, type DnsServer } from '../../../dns/index.js';
 import { parseAddress } from '../../../net/index.js';
 import { lifelineFd, watchLifeline } from '../../lifeline.js';
@@ -91,6 +92,7 @@ process.umask(0o077);
 if (process.connected) fs.rmSync(lockFile, { force: true });
 acquireLock(lockFile, thisPlatform());
 protectFromOomKiller();
+raiseCpuPriority(process.pid);
 fs.rmSync(socketFile, { force: true });
 createServer(serveAgent).listen(socketFile, () => reportToPredecessor('started'));
 

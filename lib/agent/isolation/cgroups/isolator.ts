@@ -1,4 +1,5 @@
 import fs from 'node:fs';
+import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import type { Logger } from '../../../base/index.js';
 import type { Limitation, SpawnOrder } from '../../holder/port.js';
@@ -16,6 +17,7 @@ import {
   type Parent,
 } from './hierarchies.js';
 import { LEAF, innerCgroups, writeCopies } from './inner.js';
+import { subordinate } from './precedence.js';
 import type { MemoryProtection } from './protection.js';
 
 interface Placement {
@@ -28,6 +30,8 @@ const MEGABYTE = 2 ** 20;
 const MIN_MEMORY_MB = 32;
 const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
+/** The load balancer weighs four times as much as tasks that have all CPUs, and at least as much as a thread of the agent. */
+const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
 const ENTRY = { 1: 'tasks', 2: `${LEAF}/cgroup.procs` } as const;
 /** The file that shows whether the kernel can enforce each limit. */
 const NEEDED_FILES = {
@@ -42,13 +46,20 @@ export class CgroupsIsolator implements Isolator {
   private readonly settings: IsolationSettings;
   private readonly parents: readonly Parent[];
   private readonly protection: MemoryProtection;
+  private readonly logger: Logger;
   private readonly placements: WeakMap<Container, readonly Placement[]> = new WeakMap();
   /** As JSON. */
   private readonly applied: WeakMap<Container, string> = new WeakMap();
   /** Each process of a container gets its cgroups anew. */
   private readonly protectedPids: WeakMap<Container, number | null> = new WeakMap();
 
-  constructor(settings: IsolationSettings, parents: readonly Parent[], protection: MemoryProtection) {
+  constructor(
+    settings: IsolationSettings,
+    parents: readonly Parent[],
+    protection: MemoryProtection,
+    logger: Logger,
+  ) {
+    this.logger = logger;
     this.protection = protection;
     this.settings = settings;
     this.parents = parents;
@@ -69,7 +80,7 @@ export class CgroupsIsolator implements Isolator {
     if (this.parents.length === 0) return order;
     // Someone may have stopped the scope.
     for (const parent of this.parents)
-      if (!fs.existsSync(parent.directory)) openParent(parent, this.settings.cgroupParent);
+      if (!fs.existsSync(parent.directory)) this.subordinate(openParent(parent, this.settings.cgroupParent));
     const limits = this.limitsOf(container);
     const placements = this.parents.map((parent) => ({
       parent,
@@ -129,6 +140,7 @@ export class CgroupsIsolator implements Isolator {
   }
 
   recover(containers: readonly Container[]): void {
+    for (const parent of this.parents) this.subordinate(parent);
     for (const container of containers) this.protect(container);
   }
 
@@ -138,6 +150,11 @@ export class CgroupsIsolator implements Isolator {
 
   close(): void {
     this.protection.close();
+  }
+
+  /** A configured parent is the operator's. */
+  private subordinate(parent: Parent): void {
+    if (this.settings.cgroupParent === undefined) void subordinate(parent, this.logger);
   }
 
   private protect(container: Container): void {
@@ -177,7 +194,7 @@ export class CgroupsIsolator implements Isolator {
     const { cpuQuota, maxPids } = this.settings;
     const perCpu = isRevocable(container, 'cpus') ? SHARES_PER_REVOCABLE_CPU : SHARES_PER_CPU;
     return {
-      cpuShares: perCpu * requestOf(container, 'cpus'),
+      cpuShares: perCpu * (container.isBalancer ? BALANCER_CPUS : requestOf(container, 'cpus')),
       maxCpus: cpuQuota || hasOwnLimit(container, 'cpus') ? limitOf(container, 'cpus') : Infinity,
       requestBytes: bytesOf(requestOf(container, 'mem')),
       maxBytes: bytesOf(limitOf(container, 'mem')),

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger, TimerHandle, Timers } from '../../../base/index.js';
 import { readControl, writeControl } from '../../platform/cgroup-files.js';
-import { setMemoryLow } from './systemd.js';
+import { isTasksScope, setScopeProperty } from './systemd.js';
 
 const GATHER_MS = 1000;
 
@@ -66,6 +66,6 @@ async function protect(parent: string): Promise<void> {
     0,
   );
   if (readControl(parent, 'memory.low') === String(bytes)) return;
-  if (parent.endsWith('-tasks.scope')) await setMemoryLow(path.basename(parent), bytes);
+  if (isTasksScope(parent)) await setScopeProperty(parent, `MemoryLow=${bytes}`);
   else writeControl(parent, 'memory.low', String(bytes));
 }

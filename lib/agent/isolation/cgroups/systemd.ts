@@ -31,9 +31,13 @@ export function openScope(mountPoint: string, unit: string): string {
   return scope;
 }
 
+export function isTasksScope(directory: string): boolean {
+  return directory.endsWith('-tasks.scope');
+}
+
 /** The scope's own files belong to systemd, which would overwrite them at its next reload. */
-export async function setMemoryLow(scope: string, bytes: number): Promise<void> {
-  await runTool('systemctl', ['set-property', '--runtime', scope, `MemoryLow=${bytes}`], {
+export async function setScopeProperty(directory: string, assignment: string): Promise<void> {
+  await runTool('systemctl', ['set-property', '--runtime', path.basename(directory), assignment], {
     timeoutMs: LIMIT_MS,
   });
 }
