@@ -48,5 +48,7 @@ export { instancesInTraffic } from './services/traffic.js';
 export { askForLeases } from './volumes/driver/renewals.js';
 export { setIndexOf } from './copies/set-index.js';
 export { CopyPlanFeed } from './copies/plan.js';
-export { copiedVolumes, keptWrites, type CopiedVolume } from './copies/status.js';
+export { copiedVolumes, keptWrites, lastFailovers, type CopiedVolume } from './copies/status.js';
 export type { VolumeParts } from './volumes/agent-calls.js';
+export type { CopySet } from './volumes/core/copies/records.js';
+export { failoverDemand } from './volumes/core/copies/room.js';

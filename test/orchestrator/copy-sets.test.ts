@@ -3,17 +3,29 @@ import { deleteWrites, releaseWrites } from '../../lib/orchestrator/api/changes.
 import { failoverWrites, planFailover } from '../../lib/orchestrator/copies/failover.js';
 import { plannedMoveWrites } from '../../lib/orchestrator/copies/planned-move.js';
 import { copiesView } from '../../lib/orchestrator/copies/view.js';
+import { forecastReplacements } from '../../lib/orchestrator/forecast/replacements.js';
+import { runningWorkload } from '../../lib/orchestrator/forecast/workloads.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { directoryNames } from '../../lib/orchestrator/volumes/core/copies/members.js';
-import type { CopySet } from '../../lib/orchestrator/volumes/core/copies/records.js';
+import {
+  setKey,
+  setWrite,
+  withCopy,
+  type CopySet,
+} from '../../lib/orchestrator/volumes/core/copies/records.js';
+import { failoverDemand } from '../../lib/orchestrator/volumes/core/copies/room.js';
 import { holdsDrain } from '../../lib/orchestrator/volumes/core/copies/switches.js';
+import { assertInvariants } from '../../lib/orchestrator/volumes/core/invariants.js';
+import { switchedTo } from '../../lib/orchestrator/volumes/core/move-steps.js';
 import { reservationLabel } from '../../lib/orchestrator/volumes/core/reservations.js';
 import {
   allVolumes,
   lastMoveOf,
   moveWrite,
+  releaseWrite,
   shownMoves,
   slotOf,
+  slotWrite,
 } from '../../lib/orchestrator/volumes/stored.js';
 import { quantityOf } from '../../lib/resources/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
@@ -108,6 +120,39 @@ describe('copy sets', () => {
     cluster.call((situation) => failoverWrites(situation, set(), plan, request));
   }
 
+  /** Fills the memory of the copy's agent, with replicas that could run anywhere unless `more` forbids it. */
+  async function fillCopysAgent(more: Partial<ServiceInput> = {}): Promise<void> {
+    const others = [set().primary, spareId()];
+    for (const id of others) cluster.changeAgent(id, { mode: 'deactivated' });
+    await deploy({ name: 'hog', command: 'hog', instances: 2, cpus: 1, mem: 4096, ...more });
+    for (const id of others) cluster.changeAgent(id, { mode: 'active' });
+  }
+
+  const agentsOf = (name: string): string[] =>
+    runningWorkload(cluster.truth, `service/${name}`)?.instances.map(({ agentId }) => agentId) ?? [];
+
+  /** Resolves with the agents of db after a failover, and compares that with the forecast. */
+  async function losePrimary(): Promise<string[]> {
+    const world = cluster.truth;
+    const { lacksRoom } = forecastReplacements({
+      agents: world.agents().map((facts) => ({ facts, unused: cluster.free(facts.id), withheld: null })),
+      workloads: world.owners().flatMap((owner) => runningWorkload(world, owner) ?? []),
+      failovers: [failoverDemand(world, set())],
+      quotas: [],
+      lostAgentIds: new Set([set().primary]),
+      withoutRegistry: new Set(),
+    }).find(({ workload }) => workload.name === 'db')!;
+    cluster.setReachable(set().primary, false);
+    failOver(true);
+    await cluster.run(25_000);
+    assert.equal(lacksRoom, agentsOf('db').length === 0, 'the forecast was wrong');
+    return agentsOf('db');
+  }
+
+  const occupy = (agentId: string, more: Partial<ServiceInput>): Promise<void> =>
+    deploy({ name: `on-${agentId}`, command: 'hog', constraints: [`hostname IS ${agentId}.test`], ...more });
+  const sized = (size: number): ServiceInput => db(2, { volumes: [{ path: 'data', size, copies: 2 }] });
+
   beforeEach(() => start(1));
 
   for (const [shape, specs] of Object.entries(SHAPES))
@@ -139,6 +184,7 @@ describe('copy sets', () => {
       it('fail over from a silent host only on confirmation, and take it back as a copy', async () => {
         await deploy(...specs(2));
         const [from, to] = [set().primary, copyIds()[0]!];
+        cluster.removeAgent(spareId());
         cluster.setReachable(from, false);
         assert.throws(() => failOver(false), /add --host-is-off/);
         failOver(true);
@@ -148,6 +194,49 @@ describe('copy sets', () => {
         await settle();
         assert.deepEqual([copyIds(), set().copies[0]!.isCurrent, reserved('disk')], [[from], true, [20, 20]]);
         assert.ok(reserved('cpus').length <= 1);
+      });
+
+      it('record a failover with its loss, and begin a new copy at once', async () => {
+        await deploy(...specs(2));
+        const [from, to, spare] = [set().primary, copyIds()[0]!, spareId()];
+        agents.streams = false;
+        await cluster.run(9_000);
+        await losePrimary();
+        const last = set().lastFailover!;
+        assert.deepEqual([last.from, last.to, Math.floor(last.lossMs! / 2000)], [from, to, 4]);
+        assert.deepEqual([copyIds(), set().awaitsUsers], [[from, spare], undefined]);
+      });
+
+      it('have as few replicas as needed make way after a failover, new before old', async () => {
+        await deploy(...specs(2));
+        const [to, spare] = [copyIds()[0]!, spareId()];
+        await fillCopysAgent();
+        const hogs = () =>
+          cluster.live().filter(({ facts }) => facts.id.startsWith('hog') && !facts.killRequested);
+        cluster.observers.push(() =>
+          assert.ok(hogs().filter(({ facts }) => facts.state === 'TASK_RUNNING').length >= 2),
+        );
+        assert.deepEqual([await losePrimary(), agentsOf('hog')], [[to], [to, spare]]);
+      });
+
+      for (const more of [{ priority: 99 }, { rebalance: false }])
+        it(`move on after a failover, and leave replicas with ${JSON.stringify(more)} alone`, async () => {
+          await deploy(...specs(2));
+          const [to, spare] = [copyIds()[0]!, spareId()];
+          await fillCopysAgent(more);
+          assert.deepEqual([await losePrimary(), agentsOf('hog')], [[spare], [to, to]]);
+        });
+
+      it('say that the users would fit nowhere, and go to an agent that joins later', async () => {
+        await deploy(...specs(2));
+        await occupy(spareId(), { mem: 8192 });
+        await fillCopysAgent();
+        assert.match(problem(), /its users would not fit beside the copy on a\d/);
+        assert.deepEqual(await losePrimary(), []);
+        cluster.addAgent('a3');
+        cluster.changeAgent('a3', { protocol: 3, copyHost: HOST });
+        await settle();
+        assert.equal(agentsOf('db').length, 1);
       });
 
       it('leave a drained agent with every write', async () => {
@@ -228,6 +317,62 @@ describe('copy sets', () => {
       [copyIds(), reserved('disk'), agents.held.size, cluster.tasks.size],
       [[spare], [20, 20], 2, 1],
     );
+  });
+
+  it('take a copy away from an agent that stays too full for the users, once the next is current', async () => {
+    await deploy(db(2));
+    await occupy('a1', { mem: 8192 });
+    assert.deepEqual(copyIds(), ['a1']);
+    cluster.observers.push(() => assert.ok(set().copies.some((one) => one.isCurrent && !one.end)));
+    await cluster.run(320_000);
+    assert.deepEqual([copyIds(), problem(), cluster.tasks.size], [['a2'], '', 2]);
+  });
+
+  it('move on when the replacement of a replica that was to make way does not start', async () => {
+    await deploy(db(2));
+    await fillCopysAgent({ instances: 1, mem: 8192 });
+    cluster.onWarning = () => {};
+    cluster.onGrant = (name) => assert.notEqual(name, 'hog');
+    assert.deepEqual([await losePrimary(), agentsOf('hog')], [['a2'], ['a1']]);
+  });
+
+  it('move a copy at once when the volume outgrows its agent', async () => {
+    await deploy(db(2));
+    await occupy('a1', { volumes: [{ path: 'data', size: 900 }] });
+    await deploy(sized(500));
+    assert.deepEqual([copyIds(), await losePrimary()], [['a2'], ['a2']]);
+  });
+
+  it('refuse a size that no other agent could copy', async () => {
+    await deploy(db(2));
+    for (const id of ['a1', 'a2']) await occupy(id, { volumes: [{ path: 'data', size: 900 }] });
+    assert.throws(() => cluster.apply(sized(101)), /volumes.0.size: each copy would need 101 MB.* 100 MB/);
+    await deploy(sized(100));
+    assert.deepEqual(reserved('disk'), [100, 1000, 900]);
+  });
+
+  it('report a copy that is too small, and move on after a failover to it', async () => {
+    await deploy(db(2));
+    await occupy('a1', { volumes: [{ path: 'data', size: 900 }] });
+    cluster.changeAgent('a2', { mode: 'deactivated' });
+    await deploy(sized(500));
+    assert.match(problem(), /the copy on a1.test lacks the disk space/);
+    cluster.changeAgent('a2', { mode: 'active' });
+    assert.deepEqual(await losePrimary(), ['a2']);
+  });
+
+  it('are guarded against commits that could lose data', async () => {
+    await deploy(db(2));
+    const [slot, copy] = [slotOf(cluster.truth, DB)!, set().copies[0]!];
+    for (const [write, rule] of [
+      [setWrite({ ...set(), epoch: 0 }), /never falls/],
+      [setWrite({ ...set(), epoch: 2, primary: 'a1', copies: [] }), /only a fenced copy/],
+      [setWrite(withCopy(set(), 'a1', { end: 'retired' })), /enough others/],
+      [{ key: setKey(set()), value: null }, /only an empty set/],
+      [slotWrite('db', switchedTo(slot, copy.places[0]!)), /has its files/],
+      [releaseWrite('db', slot), /not deleted/],
+    ] as const)
+      assert.throws(() => assertInvariants(cluster.truth, [write]), rule);
   });
 
   it('replace a copy whose disk keeps failing', async () => {

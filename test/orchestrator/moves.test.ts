@@ -33,6 +33,22 @@ describe('a move whose copy is finished', () => {
     write((copied = { ...move(), state: 'copied', xattrsVerified: true }));
   });
 
+  it('keeps the record of 0.3.0, as do the other kinds of moves', () => {
+    const common = { id: 'm', ordinal: 0, state: 'done', message: '', startedMs: 0, from: copied.from };
+    const failover = { ...common, copies: { set: 's', kind: 'failover' } };
+    for (const [kind, value] of Object.entries({
+      transfer: { ...common, xattrsVerified: true },
+      adoption: { ...common, adoption: true },
+      restore: { ...common, restore: { sources: [] } },
+      switch: failover,
+      conversion: { ...common, copies: { set: 's', kind: 'conversion' }, previous: failover },
+    })) {
+      cluster.call(() => [{ key: 'service/db#move/0', value }]);
+      write(move());
+      assert.deepEqual([move().kind, cluster.truth.record('service/db#move/0')!.value], [kind, value]);
+    }
+  });
+
   it('is completed by the next leader', async () => {
     cluster.failOver();
     assert.deepEqual(await outcome(), ['done', copied.to, 0]);

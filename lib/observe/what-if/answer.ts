@@ -14,10 +14,12 @@ export async function answerWhatIf(
 ): Promise<api.WhatIfReply> {
   access.check('agent.read');
   const snapshot = await takeSnapshot(source, access);
-  const sizeBytes = [...snapshot.agents, ...snapshot.workloads, ...snapshot.volumes].reduce(
-    (sum, text) => sum + text.length,
-    0,
-  );
+  const sizeBytes = [
+    ...snapshot.agents,
+    ...snapshot.workloads,
+    ...snapshot.volumes,
+    ...snapshot.failovers,
+  ].reduce((sum, text) => sum + text.length, 0);
   const client = { principal: access.principal.name, sizeBytes, isGone };
   const [forecast] = await parserThread.map(client, FORECAST_HOST_LOSS, [{ request, snapshot }]);
   const hosts: api.HostLoss[] = [];

@@ -5,6 +5,7 @@ import {
   forecastReplacements,
   type AgentSpace,
   type QuotaSpace,
+  type RoomDemand,
   type Workload,
 } from '../../orchestrator/forecast/index.js';
 import type { api } from '../../wire/index.js';
@@ -33,11 +34,12 @@ export interface Snapshot {
   /** Those that the caller may see. */
   readonly volumes: readonly api.VolumeStatus[];
   readonly registries: readonly Pick<api.RegistryInfo, 'address' | 'manager'>[];
+  readonly failovers?: readonly RoomDemand[];
   readonly nowMs: number;
   readonly quotas: readonly QuotaSpace[];
 }
 
-type LongList = 'agents' | 'workloads' | 'volumes';
+type LongList = 'agents' | 'workloads' | 'volumes' | 'failovers';
 
 /** Each item of a long list is JSON. */
 export type PackedSnapshot = Omit<Snapshot, LongList> & Readonly<Record<LongList, readonly string[]>>;
@@ -67,6 +69,7 @@ export const FORECAST_HOST_LOSS: Task<
       agents: unpack(snapshot.agents),
       workloads: unpack(snapshot.workloads),
       volumes: unpack(snapshot.volumes),
+      failovers: unpack(snapshot.failovers),
     }),
 };
 
@@ -99,7 +102,9 @@ function withCopies(outcome: Outcome, { volumes }: Snapshot, lostAgentIds: Reado
   );
   const isCopied = lost.length > 0 && lost.every((one) => survivingCopies(one, lostAgentIds).length > 0);
   const tie = lost.every((one) => failsOverByItself(one, lostAgentIds)) ? 'automatic-failover' : 'copies';
-  return isCopied ? { ...outcome, workload: { ...workload, tie } } : outcome;
+  return isCopied
+    ? { ...outcome, workload: { ...workload, tie: outcome.lacksRoom ? 'no-room' : tie } }
+    : outcome;
 }
 
 function forecastHost(snapshot: Snapshot, host: Host): HostForecast {

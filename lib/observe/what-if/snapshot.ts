@@ -5,7 +5,7 @@ import { quotas, roleTree, seesTask } from '../../master/index.js';
 import { parseAddress } from '../../net/index.js';
 import { eachInSlices, inSlice, mapInSlices } from '../../offload/index.js';
 import { agentFacts, runningWorkload, type QuotaSpace } from '../../orchestrator/forecast/index.js';
-import { imageHolders } from '../../orchestrator/index.js';
+import { failoverDemand, imageHolders, setIndexOf } from '../../orchestrator/index.js';
 import { quantityOf, remaining } from '../../resources/index.js';
 import { agentName, isTerminal, type Machine } from '../../state/index.js';
 import { frameworkName } from '../names.js';
@@ -37,6 +37,9 @@ export async function takeSnapshot(source: ObservedMaster, access: Access): Prom
     agents: agents.flat(),
     workloads: workloads.flat(),
     volumes: await mapInSlices(volumes, (volume) => JSON.stringify(volume)),
+    failovers: await mapInSlices(setIndexOf(orchestrator).sets(), (set) =>
+      JSON.stringify(failoverDemand(orchestrator.world(), set)),
+    ),
     nowMs: source.clock.wallMs(),
     registries: registries.flatMap((one) =>
       [one.address, ...one.former_addresses].map((address) => ({ address, manager: one.manager })),

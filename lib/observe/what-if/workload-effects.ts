@@ -24,7 +24,11 @@ const TIES: Readonly<
   },
   'automatic-failover': {
     why: 'its volumes must fail over first',
-    remedy: 'Keep enough CPUs and memory free for it on the agents with copies.',
+    remedy: 'Nothing is needed: it would have room on another agent.',
+  },
+  'no-room': {
+    why: 'after a failover no agent would have the resources or the quota for the users of its volumes',
+    remedy: "Add an agent, free resources on the others, or raise the role's quota.",
   },
   'per-agent': { why: 'it runs one instance per agent', remedy: 'Add an agent that meets its constraints.' },
   'never-replaced': {

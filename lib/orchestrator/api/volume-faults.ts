@@ -1,10 +1,15 @@
 // Finds the changes after which a stateful instance would start without the data that it has.
 import { posix } from 'node:path';
+import { quantityOf } from '../../resources/index.js';
 import { containersOf, kindOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
+import { usableBy } from '../engine/rooms.js';
 import type { World } from '../engine/world.js';
+import { copiesIn } from '../launch/demand.js';
 import { ServiceRecords, type Slot } from '../services/records.js';
-import { volumeSizes } from '../volumes/core/reservations.js';
+import { agentTest, diskMbOf } from '../volumes/core/copies/places.js';
+import { copyOn, copySetOf, liveCopies } from '../volumes/core/copies/records.js';
+import { holdingOf, volumeSizes } from '../volumes/core/reservations.js';
 import type { MastersBelow } from './levels.js';
 import { standing, type Proposal } from './references.js';
 
@@ -43,6 +48,10 @@ export function resizeFaults(
   const isResized = ({ path, size }: ServiceSpec['volumes'][number]): boolean =>
     current.find((one) => one.path === path)?.size !== size;
   if (!spec.volumes.some(isResized)) return [];
+  const [outgrown] = isUndo
+    ? []
+    : slotsOf(world, spec).flatMap((slot) => copyFault(world, spec, before, slot) ?? []);
+  if (outgrown !== undefined) return [`volumes.${spec.volumes.findIndex(isResized)}.size: ${outgrown}`];
   const held = volumeSizes(world, slotsOf(world, spec));
   const isVolume = kindOf(spec) === 'volume';
   const remedy =
@@ -62,6 +71,24 @@ export function resizeFaults(
     if (mastersBelow(LEVEL_OF_GROWTH) === null) return [];
     return `volumes.${i}.size: the volume ${path} can grow from ${least} MB once every master is upgraded`;
   });
+}
+
+/** Why the slot's volumes would lose a copy by growing. Agents that are away, and the disk that tasks use, count as available. */
+function copyFault(world: World, spec: ServiceSpec, before: Spec | null, slot: Slot): string | null {
+  const [set, holder] = [copySetOf(world, slot), { name: spec.name, ordinal: slot.ordinal }];
+  const growthMb = set === null ? 0 : diskMbOf(world, holder, spec) - diskMbOf(world, holder, undefined);
+  if (set === null || growthMb === 0) return null;
+  const neededMb = set.members.reduce((sum, one) => sum + diskMbOf(world, one, undefined), growthMb);
+  const suits = agentTest(world, set);
+  const spacesMb = world.agents().flatMap(({ id, resources }) => {
+    if (id === set.primary || suits(id) !== null) return [];
+    const held = copyOn(set, id)?.places.flatMap((place) => holdingOf(world, place).all) ?? [];
+    return quantityOf([...usableBy('*', resources), ...held], 'disk') / 1000;
+  });
+  const count = copiesIn(spec) < copiesIn(before) ? copiesIn(spec) : set.count;
+  const mostMb = spacesMb.sort((a, b) => b - a)[Math.min(count - 1, liveCopies(set).length) - 1] ?? Infinity;
+  if (mostMb >= neededMb) return null;
+  return `each copy would need ${neededMb} MB, and the other agents have the disk for copies of ${Math.floor(mostMb)} MB; use a smaller size, add an agent with more disk, or lower \`copies\``;
 }
 
 /** Of the jobs with `volumesFrom`. Throws PERMISSION_DENIED unless the caller could read those volumes in another way. */

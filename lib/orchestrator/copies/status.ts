@@ -5,15 +5,18 @@ import { mapInSlices } from '../../offload/index.js';
 import type { api } from '../../wire/index.js';
 import { splitOwner } from '../engine/records.js';
 import { isHeard, isLost } from '../engine/world.js';
+import { OrchestratorView } from '../host/view.js';
 import { copiesIn } from '../launch/index.js';
+import { agentName } from '../services/problems.js';
 import { askEach, type VolumeParts } from '../volumes/agent-calls.js';
+import type { Failover } from '../volumes/core/copies/records.js';
 import { standingSpec } from '../volumes/core/users.js';
 import { seesVolume } from '../volumes/named-handlers.js';
 import { volumesUnder } from '../volumes/stored.js';
 import { entryStatus, readTrash, seesEntry } from '../volumes/trash/entries.js';
 import { unlessLate } from './agent-calls.js';
 import { setIndexOf } from './set-index.js';
-import { readCopies } from './view.js';
+import { readCopies, volumeNamesIn } from './view.js';
 
 export interface CopiedVolume extends api.VolumeCopies {
   readonly name: string;
@@ -59,4 +62,15 @@ export async function keptWrites(parts: VolumeParts, access: Access): Promise<ap
     .flatMap((trash) => trash?.entries ?? [])
     .filter((entry) => entry.cause === 'failover' && !entry.isRestored && seesEntry(access, entry))
     .map(entryStatus);
+}
+
+/** The last failover of each set, with the names of its agents. */
+export function lastFailovers(view: OrchestratorView): (Failover & { role: string; volumes: string[] })[] {
+  const [world, sets] = [view.world(), setIndexOf(view).sets()];
+  const name = (agentId: string): string => agentName(world, agentId) || agentId;
+  return sets.flatMap((set) => {
+    const { lastFailover: last, role } = set;
+    if (last === undefined) return [];
+    return { ...last, from: name(last.from), to: name(last.to), role, volumes: volumeNamesIn(world, set) };
+  });
 }

@@ -112,7 +112,15 @@ function findProblem(world: World, set: CopySet, reports: Reports): string {
   const failure =
     switchOf(set)?.fault ??
     (isDrained ? `it could not leave its drained agent: ${set.failure.message}` : describeFailure(set));
-  return failure === '' && liveCopies(set).length < set.count - 1 ? whyTooFew(world, set) : failure;
+  if (failure !== '') return failure;
+  const copies = liveCopies(set).filter(({ hasFailed, awayMs }) => !hasFailed || awayMs === undefined);
+  if (copies.length < set.count - 1) return whyTooFew(world, set);
+  const names = (some: Copy[]): string => nameSome(some.map(({ agentId }) => agentName(world, agentId)));
+  const small = copies.filter((one) => diskWant(world, set, one) !== null);
+  if (copies.length - small.length < set.count - 1)
+    return `the copy on ${names(small)} lacks the disk space or the quota for the volume's size`;
+  const isCramped = copies.length > 0 && copies.every(({ crampedMs }) => crampedMs !== undefined);
+  return isCramped ? `its users would not fit beside the copy on ${names(copies)}; free resources there` : '';
 }
 
 function whyTooFew(world: World, set: CopySet): string {

@@ -18,6 +18,12 @@ export function scalarsOf({ cpus, memMb, scalars: others }: Want['request']): Re
   return scalars({ cpus, mem: memMb, ...others });
 }
 
+/** With its fixed ports. */
+export function resourcesOf(request: Want['request']): Resources {
+  const ports = typeof request.ports === 'object' ? request.ports : [];
+  return add(scalarsOf(request), portResources(ports.filter((port) => port !== 0)));
+}
+
 export function portResources(ports: readonly number[]): Resources {
   return normalize(
     ports.map((port) => makeResource('ports', { type: 'RANGES', ranges: [{ begin: port, end: port }] })),

@@ -31,6 +31,8 @@ export interface Step {
   readonly watches?: readonly Subject[];
   /** Steps the owners that watch `alerts:` and this owner. */
   readonly alerts?: boolean;
+  /** It uses `World.rooms`, so from now on each round begins with a survey. */
+  readonly readsRooms?: boolean;
   /** Agents whose usage the engine samples, stepping the owner after each sample. */
   readonly measures?: readonly string[];
   /** They stand until the next step, and the owner is stepped after each attempt. See `World.delivery`. */

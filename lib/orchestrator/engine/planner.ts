@@ -64,6 +64,7 @@ export class Planner {
     this.ports = ports;
     this.world = world;
     this.wake = wake;
+    world.rooms = this.rooms;
     const restepAll = (): void => {
       for (const owner of this.demands.keys()) restep(owner);
     };

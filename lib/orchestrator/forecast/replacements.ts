@@ -1,17 +1,20 @@
-// Places the instances of lost agents on the others, with the engine's placer and its rules. It preempts nothing.
+// Places the instances of lost agents on the others, with the engine's placer and its rules. Replacements preempt nothing.
+// The core of volumes asks the same code where the users of a volume can run.
 import { Placer, describeWait, stockedHosts, type PlacedTask } from '../../client/placement/index.js';
 import {
   add,
+  equal,
   isUnreservedScalar,
   quantityOf,
   roleAndAncestors,
   subtract,
+  take,
   type AgentRoom,
   type Resources,
 } from '../../resources/index.js';
-import { portResources, scalarsOf, taker } from '../engine/amounts.js';
+import { portResources, resourcesOf, scalarsOf, taker } from '../engine/amounts.js';
 import { ownerOf } from '../engine/records.js';
-import { Pool, unsuitable } from '../engine/rooms.js';
+import { Pool, unsuitable, usableBy } from '../engine/rooms.js';
 import type { AgentFacts } from '../engine/world.js';
 import type { Workload } from './workloads.js';
 
@@ -26,7 +29,34 @@ export interface QuotaSpace {
   readonly milli: number;
 }
 
+/** What the users of a copy set lack on each agent that they could go to, in the order of choice. */
+export interface RoomDemand {
+  readonly role: string;
+  /** Whose reservations they may use. */
+  readonly sourceRole: string;
+  readonly priority: number;
+  readonly preempt: boolean;
+  /** The names of the services. */
+  readonly users: readonly string[];
+  readonly primary: string;
+  readonly sites: readonly { readonly agentId: string; readonly lacking: Resources }[];
+}
+
+/** An instance that the forecast has placed has no id. */
+interface Resident {
+  readonly workload: Workload;
+  readonly agentId: string;
+  readonly id?: string;
+}
+
+export interface Room {
+  readonly agentId: string;
+  /** They must make way first. */
+  readonly leaving: readonly Resident[];
+}
+
 export interface Loss {
+  readonly failovers?: readonly RoomDemand[];
   readonly agents: readonly AgentSpace[];
   readonly quotas: readonly QuotaSpace[];
   readonly workloads: readonly Workload[];
@@ -39,6 +69,8 @@ export interface Outcome {
   readonly workload: Workload;
   readonly lost: number;
   readonly replaced: number;
+  /** After a failover of its volumes, it would fit on no agent. */
+  readonly lacksRoom?: boolean;
   /** The replacements that no agent would take. */
   readonly unplaced: {
     readonly count: number;
@@ -50,19 +82,44 @@ export interface Outcome {
 const LOST = 'the host is lost';
 const NO_IMAGE = 'the agent does not have the image';
 const OVER_QUOTA = "the role's quota is used up";
+/** Each costs a look at every agent. */
+const MOST_FULL_SITES = 16;
 
 /** One outcome for each workload that has an instance on a lost agent. As in the engine, priorities and then services go first. */
 export function forecastReplacements(loss: Loss): Outcome[] {
-  const forecast = new Forecast(loss);
-  return loss.workloads
+  let forecast = new Forecast(loss);
+  const hit = loss.workloads
     .filter(({ instances }) => instances.some(({ agentId }) => loss.lostAgentIds.has(agentId)))
     .sort(
       (a, b) =>
         (b.request.priority ?? 0) - (a.request.priority ?? 0) ||
         Number(a.kind === 'job') - Number(b.kind === 'job') ||
         (a.name < b.name ? -1 : 1),
-    )
-    .map((workload) => forecast.replace(workload));
+    );
+  const failovers = loss.failovers?.filter(({ primary }) => loss.lostAgentIds.has(primary)) ?? [];
+  const early = hit.filter(
+    ({ isReplacedEarly, tie }) => failovers.length > 0 && isReplacedEarly && tie === null,
+  );
+  const outcomes = new Map(early.map((one) => [one, forecast.replace(one)]));
+  const stranded = new Set<string>();
+  for (const demand of failovers.sort((a, b) => b.priority - a.priority)) {
+    const room = forecast.findRoom(demand);
+    if (room !== null) forecast = room.after;
+    else for (const name of demand.users) stranded.add(ownerOf('service', name));
+  }
+  return hit.map(
+    (one) => outcomes.get(one) ?? { ...forecast.replace(one), lacksRoom: stranded.has(groupOf(one)) },
+  );
+}
+
+/** The first of the sites on which the users fit, if need be after replicas have made way. */
+export function findRoom(cluster: Pick<Loss, 'agents' | 'workloads'>, demand: RoomDemand): Room | null {
+  const loss: Loss = { ...cluster, quotas: [], lostAgentIds: new Set(), withoutRegistry: new Set() };
+  return new Forecast(loss).findRoom(demand);
+}
+
+export function fitsIn(unused: Resources, { sourceRole }: RoomDemand, lacking: Resources): boolean {
+  return take(usableBy(sourceRole, unused), lacking).missing.length === 0;
 }
 
 function groupOf({ kind, name }: Workload): string {
@@ -75,20 +132,31 @@ class Forecast {
   private readonly hosts: ReturnType<typeof stockedHosts>;
   private readonly placer: Placer;
   /** What the replacements so far have taken, less what the lost instances give back, in thousandths. */
-  private readonly quotaUsed: Map<QuotaSpace, number> = new Map();
+  private readonly quotaUsed: Map<QuotaSpace, number>;
+  private readonly residents: Set<Resident>;
 
-  constructor(loss: Loss) {
+  /** With `before`, it goes on from that forecast, which stays as it is. */
+  constructor(loss: Loss, before?: Forecast) {
     const { agents, workloads, lostAgentIds } = loss;
     this.loss = loss;
     // The lost agents stay, as they do in the engine: GROUP_BY counts their attributes.
     this.pools = new Map(
       agents.map(({ facts, unused, withheld }) => [
         facts.id,
-        new Pool(facts, { unused, withheld: lostAgentIds.has(facts.id) ? LOST : withheld }),
+        new Pool(facts, {
+          unused: before?.pools.get(facts.id)!.left ?? unused,
+          withheld: lostAgentIds.has(facts.id) ? LOST : withheld,
+        }),
       ]),
     );
-    for (const workload of workloads) this.releaseQuota(workload);
-    const running = workloads.flatMap((workload) => this.survivors(workload));
+    this.quotaUsed = new Map(before?.quotaUsed);
+    if (before === undefined) for (const workload of workloads) this.releaseQuota(workload);
+    this.residents = new Set(before?.residents ?? workloads.flatMap((workload) => this.survivors(workload)));
+    // For constraints and spreads. They have no size, since the pools have only what is unused.
+    const running = [...this.residents].map(({ workload, agentId }): PlacedTask => {
+      const { agent } = this.pools.get(agentId)!;
+      return { id: '', group: groupOf(workload), agent, cpus: 0, memMb: 0, preemptible: false };
+    });
     const byGroup = new Map(workloads.map((workload) => [groupOf(workload), workload]));
     this.hosts = stockedHosts([...this.pools.values()], running);
     this.placer = new Placer(this.hosts, {
@@ -98,18 +166,13 @@ class Forecast {
   }
 
   replace(workload: Workload): Outcome {
-    const { instances, desired, tie, request, kind } = workload;
+    const { instances, desired, tie } = workload;
     const lost = instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId)).length;
     const vacant = Math.max(0, desired - (instances.length - lost));
     const wanted = tie === null ? Math.min(lost, vacant) : 0;
-    const group = groupOf(workload);
-    const apart = kind === 'service' && request.strategy !== 'binpack';
     for (let replaced = 0; replaced < wanted; replaced++) {
-      const choice = this.placer.place({ id: `${group} ${replaced}`, group, apart, ...request });
-      if (choice.bin !== undefined) {
-        this.assign(workload, this.pools.get(choice.bin.agent.id)!, choice.ports);
-        continue;
-      }
+      const choice = this.place(workload);
+      if (choice.bin !== undefined) continue;
       const reasons = choice.reasons.filter(({ reason }) => reason !== LOST);
       const has = (text: string): boolean => reasons.some(({ reason }) => reason === text);
       const cause = has(OVER_QUOTA) ? 'quota' : has(NO_IMAGE) ? 'image' : 'agents';
@@ -119,25 +182,74 @@ class Forecast {
     return { workload, lost, replaced: wanted, unplaced: null };
   }
 
+  findRoom(demand: RoomDemand): (Room & { readonly after: Forecast }) | null {
+    for (const [i, { agentId, lacking }] of demand.sites.entries()) {
+      const pool = this.pools.get(agentId);
+      if (pool?.closed !== null || (i >= MOST_FULL_SITES && !fitsIn(pool.left, demand, lacking))) continue;
+      const after = new Forecast(this.loss, this);
+      const leaving = after.makeRoom(demand, after.pools.get(agentId)!, lacking);
+      if (leaving !== null) return { agentId, leaving, after };
+    }
+    return null;
+  }
+
+  /** The lowest priority goes first, and then the largest. Null if the users do not fit even so. */
+  private makeRoom(demand: RoomDemand, pool: Pool, lacking: Resources): Resident[] | null {
+    const draw = (): ReturnType<typeof take> => take(pool.free(demand.sourceRole), lacking);
+    const rank = ({ workload }: Resident): number => (workload.request.priority ?? 0) - demand.priority;
+    const tenants = [...this.residents]
+      .filter((one) => one.agentId === pool.facts.id && rank(one) <= 0 && !one.workload.volumeHolders)
+      .sort((a, b) => rank(a) - rank(b) || b.workload.request.memMb - a.workload.request.memMb);
+    const leaving: Resident[] = [];
+    for (const tenant of tenants) {
+      const { workload, agentId } = tenant;
+      const [{ missing }, held] = [draw(), resourcesOf(workload.request)];
+      if (equal(subtract(missing, held), missing)) continue;
+      if (!demand.preempt || rank(tenant) === 0) {
+        if (workload.yields !== true || this.place(workload, agentId).bin === undefined) continue;
+        leaving.push(tenant);
+      }
+      this.residents.delete(tenant);
+      this.giveBack(workload, 1);
+      pool.left = add(pool.left, held);
+    }
+    const { taken, missing } = draw();
+    if (missing.length > 0 || this.exceedsQuota(demand.role, taken)) return null;
+    this.assign(demand.role, pool, taken);
+    return leaving;
+  }
+
+  private place(workload: Workload, exceptAgentId?: string): ReturnType<Placer['place']> {
+    const { request, kind } = workload;
+    const [group, apart] = [groupOf(workload), kind === 'service' && request.strategy !== 'binpack'];
+    const id = `${group} ${this.residents.size}`;
+    const choice = this.placer.place({ id, group, apart, exceptAgentId, ...request });
+    if (choice.bin === undefined) return choice;
+    const pool = this.pools.get(choice.bin.agent.id)!;
+    const drawn = taker(pool.free(request.role))(add(scalarsOf(request), portResources(choice.ports)));
+    this.assign(request.role, pool, drawn);
+    this.residents.add({ workload, agentId: pool.facts.id });
+    return choice;
+  }
+
   /** A stateful instance runs in its reservation, which goes on counting. */
-  private releaseQuota({ instances, request, tie }: Workload): void {
-    if (tie === 'volumes') return;
-    const lost = instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId)).length;
+  private releaseQuota(workload: Workload): void {
+    const lost = workload.instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId));
+    if (workload.tie !== 'volumes') this.giveBack(workload, lost.length);
+  }
+
+  private giveBack({ request }: Workload, count: number): void {
     for (const quota of this.quotasOf(request.role))
       this.quotaUsed.set(
         quota,
-        (this.quotaUsed.get(quota) ?? 0) - lost * quantityOf(scalarsOf(request), quota.name),
+        (this.quotaUsed.get(quota) ?? 0) - count * quantityOf(scalarsOf(request), quota.name),
       );
   }
 
-  /** For constraints and spreads. They have no size, since the pools have only what is unused. */
-  private survivors(workload: Workload): PlacedTask[] {
-    const group = groupOf(workload);
-    return workload.instances.flatMap(({ agentId }) => {
-      const agent = this.pools.get(agentId)?.agent;
-      if (agent === undefined || this.loss.lostAgentIds.has(agentId)) return [];
-      return { id: '', group, agent, cpus: 0, memMb: 0, preemptible: false };
-    });
+  private survivors(workload: Workload): Resident[] {
+    return workload.instances
+      .filter(({ agentId }) => this.pools.has(agentId) && !this.loss.lostAgentIds.has(agentId))
+      .map((instance) => ({ workload, ...instance }));
   }
 
   private ruledOut(workload: Workload, pool: Pool): string | null {
@@ -150,17 +262,20 @@ class Forecast {
     const [free, wanted] = [pool.free(request.role), scalarsOf(request)];
     // The placer then says what the agent lacks.
     if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
-    const drawn = taker(free)(wanted);
-    const counted = quotas.filter(({ name }) => quantityOf(drawn.filter(isUnreservedScalar), name) > 0);
-    if (counted.some((quota) => this.usedWith(quota, drawn) > quota.milli)) return OVER_QUOTA;
+    if (this.exceedsQuota(request.role, taker(free)(wanted))) return OVER_QUOTA;
     return lacksImage ? NO_IMAGE : null;
   }
 
-  private assign({ request }: Workload, pool: Pool, ports: readonly number[]): void {
-    const drawn = taker(pool.free(request.role))(add(scalarsOf(request), portResources(ports)));
+  private exceedsQuota(role: string, drawn: Resources): boolean {
+    return this.quotasOf(role)
+      .filter(({ name }) => quantityOf(drawn.filter(isUnreservedScalar), name) > 0)
+      .some((quota) => this.usedWith(quota, drawn) > quota.milli);
+  }
+
+  private assign(role: string, pool: Pool, drawn: Resources): void {
     pool.left = subtract(pool.left, drawn);
     this.hosts.get(pool.facts.id)!.refill();
-    for (const quota of this.quotasOf(request.role)) this.quotaUsed.set(quota, this.usedWith(quota, drawn));
+    for (const quota of this.quotasOf(role)) this.quotaUsed.set(quota, this.usedWith(quota, drawn));
   }
 
   private quotasOf(role: string): QuotaSpace[] {

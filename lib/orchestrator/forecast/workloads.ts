@@ -1,5 +1,11 @@
 // A running service or job as plain data, so that another thread can work out what the loss of a host does to it.
-import { containersOf, type JobSpec, type ServiceSpec, type Spec } from '../../spec/index.js';
+import {
+  containersOf,
+  wantsRebalancing,
+  type JobSpec,
+  type ServiceSpec,
+  type Spec,
+} from '../../spec/index.js';
 import type { Desired, Want } from '../engine/core.js';
 import { liveTasks } from '../engine/placement.js';
 import { splitOwner, type Owner } from '../engine/records.js';
@@ -16,13 +22,18 @@ export interface Workload {
   readonly request: Want['request'];
   readonly desired: number;
   /** Without those that are unreachable or stopping. */
-  readonly instances: readonly { readonly agentId: string; readonly ready: boolean }[];
+  readonly instances: readonly { readonly id?: string; readonly agentId: string; readonly ready: boolean }[];
+  /** Its instances make way for the users of a volume that has failed over. */
+  readonly yields?: boolean;
+  /** Its lost instances are replaced before a lease runs out. */
+  readonly isReplacedEarly?: boolean;
   /** Why a lost instance does not start on another agent; null if it does. */
   readonly tie:
     | 'volumes'
     | 'shared-volumes'
     | 'copies'
     | 'automatic-failover'
+    | 'no-room'
     | 'per-agent'
     | 'never-replaced'
     | 'no-retries'
@@ -34,7 +45,8 @@ export interface Workload {
   readonly imageHolders: readonly string[];
 }
 
-type Running = Pick<Workload, 'desired' | 'instances' | 'tie'> & Pick<Desired<Spec>, 'spec' | 'grant'>;
+type Running = Pick<Workload, 'desired' | 'instances' | 'tie' | 'yields' | 'isReplacedEarly'> &
+  Pick<Desired<Spec>, 'spec' | 'grant'>;
 
 /** Null if nothing of it runs, or should run. */
 export function runningWorkload(world: World, owner: Owner): Workload | null {
@@ -59,7 +71,7 @@ export function runningWorkload(world: World, owner: Owner): Workload | null {
   };
 }
 
-function runningService(world: World, name: string): Running {
+export function runningService(world: World, name: string): Running {
   const records = new ServiceRecords(world, name);
   const status = records.status();
   // After a failed deployment, lost instances are replaced with the version that ran before.
@@ -71,11 +83,26 @@ function runningService(world: World, name: string): Running {
   const instances = records.instances().flatMap((instance) => {
     const { phase, passing } = conditionOf(world, instance);
     const stays = (phase === 'running' || phase === 'starting') && instance.killAtMs === undefined;
-    return stays
-      ? { agentId: instance.agentId, ready: passing && status?.idle.includes(instance.hash) !== true }
-      : [];
+    const { id, agentId, hash, yieldsMs } = instance;
+    const ready = passing && status?.idle.includes(hash) !== true;
+    return stays && yieldsMs === undefined ? { id, agentId, ready } : [];
   });
-  return { spec, grant, instances, desired: status?.count ?? 0, tie: serviceTie(spec) };
+  const yields =
+    status?.deployment.state === 'complete' &&
+    records.desired()!.mayRebalance === true &&
+    wantsRebalancing(spec) &&
+    records.instances().every(({ stayedMs }) => stayedMs === undefined);
+  const { replaceWhenGone = false, replaceAfter } = spec.unreachable;
+  const isReplacedEarly = replaceWhenGone !== false || replaceAfter === 0;
+  return {
+    spec,
+    grant,
+    instances,
+    desired: status?.count ?? 0,
+    tie: serviceTie(spec),
+    yields,
+    isReplacedEarly,
+  };
 }
 
 function serviceTie(spec: ServiceSpec): Workload['tie'] {

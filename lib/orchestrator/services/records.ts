@@ -97,6 +97,9 @@ export interface Instance {
   readonly goneMs?: number | undefined;
   /** When its agent was first seen draining. */
   readonly evictedMs?: number | undefined;
+  /** When the core of volumes asked it to make way, and when it gave up because no replacement started. */
+  readonly yieldsMs?: number | undefined;
+  readonly stayedMs?: number | undefined;
   /** Absent if its version follows no lookup and no secret. */
   readonly inputs?: InputDigests | undefined;
   /** When it was given new files while it got traffic. Absent again once it has taken them well. */

@@ -1,7 +1,7 @@
 // A service of interchangeable instances: new ones start before old ones stop.
 import { writesSharedVolume } from '../../spec/index.js';
 import type { Want } from '../engine/core.js';
-import { placesForWriters } from './shared-volumes.js';
+import { launchObstacle } from './absent.js';
 import { inKeepingOrder } from './balance.js';
 import { giveUpLost } from './host-loss.js';
 import { instanceWant } from './launches.js';
@@ -9,12 +9,16 @@ import { isActive, type Member } from './pass.js';
 import { settleMove } from './rebalance.js';
 import type { Instance, Version } from './records.js';
 import type { Rollout } from './rollout.js';
+import { placesForWriters } from './shared-volumes.js';
 
 /** An instance on a draining agent waits this long for its replacement to be placed. Then the disruption budget applies. */
 const PLACEMENT_MS = 3_000;
+/** How long an instance that makes way waits for a replacement that is stuck or slow, and is then left alone. */
+const YIELD_MS = { stuck: 15_000, slow: 600_000, rest: 3_600_000 } as const;
 
 export function stepReplicas(rollout: Rollout): void {
   const { pass, count, quota, fallback } = rollout;
+  endYields(rollout);
   const givenUp = giveUpLost(rollout, pass.members.filter(isActive));
   const active = pass.members.filter((one) => isActive(one) && !givenUp.has(one));
   const staying = active.filter((one) => !rollout.isEvicted(one));
@@ -41,6 +45,19 @@ export function stepReplicas(rollout: Rollout): void {
   evict(rollout, active, serving());
 }
 
+function endYields({ pass, retries }: Rollout): void {
+  for (const member of pass.members.filter(isActive)) {
+    const { yieldsMs, stayedMs } = member.instance;
+    if (stayedMs !== undefined && pass.hasAged(stayedMs, YIELD_MS.rest))
+      pass.update(member, { stayedMs: undefined });
+    if (yieldsMs === undefined || !pass.hasAged(yieldsMs, YIELD_MS.stuck)) continue;
+    const fails = retries.arePending || pass.members.some((one) => !one.passing && one.instance.streak);
+    if (fails || launchObstacle(pass) !== undefined || pass.hasAged(yieldsMs, YIELD_MS.slow))
+      pass.update(member, { yieldsMs: undefined, stayedMs: pass.nowMs });
+    else pass.stepAgainIn(YIELD_MS.stuck);
+  }
+}
+
 /** An instance on a draining agent stops once its replacement is available, or within the budget if that has no room. */
 function evict(rollout: Rollout, active: readonly Member[], serving: number): void {
   const { pass, count, retries } = rollout;
@@ -50,7 +67,9 @@ function evict(rollout: Rollout, active: readonly Member[], serving: number): vo
     (pass.wants.length > 0 || evicted.some(({ instance }) => instance.shares !== undefined)) &&
     !retries.arePending &&
     evicted.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
-  rollout.stopWithin(evicted, serving - count + (overdue ? rollout.drainBudget : 0));
+  // One that only makes way never uses the budget.
+  const leaving = overdue ? evicted.filter(({ instance }) => instance.evictedMs !== undefined) : evicted;
+  rollout.stopWithin(leaving, serving - count + (overdue ? rollout.drainBudget : 0));
 }
 
 /** Those beyond `keep` that are least missed: first what serves nobody, then versions that never ran well, then the most crowded. */
@@ -108,10 +127,11 @@ function spawn(rollout: Rollout, version: Version, vacant: number, most: number)
   if (rollout.obstacleTo(version) !== null) return;
   // The back-off of one that is failing begins when it has ended.
   const failing = pass.members.filter((one) => one.instance.hash === version.hash && isFailing(one));
-  const launch = (more: Partial<Instance>): Want => ({
-    amongEquals: fallback !== null,
-    ...instanceWant(rollout, version, more),
-  });
+  const exceptAgentId = pass.members.find((one) => one.instance.yieldsMs !== undefined)?.instance.agentId;
+  const launch = (more: Partial<Instance>): Want => {
+    const want = { amongEquals: fallback !== null, ...instanceWant(rollout, version, more) };
+    return exceptAgentId === undefined ? want : { ...want, request: { ...want.request, exceptAgentId } };
+  };
   const wants = retries.wants(version.hash, null, vacant - failing.length, launch);
   const places = wants.length === 0 ? 0 : Math.min(most, placesForWriters(rollout, version.spec));
   for (const want of pins.admit(version, wants.slice(0, Math.max(0, places)))) pass.wants.push(want);

@@ -1,9 +1,9 @@
-import { writesSharedVolume, type ServiceSpec } from '../../spec/index.js';
+import { hasReplicas, writesSharedVolume, type ServiceSpec } from '../../spec/index.js';
 import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
+import { constraintTest } from './constraints.js';
 import type { Inputs } from './inputs.js';
 import { isActive, type Member, type Pass } from './pass.js';
-import { constraintTest } from './constraints.js';
 import { PinGate } from './pins.js';
 import { isHeld, type DesiredService, type Status, type Version } from './records.js';
 import type { Retries } from './retries.js';
@@ -121,6 +121,7 @@ export class Rollout {
   }
 
   isEvicted({ instance }: Member): boolean {
+    if (instance.yieldsMs !== undefined && hasReplicas(this.spec)) return true;
     return this.pass.world.agent(instance.agentId)?.mode === 'draining';
   }
 

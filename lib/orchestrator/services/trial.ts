@@ -19,7 +19,9 @@ export function markSteady(
   inputs: Inputs,
 ): void {
   const active = pass.members.filter(isActive);
-  const isMoving = active.some(({ instance }) => (instance.evictedMs ?? instance.relieves) !== undefined);
+  const isMoving = active.some(
+    ({ instance }) => (instance.evictedMs ?? instance.yieldsMs ?? instance.relieves) !== undefined,
+  );
   const hasOld = active.some((one) => one.instance.hash !== deployment.hash || inputs.isStale(one));
   // The image may have no check.
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;

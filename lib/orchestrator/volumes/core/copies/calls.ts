@@ -59,12 +59,18 @@ export function afterAnswer(
   if (verb === 'CONVERT' || verb === 'PROMOTE') return { ...set, change: { ...set.change!, phase: 'done' } };
   if (verb === 'FLUSH') {
     const sent = status?.copies.find((one) => one.agent_id === to)?.snapshot;
-    return withSwitch(set, { phase: 'fencing', sinceMs: nowMs, ...(sent && { snapshot: snapshotId(sent) }) });
+    return withSwitch(set, {
+      phase: 'fencing',
+      sinceMs: nowMs,
+      lossMs: 0,
+      ...(sent && { snapshot: snapshotId(sent) }),
+    });
   }
   const [least, found] = [switchOf(set)!.snapshot, usableSnapshot(world, set, status)];
   if (found === undefined || (least !== undefined && compareSnapshots(found, least) < 0))
     return withSwitch(set, { abort: `the copy on agent ${agentName(world, agentId)} is incomplete` });
-  return withSwitch(set, { phase: 'fenced', sinceMs: nowMs, snapshot: snapshotId(found) });
+  const { lossMs = Math.max(1, found.age_ms) } = switchOf(set)!;
+  return withSwitch(set, { phase: 'fenced', sinceMs: nowMs, lossMs, snapshot: snapshotId(found) });
 }
 
 /** Not for a call that was lost on its way. */

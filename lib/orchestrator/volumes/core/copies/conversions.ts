@@ -8,7 +8,7 @@ import type { Pass } from '../../../services/pass.js';
 import type { Slot } from '../../../services/records.js';
 import { awaitsImport, moveKey, moveWrite, slotOf, slotWrite, volumeOwner } from '../../stored.js';
 import { borrowersIn } from '../users.js';
-import { beginMoves, haveUsersStopped, isMoving, movesIn } from './member-moves.js';
+import { beginChange, haveUsersStopped, isMoving, movesIn } from './member-moves.js';
 import { mountGroup, presentMembers, wantedMembers } from './members.js';
 import {
   claimedMembers,
@@ -87,9 +87,8 @@ function beginConversion(
   const jobs = borrowersIn(world).filter(({ owner }) => splitOwner(owner).kind === 'job');
   if (jobs.some(({ reservation }) => changed.some((one) => one.reservation === reservation))) return [];
   return [
-    setWrite(set),
     ...all.map((one) => slotWrite(one.name, { ...slotOf(world, one)!, copySet: setKey(set) })),
-    ...beginMoves(world, set, changed, (one) => ({
+    ...beginChange(world, set, changed, (one) => ({
       state: 'waiting',
       startedMs: nowMs,
       to: set.primary,

@@ -10,11 +10,12 @@ import { DEFAULT_MAX_LOSS } from '../../../../spec/index.js';
 import type { api } from '../../../../wire/index.js';
 import type { Write } from '../../../engine/core.js';
 import { isHeard, type World } from '../../../engine/world.js';
+import { lastMoveOf, volumeOwner } from '../../stored.js';
 import { isRestoring } from '../move-records.js';
 import { standingSpec } from '../users.js';
-import { lastMoveOf, volumeOwner } from '../../stored.js';
 import { presentMembers } from './members.js';
-import { liveCopies, setWrite, switchOf, type CopySet } from './records.js';
+import { promotableCopies } from './places.js';
+import { copyOn, liveCopies, setWrite, switchOf, type CopySet } from './records.js';
 import { bestCopy, type Reports } from './reports.js';
 import { beginFailover } from './switches.js';
 
@@ -70,7 +71,10 @@ export function automaticView(world: World, set: CopySet): Pick<api.VolumeCopies
   const leased = leasedSet(world, set, 0);
   if (leased.maxLossMs === null) return {};
   const declined = set.declined === undefined ? '' : WHY_DECLINED[set.declined];
-  return { automatic: { max_loss_ms: leased.maxLossMs, ready_agent_ids: eligibleCopies(leased), declined } };
+  const ready = eligibleCopies(leased).filter((id) =>
+    promotableCopies(world, set).includes(copyOn(set, id)!),
+  );
+  return { automatic: { max_loss_ms: leased.maxLossMs, ready_agent_ids: ready, declined } };
 }
 
 export function describeMixedModes(world: World, set: CopySet): string {

@@ -17,14 +17,14 @@ import {
 } from '../move-records.js';
 import { closeShared, over, type Mover } from '../move-steps.js';
 import { holdingOf, reserveWant, wantOn } from '../reservations.js';
-import { claimedMembers, setKey, type CopySet, type SetMember } from './records.js';
+import { claimedMembers, setKey, setWrite, switchOf, type CopySet, type SetMember } from './records.js';
 
 export function isMoving(world: World, holder: Holder): boolean {
   return isUnderWay(lastMoveOf(world, holder));
 }
 
-/** The moves for the set's change. */
-export function beginMoves(
+/** The set with its new change, and the moves for that. */
+export function beginChange(
   world: World,
   set: CopySet,
   members: readonly SetMember[],
@@ -35,7 +35,7 @@ export function beginMoves(
   const groupInstances = members.flatMap(({ name, ordinal }) =>
     group.includes(name) ? [] : { name, ordinal },
   );
-  return members.map((member) =>
+  const moves = members.map((member) =>
     moveWrite(member.name, {
       id,
       ordinal: member.ordinal,
@@ -49,6 +49,7 @@ export function beginMoves(
       ...details(member),
     }),
   );
+  return [setWrite(set), ...moves];
 }
 
 export function movesIn(world: World, set: CopySet): { member: SetMember; move: Move }[] {
@@ -68,6 +69,8 @@ export function stepMemberMove(pass: Pass, mover: Mover | null, move: Conversion
   const set = pass.world.record<CopySet>(move.set)?.value;
   if (set?.change?.id !== move.id) return over(move, 'failed', 'a failover took its place');
   if (move.state === 'copying' || move.state === 'copied' || move.target === undefined) return move;
+  // Replicas may have to make way there too, and the users are down already.
+  if (move.state === 'placing' && switchOf(set)?.seeksRoom) return { ...move, state: 'waiting', message: '' };
   if (move.state === 'placing') return makeRoom(pass, mover, move, move.target);
   if (mover !== null) return mover.stopUsers(move);
   const isUsed = pass.members.some(({ instance }) => instance.reservation === move.from.reservation);

@@ -10,6 +10,7 @@ import { constraintTest } from '../../../services/constraints.js';
 import { ServiceRecords, flatName, type Slot } from '../../../services/records.js';
 import { volumesOf } from '../../stored.js';
 import type { Holder } from '../../volume.js';
+import type { Sizes } from '../growth.js';
 import {
   diskNeeds,
   growthWant,
@@ -74,29 +75,25 @@ export function hasPlaces(world: World, set: CopySet, copy: Copy | undefined): b
   });
 }
 
-/** A further copy, on the agent `to` or on the best one. Null if no agent is suitable. */
-export function newCopyWant(world: World, set: CopySet, to?: string): Want | null {
+/** The copies that a switch could go to, if their data allows. */
+export function promotableCopies(world: World, set: CopySet): Copy[] {
   const suits = agentTest(world, set);
-  const candidates = otherAgents(world, set).filter(
-    (one) => (to ?? one.id) === one.id && takesTasks(one) && suits(one.id) === null,
+  return liveCopies(set).filter(
+    (one) => hasPlaces(world, set, one) && takesTasks(world.agent(one.agentId)) && !suits(one.agentId),
   );
-  const want = candidates.length === 0 ? null : diskWant(world, set, undefined);
-  if (want === null) return null;
-  const holders = [set.primary, ...liveCopies(set).map(({ agentId }) => agentId)].flatMap(
-    (id) => world.agent(id) ?? [],
-  );
-  const apart = (domain: (agent: AgentFacts) => string): AgentFacts[] =>
-    candidates.filter((one) => !holders.some((holder) => domain(holder) === domain(one)));
-  const [inOtherZones, onOtherHosts] = [
-    apart(({ region, zone }) => `${region}/${zone}`),
-    apart(({ hostname }) => hostname),
-  ];
-  const agentIds = new Set((inOtherZones.length > 0 ? inOtherZones : onOtherHosts).map(({ id }) => id));
-  return {
-    ...want,
-    request: { ...want.request, prefer: { agentIds, strongly: true } },
-    optionalOn: new Set(candidates.map(({ id }) => id)),
-  };
+}
+
+/** The agents that could take a further copy, if they have the disk. */
+export function candidatesFor(world: World, set: CopySet): AgentFacts[] {
+  const suits = agentTest(world, set);
+  return otherAgents(world, set).filter((one) => takesTasks(one) && suits(one.id) === null);
+}
+
+/** The size of the holder's volumes once they have grown as the spec asks. */
+export function diskMbOf(world: World, holder: Holder, spec: Sizes | undefined): number {
+  const sizes = new Map(volumesOf(world, holder).map(({ path, sizeMb }) => [path, sizeMb]));
+  for (const { path, size } of spec?.volumes ?? []) sizes.set(path, Math.max(size, sizes.get(path) ?? 0));
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }
 
 /** Gives a copy the members' present volumes and sizes, and takes back what it reserved as a primary. Null if all is right. */

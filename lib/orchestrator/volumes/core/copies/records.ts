@@ -30,6 +30,19 @@ export interface CopySet {
   readonly lease?: LeaseRecord | undefined;
   /** Why there is no automatic failover, although the primary is silent. */
   readonly declined?: DeclineReason | undefined;
+  readonly lastFailover?: Failover;
+  /** Since that failover, some users have not had their resources. */
+  readonly awaitsUsers?: true | undefined;
+}
+
+export interface Failover {
+  readonly id: string;
+  readonly atMs: number;
+  readonly from: string;
+  readonly to: string;
+  readonly isAutomatic: boolean;
+  /** The writes of at most this long are lost. Absent if an earlier release fenced the copy. */
+  readonly lossMs?: number | undefined;
 }
 
 export interface SetMember extends Holder {
@@ -49,6 +62,10 @@ export interface Copy {
   readonly isFaulty?: boolean;
   /** Since when its agent has been silent, draining or faulty, or has lacked the space. */
   readonly awayMs?: number | undefined;
+  /** It has been away since a failover left it, so no reboot is waited for. */
+  readonly hasFailed?: true | undefined;
+  /** Since when the users would not fit on its agent. */
+  readonly crampedMs?: number | undefined;
   /** `retired`: its agent is to delete it. `dropped`: it has, so the places can be released. */
   readonly end?: 'retired' | 'dropped';
 }
@@ -83,6 +100,10 @@ export interface Switch {
   readonly snapshot?: SnapshotId | undefined;
   /** An automatic failover stays `fenced` until the leader has seen the old primary's lease run out. */
   readonly awaitsLease?: boolean | undefined;
+  /** The copy's age at its fence; 0 after a flush. */
+  readonly lossMs?: number;
+  /** The move follows a failover to an agent without room for the users. */
+  readonly seeksRoom?: true | undefined;
   /** Why it is to be given up. */
   readonly abort?: string;
   /** Why the last attempt at the promotion has failed. */

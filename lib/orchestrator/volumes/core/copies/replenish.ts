@@ -1,10 +1,12 @@
 // Keeps the number of a set's copies. A copy is retired only when enough others are current.
-import type { Write } from '../../../engine/core.js';
-import { isHeard, takesTasks } from '../../../engine/world.js';
+import { contains } from '../../../../resources/index.js';
+import { scalarsOf } from '../../../engine/amounts.js';
+import type { Want, Write } from '../../../engine/core.js';
+import { isHeard, takesTasks, type AgentFacts, type World } from '../../../engine/world.js';
 import type { Pass } from '../../../services/pass.js';
 import { releaseWrite } from '../../stored.js';
 import { presentMembers } from './members.js';
-import { adjustmentWant, agentTest, diskWant, newCopyWant } from './places.js';
+import { adjustmentWant, agentTest, candidatesFor, diskWant } from './places.js';
 import {
   copyOn,
   isSameHolder,
@@ -15,6 +17,7 @@ import {
   type Copy,
   type CopySet,
 } from './records.js';
+import { roomsAmong } from './room.js';
 
 /** Enough for a reboot, since a new copy needs all the data again. */
 const REPLACE_AFTER_MS = 300_000;
@@ -29,15 +32,8 @@ export function replenish(pass: Pass, set: CopySet): Write[] {
     if (writes.length > 0) return writes;
   }
   if (presentMembers(world, set.members).length === 0 || !isHeard(world.agent(set.primary))) return [];
-  const to = switchOf(set)?.to;
-  const counted = liveCopies(set).filter(
-    ({ awayMs }) => awayMs === undefined || !pass.hasAged(awayMs, REPLACE_AFTER_MS),
-  );
-  const lacksTarget = to !== undefined && copyOn(set, to) === undefined;
   const wants = [
-    lacksTarget || counted.length < set.count - 1
-      ? newCopyWant(world, set, lacksTarget ? to : undefined)
-      : null,
+    newCopyWant(pass, set),
     ...liveCopies(set).map((copy) =>
       takesTasks(world.agent(copy.agentId)) ? adjustmentWant(world, set, copy) : null,
     ),
@@ -45,6 +41,48 @@ export function replenish(pass: Pass, set: CopySet): Write[] {
   // They take turns, so that one which fits nowhere does not block the others.
   if (wants.length > 0) pass.wants.push(wants[Math.floor(pass.nowMs / REVIEW_MS) % wants.length]!);
   return [];
+}
+
+/** For the target of a move, for a copy that is missing, or for one whose agent has no room for the users. */
+function newCopyWant(pass: Pass, set: CopySet): Want | null {
+  const { world } = pass;
+  const hasLasted = (sinceMs?: number): boolean =>
+    sinceMs !== undefined && pass.hasAged(sinceMs, REPLACE_AFTER_MS);
+  const counted = liveCopies(set).filter(
+    (one) =>
+      one.awayMs === undefined || !(one.hasFailed || isOutgrown(world, set, one) || hasLasted(one.awayMs)),
+  );
+  const useful = counted.filter((one) => !(set.awaitsUsers ? one.crampedMs : hasLasted(one.crampedMs)));
+  const to = copyOn(set, switchOf(set)?.to) ? undefined : switchOf(set)?.to;
+  if (to === undefined && useful.length >= set.count - 1) return null;
+  const holders = [set.primary, ...useful.map(({ agentId }) => agentId)].flatMap(
+    (id) => world.agent(id) ?? [],
+  );
+  const distance = ({ region, zone, hostname }: AgentFacts): number =>
+    holders.some((one) => one.region === region && one.zone === zone)
+      ? Number(holders.every((one) => one.hostname !== hostname))
+      : 2;
+  const candidates = candidatesFor(world, set).filter(({ id }) => (to ?? id) === id);
+  const isMissing = to !== undefined || counted.length < set.count - 1;
+  // Unless the users are down, room is no reason to keep the data closer together.
+  const rivals = isMissing ? candidates : counted.flatMap(({ agentId }) => world.agent(agentId) ?? []);
+  const least = set.awaitsUsers && !isMissing ? 0 : Math.max(...rivals.map(distance));
+  const apart = candidates.flatMap((one) => (distance(one) >= least ? one.id : []));
+  const roomy = roomsAmong(world, set, apart).map(({ agentId }) => agentId);
+  const optionalOn = new Set(isMissing ? candidates.map(({ id }) => id) : roomy);
+  const want = optionalOn.size === 0 ? null : diskWant(world, set, undefined);
+  const prefer = { agentIds: new Set(roomy.length > 0 ? roomy : apart), strongly: true };
+  return want && { ...want, request: { ...want.request, prefer }, optionalOn };
+}
+
+function isOutgrown(world: World, set: CopySet, copy: Copy): boolean {
+  const [want, room] = [diskWant(world, set, copy), world.rooms?.of(copy.agentId)];
+  return (
+    want !== null &&
+    takesTasks(world.agent(copy.agentId)) &&
+    !!room &&
+    !contains(room.unused, scalarsOf(want.request))
+  );
 }
 
 function releaseUnused({ world }: Pass, set: CopySet): Write[] {
@@ -77,7 +115,13 @@ function noteAbsences({ world, nowMs }: Pass, set: CopySet): Write[] {
       suits(copy.agentId) !== null ||
       diskWant(world, set, copy) !== null;
     if (isAway !== (copy.awayMs !== undefined))
-      return [setWrite(withCopy(set, copy.agentId, { awayMs: isAway ? nowMs : undefined }))];
+      return [
+        setWrite(withCopy(set, copy.agentId, { awayMs: isAway ? nowMs : undefined, hasFailed: undefined })),
+      ];
+    if (!takesTasks(agent) || !world.rooms?.of(copy.agentId) || !isHeard(world.agent(set.primary))) continue;
+    const isCramped = roomsAmong(world, set, [copy.agentId]).length === 0;
+    if (isCramped !== (copy.crampedMs !== undefined))
+      return [setWrite(withCopy(set, copy.agentId, { crampedMs: isCramped ? nowMs : undefined }))];
   }
   return [];
 }
@@ -85,8 +129,10 @@ function noteAbsences({ world, nowMs }: Pass, set: CopySet): Write[] {
 function retireSurplus({ world }: Pass, set: CopySet): Write[] {
   const wanted = presentMembers(world, set.members).length === 0 ? 0 : set.count - 1;
   if (set.change !== undefined || (wanted > 0 && !isHeard(world.agent(set.primary)))) return [];
-  const isSound = ({ isCurrent, awayMs }: Copy): boolean => isCurrent === true && awayMs === undefined;
-  const kept = liveCopies(set).filter(isSound).slice(0, wanted);
-  const surplus = kept.length < wanted ? undefined : liveCopies(set).find((one) => !kept.includes(one));
+  const rank = (one: Copy): number => 2 * Number(one.crampedMs !== undefined) + Number(!one.isCurrent);
+  const present = liveCopies(set).filter(({ awayMs }) => awayMs === undefined);
+  const kept = present.sort((a, b) => rank(a) - rank(b)).slice(0, wanted);
+  if (kept.filter(({ isCurrent }) => isCurrent).length < wanted) return [];
+  const surplus = liveCopies(set).find((one) => !kept.includes(one));
   return surplus === undefined ? [] : [setWrite(withCopy(set, surplus.agentId, { end: 'retired' }))];
 }

@@ -1,9 +1,9 @@
 // What the agents' reports say about a set: which copies are current, and after a restore of the state, who is the primary.
 import type { api } from '../../../../wire/index.js';
 import type { Write } from '../../../engine/core.js';
-import { takesTasks, type World } from '../../../engine/world.js';
+import type { World } from '../../../engine/world.js';
 import { directoryNames, presentMembers } from './members.js';
-import { agentTest, hasPlaces } from './places.js';
+import { hasPlaces, promotableCopies } from './places.js';
 import {
   copyOn,
   isConfirmed,
@@ -45,14 +45,10 @@ export function bestCopy(
   reports: Reports,
   to?: string,
 ): { agentId: string; snapshot: api.CopySnapshot } | undefined {
-  const suits = agentTest(world, set);
-  return liveCopies(set)
-    .filter((copy) => (to ?? copy.agentId) === copy.agentId && hasPlaces(world, set, copy))
+  return promotableCopies(world, set)
     .flatMap(({ agentId }) => {
       const snapshot = usableSnapshot(world, set, reports.get(agentId));
-      return snapshot && takesTasks(world.agent(agentId)) && suits(agentId) === null
-        ? { agentId, snapshot }
-        : [];
+      return snapshot && (to ?? agentId) === agentId ? { agentId, snapshot } : [];
     })
     .sort((a, b) => compareSnapshots(b.snapshot, a.snapshot))[0];
 }

@@ -2,15 +2,16 @@
 import type { Step, Write } from '../../../engine/core.js';
 import { ownerOf } from '../../../engine/records.js';
 import type { World } from '../../../engine/world.js';
+import { copiesIn } from '../../../launch/index.js';
 import { Pass } from '../../../services/pass.js';
-import { standingSpec } from '../users.js';
 import { volumeOwner } from '../../stored.js';
+import { standingSpec } from '../users.js';
 import { createSet, followSpecs, stepConversion } from './conversions.js';
 import { awaitsSet, mountGroup, presentMembers } from './members.js';
 import { claimedMembers, isConfirmed, setKey, setsUnder, type CopySet } from './records.js';
 import { REVIEW_MS, replenish } from './replenish.js';
+import { seatUsers } from './room.js';
 import { leaveDrainedAgent, stepSwitch } from './switches.js';
-import { copiesIn } from '../../../launch/index.js';
 
 /** The two never write in the same step, since both write slots and moves. Every write causes another step. */
 export function withCopySets(name: string, world: World, nowMs: number, own: Step): Step {
@@ -25,6 +26,7 @@ export function withCopySets(name: string, world: World, nowMs: number, own: Ste
   return {
     ...own,
     writes,
+    readsRooms: true,
     wants: writes.length > 0 ? [] : [...(own.wants ?? []), ...pass.wants],
     watches: [...(own.watches ?? []), ...pass.watches, 'agents'],
     wakeAtMs: Math.min(own.wakeAtMs ?? Infinity, pass.finish().wakeAtMs ?? Infinity, nowMs + REVIEW_MS),
@@ -56,5 +58,7 @@ function stepSet(pass: Pass, set: CopySet): Write[] {
     ]);
   if (members.length + set.copies.length === 0) return [{ key: setKey(set), value: null }];
   if (!isConfirmed(world, set) && presentMembers(world, set.members).length > 0) return [];
-  return firstWrites([followSpecs, leaveDrainedAgent, replenish].map((step) => () => step(pass, set)));
+  return firstWrites(
+    [followSpecs, leaveDrainedAgent, seatUsers, replenish].map((step) => () => step(pass, set)),
+  );
 }

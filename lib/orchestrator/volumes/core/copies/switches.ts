@@ -7,9 +7,9 @@ import type { Pass } from '../../../services/pass.js';
 import { agentName } from '../../../services/problems.js';
 import { lastMoveOf, moveWrite, releaseWrite, slotOf, slotWrite } from '../../stored.js';
 import { over, switchedTo } from '../move-steps.js';
-import { beginMoves, haveUsersStopped, isMoving, movesIn } from './member-moves.js';
+import { beginChange, haveUsersStopped, isMoving, movesIn } from './member-moves.js';
 import { memberAt, presentMembers } from './members.js';
-import { agentTest, hasPlaces, toPlace } from './places.js';
+import { agentTest, hasPlaces, promotableCopies, toPlace } from './places.js';
 import {
   copyOn,
   isConfirmed,
@@ -17,78 +17,55 @@ import {
   placeOf,
   setWrite,
   switchOf,
+  type Copy,
   type CopySet,
-  type SnapshotId,
   type Switch,
 } from './records.js';
 
 const PRIMARIES_KEPT = 8;
 const PLACING_MS = 60_000;
 const FLUSH_MS = 120_000;
-const DRAIN_RETRY_MS = 120_000;
+export const MOVE_RETRY_MS = 120_000;
 /** Beyond every epoch that a restore of the masters' state may have erased. */
 const EPOCH_LEAP = 1_000_000;
 
-export interface SwitchOrder {
-  readonly id: string;
-  readonly to?: string | undefined;
+/** For a failover, `snapshot` is the one whose loss was accepted. */
+export interface SwitchOrder extends Pick<Switch, 'id' | 'to' | 'snapshot' | 'awaitsLease' | 'seeksRoom'> {
   readonly nowMs: number;
-  /** For a failover: the snapshot whose loss was accepted. */
-  readonly snapshot?: SnapshotId | undefined;
-  readonly awaitsLease?: boolean;
 }
 
 /** The set must have no change, and its members no move. If `to` has no copy, it gets one first. */
-export function beginMove(world: World, before: CopySet, { id, to, nowMs }: SwitchOrder): Write[] {
-  const change: Switch = { kind: 'move', id, phase: 'filling', sinceMs: nowMs, to, epoch: before.epoch + 1 };
-  const set = { ...before, change };
-  return [
-    setWrite(set),
-    ...beginMoves(world, set, presentMembers(world, set.members), () => ({
-      state: 'placing',
-      startedMs: nowMs,
-      to,
-    })),
-  ];
+export function beginMove(world: World, before: CopySet, { nowMs, ...order }: SwitchOrder): Write[] {
+  const change: Switch = {
+    ...order,
+    kind: 'move',
+    phase: 'filling',
+    sinceMs: nowMs,
+    epoch: before.epoch + 1,
+  };
+  const details = { state: 'placing', startedMs: nowMs, to: order.to } as const;
+  return beginChange(world, { ...before, change }, presentMembers(world, before.members), () => details);
 }
 
 /** It replaces any other change. `to` must have a copy, and without `awaitsLease` the caller answers for it that a silent primary no longer writes. */
-export function beginFailover(
-  world: World,
-  before: CopySet,
-  { id, to, nowMs, snapshot, awaitsLease }: SwitchOrder,
-): Write[] {
-  const highest = Math.max(before.epoch, switchOf(before)?.epoch ?? 0, snapshot?.epoch ?? 0);
+export function beginFailover(world: World, before: CopySet, { nowMs, ...order }: SwitchOrder): Write[] {
+  const highest = Math.max(before.epoch, switchOf(before)?.epoch ?? 0, order.snapshot?.epoch ?? 0);
   const epoch = highest + (isConfirmed(world, before) ? 1 : EPOCH_LEAP);
-  const change: Switch = {
-    kind: 'failover',
-    id,
-    phase: 'stopping',
-    sinceMs: nowMs,
-    to,
-    epoch,
-    snapshot,
-    awaitsLease,
-  };
+  const change: Switch = { ...order, kind: 'failover', phase: 'stopping', sinceMs: nowMs, epoch };
   const set = { ...before, change, declined: undefined, history: world.historyStart };
-  return [
-    setWrite(set),
-    ...beginMoves(world, set, presentMembers(world, set.members), (member) => ({
-      state: 'stopping',
-      startedMs: nowMs,
-      to,
-      target: placeOf(copyOn(set, to), member),
-    })),
-  ];
+  return beginChange(world, set, presentMembers(world, set.members), (member) => {
+    const target = placeOf(copyOn(set, order.to), member);
+    return { state: 'stopping', startedMs: nowMs, to: order.to, target };
+  });
 }
 
 export function leaveDrainedAgent(pass: Pass, set: CopySet): Write[] {
   const { world, nowMs } = pass;
   const primary = world.agent(set.primary);
   if (set.failure?.members !== undefined) return [];
-  if (primary?.mode !== 'draining' || !isHeard(primary) || chooseCopy(world, set) === undefined) return [];
+  if (primary?.mode !== 'draining' || !isHeard(primary) || readyCopies(world, set).length === 0) return [];
   if (set.members.some((one) => isMoving(world, one))) return [];
-  if (set.failure?.inDrain === true && !pass.hasAged(set.failure.atMs, DRAIN_RETRY_MS)) return [];
+  if (set.failure?.inDrain === true && !pass.hasAged(set.failure.atMs, MOVE_RETRY_MS)) return [];
   return beginMove(world, set, { id: `drain-${set.id}-${nowMs}`, nowMs });
 }
 
@@ -99,7 +76,7 @@ export function holdsDrain(world: World, set: CopySet): boolean {
   if (set.change !== undefined) return true;
   const hasFailed =
     set.failure?.members !== undefined || (set.failure?.inDrain === true && primary?.mode === 'draining');
-  return !hasFailed && chooseCopy(world, set) !== undefined;
+  return !hasFailed && readyCopies(world, set).length > 0;
 }
 
 export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
@@ -134,8 +111,16 @@ export function stepSwitch(pass: Pass, set: CopySet, change: Switch): Write[] {
     case 'fencing':
       return [];
     case 'fenced':
-      return change.awaitsLease === true ? [] : commitSwitch(world, set, change);
+      return change.awaitsLease === true ? [] : commitSwitch(world, withFailover(pass, set, change), change);
   }
+}
+
+function withFailover({ world, nowMs: atMs }: Pass, set: CopySet, change: Switch): CopySet {
+  const { kind, id, to, awaitsLease, sinceMs } = change;
+  // The old primary may have written on while its lease was waited out.
+  const lossMs = change.lossMs && Math.ceil(change.lossMs + Math.max(0, world.ageMs(sinceMs, atMs)));
+  const last = { id, atMs, from: set.primary, to: to!, isAutomatic: awaitsLease !== undefined, lossMs };
+  return kind === 'failover' ? { ...set, lastFailover: last, awaitsUsers: true } : set;
 }
 
 function findFault(pass: Pass, set: CopySet, { kind, phase, to, abort, sinceMs }: Switch): string | null {
@@ -189,18 +174,16 @@ function callOff({ world, nowMs }: Pass, set: CopySet, change: Switch, message: 
   ];
 }
 
-/** Not the one that has just failed, if there is another. */
-function chooseCopy(world: World, set: CopySet): string | undefined {
-  const suits = agentTest(world, set);
-  const ready = liveCopies(set)
-    .filter((one) => one.isCurrent === true && hasPlaces(world, set, one))
-    .map(({ agentId }) => agentId)
-    .filter((id) => takesTasks(world.agent(id)) && suits(id) === null);
-  return ready.find((id) => id !== set.failure?.to) ?? ready[0];
+/** Where a planned move could go. One that has just failed, or has no room for the users, comes last. */
+export function readyCopies(world: World, set: CopySet): string[] {
+  const rank = (one: Copy): number =>
+    Number(one.agentId === set.failure?.to) + Number(one.crampedMs !== undefined);
+  const current = promotableCopies(world, set).filter(({ isCurrent }) => isCurrent);
+  return current.sort((a, b) => rank(a) - rank(b)).map(({ agentId }) => agentId);
 }
 
 function awaitCopy({ world, nowMs }: Pass, set: CopySet, change: Switch): Write[] {
-  const to = change.to ?? chooseCopy(world, set);
+  const to = change.to ?? readyCopies(world, set)[0];
   const copy = copyOn(set, to);
   if (copy?.isCurrent !== true || !hasPlaces(world, set, copy))
     return noteInMoves(world, set, 'waits for a current copy, while its users run');
@@ -226,7 +209,9 @@ export function commitSwitch(world: World, set: CopySet, change: Switch): Write[
     const target = (move?.id === change.id ? move.target : undefined) ?? placeOf(copy, member)!;
     return { member, before, after: switchedTo(before, target) };
   });
-  const former = {
+  const hasFailed = change.kind === 'failover' && !isHeard(world.agent(set.primary));
+  const former: Copy = {
+    ...(hasFailed && { hasFailed, awayMs: change.sinceMs }),
     agentId: set.primary,
     places: exchanges.map(({ member, before }) => toPlace(member, before)),
   };
