@@ -11,11 +11,12 @@ import { TepuiProcess } from '../support/tepui-process.js';
 const LIMIT_MS = 60_000;
 const TELLS = `
   const { pid, argv, env } = process;
-  console.error(JSON.stringify({ pid, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null, options: env.NODE_OPTIONS }));
+  console.error(JSON.stringify({ pid, flags: process.execArgv, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null, options: env.NODE_OPTIONS }));
 `;
 
 interface Told {
   readonly pid: number;
+  readonly flags: readonly string[];
   readonly args: readonly string[];
   readonly arenas: string | null;
   readonly options: string;
@@ -69,6 +70,11 @@ describe('bin/tepui', () => {
   it('leaves the allocator and the options of an agent, and so of its tasks, alone', () => {
     const { arenas, options } = run(['agent', '--help']).node;
     assert.deepEqual([arenas, options], [null, env['NODE_OPTIONS']]);
+  });
+
+  it('gives an agent and a load balancer one thread in V8’s pool', () => {
+    const flags = ['agent', 'lb', 'status'].map((command) => run([command, '--help']).node.flags);
+    assert.deepEqual(flags, [['--v8-pool-size=1'], ['--v8-pool-size=1'], []]);
   });
 
   it('does the same for the processes of dev', async () => {
