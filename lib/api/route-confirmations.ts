@@ -43,7 +43,7 @@ export async function confirmRoutes(
   request: api.ConfirmRoutesRequest,
   access: Access,
 ): Promise<api.ConfirmRoutesReply> {
-  if (!mayConfirm(access)) access.check('certificate.serve');
+  if (!mayConfirm(access)) return {};
   if ([request.id, request.host].some((name) => name === '' || name.length > LONGEST_NAME))
     throw new TepuiError('INVALID_ARGUMENT', `id and host must each have 1 to ${LONGEST_NAME} characters`);
   return await new Promise((resolve, reject) =>

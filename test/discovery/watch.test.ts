@@ -46,9 +46,11 @@ describe('a watch of the catalogue', () => {
     withTeams(async ({ leader: { replica, directory } }) => {
       const handlers = discoveryHandlers(replica, directory, null as never);
       const request = { id: 'own', host: 'edge', revision: 0, stopping: false };
-      await assert.rejects(async () => handlers.confirmRoutes(request, callerOf('red')), {
-        code: 'PERMISSION_DENIED',
-      });
+      const calls = mock.method(replica, 'callLeader').mock;
+      void handlers.confirmRoutes(request, callerOf('red'));
+      assert.equal(calls.callCount(), 0);
+      void Promise.allSettled([handlers.confirmRoutes(request, callerOf('admin'))]);
+      assert.equal(calls.callCount(), 1);
     }),
   );
 
