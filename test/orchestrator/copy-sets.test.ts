@@ -336,6 +336,13 @@ describe('copy sets', () => {
     assert.deepEqual([await losePrimary(), agentsOf('hog')], [['a2'], ['a1']]);
   });
 
+  it('make room for their users although another user has never fitted anywhere', async () => {
+    await deploy(volume('v1', 2), user('db', ['v1']));
+    await deploy(user('huge', ['v1'], { cpus: 8, update: { deadline: 5 } }));
+    await fillCopysAgent();
+    assert.deepEqual(await losePrimary(), ['a1']);
+  });
+
   it('move a copy at once when the volume outgrows its agent', async () => {
     await deploy(db(2));
     await occupy('a1', { volumes: [{ path: 'data', size: 900 }] });

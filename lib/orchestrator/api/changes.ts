@@ -1,19 +1,13 @@
 // The calls that change one service. Each gives the writes for the state as it is.
 import { TepuiError } from '../../base/index.js';
+import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { Write } from '../engine/core.js';
-import {
-  ServiceRecords,
-  isOf,
-  type DesiredService,
-  type Release,
-  type Slot,
-  type Version,
-} from '../services/records.js';
 import { jobsDone } from '../services/prerequisites.js';
+import { ServiceRecords, isOf, type DesiredService, type Slot, type Version } from '../services/records.js';
 import { goodVersions } from '../services/verdicts.js';
 import { changeIdOf, rescaled, revertedTo, versionWrites } from '../services/versions.js';
-import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../spec/index.js';
+import { releaseWrite } from '../volumes/stored.js';
 import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
@@ -248,13 +242,6 @@ export function killWrites({ world, access, nowMs }: Situation, request: api.Kil
   ];
 }
 
-export function releaseWrites(
-  records: ServiceRecords,
-  { ordinal, reservation, role, agentId }: Slot,
-): Write[] {
-  const release: Release = { reservation, role, agentId };
-  return [
-    { key: records.keyOf('slot', ordinal), value: null },
-    { key: records.keyOf('release', reservation), value: release },
-  ];
+export function releaseWrites(records: ServiceRecords, slot: Slot): Write[] {
+  return [{ key: records.keyOf('slot', slot.ordinal), value: null }, releaseWrite(records.name, slot)];
 }

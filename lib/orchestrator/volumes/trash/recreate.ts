@@ -26,9 +26,9 @@ import {
   type Release,
   type Slot,
 } from '../../services/records.js';
-import { reserved } from '../core/reservations.js';
 import type { VolumeParts } from '../agent-calls.js';
-import { sharedVolume, slotOf } from '../stored.js';
+import { reserved } from '../core/reservations.js';
+import { releaseWrite, sharedVolume, slotOf, slotWrite } from '../stored.js';
 import type { Entry, Home } from './entries.js';
 
 export function checkMayRecreate(world: World, access: Access, entry: Entry): void {
@@ -85,14 +85,13 @@ export async function recreate(parts: VolumeParts, caller: Caller, entry: Entry)
   // The volume comes first, since the core drops a slot that holds nothing. The slot must follow even if the client has left.
   await createVolume(parts, caller.access, entry, agentId as AgentId, volume!);
   await commitWrites(parts, { ...caller, isGone: () => false }, ({ world }) => {
-    const records = new ServiceRecords(world, service);
     const slot = slotIn(world) ?? keptSlot(parts, home, place);
     const isOvertaken =
       slot.reservation !== reservation ||
       (slotIn(world) === undefined && findObstacle(world, entry, home) !== null);
-    if (isOvertaken) return [{ key: records.keyOf('release', reservation), value: place }];
+    if (isOvertaken) return [releaseWrite(service, place)];
     const volumes = [...new Set([...(slot.volumes ?? []), path])];
-    return [{ key: records.keyOf('slot', ordinal), value: { ...slot, volumes } }];
+    return [slotWrite(service, { ...slot, volumes })];
   });
   await currentState(parts.replica);
 }

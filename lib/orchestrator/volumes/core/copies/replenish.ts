@@ -77,12 +77,8 @@ function newCopyWant(pass: Pass, set: CopySet): Want | null {
 
 function isOutgrown(world: World, set: CopySet, copy: Copy): boolean {
   const [want, room] = [diskWant(world, set, copy), world.rooms?.of(copy.agentId)];
-  return (
-    want !== null &&
-    takesTasks(world.agent(copy.agentId)) &&
-    !!room &&
-    !contains(room.unused, scalarsOf(want.request))
-  );
+  if (want === null || !room || !takesTasks(world.agent(copy.agentId))) return false;
+  return !contains(room.unused, scalarsOf(want.request));
 }
 
 function releaseUnused({ world }: Pass, set: CopySet): Write[] {

@@ -20,6 +20,7 @@ import { launchObstacle } from '../../../services/absent.js';
 import { Pass } from '../../../services/pass.js';
 import { ServiceRecords, type Instance } from '../../../services/records.js';
 import { slotOf } from '../../stored.js';
+import { NO_AGENT } from '../move-records.js';
 import { holdingOf } from '../reservations.js';
 import { isMoving } from './member-moves.js';
 import { presentMembers, specsOf } from './members.js';
@@ -34,10 +35,15 @@ export function failoverDemand(world: World, set: CopySet): RoomDemand {
   return roomDemand(world, set, [...copies, ...others]);
 }
 
-export function roomDemand(world: World, set: CopySet, agentIds: readonly string[]): RoomDemand {
+function roomDemand(world: World, set: CopySet, agentIds: readonly string[]): RoomDemand {
   const { role, primary } = set;
   const specs = specsOf(world, set).filter((one): one is ServiceSpec => kindOf(one) === 'service');
-  const users = specs.map((one) => runningService(world, one.name));
+  const users = specs.map(({ name }) => {
+    const [user, last] = [runningService(world, name), new ServiceRecords(world, name).status()?.deployment];
+    // Replicas that have never fitted must not keep the other users down.
+    const most = last?.state === 'failed' && user.tie !== 'volumes' ? last.placed : undefined;
+    return { ...user, desired: Math.min(user.desired, most ?? Infinity) };
+  });
   const lackingOn = (agentId: string): Resources[] => [
     ...presentMembers(world, set.members).map((member) => {
       const spec = specs.find(({ name }, i) => name === member.name && member.ordinal < users[i]!.desired);
@@ -55,6 +61,7 @@ export function roomDemand(world: World, set: CopySet, agentIds: readonly string
       return Array<Resources>(Math.max(0, vacant)).fill(resourcesOf(request));
     }),
   ];
+  const elsewhere = lackingOn(NO_AGENT).reduce(add, []);
   return {
     role,
     sourceRole: specs.some(({ stateful }) => stateful) ? '*' : role,
@@ -62,7 +69,10 @@ export function roomDemand(world: World, set: CopySet, agentIds: readonly string
     preempt: specs.every(({ preempt }) => preempt),
     users: specs.map(({ name }) => name),
     primary,
-    sites: agentIds.map((agentId) => ({ agentId, lacking: lackingOn(agentId).reduce(add, []) })),
+    sites: agentIds.map((agentId) => ({
+      agentId,
+      lacking: agentId === primary || copyOn(set, agentId) ? lackingOn(agentId).reduce(add, []) : elsewhere,
+    })),
   };
 }
 
@@ -91,7 +101,8 @@ export function seatUsers(pass: Pass, set: CopySet): Write[] {
   if (set.awaitsUsers !== true || !takesTasks(world.agent(set.primary))) return [];
   const { sites, users } = roomDemand(world, set, [set.primary]);
   if (sites[0]!.lacking.length === 0) return [setWrite({ ...set, awaitsUsers: undefined })];
-  pass.stepAgainIn(1_000);
+  // Nothing announces that a user has begun to wait.
+  if (!pass.hasAged(set.lastFailover!.atMs, MOVE_RETRY_MS)) pass.stepAgainIn(1_000);
   const waits = users.some((name) => launchObstacle(new Pass(name, world, nowMs)) === 'room');
   if (!waits || !world.rooms?.of(set.primary) || set.members.some((one) => isMoving(world, one))) return [];
   const [room] = roomsAmong(world, set, [set.primary]);
