@@ -177,6 +177,13 @@ export class Site {
     await this.tepui('apply', '--file', file);
   }
 
+  /** Of the host's master. */
+  async metrics({ address }: Server): Promise<string> {
+    const { TEPUI_TOKEN: token, TEPUI_TLS_CA: ca } = this.commandEnv;
+    const args = ['-fsS', '--cacert', ca!, '--oauth2-bearer', token!, `https://${address}:5050/metrics`];
+    return (await run('curl', args, { env: this.commandEnv })).stdout;
+  }
+
   async instances(service: string): Promise<Service['instances']> {
     return (await this.operator.services.get(service)).instances;
   }

@@ -302,6 +302,19 @@ tests:
               description: Run tepui doctor.
   - interval: 1m
     input_series:
+      - { series: 'tepui_volume_used_bytes{cluster="c",instance="m1",volume="db"}', values: 79x10 80x30 }
+      - { series: 'tepui_volume_size_bytes{cluster="c",instance="m1",volume="db"}', values: 100x40 }
+    alert_rule_test:
+      - { alertname: TepuiVolumeNearlyFull, eval_time: 9m, exp_alerts: [] }
+      - alertname: TepuiVolumeNearlyFull
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, volume: db }
+            exp_annotations:
+              summary: The volume db is at least 80% full
+              description: Run tepui volumes resize db --size SIZE.
+  - interval: 1m
+    input_series:
       - { series: 'tepui_receivers_failing{cluster="c",instance="m1"}', values: 0x10 1x30 }
     alert_rule_test:
       - { alertname: TepuiReceiverFailing, eval_time: 9m, exp_alerts: [] }

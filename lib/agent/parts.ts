@@ -251,7 +251,9 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
             records
               .volumesOf(one)
               .flatMap(({ volume, containerPath, limitMb }) =>
-                limitMb === undefined ? [] : { directory: volumes.pathOf(volume), containerPath, limitMb },
+                limitMb === undefined
+                  ? []
+                  : { volume, directory: volumes.pathOf(volume), containerPath, limitMb },
               ),
           (one) => pods.executorOfTask(one),
           network,

@@ -52,16 +52,22 @@ export class NamedVolumes {
     await this.invoke(methods.placeVolume, { name });
   }
 
-  /** Gives a shared volume a larger size, which is its limit from then on. Its writers restart. */
+  /** Gives a volume a larger size, which is its limit from then on. Its writers restart. A service's instances all get that size. */
   async resize(name: string, sizeMb: number): Promise<void> {
-    const [{ shared, declared, holder }] = await this.find(name);
-    if (!shared || !declared)
+    const [{ name: found, shared, declared, holder, ordinal }, ...others] = await this.find(name);
+    if (others.length > 0)
+      throw new TepuiError('INVALID_ARGUMENT', `${name} has several volumes; name one, such as ${found}`);
+    if (!declared)
       throw new TepuiError(
         'INVALID_ARGUMENT',
         `to resize ${name}, set its \`size\` in the spec of ${holder} and apply that`,
       );
     const stored = await this.services().get(holder);
-    await this.services().apply([withVolumeSize(stored.spec!, sizeMb)], {
+    const spec = stored.spec!;
+    const volumes = spec.volumes.map((one) =>
+      found === `${holder}:${ordinal}/${one.path}` ? { ...one, size: sizeMb } : one,
+    );
+    await this.services().apply([shared ? withVolumeSize(spec, sizeMb) : { ...spec, volumes }], {
       manager: stored.manager,
       basedOn: [stored],
     });

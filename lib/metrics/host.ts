@@ -8,7 +8,7 @@ import type { Histogram } from './histogram.js';
 
 export type HostFacts = Omit<
   api.HostReport,
-  'checked' | 'failing' | 'fault' | 'network' | 'images' | 'firewall' | 'copies'
+  'checked' | 'failing' | 'fault' | 'network' | 'images' | 'firewall' | 'copies' | 'volumes'
 >;
 
 export interface HostSource {

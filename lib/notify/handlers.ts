@@ -10,6 +10,7 @@ import { FINDING_CODES, type NotificationsMethods, type api } from '../wire/inde
 import { addressCodec, addressFault, readAddress } from './addresses.js';
 import { deliver } from './deliver.js';
 import { testMessage } from './message.js';
+import { NOTICE_CODES } from './notices.js';
 import {
   ADDRESS,
   KINDS,
@@ -121,7 +122,9 @@ function parseRequest(
   const { name, address, ignore, label } = request;
   const kind = KINDS.find((one) => one === request.kind);
   const periodMs = request.period_ms || PERIOD_MS.usual;
-  const unknown = ignore.find((code) => !FINDING_CODES.some((one) => one === code));
+  const unknown = ignore.find(
+    (code) => !NOTICE_CODES.includes(code) && !FINDING_CODES.some((one) => one === code),
+  );
   if (!/^[a-z\d][\w.-]{0,62}$/i.test(name))
     refuse(
       "a receiver's name has 1 to 63 letters, digits, dots, dashes and underscores, and begins with a letter or digit",

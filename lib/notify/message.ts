@@ -12,7 +12,7 @@ export interface Message {
 }
 
 /** These explain other findings, and so come first. */
-const CAUSES = ['agent-unreachable', 'master-down'];
+const CAUSES = ['failover', 'agent-unreachable', 'master-down'];
 /** ntfy turns more than 4,096 bytes into an attachment, and Slack splits a text of 4,000 characters. */
 const TEXT_BYTES = 3000;
 const LONGEST_LINE = 500;

@@ -1,11 +1,13 @@
 // Decides when a receiver gets a message, and what is in it. Times are multiples of the receiver's period.
 import type { api } from '../wire/index.js';
+import { followNotices } from './notices.js';
 import {
   elapsedMs,
   followProblems,
   headlineOf,
   identifyFindings,
   type Findings,
+  type Headline,
   type Observation,
   type Problem,
 } from './problems.js';
@@ -30,7 +32,7 @@ const MOST_PERIODS_TO_END = 32;
 const LONGEST_RETRY_MS = 5 * 60_000;
 
 export function nextStep(
-  { name, ignore, periodMs }: Pick<Receiver, 'name' | 'ignore' | 'periodMs'>,
+  { name, ignore, periodMs, updatedMs }: Pick<Receiver, 'updatedMs' | 'name' | 'ignore' | 'periodMs'>,
   before: Progress,
   observation: Observation,
   agentTimeoutMs: number,
@@ -40,13 +42,28 @@ export function nextStep(
     ({ code, subject }) => !ignore.includes(code) && !(code === 'receiver-failing' && subject === name),
   );
   const findings = identifyFindings(wanted, before.problems);
-  const problems = followProblems(before.problems, findings, observation.obscured, periodMs, nowMs);
+  const followed = before.problems.filter(({ headline }) => !ignore.includes(headline.code));
+  const problems = followProblems(followed, findings, observation.isHidden, periodMs, nowMs);
+  const happened = (observation.notices ?? []).filter(
+    ({ code, sinceMs }) => sinceMs >= updatedMs && !ignore.includes(code),
+  );
+  const notices = followNotices(before.notices ?? [], happened);
+  const progress = { ...before, problems, ...(notices.length > 0 && { notices }) };
   const unsent = problems.flatMap((problem) => {
     const lateMs = latenessMs(problem, periodMs, nowMs);
     return lateMs === null ? [] : { problem, lateMs };
   });
-  const due = unsent.filter(({ lateMs }) => lateMs >= 0);
-  if (due.length === 0) return { progress: { ...before, problems, failure: undefined }, changes: [] };
+  const due = [
+    ...unsent.flatMap(({ problem, lateMs }) =>
+      lateMs < 0 ? [] : { change: changeOf(problem, findings), lateMs },
+    ),
+    ...notices.flatMap(({ id, sinceMs, unsent: headline }) => {
+      if (headline === undefined) return [];
+      const notice = happened.find((one) => one.id === id) ?? withoutDetails(headline);
+      return { change: { ...notice, id, sinceMs, endedMs: null }, lateMs: elapsedMs(sinceMs, nowMs) };
+    }),
+  ];
+  if (due.length === 0) return { progress: { ...progress, failure: undefined }, changes: [] };
 
   // A dead host shows as a master that is down, then as degraded services, and last as an unreachable agent.
   const coming = unsent.filter(({ lateMs }) => lateMs < 0 && lateMs >= -periodMs);
@@ -57,8 +74,8 @@ export function nextStep(
     (isLosingHost || coming.length > 0) && due.every(({ lateMs }) => lateMs < longestWaitMs);
   const waits = isGathering || isPaused(before, periodMs, nowMs);
   return {
-    progress: { ...before, problems },
-    changes: waits ? [] : due.map(({ problem }) => changeOf(problem, findings)),
+    progress,
+    changes: waits ? [] : due.map(({ change }) => change),
   };
 }
 
@@ -83,8 +100,12 @@ function isPaused({ sentMs, failure }: Progress, periodMs: number, nowMs: number
 }
 
 function changeOf({ id, headline, sinceMs, goneMs }: Problem, findings: Findings): Change {
-  const finding = findings.get(id) ?? { ...headline, evidence: [], remedy: '', command: '' };
+  const finding = findings.get(id) ?? withoutDetails(headline);
   return { ...finding, id, sinceMs, endedMs: goneMs ?? null };
+}
+
+function withoutDetails(headline: Headline): api.DoctorFinding {
+  return { ...headline, evidence: [], remedy: '', command: '' };
 }
 
 export function afterDelivery({ progress, changes }: Step, nowMs: number): Progress {
@@ -99,7 +120,8 @@ export function afterDelivery({ progress, changes }: Step, nowMs: number): Progr
       worseMs: undefined,
     };
   });
-  return { problems, sentMs: [...progress.sentMs, nowMs].slice(-FLOOD.messages) };
+  const notices = progress.notices?.map(({ id, sinceMs }) => ({ id, sinceMs }));
+  return { problems, notices, sentMs: [...progress.sentMs, nowMs].slice(-FLOOD.messages) };
 }
 
 export function afterFailure(progress: Progress, message: string, nowMs: number): Progress {

@@ -3,10 +3,16 @@ import { createHash } from 'node:crypto';
 import type { api } from '../wire/index.js';
 import { plainLine } from './text.js';
 
+export interface Notice extends api.DoctorFinding {
+  readonly id: string;
+  readonly sinceMs: number;
+}
+
 export interface Observation {
   readonly findings: readonly (api.DoctorFinding & { readonly identity?: string })[];
-  /** Subjects, as `KIND ID`, whose problems may go on although the doctor does not list them. */
-  readonly obscured: ReadonlySet<string>;
+  readonly notices?: readonly Notice[];
+  /** Whether the problem may go on although the doctor does not list it. */
+  readonly isHidden: (problem: Headline) => boolean;
   /** An agent is silent, and is not marked as unreachable yet. */
   readonly isAgentInDoubt: boolean;
 }
@@ -93,7 +99,7 @@ export function headlineOf({ code, severity, subject_kind, subject, summary }: H
 export function followProblems(
   problems: readonly Problem[],
   findings: Findings,
-  obscured: Observation['obscured'],
+  isHidden: Observation['isHidden'],
   periodMs: number,
   nowMs: number,
 ): Problem[] {
@@ -113,11 +119,20 @@ export function followProblems(
       worseMs: isWorse ? (before.worseMs ?? nowMs) : undefined,
     };
   });
+  const hidden = new Set(
+    problems
+      .filter(
+        ({ id, phase, headline }) =>
+          !findings.has(id) && (phase === 'open' || phase === 'due') && isHidden(headline),
+      )
+      // The finding that stands for the rest of a code has no subject to look at.
+      .flatMap(({ id, headline }) => [id, problemId(headline.code)]),
+  );
   const absent = problems
     .filter(({ id }) => !findings.has(id))
     .flatMap((problem): Problem[] => {
-      const { phase, headline, goneMs = nowMs } = problem;
-      if (phase === 'open' && obscured.has(`${headline.subject_kind} ${headline.subject}`))
+      const { id, phase, goneMs = nowMs } = problem;
+      if ((phase === 'open' || phase === 'due') && hidden.has(id))
         return [{ ...problem, goneMs: undefined, worseMs: undefined }];
       // A new problem outlives a short gap, or one that comes and goes would never be reported.
       const periodsKept = { new: 0.5, due: Infinity, open: Infinity, closed: PERIODS_REMEMBERED }[phase];

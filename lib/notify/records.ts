@@ -2,6 +2,7 @@
 import { utf8Decode, utf8Encode } from '../base/index.js';
 import type { Machine, RecordWrite } from '../state/index.js';
 import type { api } from '../wire/index.js';
+import type { FollowedNotice } from './notices.js';
 import type { Problem } from './problems.js';
 
 export const NAMESPACE = 'notifications';
@@ -26,6 +27,7 @@ export interface Receiver {
 
 export interface Progress {
   readonly problems: readonly Problem[];
+  readonly notices?: readonly FollowedNotice[] | undefined;
   /** The times of the latest messages, oldest first. */
   readonly sentMs: readonly number[];
   readonly failure?: { readonly atMs: number; readonly count: number; readonly message: string } | undefined;

@@ -34,7 +34,9 @@ export {
 } from './remedies/remedy.js';
 export { describeRemedy } from './remedies/text.js';
 export { readVolumeFacts, type AgentState, type VolumeFacts } from './remedies/volume-facts.js';
-export { parseVolumeName } from './volumes/volume.js';
+export { seesVolume } from './volumes/named-handlers.js';
+export { holderNames, volumesUnder } from './volumes/stored.js';
+export { parseVolumeName, type Volume } from './volumes/volume.js';
 export { serviceNames, serviceView, type ServiceView } from './services/view.js';
 export type { Desired, WaitingRecord } from './engine/core.js';
 export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';

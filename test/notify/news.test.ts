@@ -5,7 +5,7 @@ import type { Observation } from '../../lib/notify/problems.js';
 import { NO_PROGRESS, type Progress } from '../../lib/notify/records.js';
 import { finding } from './support.js';
 
-const RECEIVER = { name: 'ops', ignore: ['no-auth'], periodMs: 60_000 };
+const RECEIVER = { updatedMs: 1e12, name: 'ops', ignore: ['no-auth'], periodMs: 60_000 };
 const DISK = finding('low-disk', 'a1', { subject_kind: 'agent' });
 
 /** Each round starts from the stored record, as a new leader would. */
@@ -17,7 +17,7 @@ class Rounds {
 
   pass(minutes: number, findings: Observation['findings'], more: Partial<Observation> = {}): void {
     for (let round = 0; round < minutes * 4; round++, this.nowMs += 15_000) {
-      const observation = { findings, obscured: new Set<string>(), isAgentInDoubt: false, ...more };
+      const observation = { findings, isHidden: () => false, isAgentInDoubt: false, ...more };
       const step = nextStep(RECEIVER, JSON.parse(this.stored) as Progress, observation, 75_000, this.nowMs);
       this.stored = JSON.stringify(step.progress);
       if (step.changes.length === 0) continue;
@@ -92,8 +92,29 @@ describe('the messages for a receiver', () => {
 
   it('do not call a problem resolved because its host has stopped answering', () => {
     rounds.pass(2, [DISK]);
-    rounds.pass(10, [], { obscured: new Set(['agent a1']) });
+    rounds.pass(10, [], { isHidden: () => true });
     assert.deepEqual(rounds.statuses, ['warning']);
+  });
+
+  it('do not call a problem resolved that was hidden before the receiver knew of it', () => {
+    rounds.isUp = false;
+    rounds.pass(3, [DISK]);
+    rounds.isUp = true;
+    rounds.pass(10, [], { isHidden: () => true });
+    assert.deepEqual(rounds.statuses, ['warning']);
+  });
+
+  it('report each failover since the receiver was added once, and never as resolved', () => {
+    const notice = (id: string, sinceMs = rounds.nowMs) => ({ ...finding('failover', 'db'), id, sinceMs });
+    rounds.isUp = false;
+    rounds.pass(1, [], { notices: [notice('earlier', 1), notice('first')] });
+    rounds.isUp = true;
+    rounds.pass(90, [], { notices: [notice('second')] });
+    rounds.pass(90, []);
+    assert.deepEqual(
+      rounds.messages.map(({ findings }) => findings.map(({ id }) => id)),
+      [['second', 'first']],
+    );
   });
 
   it('include a problem that began and ended while the receiver was down', () => {

@@ -53,7 +53,7 @@ describe('the notifier', () => {
       agentTimeoutMs: 1000,
       observe: async () => {
         examinations++;
-        return { findings: [finding('backup-failed', 'db')], obscured: new Set(), isAgentInDoubt: false };
+        return { findings: [finding('backup-failed', 'db')], isHidden: () => false, isAgentInDoubt: false };
       },
     }).start();
     group.elect(1);

@@ -11,6 +11,7 @@ import {
 } from '../../metrics/index.js';
 import { hostReport, type api } from '../../wire/index.js';
 import { HealthChecks, runCommand, type HostCheckSettings } from './health-checks.js';
+import { VolumeUse } from './volume-use.js';
 
 export interface HostMonitorOptions extends HostSource {
   readonly checks: Readonly<Record<string, HostCheckSettings>>;
@@ -31,6 +32,7 @@ export class HostMonitor {
   /** From the order to start a process until it runs. */
   readonly starts = new Histogram(LONG_MS);
   private readonly options: HostMonitorOptions;
+  private readonly volumes = new VolumeUse();
   private loopDelay = new Histogram();
   private facts: HostFacts | null = null;
   /** Null until it is known, so that an agent at fault does not start as a sound one. */
@@ -85,6 +87,10 @@ export class HostMonitor {
     this.encode();
   }
 
+  noteVolumes(measured: readonly api.MeasuredVolume[]): void {
+    if (this.volumes.note(measured)) this.encode();
+  }
+
   setImages(keys: string[]): void {
     this.images = { images: { keys } };
     this.encode();
@@ -112,6 +118,7 @@ export class HostMonitor {
       ...this.hostRules,
       ...this.images,
       ...this.copies,
+      volumes: this.volumes.report(),
       fault: this.fault,
     });
     if (this.report === undefined || Buffer.compare(report, this.report) !== 0) this.report = report;

@@ -66,7 +66,9 @@ export function isolatorChain(
     cgroups,
     new BalancerIsolator((container) => cgroups.cgroup(container)),
     hostTasks,
-    new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits),
+    new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits, (measured) =>
+      options.monitor?.noteVolumes(measured),
+    ),
     devices,
     processLimitsIsolator,
     glooIsolator,

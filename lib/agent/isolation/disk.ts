@@ -1,4 +1,5 @@
 import type { Clock, Logger } from '../../base/index.js';
+import type { VolumeName, api } from '../../wire/index.js';
 import { measureTrees } from '../confined/index.js';
 import type { Limitation } from '../holder/port.js';
 import { usedSpace } from '../platform/used-space.js';
@@ -10,6 +11,7 @@ import type { Container, Isolator, Usage } from './types.js';
 const MEGABYTE = 2 ** 20;
 
 export interface VolumeLimit {
+  readonly volume: VolumeName;
   readonly directory: string;
   readonly containerPath: string;
   readonly limitMb: number;
@@ -24,6 +26,7 @@ export class DiskIsolator implements Isolator {
   private readonly logger: Logger;
   private readonly directoriesOf: (container: Container) => string[];
   private readonly volumesOf: (container: Container) => readonly VolumeLimit[];
+  private readonly onMeasured: (volumes: api.MeasuredVolume[]) => void;
   private readonly sizes: TreeSizes;
   private readonly watched: Set<Container> = new Set();
   /** The highest that the container has had: the files of an executor's finished tasks stay. */
@@ -38,7 +41,9 @@ export class DiskIsolator implements Isolator {
     logger: Logger,
     layersOf: (container: Container) => string[],
     volumesOf: (container: Container) => readonly VolumeLimit[],
+    onMeasured: (volumes: api.MeasuredVolume[]) => void,
   ) {
+    this.onMeasured = onMeasured;
     this.volumesOf = settings.enforce ? volumesOf : () => [];
     this.directoriesOf = (container) => [container.sandbox, ...layersOf(container)];
     this.writableLayers = layersOf;
@@ -134,6 +139,16 @@ export class DiskIsolator implements Isolator {
     const startedMs = this.clock.monotonicMs();
     await this.sizes.update([...this.watched].flatMap((container) => this.quotasOf(container)));
     this.nextMs = startedMs + this.settings.diskCheckMs;
+    this.onMeasured(
+      [...this.watched]
+        .flatMap(this.volumesOf)
+        .flatMap(({ volume: { id, instance }, directory, limitMb }) => {
+          const used = this.sizes.bytesIn(directory);
+          return used === undefined
+            ? []
+            : { id, instance, used_bytes: used, limit_bytes: Math.ceil(limitMb * MEGABYTE) };
+        }),
+    );
   }
 
   private measure(directories: readonly string[]): Promise<Map<string, number>> {

@@ -11,7 +11,7 @@ export interface FillerOptions {
   /** The persistent volumes that a container may write. */
   readonly volumesOf: (
     container: Container,
-  ) => readonly (Omit<VolumeLimit, 'limitMb'> & Partial<VolumeLimit>)[];
+  ) => readonly (Omit<VolumeLimit, 'limitMb' | 'volume'> & Partial<VolumeLimit>)[];
   readonly podExecutorOf: (container: Container) => Container | undefined;
   /** The host's path of a directory of the container's image, if the image has it. */
   readonly imageDirectory: (container: Container, inside: string) => string | undefined;

@@ -101,7 +101,7 @@ export function addVolumes(program: Command, run: Run): void {
     const spec = { id, role, sizeMb: positive('--size', size, UNITS.megabytes), path, shared, disk };
     return (operator, agent) => operator.volumes.create(agent, spec);
   });
-  const resize = verb('resize', "Grow a shared volume, or grow or shrink an agent's volume that no task uses")
+  const resize = verb('resize', "Grow a volume, or grow or shrink an agent's volume that no task uses")
     .requiredOption('--size <size>', 'its new size, such as 10G; a number is megabytes')
     .option('--role <role>', WHICH_ROLE);
   act(resize, resizeVolume, 'resized', (id, { role, size }) => {

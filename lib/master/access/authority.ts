@@ -99,6 +99,12 @@ export class Authority implements AccessSource {
     );
   }
 
+  isUnrevoked(tokenId: string): boolean {
+    return storedTokens(this.context.replica.machine).some(
+      ({ info }) => info.id === tokenId && info.revoked_ms === 0,
+    );
+  }
+
   warnings(): string[] {
     return this.mode === 'log' ? [this.wouldRefuse.warning()] : [];
   }

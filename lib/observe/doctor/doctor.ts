@@ -1,9 +1,10 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
 import { askSilentAgents } from '../../master/index.js';
 import type { Observation } from '../../notify/index.js';
-import { readLastRuns } from '../../orchestrator/index.js';
+import { listRestores, parseVolumeName, readLastRuns, volumesUnder } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
+import { failoverNotices } from '../failovers.js';
 import type { Peers } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
 import type { Timeline } from '../timeline/timeline.js';
@@ -14,6 +15,8 @@ import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } fr
 import { crashLoopFindings } from './crash-loops.js';
 import { drainFindings } from './drains.js';
 import { ranked, type Finding } from './finding.js';
+import { fullVolumeFindings } from './full-volumes.js';
+import { isHidden, type Sight } from './hidden.js';
 import { jobFindings } from './jobs.js';
 import {
   duplicateFindings,
@@ -25,11 +28,10 @@ import {
   versionFindings,
 } from './masters.js';
 import { encryptionFindings } from './encryption.js';
-import { networkFindings } from './network.js';
+import { examineNetwork } from './network.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
-import { hidesOtherDiagnoses } from './services.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
 import { tokenFindings } from './tokens.js';
@@ -56,7 +58,8 @@ export async function observe(
   peers: Peers<PeerQuestion>,
   timeline: Timeline,
 ): Promise<Observation> {
-  const { findings, masters } = await examineFully(source, peers, timeline, FULL_ACCESS);
+  const examined = await examineFully(source, peers, timeline, FULL_ACCESS);
+  const { findings } = examined;
   const silent = await askSilentAgents(source.replica);
   const reported = new Set(
     findings.flatMap(({ code, subject }) => (code === 'agent-unreachable' ? subject : [])),
@@ -68,19 +71,29 @@ export async function observe(
     )
     .map(({ agentId }) => agentId);
   const failedJobs = new Set(findings.flatMap(({ code, subject }) => (code === 'job-failed' ? subject : [])));
+  const { orchestrator, master } = source;
+  const sight: Sight = {
+    ...examined,
+    away: new Set(agentIds),
+    volume: (name) =>
+      volumesUnder(orchestrator.world(), parseVolumeName(name).name).find((one) => one.name === name),
+    restores: (name) => listRestores(orchestrator.world(), FULL_ACCESS, name),
+    isUnrevoked: (id) => master.authority.isUnrevoked(id),
+  };
   return {
     findings: findings
       .filter(
         (one) => one.code !== 'crash-loop' || one.subject_kind !== 'job' || !failedJobs.has(one.subject),
       )
       .map(({ options: _options, ...finding }) => finding),
-    obscured: new Set([
-      ...agentIds.map((id) => `agent ${id}`),
-      ...masters.flatMap(({ id, report }) => (report === null ? `master ${id}` : [])),
-      ...findings.filter(hidesOtherDiagnoses).map(({ subject }) => `service ${subject}`),
-    ]),
+    notices: failoverNotices(orchestrator),
+    isHidden: (problem) => isHidden(sight, problem),
     isAgentInDoubt: agentIds.some((id) => !reported.has(id)),
   };
+}
+
+interface Examined extends Omit<Sight, 'away' | 'volume' | 'restores' | 'isUnrevoked'> {
+  readonly measurements: api.DoctorMeasurement[];
 }
 
 async function examineFully(
@@ -88,11 +101,11 @@ async function examineFully(
   peers: Peers<PeerQuestion>,
   timeline: Timeline,
   access: Access,
-): Promise<{ findings: Finding[]; measurements: api.DoctorMeasurement[]; masters: Surveyed[] }> {
+): Promise<Examined> {
   const { replica, clock, timing } = source;
-  const [masters, ofNetwork, missingKeys, workloads] = await Promise.all([
+  const [masters, network, missingKeys, workloads] = await Promise.all([
     survey(source, peers),
-    networkFindings(replica.machine, source.agents.relay),
+    examineNetwork(replica.machine, source.agents.relay),
     source.missingKeys(),
     examineWorkloads(volumeParts(source), access),
   ]);
@@ -103,6 +116,8 @@ async function examineFully(
   const conflicts = await source.claimConflicts(access);
   const acmeHosts = await source.acmeHosts(access);
   const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
+  const measured = masters.flatMap(({ report }) => report?.volumes ?? []);
+  const ofFullVolumes = await fullVolumeFindings(source.orchestrator.world(), measured, access);
   const { services, backups } = workloads;
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
@@ -125,7 +140,8 @@ async function examineFully(
     ...missingKeyFindings(missingKeys),
     ...agentFindings(machine, events, nowMs),
     ...encryptionFindings(replica.machine),
-    ...ofNetwork,
+    ...network.findings,
+    ...ofFullVolumes,
     ...drainFindings(machine, services, nowMs),
     ...workloads.findings,
     ...crashLoopFindings(machine, events, nowMs).filter(
@@ -145,7 +161,15 @@ async function examineFully(
     measurement('quorum_margin', quorumMargin(masters)),
     ...measure(masters, machine, nowMs),
   ];
-  return { findings: all.filter(sees), measurements, masters };
+  return {
+    ...workloads,
+    findings: all.filter(sees),
+    measurements,
+    masters,
+    lastRuns,
+    acmeHosts,
+    unprobed: network.unprobed,
+  };
 }
 
 /** An agent that is refused tries every master, and each reports it. */

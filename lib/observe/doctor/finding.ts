@@ -16,7 +16,7 @@ export function advising(options: Remedy): Required<Pick<Finding, 'remedy' | 'op
 
 export const CLUSTER = { subject_kind: 'cluster', subject: '' } as const;
 
-const MOST_OF_A_CODE = 20;
+export const MOST_OF_A_CODE = 20;
 
 /** The most severe first, and a bounded number of each code. */
 export function ranked(findings: readonly Finding[]): Finding[] {

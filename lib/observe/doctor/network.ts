@@ -12,16 +12,21 @@ const PROBE_MS = 2500;
 const PEERS_SHOWN = 5;
 
 /** Has the agents try each other. Nothing is wrong while nothing uses the cluster network. */
-export async function networkFindings(machine: Machine, relay: AgentService['relay']): Promise<Finding[]> {
+export async function examineNetwork(
+  machine: Machine,
+  relay: AgentService['relay'],
+): Promise<{ findings: Finding[]; unprobed: Set<string> }> {
   const state = networkState(machine);
-  if (!state.wanted) return [];
+  if (!state.wanted) return { findings: [], unprobed: new Set() };
   const connected = machine.agents
     .list()
     .flatMap((one) => (one.status.kind === 'connected' ? one.agentId : []));
   const joined = new Set<string>(connected.filter((id) => state.reports.get(id)?.joined));
+  const unprobed = new Set<string>(connected);
   const probed = await Promise.all(
     [...joined].slice(0, MOST_PROBED).map(async (id) => {
       const probe = await probeOf(relay, id);
+      if (probe !== null) unprobed.delete(id);
       const peers = probe?.peers.filter(({ agentId }) => joined.has(agentId)) ?? [];
       return probe === null ? [] : trafficFindings(machine, state, id, { ...probe, peers });
     }),
@@ -32,7 +37,11 @@ export async function networkFindings(machine: Machine, relay: AgentService['rel
       [...state.subnets.values()].map((one) => one.subnet),
     ).length === 0;
   const outsiders = connected.filter((id) => !joined.has(id));
-  return [...outsiders.flatMap((id) => outsiderFindings(machine, state, id, isFull)), ...probed.flat()];
+  const findings = [
+    ...outsiders.flatMap((id) => outsiderFindings(machine, state, id, isFull)),
+    ...probed.flat(),
+  ];
+  return { findings, unprobed };
 }
 
 function about(id: string): Pick<Finding, 'subject_kind' | 'subject' | 'command'> {

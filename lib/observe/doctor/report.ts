@@ -7,6 +7,7 @@ import type { Duplicate } from '../../replica/index.js';
 import type { api } from '../../wire/index.js';
 import { agentName, frameworkName } from '../names.js';
 import type { BackupFacts, ObservedMaster } from '../source.js';
+import { ownMeasurements, type Measurement } from '../volume-use.js';
 import { argument } from '../words.js';
 import { ranked, type Finding } from './finding.js';
 import { firewallFindings } from './firewall.js';
@@ -22,6 +23,7 @@ export interface MasterReport {
   readonly duplicates?: readonly Duplicate[];
   /** Those that its clients use. */
   readonly expiringTokens?: readonly api.TokenInfo[];
+  readonly volumes?: readonly Measurement[];
   readonly appliedIndex: number;
   /** On the leader: the masters that keep up with its log. */
   readonly synced: readonly string[] | null;
@@ -75,6 +77,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
       .tokensInUse()
       .filter((one) => isNearExpiry(one, clock.wallMs()))
       .slice(0, MOST_TOKENS),
+    volumes: ownMeasurements(source),
     appliedIndex,
     synced: role === 'leader' ? synced : null,
     auth: master.authority.mode,

@@ -13,7 +13,6 @@ import { recoveryOptions } from './recovery.js';
 
 /** Without progress, a deployment is stuck after this long: sooner if something is known to be in its way. */
 const STUCK_MS = { obstructed: 60_000, otherwise: 10 * 60_000 } as const;
-const DIAGNOSES = ['deployment-failed', 'crash-loop', 'service-degraded', 'deployment-stuck'];
 const ROLLBACK_SHOWN_MS = 86_400_000;
 /** Problems that a deployment has even when all goes well. */
 const PASSING = [
@@ -86,11 +85,6 @@ function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly
   return movable === undefined
     ? general
     : [...general, optionGiven({ kind: 'spare-agent' }, { kind: 'move-volume', volume: movable.name })];
-}
-
-/** A service gets only its gravest diagnosis. A rollback, which alone has an identity, is the least grave. */
-export function hidesOtherDiagnoses({ subject_kind: kind, code, identity }: Finding): boolean {
-  return kind === 'service' && DIAGNOSES.includes(code) && identity === undefined;
 }
 
 export function isRecentRollback(

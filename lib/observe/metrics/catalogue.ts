@@ -120,6 +120,16 @@ export const MASTER_METRICS = {
     labels: ['volume'],
     help: `When the last consistent backup began, for the ${MOST.volumes} volumes with the oldest; 0 if never`,
   },
+  tepui_volume_used_bytes: {
+    type: 'gauge',
+    labels: ['volume'],
+    help: `What a volume with an enforced size holds, for the ${MOST.volumes} fullest on the agents of this master`,
+  },
+  tepui_volume_size_bytes: {
+    type: 'gauge',
+    labels: ['volume'],
+    help: 'The size of such a volume, above which its writers are killed',
+  },
   tepui_volume_copies_by_state: {
     type: 'gauge',
     labels: ['state'],

@@ -27,6 +27,7 @@ import { observedServices } from '../services.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
 import { restartReport, stateWord } from '../timeline/task-events.js';
+import { MEGABYTE, ownMeasurements, usedVolumes } from '../volume-use.js';
 import { backupValues } from './backups.js';
 import { CallMetrics } from './calls.js';
 import { MASTER_METRICS, MOST } from './catalogue.js';
@@ -73,6 +74,10 @@ export class MasterMetrics {
       ({ status }) => status,
     );
     const copied = await copiedVolumes(volumeParts(this.source), FULL_ACCESS);
+    const used = await usedVolumes(
+      this.source.orchestrator.world(),
+      ownMeasurements(this.source).slice(0, MOST.volumes),
+    );
     const saved = await backupStatus({ ...this.source, view: this.source.orchestrator }, FULL_ACCESS);
     const nowMs = this.source.clock.wallMs();
     const lastRuns = await readLastRuns(this.source.orchestrator, FULL_ACCESS, nowMs);
@@ -124,6 +129,8 @@ export class MasterMetrics {
       ...resourceValues(machine),
       ...roleValues(roles),
       ...backupValues(saved),
+      tepui_volume_used_bytes: used.map((one) => [{ volume: one.volume.name }, one.usedBytes]),
+      tepui_volume_size_bytes: used.map((one) => [{ volume: one.volume.name }, one.limitMb * MEGABYTE]),
       ...copyValues(copied),
       tepui_backup_timestamp_seconds: (newestMs ?? 0) / 1000,
     });

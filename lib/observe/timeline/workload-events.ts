@@ -6,6 +6,7 @@ import {
   decodeRecord,
   ownerOfKey,
   splitOwner,
+  type CopySet,
   type Desired,
   type WaitingRecord,
   type DesiredService,
@@ -13,6 +14,7 @@ import {
   type Version,
 } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
+import { failoverEvents } from '../failovers.js';
 import { eventOf, type Event, type Happening, type Subject } from './event.js';
 
 /** One thing that a record says. It is an event when it differs from what was last said of that topic. */
@@ -26,8 +28,11 @@ const TELLING_KEY = /^(service\/[^#]+(#status|#waiting)?|job\/[^#]+(#waiting)?)$
 export class WorkloadEvents {
   private readonly said = new Map<string, Map<string, string>>();
   private readonly subjects = new Map<string, Subject>();
+  /** The time of each copy set's last failover. */
+  private readonly failovers = new Map<string, number>();
 
   changed(machine: Machine, key: string): Event[] {
+    if (key.includes('#copies/')) return this.setChanged(machine, key);
     if (!TELLING_KEY.test(key)) return [];
     const owner = ownerOfKey(key);
     const value = read(machine, key);
@@ -56,6 +61,14 @@ export class WorkloadEvents {
         .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, machine.revision))
     );
   }
+
+  private setChanged(machine: Machine, key: string): Event[] {
+    const set = read(machine, key) as CopySet | null;
+    if (set === null) this.failovers.delete(key);
+    if (set?.lastFailover === undefined || this.failovers.get(key) === set.lastFailover.atMs) return [];
+    this.failovers.set(key, set.lastFailover.atMs);
+    return failoverEvents(machine, set, machine.revision);
+  }
 }
 
 /** What the records still tell of a service or job. Null if there is none. */
@@ -70,9 +83,14 @@ export function storedWorkloadEvents(machine: Machine, owner: string): Event[] |
     const value = TELLING_KEY.test(key) ? read(machine, key) : null;
     return value === null ? [] : statementsOf(key, value, 0);
   });
+  const failovers = machine.store
+    .list(NAMESPACE, `${owner}#copies/`)
+    .flatMap(({ value }) => failoverEvents(machine, decodeRecord(value) as CopySet, 0))
+    .filter(({ id }) => id === subject.id);
   return [...versions, ...others]
     .filter(([, , timeMs]) => timeMs > 0)
-    .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, 0));
+    .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, 0))
+    .concat(failovers);
 }
 
 /** Null unless a service or job has this name and is not being deleted. */

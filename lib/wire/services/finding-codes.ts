@@ -23,6 +23,7 @@ export const FINDING_CODES = [
   'backup-inconsistent',
   'backup-repository',
   'restore-failed',
+  'volume-full',
   'volume-unavailable',
   'failover-needed',
   'failover-declined',

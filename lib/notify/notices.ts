@@ -1,0 +1,23 @@
+// What has happened once, such as a failover. It is sent once, and has no end to report.
+import { headlineOf, type Headline, type Notice } from './problems.js';
+
+export const NOTICE_CODES: readonly string[] = ['failover'];
+
+export interface FollowedNotice extends Pick<Notice, 'id' | 'sinceMs'> {
+  /** Absent once the receiver has it. */
+  readonly unsent?: Headline;
+}
+
+const MOST_NOTICES = 100;
+
+/** An unsent notice stays when a later one has replaced it in the cluster's state. */
+export function followNotices(
+  before: readonly FollowedNotice[],
+  present: readonly Notice[],
+): FollowedNotice[] {
+  const known = new Set(before.map(({ id }) => id));
+  const added = present
+    .filter(({ id }) => !known.has(id))
+    .map((one) => ({ id: one.id, sinceMs: one.sinceMs, unsent: headlineOf(one) }));
+  return [...before, ...added].sort((a, b) => b.sinceMs - a.sinceMs).slice(0, MOST_NOTICES);
+}
