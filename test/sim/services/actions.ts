@@ -1,5 +1,7 @@
 import { TepuiError } from '../../../lib/base/index.js';
+import { backupsService } from '../../../lib/wire/index.js';
 import type { Cluster } from './cluster.js';
+import { enableBackups, failOver, hostOf, rebuild } from './disasters.js';
 import type { Action } from './scenario.js';
 import type { Task } from './task.js';
 
@@ -94,6 +96,22 @@ function act(cluster: Cluster, action: Action): Promise<unknown> | void {
         ?.crash();
     case 'delete-file':
       return void cluster.missing.add(String(cluster.releases.of(action[1]).at(-1)?.spec.command));
+    case 'strike': {
+      const [, role, service, fault, backAfter] = action;
+      const agent = hostOf(cluster, role, service);
+      if (agent === undefined) return;
+      if (backAfter === 'never') agent.isGone = true;
+      else cluster.time.after(backAfter * 1000, () => agent.bringBack());
+      return perform(cluster, [fault, agent.name]);
+    }
+    case 'fail-over':
+      return failOver(cluster, action[1]);
+    case 'enable-backups':
+      return enableBackups(cluster);
+    case 'back-up':
+      return operator.invoke(backupsService.methods.runBackups, {});
+    case 'rebuild':
+      return rebuild(cluster);
     case 'hoard':
       return neighbour.hoard(action[1] * 1000);
     case 'fill':

@@ -9,14 +9,19 @@ import {
   volumeCall,
   type AgentMessage,
   type api,
+  type Given,
   type MasterMessage,
   type mesos,
   type RelayedCall,
+  type VolumeName,
 } from '../../../lib/wire/index.js';
+import { CopyAgent } from './copy-agent.js';
+import { CopyStore } from './copy-store.js';
 import { Disk } from './disk.js';
 import type { Events } from './events.js';
 import { HostState } from './host-state.js';
 import type { Masters } from './masters.js';
+import type { Product } from './platform/load.js';
 import type { Releases } from './releases.js';
 import type { AgentPlan } from './scenario.js';
 import { Task, type TaskPorts } from './task.js';
@@ -24,6 +29,8 @@ import type { Time } from './time.js';
 import { Transfers } from './transfers.js';
 
 const HEARTBEAT_MS = 3_000;
+/** In a scenario with copies, each process writes this often. */
+const WRITE_MS = 7_000;
 const RECONNECT_MS = 500;
 /** The longest time that a call about a volume takes. */
 const DISK_MS = 300;
@@ -35,6 +42,7 @@ interface Parts {
   readonly nowMs: number;
   readonly events: Events;
   readonly masters: Masters;
+  readonly product: Product | undefined;
   readonly agents: readonly HostState[];
   readonly releases: Releases;
   readonly missing: ReadonlySet<string>;
@@ -54,6 +62,9 @@ export class Agent extends HostState {
   /** A task is dropped when its end is committed. */
   readonly tasks = new Map<string, Task>();
   readonly disk: Disk;
+  /** Of its last boot, if the scenario has copies. */
+  copies: CopyAgent | undefined;
+  private readonly store: CopyStore;
   private readonly transfers: Transfers;
   private readonly cluster: Parts;
   private readonly random: Random;
@@ -62,7 +73,7 @@ export class Agent extends HostState {
   private clusterId: ClusterId | null = null;
   private knownRevision = 0;
   /** What its heartbeats say of its host, once they have had to. */
-  private report: { report?: Uint8Array } = {};
+  private report: Partial<api.HostReport> | undefined;
   /** When each address last answered a probe. */
   private readonly answeredMs = new Map<string, number>();
   private boots = 1;
@@ -75,15 +86,22 @@ export class Agent extends HostState {
     this.cluster = cluster;
     this.number = number;
     this.random = cluster.time.random();
-    this.disk = new Disk(this.tasks, cluster.events);
-    this.transfers = new Transfers(this.disk);
+    this.store = new CopyStore(this.name);
+    this.disk = new Disk(this.tasks, cluster.events, this.store);
+    this.transfers = new Transfers(this.disk, cluster.masters.storage);
   }
 
   start(): void {
+    this.boot();
+    if (this.copies !== undefined)
+      this.cluster.time.every(WRITE_MS, () => {
+        for (const task of this.tasks.values()) if (task.process !== null) this.disk.append(task, 'writes');
+      });
     this.connect();
     this.cluster.time.every(HEARTBEAT_MS, () => {
       if (this.silentMs === Infinity) return;
-      this.link?.send({ kind: 'heartbeat', sentAtMs: 0, ...this.report });
+      const report = this.report && { report: hostReport.encode(this.report as api.HostReport) };
+      this.link?.send({ kind: 'heartbeat', sentAtMs: 0, ...report });
       for (const task of this.tasks.values()) this.sendUpdate(task);
     });
   }
@@ -93,6 +111,7 @@ export class Agent extends HostState {
     if (this.lostMs === null) [this.lostMs, this.cutBeforeMs] = [this.cluster.nowMs, this.cutMs];
     this.silentMs = this.cutMs = Infinity;
     this.link = null;
+    this.copies?.disconnected();
   }
 
   /** Its tasks run on, but nobody reaches them. */
@@ -105,22 +124,29 @@ export class Agent extends HostState {
     this.isolate();
     this.answeredMs.clear();
     this.boots++;
+    this.copies?.process.die();
     this.transfers.loseAll();
     for (const task of this.tasks.values()) task.loseWithHost();
   }
 
   bringBack(): void {
+    if (this.isGone) return;
     this.lostMs = this.isolatedMs = null;
+    this.boot();
     this.connect();
   }
 
   setBroken(isBroken: boolean, notices = false): void {
-    if (notices || this.report.report !== undefined)
-      this.report = {
-        report: hostReport.encode({ fault: notices ? 'its disk is full' : '' } as api.HostReport),
-      };
+    if (notices || this.report !== undefined) this.report = { ...this.report, fault: notices ? 'its disk is full' : '' };
     if (isBroken !== this.isBroken) this.brokenMs = isBroken ? Infinity : this.cluster.nowMs + HEARTBEAT_MS;
     this.isBroken = isBroken;
+  }
+
+  private boot(): void {
+    const { product, time } = this.cluster;
+    if (product === undefined || this.copies?.process.alive === true) return;
+    const onReport = (copies: api.CopyHost): void => void (this.report = { ...this.report, copies });
+    this.copies = new CopyAgent({ product, time, host: this, store: this.store, bootId: `boot-${this.boots}`, onReport });
   }
 
   /** The oldest that is not committed. */
@@ -153,6 +179,7 @@ export class Agent extends HostState {
   }
 
   private reconnect(): void {
+    this.copies?.disconnected();
     this.link?.close();
     this.link = null;
     this.silentMs = Infinity;
@@ -171,7 +198,7 @@ export class Agent extends HostState {
       agentId: this.id,
       info: {
         hostname: this.name,
-        resources: [scalar('cpus', this.cpus), scalar('mem', this.cpus * 2048), scalar('disk', 10_000)],
+        resources: [scalar('cpus', this.cpus), scalar('mem', this.memMb), scalar('disk', this.diskMb)],
         attributes: rack === undefined ? [] : [{ name: 'rack', type: 'TEXT', text: { value: rack } }],
       },
       bootId: `boot-${this.boots}`,
@@ -207,6 +234,7 @@ export class Agent extends HostState {
         this.silentMs = this.cluster.nowMs;
         if (this.cutMs === Infinity) this.cutMs = this.silentMs;
         this.cluster.time.note(this.name, () => `registers as ${message.agentId}`);
+        this.copies?.connected((question) => this.link?.send(question));
         for (const { taskId } of message.unknownTasks) {
           this.tasks.get(taskId)?.kill(null);
           this.tasks.delete(taskId);
@@ -229,10 +257,11 @@ export class Agent extends HostState {
       case 'updateCommitted':
         return this.confirmed(this.tasks.get(message.taskId), message.sequence);
       case 'deleteVolume':
-        if (this.disk.isUsed(message)) return;
-        this.cluster.time.note(this.name, () => `deletes the volume ${message.id}`);
-        this.disk.replace(message, '');
-        return this.link?.send({ ...message, kind: 'volumeDeleted' });
+        return void this.deleteVolume(message);
+      case 'describeVolume':
+        return void this.store.descriptions.set(this.store.plainPathOf(message.volume), message.resource);
+      case 'answer':
+        return this.copies?.answered(message);
       case 'relayedCall': {
         const body = this.answer?.(message);
         if (body === undefined) return this.serve(message);
@@ -277,24 +306,51 @@ export class Agent extends HostState {
     const { link } = this;
     const { time } = this.cluster;
     const reply = (body: Uint8Array, refused: RelayedReply['refused']): void => {
-      time.note(this.name, () => `${request.verb} ${request.volume?.id} ${refused?.message ?? ''}`);
+      const { verb } = request.copy ?? request;
+      if (verb !== 'STATUS' && !verb.startsWith('LIST')) time.note(this.name, () => `${verb} ${(request.volume ?? request.copy?.set)?.id ?? ''} ${refused?.message ?? ''}`);
       time.after(between(this.random, 1, DISK_MS), () => {
         if (this.link === link) link?.send({ ...call, kind: 'relayedReply', body, refused });
       });
     };
-    try {
-      const data = volumeAnswer.encode(this.transfers.serve(request) as api.VolumeAnswer);
-      reply(
-        agentReply.encode({
-          busy: false,
-          output: { data, cursor: '', more: false, ended: true, skipped: false },
-        }),
-        null,
-      );
-    } catch (error) {
-      if (!(error instanceof TepuiError)) throw error;
-      reply(new Uint8Array(0), { code: error.code, message: error.message, outcomeUnknown: false });
+    this.answerVolume(request).then(
+      (answer) => {
+        const data = volumeAnswer.encode(answer as api.VolumeAnswer);
+        const output = { data, cursor: '', more: false, ended: true, skipped: false };
+        reply(agentReply.encode({ busy: false, output }), null);
+      },
+      (error: unknown) => {
+        if (!(error instanceof TepuiError)) return time.fail(error);
+        reply(new Uint8Array(0), { code: error.code, message: error.message, outcomeUnknown: false });
+      },
+    );
+  }
+
+  private async answerVolume(call: api.VolumeCall): Promise<Given<api.VolumeAnswer>> {
+    const { trashed } = this.store;
+    switch (call.verb) {
+      case 'COPY':
+        return { copy: await this.copies!.call(call.copy) };
+      case 'BACK_UP':
+        return { backup: this.cluster.masters.storage.save(call.backup!, (one) => this.disk.read(one)) };
+      case 'LIST_TRASH':
+        return { trash: [...trashed.values()].filter(({ id }) => id === (call.trash_entry || id)) };
+      case 'PURGE':
+        trashed.delete(call.trash_entry);
+        return {};
+      case 'LIST_ORPHANS':
+      case 'MEASURE':
+        return {};
+      default:
+        return this.transfers.serve(call);
     }
+  }
+
+  private async deleteVolume(volume: VolumeName): Promise<void> {
+    if (this.disk.isUsed(volume)) return;
+    await this.copies?.remove(volume);
+    this.cluster.time.note(this.name, () => `deletes the volume ${volume.id}`);
+    this.disk.replace(volume, '');
+    if (this.silentMs < Infinity) this.link?.send({ ...volume, kind: 'volumeDeleted' });
   }
 
   private taskPorts(): TaskPorts {
@@ -303,6 +359,8 @@ export class Agent extends HostState {
       time,
       isMissing: ({ launch }) => missing.has(launch.task.command!.value!),
       isSpoiled: ({ release, ordinal }) => spoiled.has(`${release?.spec.name}/${ordinal}`),
+      admit: (task) => (task.launch.volumes.length > 0 ? this.copies?.admit(task) : undefined),
+      ended: (task) => this.copies?.ended(task),
       uuid: () => new Uint8Array(new Uint32Array([0, 0, this.number, ++this.uuids]).buffer),
       sendUpdate: (task) => this.sendUpdate(task),
       started: (process) => {

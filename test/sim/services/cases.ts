@@ -29,6 +29,15 @@ const MINIMUMS = {
   volumes: [500, 0.9],
   'volumes/shared': [25, 0.9],
   'volumes/erased': [10, 0.9],
+  copies: [30, 0.9],
+  'copies/loss': [1, 0.9],
+  'copies/newest': [1, 0.2],
+  recovery: [5, 0.9],
+  'recovery/finding': [1, 0.9],
+  remedies: [3, 0.4],
+  'remedies/cured': [1, 0.9],
+  'what-if': [6, 0.7],
+  'what-if/unaided': [1, 0.3],
 } as const;
 
 export type Check = keyof typeof MINIMUMS;

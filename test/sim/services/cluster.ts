@@ -4,6 +4,7 @@ import { Cases } from './cases.js';
 import { Fleet } from './fleet.js';
 import { Neighbour } from './neighbour.js';
 import { Operator } from './operator.js';
+import type { Product } from './platform/load.js';
 import type { Scenario } from './scenario.js';
 import type { RunOptions } from './time.js';
 
@@ -15,8 +16,8 @@ export class Cluster extends Fleet {
   readonly operator = new Operator(this);
   readonly cases: Cases;
 
-  constructor(scenario: Scenario, options: RunOptions) {
-    super(scenario, options);
+  constructor(scenario: Scenario, options: RunOptions, product?: Product) {
+    super(scenario, options, product);
     this.cases = options.cases ?? new Cases();
     this.events.observers.push(this.balancer, this.capacity, this.neighbour);
   }

@@ -2,20 +2,26 @@ import type { VolumeName } from '../../../lib/wire/index.js';
 import type { Events } from './events.js';
 import type { Task } from './task.js';
 
+export interface Contents {
+  get(volume: VolumeName): string | undefined;
+  set(volume: VolumeName, content: string): void;
+  values(): Iterable<string>;
+}
+
 /** The volumes of one agent. Each holds one text, to which a process appends a line when it starts and when it exits. */
 export class Disk {
-  /** By `VolumeName.instance`. */
-  private readonly contents: Map<number, string> = new Map();
+  readonly contents: Contents;
   private readonly tasks: ReadonlyMap<string, Task>;
   private readonly events: Events;
 
-  constructor(tasks: ReadonlyMap<string, Task>, events: Events) {
+  constructor(tasks: ReadonlyMap<string, Task>, events: Events, contents: Contents) {
+    this.contents = contents;
     this.tasks = tasks;
     this.events = events;
   }
 
-  read({ instance }: VolumeName): string {
-    return this.contents.get(instance) ?? '';
+  read(volume: VolumeName): string {
+    return this.contents.get(volume) ?? '';
   }
 
   holds(content: string): boolean {
@@ -32,14 +38,14 @@ export class Disk {
   append(task: Task, verb: string): void {
     for (const use of task.launch.volumes.filter(({ readOnly }) => !readOnly)) {
       const content = `${this.read(use.volume)}${task.id} ${verb} in ${use.containerPath}\n`;
-      this.contents.set(use.volume.instance, content);
+      this.contents.set(use.volume, content);
       this.events.emit('written', task, use, content);
     }
   }
 
   replace(volume: VolumeName, content: string): void {
     const before = this.read(volume);
-    this.contents.set(volume.instance, content);
+    this.contents.set(volume, content);
     if (before !== '') this.events.emit('erased', volume, before);
   }
 }

@@ -1,5 +1,6 @@
 // From a seed to a scenario. Each seed has only some kinds of faults, so that rare states are not drowned by common ones.
 import { SeededRandom, between, chance, pick, type Random } from '../../../lib/base/index.js';
+import { drawCopies } from './draw-copies.js';
 import { drawGangs } from './draw-gangs.js';
 import { drawHostLoss } from './draw-host-loss.js';
 import { drawJobs, drawMigration } from './draw-jobs.js';
@@ -45,10 +46,16 @@ const PLOTS = ['none', 'moved', 'shared', 'none', 'halved', 'none', 'full', 'non
 
 type Plot = (typeof PLOTS)[number];
 
-/** Every fifth seed is about gangs, and every tenth about lost hosts. */
+/** Every fifth seed is about gangs, every tenth about lost hosts, and every tenth about copies. */
 export function drawScenario(seed: number): Scenario {
+  if (seed % 10 === 7) return drawCopiesScenario(seed);
   if (seed % 10 === 0) return drawHostLossScenario(seed);
   return seed % 5 === 4 ? drawGangScenario(seed) : drawServiceScenario(seed);
+}
+
+function drawCopiesScenario(seed: number): Scenario {
+  const random = new SeededRandom(seed);
+  return arrange(random, { seed, ...drawCopies(random, Math.floor(seed / 10)) });
 }
 
 function drawHostLossScenario(seed: number): Scenario {

@@ -33,6 +33,8 @@ export interface Observer {
   written?(task: Task, use: VolumeUse, content: string): void;
   /** An agent has deleted or replaced this content of a volume. */
   erased?(volume: VolumeName, content: string): void;
+  /** A person goes on with older data of a volume, or of all. If Tepui has advised that, it must be the newest there is. */
+  lossAccepted?(volume: string | null, isAdvised: boolean): void;
   /** The load balancer has other servers for a service. `gone` get no more requests. */
   rerouted?(service: string, gone: readonly Task[]): void;
   /** A command such as `tepui apply` has printed a line. */

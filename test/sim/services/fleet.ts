@@ -3,9 +3,11 @@ import { Agent } from './agent.js';
 import { Events } from './events.js';
 import type { HostState } from './host-state.js';
 import { Masters } from './masters.js';
+import { resetPlatform } from './platform/kernel.js';
+import type { Product } from './platform/load.js';
 import type { Release } from './release.js';
 import { Releases } from './releases.js';
-import type { Scenario } from './scenario.js';
+import type { AgentPlan, Scenario } from './scenario.js';
 import type { Task } from './task.js';
 import { Time, type RunOptions } from './time.js';
 
@@ -14,7 +16,9 @@ export class Fleet {
   readonly time: Time;
   readonly events: Events;
   readonly masters: Masters;
-  readonly agents: readonly HostState[];
+  /** Present if the scenario has copies and backups. */
+  readonly product: Product | undefined;
+  agents: readonly HostState[];
   readonly releases: Releases;
   /** All that were ever launched, by id. */
   readonly tasks = new Map<string, Task>();
@@ -23,14 +27,16 @@ export class Fleet {
   readonly spoiled = new Set<string>();
   /** How long news may take from an agent to the orchestrator, and its answer back. */
   readonly lagMs: number;
-  private readonly byName: ReadonlyMap<string, Agent>;
+  private readonly byName: Map<string, Agent>;
   private readonly byOwner = new Map<string, Task[]>();
 
-  constructor({ agents, seed = 1, commitMs = 5 }: Scenario, options: RunOptions) {
+  constructor({ agents, seed = 1, commitMs = 5 }: Scenario, options: RunOptions, product?: Product) {
     this.lagMs = 300 + 8 * commitMs;
     this.time = new Time(seed, options);
+    this.product = product;
+    resetPlatform(this.time.running);
     this.events = new Events((error) => this.time.fail(error));
-    this.masters = new Masters(this.time, this.events, commitMs);
+    this.masters = new Masters(this.time, this.events, commitMs, product);
     this.byName = new Map(agents.map((plan, i) => [plan.name, new Agent(this, plan, i + 1)]));
     this.agents = [...this.byName.values()];
     this.releases = new Releases(this);
@@ -43,6 +49,15 @@ export class Fleet {
 
   agent(name: string): Agent {
     return must(this.byName.get(name), `the scenario has no agent ${name}`);
+  }
+
+  /** Starts a new, empty host under the next name. */
+  join(plan: Omit<AgentPlan, 'name'>): void {
+    const number = this.agents.length + 1;
+    const agent = new Agent(this, { ...plan, name: `a${number}` }, number);
+    this.byName.set(agent.name, agent);
+    this.agents = [...this.agents, agent];
+    agent.start();
   }
 
   /** All that a service or job ever had, oldest first. */

@@ -7,6 +7,8 @@ export class HostState {
   readonly name: string;
   readonly ip: string;
   id: AgentId | null = null;
+  /** Nobody can bring it back. */
+  isGone = false;
   /** Every launch fails. */
   isBroken = false;
   /** When it last could not hear the masters, or not start tasks; unlimited while it cannot. */
@@ -33,6 +35,14 @@ export class HostState {
 
   get cpus(): number {
     return this.plan.cpus ?? 4;
+  }
+
+  get memMb(): number {
+    return this.cpus * 2048;
+  }
+
+  get diskMb(): number {
+    return this.plan.disk ?? 10_000;
   }
 
   get isDrained(): boolean {

@@ -6,6 +6,7 @@ import { MUTANTS, type Mutant } from './mutants.js';
 
 /** A planted fault must be found within this many seeds. */
 const BUDGET = 1_000;
+const OF_COPIES: readonly Mutant['rule'][] = ['copies', 'recovery', 'remedies', 'what-if'];
 
 /** No names: all of them. */
 export async function huntMutants(names: readonly string[]): Promise<boolean> {
@@ -38,7 +39,7 @@ async function hunt(folder: string, { name, rule, edits }: Mutant): Promise<stri
   for (const edit of edits) await change(folder, name, edit);
   try {
     const search = (main: string, seeds: string): string => {
-      const args = [main, '--seeds', seeds, '--rule', rule, '--bail'];
+      const args = [main, '--seeds', seeds, '--rule', rule, '--bail', ...(OF_COPIES.includes(rule) ? ['--copies'] : [])];
       const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
       if (stdout === '') throw new Error(`${name}: the simulator did not run: ${stderr}`);
       return stdout.split('\n')[0]!;

@@ -4,6 +4,7 @@ import type { AgentService } from '../../../lib/master/agents/index.js';
 import type { Master } from '../../../lib/master/index.js';
 import type {
   OrchestratorView,
+  VolumeParts,
   jobsHandlers,
   orchestratorHandlers,
   volumesHandlers,
@@ -18,6 +19,7 @@ export interface Leader {
   readonly master: Master;
   readonly agents: AgentService;
   readonly view: OrchestratorView;
+  readonly parts: VolumeParts;
   readonly api: ReturnType<typeof orchestratorHandlers> &
     ReturnType<typeof jobsHandlers> &
     ReturnType<typeof volumesHandlers>;

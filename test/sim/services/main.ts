@@ -13,6 +13,7 @@ interface Flags {
   readonly shrink?: true;
   readonly rule?: string;
   readonly bail?: true;
+  readonly copies?: true;
   readonly kept?: true;
   readonly keep?: true;
   readonly mutants?: true | string[];
@@ -41,8 +42,9 @@ async function trace(seed: number, { shrink: shrinks, rule }: Flags): Promise<bo
   return violation === null;
 }
 
-async function search({ seeds: [from, to], rule, bail, kept, keep: keeps }: Flags): Promise<boolean> {
-  const seeds = kept ? [...KEPT.keys()] : Array.from({ length: to - from + 1 }, (_, i) => from + i);
+async function search({ seeds: [from, to], rule, bail, copies, kept, keep: keeps }: Flags): Promise<boolean> {
+  const all = kept ? [...KEPT.keys()] : Array.from({ length: to - from + 1 }, (_, i) => from + i);
+  const seeds = all.filter((seed) => !copies || scenarioOf(seed).lastLoss !== undefined);
   let [failed, tasks, simulatedMs] = [0, 0, 0];
   const cases = new Cases();
   for (const seed of seeds) {
@@ -61,7 +63,7 @@ async function search({ seeds: [from, to], rule, bail, kept, keep: keeps }: Flag
   console.log(
     `${seeds.length - failed} of ${seeds.length} seeds passed: ${tasks} tasks, ${hours} simulated hours, ${cpuSeconds} s of CPU`,
   );
-  const shortfalls = kept ? [] : cases.shortfalls(seeds.length);
+  const shortfalls = kept || copies ? [] : cases.shortfalls(seeds.length);
   console.log([cases.format(), ...shortfalls].join('\n'));
   if (failed > 0) console.log('To see why: npm run sim -- services --seed N --shrink');
   return failed === 0 && shortfalls.length === 0;
@@ -75,6 +77,7 @@ const flags = new Command('npm run sim -- services')
   .option('--seed <n>', 'run one seed, and print its trace', parseSeeds)
   .option('--shrink', 'with --seed: first reduce it to what breaks the rule, and print that scenario')
   .option('--rule <name>', 'check only this rule')
+  .option('--copies', 'run only those seeds that are about copies and backups')
   .option('--kept', 'run the seeds that have ever failed, instead of --seeds')
   .option('--keep', 'add those of --seeds that fail to the kept seeds')
   .option('--bail', 'stop at the first seed that fails')

@@ -1,4 +1,4 @@
-import { below, type Logger, type Random } from '../../../lib/base/index.js';
+import { below, type Random } from '../../../lib/base/index.js';
 import { CoordinationService } from '../../../lib/coordination/index.js';
 import { ClusterNames } from '../../../lib/discovery/dns/cluster-names.js';
 import { ServiceDirectory } from '../../../lib/discovery/index.js';
@@ -8,21 +8,26 @@ import type { AgentContact } from '../../../lib/master/liveness/index.js';
 import { ReachLoop } from '../../../lib/master/reach/index.js';
 import type { Spawned } from '../../../lib/orchestrator/host/thread.js';
 import {
+  CopyPlanFeed,
   OrchestratorHost,
   OrchestratorView,
   VolumeDriver,
+  askForLeases,
+  backupsHandlers,
   jobsHandlers,
   orchestratorHandlers,
+  restoresHandlers,
   volumesHandlers,
 } from '../../../lib/orchestrator/index.js';
-
+import { RebuildLoop, type RegistryParts } from '../../../lib/orchestrator/rebuild/index.js';
 import { runOrchestrator } from '../../../lib/orchestrator/worker/run.js';
 import { DEFAULT_LIMITS, ORCHESTRATOR_ID } from '../../../lib/state/index.js';
 import type { Host, MachineClock } from '../node/host.js';
-import { Violation } from '../violation.js';
 import type { Events } from './events.js';
 import type { Leader } from './leader.js';
+import type { Product } from './platform/load.js';
 import { Log, LoneReplica } from './replica.js';
+import { Storage } from './storage.js';
 import type { Time } from './time.js';
 
 export const AGENT_TIMEOUT_MS = MASTER_LIMITS.liveness.agentTimeoutMs;
@@ -57,6 +62,7 @@ interface Pipe {
 /** The masters, of which only the one that leads is simulated. */
 export class Masters {
   readonly log: Log;
+  readonly storage: Storage;
   /** Null between a crash and the next election. */
   leader: Leader | null = null;
   /** When the last election ended; unlimited during one. */
@@ -73,8 +79,11 @@ export class Masters {
   private readonly random: Random;
   private readonly commitMs: number;
   private readonly clock: MachineClock;
+  private readonly product: Product | undefined;
 
-  constructor(time: Time, events: Events, commitMs: number) {
+  constructor(time: Time, events: Events, commitMs: number, product?: Product) {
+    this.product = product;
+    this.storage = new Storage(time);
     this.time = time;
     this.events = events;
     this.random = time.random();
@@ -114,10 +123,18 @@ export class Masters {
     const { random } = this;
     const host = this.time.process(this.clock);
     const replica = new LoneReplica(this.log, host, () => 0.2 + (below(random, 1000) / 1000) * this.commitMs);
-    const context = { replica, clock: host, timers: host, random, logger: this.logger() };
+    const context = { replica, clock: host, timers: host, random, logger: this.time.logger('log', 'orchestrator') };
     const master = createMaster({ ...context, machineLimits: DEFAULT_LIMITS, limits: LIMITS });
-    const agents = new AgentService(context, AGENT_LIMITS, master.streams, master.liveness);
+    const agents = new AgentService(context, AGENT_LIMITS, master.streams, master.liveness, {
+      authMode: '',
+      servesCopies: true,
+      async answer(agentId, question) {
+        if (question.kind === 'copies') return { copies: await plans.planAfter(agentId, question.digest) };
+        return question.kind === 'leases' ? { leases: await askForLeases(replica, agentId, question.requests) } : {};
+      },
+    });
     const view = new OrchestratorView(replica, host);
+    const plans = new CopyPlanFeed({ ...context, view });
     const endings = new Set<() => void>();
     const orchestrator = new OrchestratorHost({
       ...context,
@@ -129,14 +146,19 @@ export class Masters {
     });
     const directory = new ServiceDirectory(view);
     const names = new ClusterNames(replica, directory);
-    const parts = { ...context, view, relay: agents.relay };
-    const repositories = { access: () => Promise.reject(new Error('the simulator has no backups')) };
-    const mover = new VolumeDriver({ ...parts, repositories }, context.logger);
+    const parts = { ...context, view, relay: agents.relay, repositories: this.storage.repositories };
+    const mover = new VolumeDriver(parts, context.logger);
     const contact = allowingForSlowHeartbeats(master.contact);
     const reach = new ReachLoop(context, { contact, relay: agents.relay, isNeeded: () => true });
     for (const part of [master, agents, reach, view, orchestrator, mover, names]) part.start();
-    const api = { ...orchestratorHandlers(parts), ...jobsHandlers(parts), ...volumesHandlers(parts) };
-    return { host, replica, master, agents, view, api, directory, names, endings };
+    if (this.product !== undefined) {
+      const writeClusterFiles = async (): Promise<unknown> => (this.storage.state = { index: this.log.index, timeMs: host.wallMs() });
+      new this.product.BackupScheduler({ ...parts, listRegistries: async () => [], writeClusterFiles }).start();
+      // No scenario has a registry.
+      new RebuildLoop(parts as unknown as RegistryParts, context.logger).start();
+    }
+    const api = { ...orchestratorHandlers(parts), ...jobsHandlers(parts), ...volumesHandlers(parts), ...restoresHandlers(parts), ...backupsHandlers({ ...parts, probeFrom: async () => {} }) };
+    return { host, replica, master, agents, view, parts, api, directory, names, endings };
   }
 
   /** The orchestrator's thread, in this one. */
@@ -164,20 +186,5 @@ export class Masters {
       on: (_event, given) => (listener = given),
       postMessage: (message) => carry(() => receiver.deliver(() => listener(message as never))),
     };
-  }
-
-  /** A master has no reason to log an error here. */
-  private logger(): Logger {
-    const note = (fields: object, message: string): void =>
-      this.time.note('log', () => `${message} ${JSON.stringify(fields)}`);
-    const logger: Logger = {
-      debug: () => {},
-      info: (fields, message) => void (message.startsWith('orchestrator') && note(fields, message)),
-      warn: note,
-      error: (fields, message) =>
-        this.time.fail(new Violation('crash', `${message} ${JSON.stringify(fields)}`)),
-      child: () => logger,
-    };
-    return logger;
   }
 }

@@ -133,7 +133,7 @@ export class Operator {
     );
   }
 
-  private readonly invoke: Invoke = ({ path, request: codec, repeatable }, given) => {
+  readonly invoke: Invoke = ({ path, request: codec, repeatable }, given) => {
     const name = path.replace(/.*\/(.)/, (_all, first: string) => first.toLowerCase());
     const request = codec.decode(codec.encode(given as never));
     return this.ask(repeatable === true, ({ api }) =>
@@ -144,12 +144,12 @@ export class Operator {
     );
   };
 
-  private tell(call: master.Call): Promise<unknown> {
+  tell(call: master.Call): Promise<unknown> {
     return this.ask(true, ({ master }) => master.operator.call(call, FULL_ACCESS));
   }
 
   /** As the SDK does, it waits for a leader, and repeats what is safe to repeat. */
-  private async ask<T>(repeatable: boolean, call: (leader: Leader) => Promise<T>): Promise<T> {
+  async ask<T>(repeatable: boolean, call: (leader: Leader) => Promise<T>): Promise<T> {
     const { time, masters } = this.cluster;
     for (let waitMs = 1; ; waitMs = RETRY_MS) {
       await time.sleep(waitMs);

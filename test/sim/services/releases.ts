@@ -46,6 +46,15 @@ export class Releases implements Observer {
     return this.current('job');
   }
 
+  /** Forgets what was asked for after that time, as a cluster does that is rebuilt from a backup. */
+  rewind(toMs: number): void {
+    for (const [name, all] of this.history) {
+      const kept = all.filter(({ fromMs }) => fromMs <= toMs);
+      if (kept.length === 0) this.history.delete(name);
+      else this.history.set(name, kept);
+    }
+  }
+
   launchedAs(taskId: string): Release | null {
     return this.byTask.get(taskId) ?? null;
   }

@@ -1,4 +1,5 @@
 import { must, nodeId, type ClusterId, type MemberId, type NodeId } from '../../../lib/base/index.js';
+import type { Origin } from '../../../lib/offline/new-history.js';
 import {
   GroupClock,
   REPLICA_LIMITS,
@@ -30,9 +31,10 @@ const CLUSTER = 'cluster-1' as ClusterId;
 
 /** What outlives a leader: the committed log, as the state machine that it made. */
 export class Log {
-  readonly machine = new Machine(DEFAULT_LIMITS);
+  machine = new Machine(DEFAULT_LIMITS);
   term = 0;
-  private index = 0;
+  index = 0;
+  private readonly entries: { readonly term: number; readonly data: Uint8Array }[] = [];
   private readonly applied: (events: readonly StateEvent[]) => void;
 
   constructor(applied: Log['applied']) {
@@ -40,11 +42,21 @@ export class Log {
   }
 
   append(stampMs: number, command: Uint8Array): { outcome: Outcome; events: readonly StateEvent[] } {
-    const data = encodeEntry(stampMs, [encodeSubBatch(NODE, 1, ++this.index, [command])]);
-    const { batches, events } = this.machine.apply(this.index, this.term, data);
+    const data = encodeEntry(stampMs, [encodeSubBatch(NODE, 1, this.entries.length + 1, [command])]);
+    this.entries.push({ term: this.term, data });
+    const { batches, events } = this.machine.apply(++this.index, this.term, data);
     const result = must(batches[0]?.results[0], 'the batch was skipped');
     this.applied(events);
     return { outcome: { kind: 'applied', result, term: this.term }, events };
+  }
+
+  /** Goes back to an earlier state, to which `begin` adds one entry. It works once, and while there is no leader. */
+  rewind(index: number, begin: (origin: Origin) => void): void {
+    this.machine = new Machine(DEFAULT_LIMITS);
+    this.entries.length = index;
+    for (const [i, { term, data }] of this.entries.entries()) this.machine.apply(i + 1, term, data);
+    begin({ machine: this.machine, index, term: this.term });
+    this.index = index + 1;
   }
 }
 

@@ -1,9 +1,14 @@
 import { serviceView } from '../../../lib/orchestrator/index.js';
 import { Violation } from '../violation.js';
 import { perform } from './actions.js';
+import { playAftermath } from './aftermath.js';
+import { CopiedData } from './checkers/copied-data.js';
 import { checkersOf } from './checkers/index.js';
+import { NoOutage } from './checkers/no-outage.js';
+import { Safety } from './checkers/safety.js';
 import { Cluster } from './cluster.js';
 import type { Leader } from './leader.js';
+import { loadProduct } from './platform/load.js';
 import type { Scenario } from './scenario.js';
 import type { RunOptions } from './time.js';
 
@@ -14,10 +19,13 @@ const QUIET_MS = 5_000;
 
 /** Plays a scenario, stops its faults, and waits for what is promised then. The result is in `time.violation`. */
 export async function simulate(scenario: Scenario, options: RunOptions = {}): Promise<Cluster> {
-  const cluster = new Cluster(scenario, options);
+  const { lastLoss } = scenario;
+  const cluster = new Cluster(scenario, options, lastLoss && (await loadProduct()));
   const { time, masters, events } = cluster;
   const { steps, calmAt = (steps.at(-1)?.[0] ?? 0) + 30, neglected = [] } = scenario;
-  events.observers.push(...checkersOf(cluster));
+  const data = new CopiedData(cluster);
+  // The other checkers take it that an instance stays with its volumes.
+  events.observers.push(...(lastLoss ? [new Safety(cluster), new NoOutage(cluster), data] : checkersOf(cluster)));
   await time.run(async () => {
     masters.elect();
     for (const { name } of cluster.agents) cluster.agent(name).start();
@@ -25,6 +33,7 @@ export async function simulate(scenario: Scenario, options: RunOptions = {}): Pr
     time.every(1_000, () => masters.electedMs < Infinity && events.emit('tick', masters.leader!));
     await time.sleep(calmAt * 1000 + 1);
     stopFaults(cluster, neglected);
+    if (lastLoss) return playAftermath(cluster, data, lastLoss);
     await settle(cluster, neglected, SETTLE_MS + queuedMs(cluster, scenario));
     events.emit('settled', masters.leader!);
   });

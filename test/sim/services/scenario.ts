@@ -2,12 +2,17 @@ import type { JobInput, ServiceInput } from '../../../lib/spec/index.js';
 
 export interface AgentPlan {
   readonly name: string;
-  /** Default: 4. CPUs are the only resource that runs out. */
+  /** Default: 4. Each comes with 2,048 MB of memory. */
   readonly cpus?: number;
+  /** In MB. Default: 10,000. */
+  readonly disk?: number;
   readonly rack?: string;
   /** Of an earlier release: it restarts nothing in place. */
   readonly old?: boolean;
 }
+
+/** What a host is to the volumes of a service. */
+export type Role = 'writer' | 'copy';
 
 /** All durations are seconds, as in specs. Instances are counted from the oldest. */
 export type Action =
@@ -31,6 +36,10 @@ export type Action =
   | readonly ['spoil', service: string, ordinal: number]
   /** The current version can no longer be launched, as if a file of its `uris` were deleted. */
   | readonly ['delete-file', service: string]
+  /** These three lines need `Scenario.lastLoss`. */
+  | readonly ['strike', host: Role, service: string, fault: 'cut-off' | 'isolate' | 'power-off', backAfter: number | 'never']
+  | readonly ['fail-over', volume: string]
+  | readonly ['enable-backups' | 'back-up' | 'rebuild']
   | readonly ['hoard', longestHold: number]
   | readonly ['fill', agent: string, duration: number]
   | readonly ['leader-crash' | 'leader-step-down', election: number]
@@ -47,6 +56,8 @@ export interface Scenario {
   readonly calmAt?: number;
   /** These agents stay as they are then. */
   readonly neglected?: readonly string[];
+  /** With it, agents can hold copies, and the run ends as `aftermath.ts` says: with the loss of this host. */
+  readonly lastLoss?: readonly [host: Role, service: string];
   /** The longest time that a commit takes. Default: 5. */
   readonly commitMs?: number;
   /** For delays and ids. Default: 1. */

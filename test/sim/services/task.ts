@@ -26,6 +26,9 @@ export interface TaskPorts {
   /** Whether its command cannot be launched, and whether its processes exit at once. */
   isMissing(task: Task): boolean;
   isSpoiled(task: Task): boolean;
+  /** Resolves when its volumes let a process start. Undefined if nothing has a say. */
+  admit(task: Task): Promise<void> | undefined;
+  ended(task: Task): void;
   uuid(): Uint8Array;
   sendUpdate(task: Task): void;
   started(process: Process): void;
@@ -142,12 +145,21 @@ export class Task {
     if (this.process?.signalledMs === Infinity) this.fail('Command terminated with signal SIGKILL');
   }
 
+  /** Unlike a crash, it also ends a process that is stopping. */
+  sigkill(): void {
+    if (this.killedMs === Infinity) return this.fail('Command terminated with signal SIGKILL');
+    this.exit('killed');
+    this.end('TASK_KILLED', 'Command terminated with signal SIGKILL');
+  }
+
   loseWithHost(): void {
+    this.abort('The host restarted; the task was lost with it', 'REASON_AGENT_RESTARTED');
+  }
+
+  abort(message: string, reason: NonNullable<mesos.TaskStatus['reason']>): void {
     if (!this.isLive) return;
     if (this.process !== null) this.exit('failed');
-    this.end('TASK_FAILED', 'The host restarted; the task was lost with it', {
-      reason: 'REASON_AGENT_RESTARTED',
-    });
+    this.end('TASK_FAILED', message, { reason });
   }
 
   /** Later ranks take longer, so that a start without the barrier shows. */
@@ -161,6 +173,15 @@ export class Task {
   }
 
   private spawn(): void {
+    const admitted = this.ports.admit(this);
+    if (admitted === undefined) return this.startProcess();
+    admitted.then(
+      () => this.isLive && this.startProcess(),
+      (error: unknown) => this.abort(String(error), 'REASON_CONTAINER_LAUNCH_FAILED'),
+    );
+  }
+
+  private startProcess(): void {
     const process = new ProcessOf<Task>(this, this.ports.time.nowMs);
     const { check, health_check: health } = this.launch.task;
     this.processes.push(process);
@@ -216,6 +237,7 @@ export class Task {
   private end(state: mesos.TaskState, message: string, more: Partial<mesos.TaskStatus> = {}): void {
     this.cancelTimers();
     this.endedMs = this.ports.time.nowMs;
+    this.ports.ended(this);
     this.failed = state !== 'TASK_FINISHED' && this.killedMs === Infinity;
     this.results = {};
     if (this.processes.length === 0) this.note(() => `never starts: ${message}`);

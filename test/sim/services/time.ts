@@ -1,8 +1,8 @@
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
-import { SeededRandom, type TimerHandle } from '../../../lib/base/index.js';
+import { SeededRandom, type Logger, type TimerHandle } from '../../../lib/base/index.js';
 import { parserThread } from '../../../lib/offload/index.js';
-import { Host, MachineClock } from '../node/host.js';
+import { Host, MachineClock, type Running } from '../node/host.js';
 import { Loop } from '../node/loop.js';
 import { MS, Schedule } from '../schedule.js';
 import { Violation } from '../violation.js';
@@ -27,6 +27,7 @@ class WholeClock extends MachineClock {
 /** The true time of a run, its randomness and its trace. Times are milliseconds since the start. */
 export class Time {
   readonly schedule = new Schedule();
+  readonly running: Running = { host: null };
   /** The first broken rule. It ends the run. */
   violation: Violation | null = null;
   private readonly seeds: SeededRandom;
@@ -61,7 +62,7 @@ export class Time {
   process(clock: MachineClock): Host {
     const { schedule, seeds: random } = this;
     const uncaught = (error: unknown): void => this.fail(error);
-    return new Host({ schedule, clock, random, loopUs: 0, uncaught, running: { host: null } });
+    return new Host({ schedule, clock, random, loopUs: 0, uncaught, running: this.running });
   }
 
   after(delayMs: number, callback: () => void): TimerHandle {
@@ -91,6 +92,19 @@ export class Time {
   /** `text` is called only if the run is traced. */
   note(who: string, text: () => string): void {
     this.options.print?.(`${(this.nowMs / 1000).toFixed(3).padStart(8)}  ${who.padEnd(9)} ${text()}`);
+  }
+
+  /** A master or an agent has no reason to log an error here. Of its information, the trace has what begins with `topic`. */
+  logger(who: string, topic: string = ''): Logger {
+    const note = (fields: object, message: string): void => this.note(who, () => `${message} ${JSON.stringify(fields)}`);
+    const logger: Logger = {
+      debug: () => {},
+      info: (fields, message) => void (message.startsWith(topic) && note(fields, message)),
+      warn: note,
+      error: (fields, message) => this.fail(new Violation('crash', `${message} ${JSON.stringify(fields)}`)),
+      child: () => logger,
+    };
+    return logger;
   }
 
   fail(error: unknown): void {

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { TepuiError } from '../../../lib/base/index.js';
 import type { Given, VolumeName, api } from '../../../lib/wire/index.js';
 import type { Disk } from './disk.js';
+import type { Storage } from './storage.js';
 
 /** An export has this many parts, so that a fault can come between them. */
 const CHUNKS = 3;
@@ -14,12 +15,14 @@ interface Transfer {
 
 type Reply = Partial<api.TransferReply>;
 
-/** What `lib/agent/volumes/transfers.ts` answers to the calls of a move. */
+/** What `lib/agent/volumes/transfers.ts` answers to the calls of a move or a restore. */
 export class Transfers {
   private readonly open: Map<string, Transfer> = new Map();
   private readonly disk: Disk;
+  private readonly storage: Storage;
 
-  constructor(disk: Disk) {
+  constructor(disk: Disk, storage: Storage) {
+    this.storage = storage;
     this.disk = disk;
   }
 
@@ -42,13 +45,16 @@ export class Transfers {
     const transfer = this.open.get(key) ?? this.start(call, volume);
     this.open.set(key, transfer);
     if ((transfer.state === 'exporting') !== ['START_EXPORT', 'READ'].includes(call.verb)) throw lost();
+    if (call.verb === 'START_RESTORE') return { offset: ++transfer.offset, done: transfer.offset >= CHUNKS };
+    if (call.verb === 'HOLD') return { in_use: this.disk.isUsed(volume) };
     if (call.verb === 'READ') return read(transfer, call.offset);
     if (call.verb === 'WRITE') return write(transfer, call);
     if (call.verb === 'COMMIT' && transfer.state !== 'committed') this.commit(transfer, volume);
     return { offset: transfer.offset };
   }
 
-  private start({ verb, replace }: api.VolumeCall, volume: VolumeName): Transfer {
+  private start({ verb, replace, backup_files: files }: api.VolumeCall, volume: VolumeName): Transfer {
+    if (verb === 'START_RESTORE') return { state: 'staged', content: this.storage.contents.get(files!.id)!, offset: 0 };
     if (verb !== 'START_EXPORT' && verb !== 'START_IMPORT') throw lost();
     this.checkUnused(volume);
     const content = this.disk.read(volume);

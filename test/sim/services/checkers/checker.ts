@@ -18,7 +18,7 @@ export type Rule =
   | 'rebalance'
   | 'gangs'
   | 'gang-queue'
-  | 'volumes';
+  | 'volumes' | 'copies' | 'recovery' | 'remedies' | 'what-if';
 
 export abstract class Checker {
   protected abstract readonly rule: Rule;

@@ -5,7 +5,7 @@ import type { Release } from '../release.js';
 import type { Task } from '../task.js';
 import { matches } from '../capacity.js';
 import { Checker } from './checker.js';
-import { CHECK_MS, answeredThroughout, mayBeStale, serviceOf } from './facts.js';
+import { CHECK_MS, answeredThroughout, isReplicated, mayBeStale, serviceOf } from './facts.js';
 import { trialMs } from './success.js';
 
 /** Tepui never causes an outage: it takes a healthy instance out of traffic only within the budget. */
@@ -51,6 +51,8 @@ export class NoOutage extends Checker implements Observer {
     const { nowMs, operator } = this.cluster;
     const { agent, killedMs, id } = task;
     const { spec } = serviceOf(task)!;
+    // A switch to a copy stops the users of a volume without anybody's asking.
+    if (this.cluster.product !== undefined && !isReplicated(spec)) return false;
     // After a failure it is healthy only once it has passed another trial.
     const hasFailed = task.processes.length > 1 || task.program.flapMs < Infinity;
     const heardMs = Math.max(this.cluster.masters.electedMs, agent.silentMs);

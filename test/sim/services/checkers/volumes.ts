@@ -4,7 +4,7 @@ import type { Process, Task } from '../task.js';
 import { Checker } from './checker.js';
 
 /** A volume as its users know it, wherever it is. A shared volume has no ordinal and no path. */
-interface Identity {
+export interface Identity {
   readonly name: string;
   readonly ordinal: number | null;
   readonly title: string;
@@ -104,7 +104,7 @@ export class Volumes extends Checker implements Observer {
   }
 }
 
-function identify({ release, ordinal }: Task, { containerPath }: VolumeUse): Identity {
+export function identify({ release, ordinal }: Task, { containerPath }: VolumeUse): Identity {
   const { name, sharedVolumes } = release!.spec;
   const shared = sharedVolumes.find(({ path }) => path === containerPath);
   if (shared !== undefined) return { name: shared.from, ordinal: null, title: `the volume ${shared.from}` };

@@ -1,0 +1,86 @@
+import { DEFAULT_MAX_LOSS } from '../../../../lib/spec/index.js';
+import type { VolumeUse } from '../../../../lib/wire/index.js';
+import type { HostState } from '../host-state.js';
+import type { Observer } from '../events.js';
+import type { Process, Task } from '../task.js';
+import { Checker, seconds } from './checker.js';
+import { identify, type Identity } from './volumes.js';
+
+/** A volume after one write. */
+interface State extends Identity {
+  readonly content: string;
+  readonly atMs: number;
+  readonly task: Task;
+}
+
+/** One host writes a volume. Only a failover within `maxLoss`, or a person's choice, loses writes. */
+export class CopiedData extends Checker implements Observer {
+  protected readonly rule = 'copies';
+  /** By content, oldest first. */
+  private readonly states: Map<string, State> = new Map();
+  /** These two are by title. */
+  private readonly latest: Map<string, State> = new Map();
+  /** A person has accepted the loss of what was written after this time. */
+  private readonly acceptedMs: Map<string, number> = new Map();
+
+  written(task: Task, use: VolumeUse, content: string): void {
+    const state = { ...identify(task, use), content, atMs: this.cluster.nowMs, task };
+    const rival = this.latest.get(state.title)?.task ?? task;
+    if (rival !== task)
+      this.expect(rival.agent === task.agent || rival.process === null, () => `${rival.id} and ${task.id} write ${state.title} on two hosts`);
+    this.states.set(content, state);
+    this.latest.set(state.title, state);
+  }
+
+  /** The shared volumes of a scenario are all mounted together. */
+  lossAccepted(volume: string | null, isAdvised: boolean): void {
+    const { agents, masters } = this.cluster;
+    for (const { title, name, ordinal } of this.latest.values()) {
+      const isMeant = volume === null || (ordinal === null ? !volume.includes(':') : volume.startsWith(`${name}:${ordinal}`));
+      if (!isMeant) continue;
+      const times = [
+        this.newestMs(title, masters.storage.contents.values()),
+        ...agents.filter(({ lostMs }) => lostMs === null).map((one) => this.heldMs(title, one)),
+      ];
+      this.acceptedMs.set(title, isAdvised ? Math.max(...times) : 0);
+    }
+  }
+
+  started({ task }: Process): void {
+    for (const use of task.launch.volumes) {
+      const { title } = identify(task, use);
+      const found = this.cluster.agent(task.agent.name).disk.read(use.volume);
+      const [latest, acceptedMs] = [this.latest.get(title), this.acceptedMs.get(title)];
+      const foundMs = this.newestMs(title, [found]);
+      const finds = `${task.id} finds ${title} ${found === '' ? 'empty' : `as of ${seconds(foundMs)}`}`;
+      this.expect(found === '' || foundMs > 0, () => `${task.id} finds foreign data in ${title}`);
+      if (latest === undefined) continue;
+      if (task.agent !== latest.task.agent) this.acceptedMs.delete(title);
+      if (found === latest.content) continue;
+      if (acceptedMs === undefined) this.checkLoss(latest, found, finds);
+      else if (acceptedMs === 0) this.excuse('no data was left, or the doctor was not asked', 'copies/newest');
+      else this.expect(foundMs >= acceptedMs, () => `${finds}, although a reachable host or a backup had it as of ${seconds(acceptedMs)}`, 'copies/newest');
+    }
+  }
+
+  /** The time of the last write to the volume that the host has. 0 if it has none. */
+  heldMs(title: string, { name }: HostState): number {
+    return this.newestMs(title, this.cluster.agent(name).disk.contents.values());
+  }
+
+  private newestMs(title: string, contents: Iterable<string>): number {
+    const states = [...contents].flatMap((content) => this.states.get(content) ?? []);
+    return Math.max(0, ...states.map((one) => (one.title === title ? one.atMs : 0)));
+  }
+
+  private checkLoss(latest: State, found: string, finds: string): void {
+    const { failover, maxLoss = DEFAULT_MAX_LOSS } = this.cluster.releases.of(latest.name).at(-1)!.spec.volumes[0]!;
+    const firstLost = [...this.states.values()].find(({ content }) => latest.content.startsWith(content) && !found.startsWith(content)) ?? latest;
+    const mayLose = failover === 'automatic' && latest.task.agent.cutMs >= firstLost.atMs;
+    this.expect(
+      mayLose && latest.atMs - firstLost.atMs <= maxLoss * 1000,
+      () => `${finds}, but it was written until ${seconds(latest.atMs)}`,
+      'copies/loss',
+    );
+  }
+}

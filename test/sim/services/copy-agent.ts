@@ -1,0 +1,177 @@
+import type { CopyCalls } from '../../../lib/agent/copies/calls.js';
+import type { CopySets } from '../../../lib/agent/copies/copy-sets.js';
+import type { CopiedVolumes } from '../../../lib/agent/copies/volumes.js';
+import type { SpawnOrder } from '../../../lib/agent/holder/port.js';
+import type { Container } from '../../../lib/agent/isolation/types.js';
+import type { AgentLeases } from '../../../lib/agent/leases/leases.js';
+import { agentFolder } from '../../../lib/agent/names.js';
+import { Questions } from '../../../lib/agent/questions.js';
+import { VolumeUsers } from '../../../lib/agent/volumes/users.js';
+import { repeat, type Random } from '../../../lib/base/index.js';
+import { RENEW_MS } from '../../../lib/leases/index.js';
+import { readTaskLaunch, type AgentAnswer, type AgentMessage, type VolumeName, type VolumeUse, type api } from '../../../lib/wire/index.js';
+import type { Host } from '../node/host.js';
+import type { CopyStore } from './copy-store.js';
+import type { HostState } from './host-state.js';
+import { boots, setTimeout as pause, type Boot } from './platform/kernel.js';
+import type { Product } from './platform/load.js';
+import { CopyConnection } from './platform/network.js';
+import type { Task } from './task.js';
+import type { Time } from './time.js';
+
+const CALL_MS = 1_000;
+
+interface Parts {
+  readonly product: Product;
+  readonly time: Time;
+  readonly host: HostState;
+  readonly store: CopyStore;
+  readonly bootId: string;
+  readonly onReport: (report: api.CopyHost) => void;
+}
+
+/** The container of a task with volumes. Its mark is also its pid. */
+type User = Container & { readonly task: Task; readonly mark: number; readonly ended: AbortController };
+
+/** The real copy sets and leases of one agent for one boot, put together as `lib/agent/parts.ts` does it. */
+export class CopyAgent implements Boot {
+  readonly host: HostState;
+  readonly process: Host;
+  readonly random: Random;
+  readonly startedMs: number;
+  readonly sets: CopySets;
+  private readonly store: CopyStore;
+  private readonly questions: Questions = new Questions();
+  private readonly containers: User[] = [];
+  private readonly users: VolumeUsers;
+  private readonly volumes: CopiedVolumes;
+  private readonly calls: CopyCalls;
+  private readonly leases: AgentLeases;
+
+  constructor({ product, time, host, store, bootId, onReport }: Parts) {
+    const process = time.process(time.clock());
+    [this.host, this.process, this.store] = [host, process, store];
+    this.random = time.random();
+    this.startedMs = process.monotonicMs();
+    boots.set(host.ip, this);
+    const common = { questions: this.questions, logger: time.logger(host.name) };
+    const usesOf = (one: Container): readonly VolumeUse[] => (one as User).task.launch.volumes;
+    this.users = new VolumeUsers(usesOf, ({ volume }) => store.pathOf(volume));
+    this.sets = new product.CopySets({
+      ...common,
+      dataDir: store.dataDir,
+      listen: undefined,
+      agentId: () => host.id,
+      bootId,
+      store: store as never,
+      users: this.users,
+      mayBeUsed: () => false,
+      kill: (one, { message }) => (one as User).task.abort(message, 'REASON_CONTAINER_PREEMPTED'),
+      onReport,
+      onTick: () => this.leases.tick(),
+      settings: {},
+      enforcesSize: true,
+      clock: process,
+      timers: process,
+    });
+    this.volumes = store.members = new product.CopiedVolumes(this.sets, (one) => usesOf(one).map(({ volume }) => store.plainPathOf(volume)));
+    this.calls = new product.CopyCalls(this.sets, process);
+    const membersOf = (users: readonly { mark: number }[]): number[] => users.flatMap(({ mark }) => this.containers[mark]!.pid ?? []);
+    this.leases = new product.AgentLeases({
+      ...common,
+      folder: agentFolder(store.dataDir),
+      platform: { bootId, membersOf } as never,
+      release: '',
+      sets: () => this.sets.all(),
+      usersOf: ({ members }) => this.users.containersWithin(members.live),
+      cgroupOf: () => undefined,
+    });
+    const files = new product.LeaseFiles(store.dataDir, bootId);
+    const guard = new product.LeaseGuard(files, '', (peer) => new CopyConnection(peer) as never);
+    repeat(process, RENEW_MS, () => {
+      const held = files.readHeld();
+      if (held.length > 0) guard.renewAll(held);
+    });
+    process.soon(() => void this.sets.mount().then(() => this.sets.start()));
+  }
+
+  connected(send: (message: AgentMessage) => void): void {
+    this.process.soon(() => {
+      this.questions.connected(send);
+      for (const part of [this.sets, this.leases]) part.connected(true);
+    });
+  }
+
+  disconnected(): void {
+    this.process.soon(() => {
+      for (const part of [this.questions, this.sets, this.leases]) part.disconnected();
+    });
+  }
+
+  answered(answer: AgentAnswer): void {
+    this.process.soon(() => this.questions.answered(answer));
+  }
+
+  async call(call: api.CopyCall | undefined): Promise<api.CopyAnswer> {
+    await this.enter();
+    const late = new AbortController();
+    const timer = this.process.after(CALL_MS, () => late.abort());
+    return this.calls.serve(call, late.signal).finally(() => timer.cancel());
+  }
+
+  /** Resolves once the volume is in no set. */
+  async remove(volume: VolumeName): Promise<void> {
+    await this.enter();
+    while ((await this.store.memberOf(volume)?.remove().catch(() => false)) === false) await pause(CALL_MS);
+  }
+
+  /** Resolves when the task's next process may start. */
+  async admit(task: Task): Promise<void> {
+    await this.enter();
+    if (!task.isLive) return;
+    const order = {} as SpawnOrder;
+    const known = this.containers.find((one) => one.task === task);
+    const user = known ?? this.add(task);
+    if (known === undefined) {
+      await this.volumes.prepare(user, order);
+      user.ended.signal.throwIfAborted();
+      await this.users.prepare(user, order, user.ended.signal);
+    } else this.volumes.restart(user, order);
+    await this.leases.prepare(user, order, user.ended.signal);
+  }
+
+  ended(task: Task): void {
+    const user = this.containers.find((one) => one.task === task);
+    if (user === undefined) return;
+    user.ended.abort();
+    this.users.destroy(user);
+  }
+
+  kill(pid: number): void {
+    this.containers[pid]!.task.sigkill();
+  }
+
+  serve(request: object, response: object): void {
+    void this.sets['listener']['serve'](request as never, response as never);
+  }
+
+  private add(task: Task): User {
+    const mark = this.containers.length;
+    const user = {
+      task,
+      mark,
+      ended: new AbortController(),
+      launch: readTaskLaunch(task.frameworkId, task.launch.task),
+      get pid() {
+        return task.process === null ? null : mark;
+      },
+    } as User;
+    this.containers.push(user);
+    return user;
+  }
+
+  /** What follows runs as an event of this process, and so never after a loss of power. */
+  private enter(): Promise<void> {
+    return new Promise((resolve) => this.process.soon(resolve));
+  }
+}
