@@ -74,12 +74,14 @@ function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly
     return name === spec.name || (holder.ordinal < desired && !isUp(holder.ordinal));
   });
   const recovery = awaited.map(recoveryOptions).find((options) => options.length > 0);
+  // Only a wait for resources has a time.
+  const lacksRoom = waiting.some(({ since_ms: sinceMs }) => sinceMs > 0);
+  if (lacksRoom && awaited.some(({ operation }) => operation === 'restore')) return [option({ kind: 'add-agent' })];
   if (recovery !== undefined) return recovery;
   const general = advice?.options ?? [
     manualOption('Remove what the instances wait for, or read their output.'),
   ];
-  // Only a wait for resources has a time.
-  if (!waiting.some(({ since_ms: sinceMs }) => sinceMs > 0)) return general;
+  if (!lacksRoom) return general;
   if (awaited.length === 0) return [...general, option({ kind: 'add-agent' })];
   const movable = awaited.find(({ operation }) => operation === null);
   return movable === undefined
