@@ -145,6 +145,20 @@ describe('a copy set', () => {
     assert.equal(a.status().snapshot!.epoch, 2);
   });
 
+  it('can return to the last files of its former primary, until that has received newer ones', async () => {
+    const [a, b] = [await startHost('a'), await startHost('b')];
+    a.run('echo one > file');
+    await replicate([a, b]);
+    await switchTo(b, makePlan(2, [b]));
+    a.run('echo two >> file');
+    await a.give(makePlan(2, [b, a]));
+    await eventually(() => a.readTrash(), WAIT_MS);
+    await a.reboot();
+    assert.equal(a.status().snapshot?.epoch, 1);
+    await switchTo(a, makePlan(3, [a]));
+    assert.equal(a.run('cat file'), 'one\ntwo\n');
+  });
+
   it('goes on in a higher epoch when a failover is called off', async () => {
     const [a, b] = [await startHost('a'), await startHost('b')];
     await replicate([a, b]);

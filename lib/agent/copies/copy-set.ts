@@ -300,7 +300,7 @@ export class CopySet {
     parts.state.save();
     if (this.state.live !== null && !this.isPrimary && stopTasks(parts, members)) {
       await this.alignSender();
-      await demote(parts, members);
+      await demote(parts, members, this.receiver);
       this.hasGarbage = true;
     }
     if (this.hasGarbage) this.hasGarbage = !(await members.sweep());

@@ -14,6 +14,7 @@ import { memberDirectory, uniqueName } from './store/layout.js';
 import { comparePositions, parsePosition } from './store/snapshots.js';
 import type { Member } from './store/state.js';
 import type { Offer } from './stream/protocol.js';
+import type { Receiver } from './stream/receiver.js';
 import { readAcknowledged } from './stream/sender.js';
 import type { SetParts } from './types.js';
 
@@ -67,14 +68,21 @@ export function stopTasks({ users, kill, mayBeUsed }: SetParts, members: Members
 }
 
 /** Its tasks and its sender must have stopped. */
-export async function demote(parts: SetParts, members: Members): Promise<void> {
+export async function demote(parts: SetParts, members: Members, receiver: Receiver): Promise<void> {
   const { state, logger } = parts;
   const { plan } = state.value;
   const handedOver = (await isHandedOver(parts, members.live)) ? plan.members.map(({ name }) => name) : [];
+  // A full disk must not keep it from stepping down.
+  await receiver
+    .keepOwn(members.live)
+    .catch((error: unknown) =>
+      logger.warn({ set: plan.id, error: String(error) }, 'cannot keep the last files as a copy'),
+    );
   const kept = members.all
     .filter(({ name }) => !handedOver.includes(name))
     .map((member) => members.outgoing(member, members.directoryOf(member), 'failover'));
   state.save({ live: null, lease: undefined, members: [], outgoing: [...state.value.outgoing, ...kept] });
+  receiver.load();
   logger.info({ set: plan.id, keptVolumes: kept.length }, 'another agent has become the primary');
 }
 

@@ -76,7 +76,8 @@ function serviceOptions({ spec, status, advice }: ServiceView, volumes: readonly
   const recovery = awaited.map(recoveryOptions).find((options) => options.length > 0);
   // Only a wait for resources has a time.
   const lacksRoom = waiting.some(({ since_ms: sinceMs }) => sinceMs > 0);
-  if (lacksRoom && awaited.some(({ operation }) => operation === 'restore')) return [option({ kind: 'add-agent' })];
+  if (lacksRoom && awaited.some(({ operation }) => operation === 'restore'))
+    return [option({ kind: 'add-agent' })];
   if (recovery !== undefined) return recovery;
   const general = advice?.options ?? [
     manualOption('Remove what the instances wait for, or read their output.'),

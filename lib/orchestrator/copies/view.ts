@@ -84,7 +84,13 @@ export function copyView(world: World, set: CopySet, copy: Copy, reports: Report
       : '',
     diskWant(world, set, copy) === null ? '' : 'it waits for disk space',
   ];
-  const stateByAge = snapshot === undefined ? 'filling' : snapshot.age_ms < LAG_MS ? 'current' : 'lagging';
+  // However young, a snapshot of an earlier epoch may lack all that the present primary wrote.
+  const stateByAge =
+    (snapshot?.age_ms ?? 0) >= LAG_MS
+      ? 'lagging'
+      : (snapshot?.epoch ?? 0) < set.epoch
+        ? 'filling'
+        : 'current';
   return {
     agent_id: agentId,
     agent_name: agentName(world, agentId),
@@ -119,6 +125,9 @@ function findProblem(world: World, set: CopySet, reports: Reports): string {
   const small = copies.filter((one) => diskWant(world, set, one) !== null);
   if (copies.length - small.length < set.count - 1)
     return `the copy on ${names(small)} lacks the disk space or the quota for the volume's size`;
+  const agents = copies.map(({ agentId }) => world.agent(agentId));
+  if (copies.length > 0 && agents.every((one) => isHeard(one) && !takesTasks(one)))
+    return `its users could not start beside the copy on ${names(copies)}`;
   const isCramped = copies.length > 0 && copies.every(({ crampedMs }) => crampedMs !== undefined);
   return isCramped ? `its users would not fit beside the copy on ${names(copies)}; free resources there` : '';
 }

@@ -105,7 +105,7 @@ export function forecastReplacements(loss: Loss): Outcome[] {
   for (const demand of failovers.sort((a, b) => b.priority - a.priority)) {
     const room = forecast.findRoom(demand);
     if (room !== null) forecast = room.after;
-    else for (const name of demand.users) stranded.add(ownerOf('service', name));
+    else if (demand.sites.length > 0) for (const name of demand.users) stranded.add(ownerOf('service', name));
   }
   return hit.map(
     (one) => outcomes.get(one) ?? { ...forecast.replace(one), lacksRoom: stranded.has(groupOf(one)) },

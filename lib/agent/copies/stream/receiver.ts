@@ -49,13 +49,42 @@ export class Receiver {
   /** What a former primary had received before its promotion no longer counts. */
   load(): void {
     const { snapshots, state } = this.parts;
+    const { live, liveEpoch } = state.value;
     const stored = snapshots
       .list()
-      .filter((name) => parsePosition(name).epoch > state.value.liveEpoch)
-      .map((name) => readJson(path.join(snapshots.directoryOf(name), RECEIPT)) as Receipt | undefined)
+      .filter((name) => parsePosition(name).epoch >= liveEpoch + Number(live !== null))
+      .map((name) => this.receiptOf(name))
       .find((receipt) => receipt !== undefined);
     const hint = readJson(this.hintFile) as Receipt | undefined;
     this.last = hint?.snapshot === stored?.snapshot ? hint : stored;
+  }
+
+  /** For a primary that is being demoted: its files can be promoted again until a newer snapshot has arrived. */
+  async keepOwn(live: string): Promise<void> {
+    const { snapshots, state, clock, bootId, disk } = this.parts;
+    const { liveEpoch: epoch, members } = state.value;
+    const [newest] = snapshots.list();
+    // A crash has interrupted the demotion after this step.
+    if (newest !== undefined && parsePosition(newest).epoch === epoch && this.receiptOf(newest)) return;
+    // It cannot know when the next primary began to write, but that was after its own last snapshot.
+    const wallMs = Math.min(
+      clock.wallMs(),
+      fs.statSync(newest === undefined ? live : snapshots.directoryOf(newest)).mtimeMs,
+    );
+    const sequence = newest === undefined ? 1 : parsePosition(newest).sequence + 1;
+    const receipt: Receipt = {
+      snapshot: await snapshots.take(live, { epoch, sequence }),
+      members: members.map(({ name }) => name),
+      keep: [],
+      bootId,
+      uptimeMs: uptimeMs() - (clock.wallMs() - wallMs),
+      wallMs,
+    };
+    await fs.promises.writeFile(
+      path.join(snapshots.directoryOf(receipt.snapshot), RECEIPT),
+      JSON.stringify(receipt),
+    );
+    await syncFileSystem(disk.mount);
   }
 
   status(): api.CopySnapshot | undefined {
@@ -114,6 +143,10 @@ export class Receiver {
 
   abort(): void {
     this.current?.abort(new Error('the copy has given up the transfer'));
+  }
+
+  private receiptOf(name: string): Receipt | undefined {
+    return readJson(path.join(this.parts.snapshots.directoryOf(name), RECEIPT)) as Receipt | undefined;
   }
 
   private checkQueue(): void {
@@ -205,7 +238,8 @@ export class Receiver {
     return serial.run(async () => {
       if (state.value.live !== null || closed.aborted) return;
       // A former primary needs its own snapshots as parents.
-      if (this.last === undefined) return snapshots.keepOnly(snapshots.list());
+      if (this.last === undefined || parsePosition(this.last.snapshot).epoch === state.value.liveEpoch)
+        return snapshots.keepOnly(snapshots.list());
       const { snapshot, keep } = this.last;
       const spare = await disk.makeSpace(need()).then(
         () => keep,

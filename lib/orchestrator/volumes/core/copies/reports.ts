@@ -66,7 +66,7 @@ export function afterReports(world: World, set: CopySet, reports: Reports, nowMs
     if (!reports.has(copy.agentId) && copy.awayMs === undefined) return copy;
     const status = reports.get(copy.agentId);
     const ageMs = usableSnapshot(world, set, status)?.age_ms ?? Infinity;
-    const isCurrent = status?.epoch === set.epoch && ageMs < LAG_MS;
+    const isCurrent = status?.epoch === set.epoch && status.snapshot?.epoch === set.epoch && ageMs < LAG_MS;
     const isFaulty = !isCurrent && Boolean(status?.fault);
     const isSame = isCurrent === (copy.isCurrent ?? false) && isFaulty === (copy.isFaulty ?? false);
     return isSame ? copy : { ...copy, isCurrent, isFaulty };
