@@ -13,7 +13,11 @@ const UNAIDED_MS = 40_000;
 const REST_MS = 20_000;
 
 /** The end of a scenario with copies: the cluster is repaired, loses one more host, and is repaired again. */
-export async function playAftermath(cluster: Cluster, data: CopiedData, lastLoss: NonNullable<Scenario['lastLoss']>): Promise<void> {
+export async function playAftermath(
+  cluster: Cluster,
+  data: CopiedData,
+  lastLoss: NonNullable<Scenario['lastLoss']>,
+): Promise<void> {
   // With `--rule`, the run goes on after the violation of another.
   const report = (error: unknown): void => cluster.time.fail(error);
   const repair = async (): Promise<void> => {

@@ -137,7 +137,8 @@ export class Agent extends HostState {
   }
 
   setBroken(isBroken: boolean, notices = false): void {
-    if (notices || this.report !== undefined) this.report = { ...this.report, fault: notices ? 'its disk is full' : '' };
+    if (notices || this.report !== undefined)
+      this.report = { ...this.report, fault: notices ? 'its disk is full' : '' };
     if (isBroken !== this.isBroken) this.brokenMs = isBroken ? Infinity : this.cluster.nowMs + HEARTBEAT_MS;
     this.isBroken = isBroken;
   }
@@ -146,7 +147,14 @@ export class Agent extends HostState {
     const { product, time } = this.cluster;
     if (product === undefined || this.copies?.process.alive === true) return;
     const onReport = (copies: api.CopyHost): void => void (this.report = { ...this.report, copies });
-    this.copies = new CopyAgent({ product, time, host: this, store: this.store, bootId: `boot-${this.boots}`, onReport });
+    this.copies = new CopyAgent({
+      product,
+      time,
+      host: this,
+      store: this.store,
+      bootId: `boot-${this.boots}`,
+      onReport,
+    });
   }
 
   /** The oldest that is not committed. */
@@ -307,7 +315,11 @@ export class Agent extends HostState {
     const { time } = this.cluster;
     const reply = (body: Uint8Array, refused: RelayedReply['refused']): void => {
       const { verb } = request.copy ?? request;
-      if (verb !== 'STATUS' && !verb.startsWith('LIST')) time.note(this.name, () => `${verb} ${(request.volume ?? request.copy?.set)?.id ?? ''} ${refused?.message ?? ''}`);
+      if (verb !== 'STATUS' && !verb.startsWith('LIST'))
+        time.note(
+          this.name,
+          () => `${verb} ${(request.volume ?? request.copy?.set)?.id ?? ''} ${refused?.message ?? ''}`,
+        );
       time.after(between(this.random, 1, DISK_MS), () => {
         if (this.link === link) link?.send({ ...call, kind: 'relayedReply', body, refused });
       });

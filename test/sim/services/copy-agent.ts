@@ -9,7 +9,14 @@ import { Questions } from '../../../lib/agent/questions.js';
 import { VolumeUsers } from '../../../lib/agent/volumes/users.js';
 import { repeat, type Random } from '../../../lib/base/index.js';
 import { RENEW_MS } from '../../../lib/leases/index.js';
-import { readTaskLaunch, type AgentAnswer, type AgentMessage, type VolumeName, type VolumeUse, type api } from '../../../lib/wire/index.js';
+import {
+  readTaskLaunch,
+  type AgentAnswer,
+  type AgentMessage,
+  type VolumeName,
+  type VolumeUse,
+  type api,
+} from '../../../lib/wire/index.js';
 import type { Host } from '../node/host.js';
 import type { CopyStore } from './copy-store.js';
 import type { HostState } from './host-state.js';
@@ -74,9 +81,12 @@ export class CopyAgent implements Boot {
       clock: process,
       timers: process,
     });
-    this.volumes = store.members = new product.CopiedVolumes(this.sets, (one) => usesOf(one).map(({ volume }) => store.plainPathOf(volume)));
+    this.volumes = store.members = new product.CopiedVolumes(this.sets, (one) =>
+      usesOf(one).map(({ volume }) => store.plainPathOf(volume)),
+    );
     this.calls = new product.CopyCalls(this.sets, process);
-    const membersOf = (users: readonly { mark: number }[]): number[] => users.flatMap(({ mark }) => this.containers[mark]!.pid ?? []);
+    const membersOf = (users: readonly { mark: number }[]): number[] =>
+      users.flatMap(({ mark }) => this.containers[mark]!.pid ?? []);
     this.leases = new product.AgentLeases({
       ...common,
       folder: agentFolder(store.dataDir),
@@ -122,7 +132,13 @@ export class CopyAgent implements Boot {
   /** Resolves once the volume is in no set. */
   async remove(volume: VolumeName): Promise<void> {
     await this.enter();
-    while ((await this.store.memberOf(volume)?.remove().catch(() => false)) === false) await pause(CALL_MS);
+    while (
+      (await this.store
+        .memberOf(volume)
+        ?.remove()
+        .catch(() => false)) === false
+    )
+      await pause(CALL_MS);
   }
 
   /** Resolves when the task's next process may start. */

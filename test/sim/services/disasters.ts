@@ -28,7 +28,12 @@ export async function failOver(cluster: Cluster, name: string): Promise<void> {
   const { operator, events, nowMs } = cluster;
   const { failOverVolume } = volumesService.methods;
   const { plan } = await operator.invoke(failOverVolume, { name, dry_run: true });
-  if (cluster.agents.some((one) => one.name === plan!.from_agent_name && cluster.agent(one.name).copies!.process.alive)) return;
+  if (
+    cluster.agents.some(
+      (one) => one.name === plan!.from_agent_name && cluster.agent(one.name).copies!.process.alive,
+    )
+  )
+    return;
   events.emit('lossAccepted', name, false);
   await operator.invoke(failOverVolume, { name, host_is_off: true, id: `failover-${nowMs}` });
 }
@@ -43,7 +48,8 @@ export async function enableBackups({ masters: { leader, storage } }: Cluster): 
     timeZone: 'UTC',
     keep: { last: 10, daily: 0, weekly: 0, monthly: 0 },
   };
-  if (leader !== null) await updateRecords(leader.replica, (machine) => [backupsWrite(machine, SETTINGS_KEY, settings)]);
+  if (leader !== null)
+    await updateRecords(leader.replica, (machine) => [backupsWrite(machine, SETTINGS_KEY, settings)]);
 }
 
 /** All hosts are lost. `tepui init --from-backup --take-over` makes new masters, and as many new hosts join. */

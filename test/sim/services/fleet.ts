@@ -34,7 +34,7 @@ export class Fleet {
     this.lagMs = 300 + 8 * commitMs;
     this.time = new Time(seed, options);
     this.product = product;
-    resetPlatform(this.time.running);
+    resetPlatform(this.time);
     this.events = new Events((error) => this.time.fail(error));
     this.masters = new Masters(this.time, this.events, commitMs, product);
     this.byName = new Map(agents.map((plan, i) => [plan.name, new Agent(this, plan, i + 1)]));

@@ -39,7 +39,15 @@ async function hunt(folder: string, { name, rule, edits }: Mutant): Promise<stri
   for (const edit of edits) await change(folder, name, edit);
   try {
     const search = (main: string, seeds: string): string => {
-      const args = [main, '--seeds', seeds, '--rule', rule, '--bail', ...(OF_COPIES.includes(rule) ? ['--copies'] : [])];
+      const args = [
+        main,
+        '--seeds',
+        seeds,
+        '--rule',
+        rule,
+        '--bail',
+        ...(OF_COPIES.includes(rule) ? ['--copies'] : []),
+      ];
       const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
       if (stdout === '') throw new Error(`${name}: the simulator did not run: ${stderr}`);
       return stdout.split('\n')[0]!;

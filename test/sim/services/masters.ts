@@ -123,14 +123,22 @@ export class Masters {
     const { random } = this;
     const host = this.time.process(this.clock);
     const replica = new LoneReplica(this.log, host, () => 0.2 + (below(random, 1000) / 1000) * this.commitMs);
-    const context = { replica, clock: host, timers: host, random, logger: this.time.logger('log', 'orchestrator') };
+    const context = {
+      replica,
+      clock: host,
+      timers: host,
+      random,
+      logger: this.time.logger('log', 'orchestrator'),
+    };
     const master = createMaster({ ...context, machineLimits: DEFAULT_LIMITS, limits: LIMITS });
     const agents = new AgentService(context, AGENT_LIMITS, master.streams, master.liveness, {
       authMode: '',
       servesCopies: true,
       async answer(agentId, question) {
         if (question.kind === 'copies') return { copies: await plans.planAfter(agentId, question.digest) };
-        return question.kind === 'leases' ? { leases: await askForLeases(replica, agentId, question.requests) } : {};
+        return question.kind === 'leases'
+          ? { leases: await askForLeases(replica, agentId, question.requests) }
+          : {};
       },
     });
     const view = new OrchestratorView(replica, host);
@@ -152,12 +160,23 @@ export class Masters {
     const reach = new ReachLoop(context, { contact, relay: agents.relay, isNeeded: () => true });
     for (const part of [master, agents, reach, view, orchestrator, mover, names]) part.start();
     if (this.product !== undefined) {
-      const writeClusterFiles = async (): Promise<unknown> => (this.storage.state = { index: this.log.index, timeMs: host.wallMs() });
-      new this.product.BackupScheduler({ ...parts, listRegistries: async () => [], writeClusterFiles }).start();
+      const writeClusterFiles = async (): Promise<unknown> =>
+        (this.storage.state = { index: this.log.index, timeMs: host.wallMs() });
+      new this.product.BackupScheduler({
+        ...parts,
+        listRegistries: async () => [],
+        writeClusterFiles,
+      }).start();
       // No scenario has a registry.
       new RebuildLoop(parts as unknown as RegistryParts, context.logger).start();
     }
-    const api = { ...orchestratorHandlers(parts), ...jobsHandlers(parts), ...volumesHandlers(parts), ...restoresHandlers(parts), ...backupsHandlers({ ...parts, probeFrom: async () => {} }) };
+    const api = {
+      ...orchestratorHandlers(parts),
+      ...jobsHandlers(parts),
+      ...volumesHandlers(parts),
+      ...restoresHandlers(parts),
+      ...backupsHandlers({ ...parts, probeFrom: async () => {} }),
+    };
     return { host, replica, master, agents, view, parts, api, directory, names, endings };
   }
 

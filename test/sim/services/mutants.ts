@@ -21,6 +21,7 @@ function mutant(
 }
 
 const [ENGINE, SERVICES, JOBS] = ['orchestrator/engine', 'orchestrator/services', 'orchestrator/jobs'];
+const COPIES = 'orchestrator/volumes/core/copies';
 
 export const MUTANTS: readonly Mutant[] = [
   mutant(
@@ -302,5 +303,47 @@ export const MUTANTS: readonly Mutant[] = [
     `${SERVICES}/shared-volumes`,
     'count - writers.length',
     'count',
+  ),
+  mutant(
+    'what-if',
+    'nobody-makes-way',
+    "the users of a volume stay down if replicas fill its copy's host",
+    `${COPIES}/step`,
+    'seatUsers, ',
+    '',
+  ),
+  {
+    rule: 'recovery',
+    name: 'outgrown-copy-stays',
+    about: "a volume grows beyond the disk of its copy's host, without a refusal, a new copy or a finding",
+    edits: [
+      { file: 'lib/orchestrator/api/volume-faults.js', find: 'mostMb >= neededMb', replace: 'true' },
+      { file: `lib/${COPIES}/replenish.js`, find: 'isOutgrown(world, set, one)', replace: 'false' },
+      { file: 'lib/orchestrator/copies/view.js', find: ' - small.length', replace: '' },
+    ],
+  },
+  mutant(
+    'copies',
+    'lease-not-enforced',
+    'a host that is cut off writes on after its lease',
+    'agent/leases/leases',
+    'this.enforcer.enforce(leases)',
+    '',
+  ),
+  mutant(
+    'copies',
+    'former-primary-forgets',
+    'a demoted primary is no candidate for a failover',
+    'agent/copies/stream/receiver',
+    'Number(live !== null)',
+    '1',
+  ),
+  mutant(
+    'remedies',
+    'restore-awaited',
+    'the doctor advises waiting for a restore that fits nowhere',
+    'observe/doctor/services',
+    'lacksRoom && awaited',
+    'false && awaited',
   ),
 ];

@@ -1,6 +1,11 @@
 // What a person does for each part of a remedy.
 import { parseVolumeName } from '../../../lib/orchestrator/index.js';
-import type { NamedAgent, Precondition, RemedyOption, RemedyStep } from '../../../lib/orchestrator/remedies/remedy.js';
+import type {
+  NamedAgent,
+  Precondition,
+  RemedyOption,
+  RemedyStep,
+} from '../../../lib/orchestrator/remedies/remedy.js';
 import { backupsService, restoresService, volumesService } from '../../../lib/wire/index.js';
 import type { Agent } from './agent.js';
 import type { Cluster } from './cluster.js';
@@ -14,7 +19,8 @@ function agentOf(cluster: Cluster, { id }: NamedAgent): Agent {
 }
 
 export function canFollow(cluster: Cluster, { given, steps }: RemedyOption): boolean {
-  const isPossible = (step: RemedyStep): boolean => step.kind !== 'manual' && !(step.kind === 'start-agent' && agentOf(cluster, step.agent).isGone);
+  const isPossible = (step: RemedyStep): boolean =>
+    step.kind !== 'manual' && !(step.kind === 'start-agent' && agentOf(cluster, step.agent).isGone);
   return steps.every(isPossible) && given.every(({ kind }) => kind !== 'cause-removed');
 }
 
@@ -38,7 +44,8 @@ async function take(cluster: Cluster, step: RemedyStep): Promise<unknown> {
   const id = `remedy-${time.nowMs}`;
   const name = 'volume' in step ? step.volume : '';
   const { name: holder, ordinal = 0 } = parseVolumeName(name);
-  if (['fail-over', 'restore-backup', 'replace-volume'].includes(step.kind)) events.emit('lossAccepted', name, true);
+  if (['fail-over', 'restore-backup', 'replace-volume'].includes(step.kind))
+    events.emit('lossAccepted', name, true);
   switch (step.kind) {
     case 'start-agent':
       return agentOf(cluster, step.agent).bringBack();
@@ -47,7 +54,10 @@ async function take(cluster: Cluster, step: RemedyStep): Promise<unknown> {
     case 'reactivate-agent':
       return operator.reactivate(agentOf(cluster, step.agent));
     case 'remove-agent':
-      return operator.tell({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value: step.agent.id } } });
+      return operator.tell({
+        type: 'MARK_AGENT_GONE',
+        mark_agent_gone: { agent_id: { value: step.agent.id } },
+      });
     case 'add-agent':
       cluster.join(SPARE);
       return time.sleep(JOIN_MS);
@@ -58,7 +68,11 @@ async function take(cluster: Cluster, step: RemedyStep): Promise<unknown> {
     case 'replace-volume':
       return operator.services.replace(holder, String(ordinal));
     case 'restore-backup':
-      return invoke(restoresService.methods.restoreBackups, { choice: { name }, id, allow_empty: step.allowEmpty });
+      return invoke(restoresService.methods.restoreBackups, {
+        choice: { name },
+        id,
+        allow_empty: step.allowEmpty,
+      });
     case 'cancel-restore':
       return invoke(restoresService.methods.cancelRestores, { name });
     case 'run-backup':

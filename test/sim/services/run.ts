@@ -25,7 +25,9 @@ export async function simulate(scenario: Scenario, options: RunOptions = {}): Pr
   const { steps, calmAt = (steps.at(-1)?.[0] ?? 0) + 30, neglected = [] } = scenario;
   const data = new CopiedData(cluster);
   // The other checkers take it that an instance stays with its volumes.
-  events.observers.push(...(lastLoss ? [new Safety(cluster), new NoOutage(cluster), data] : checkersOf(cluster)));
+  events.observers.push(
+    ...(lastLoss ? [new Safety(cluster), new NoOutage(cluster), data] : checkersOf(cluster)),
+  );
   await time.run(async () => {
     masters.elect();
     for (const { name } of cluster.agents) cluster.agent(name).start();

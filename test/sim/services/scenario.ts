@@ -37,7 +37,13 @@ export type Action =
   /** The current version can no longer be launched, as if a file of its `uris` were deleted. */
   | readonly ['delete-file', service: string]
   /** These three lines need `Scenario.lastLoss`. */
-  | readonly ['strike', host: Role, service: string, fault: 'cut-off' | 'isolate' | 'power-off', backAfter: number | 'never']
+  | readonly [
+      'strike',
+      host: Role,
+      service: string,
+      fault: 'cut-off' | 'isolate' | 'power-off',
+      backAfter: number | 'never',
+    ]
   | readonly ['fail-over', volume: string]
   | readonly ['enable-backups' | 'back-up' | 'rebuild']
   | readonly ['hoard', longestHold: number]

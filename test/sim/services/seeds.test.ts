@@ -19,4 +19,10 @@ describe('the simulator of services and jobs', () => {
     assert.ok(first.some((line) => line.endsWith(' starts')));
     assert.deepEqual(await traceOf(5), first);
   });
+
+  it('replays a seed in which the real code of copies fails over', async () => {
+    const first = await traceOf(7);
+    assert.ok(first.some((line) => line.includes('promoted a copy')));
+    assert.deepEqual(await traceOf(7), first);
+  });
 });

@@ -12,7 +12,10 @@ export class Storage {
   readonly contents: Map<string, string> = new Map();
   /** The last backup of the masters' state, as a position in their log. */
   state: { readonly index: number; readonly timeMs: number } | undefined;
-  readonly access: api.RepositoryAccess = { storage: { location: ROOT }, password: 'secret' } as api.RepositoryAccess;
+  readonly access: api.RepositoryAccess = {
+    storage: { location: ROOT },
+    password: 'secret',
+  } as api.RepositoryAccess;
   readonly repositories: Repositories = {
     workDir: `${ROOT}/restic`,
     access: async () => this.access,
@@ -27,7 +30,10 @@ export class Storage {
   }
 
   /** What an agent does for BACK_UP. */
-  save({ id: run, sources }: api.BackupCall, read: (volume: VolumeName) => string): Given<api.BackupProgress> {
+  save(
+    { id: run, sources }: api.BackupCall,
+    read: (volume: VolumeName) => string,
+  ): Given<api.BackupProgress> {
     const results = sources.map(({ name, volume, size_mb: sizeMb }) => {
       const content = read(volume!);
       if (content === '') return { name, empty: true };

@@ -96,7 +96,8 @@ export class Time {
 
   /** A master or an agent has no reason to log an error here. Of its information, the trace has what begins with `topic`. */
   logger(who: string, topic: string = ''): Logger {
-    const note = (fields: object, message: string): void => this.note(who, () => `${message} ${JSON.stringify(fields)}`);
+    const note = (fields: object, message: string): void =>
+      this.note(who, () => `${message} ${JSON.stringify(fields)}`);
     const logger: Logger = {
       debug: () => {},
       info: (fields, message) => void (message.startsWith(topic) && note(fields, message)),

@@ -54,7 +54,8 @@ export class Transfers {
   }
 
   private start({ verb, replace, backup_files: files }: api.VolumeCall, volume: VolumeName): Transfer {
-    if (verb === 'START_RESTORE') return { state: 'staged', content: this.storage.contents.get(files!.id)!, offset: 0 };
+    if (verb === 'START_RESTORE')
+      return { state: 'staged', content: this.storage.contents.get(files!.id)!, offset: 0 };
     if (verb !== 'START_EXPORT' && verb !== 'START_IMPORT') throw lost();
     this.checkUnused(volume);
     const content = this.disk.read(volume);

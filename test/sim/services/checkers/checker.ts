@@ -18,7 +18,11 @@ export type Rule =
   | 'rebalance'
   | 'gangs'
   | 'gang-queue'
-  | 'volumes' | 'copies' | 'recovery' | 'remedies' | 'what-if';
+  | 'volumes'
+  | 'copies'
+  | 'recovery'
+  | 'remedies'
+  | 'what-if';
 
 export abstract class Checker {
   protected abstract readonly rule: Rule;

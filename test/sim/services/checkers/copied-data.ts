@@ -27,7 +27,10 @@ export class CopiedData extends Checker implements Observer {
     const state = { ...identify(task, use), content, atMs: this.cluster.nowMs, task };
     const rival = this.latest.get(state.title)?.task ?? task;
     if (rival !== task)
-      this.expect(rival.agent === task.agent || rival.process === null, () => `${rival.id} and ${task.id} write ${state.title} on two hosts`);
+      this.expect(
+        rival.agent === task.agent || rival.process === null,
+        () => `${rival.id} and ${task.id} write ${state.title} on two hosts`,
+      );
     this.states.set(content, state);
     this.latest.set(state.title, state);
   }
@@ -36,7 +39,9 @@ export class CopiedData extends Checker implements Observer {
   lossAccepted(volume: string | null, isAdvised: boolean): void {
     const { agents, masters } = this.cluster;
     for (const { title, name, ordinal } of this.latest.values()) {
-      const isMeant = volume === null || (ordinal === null ? !volume.includes(':') : volume.startsWith(`${name}:${ordinal}`));
+      const isMeant =
+        volume === null ||
+        (ordinal === null ? !volume.includes(':') : volume.startsWith(`${name}:${ordinal}`));
       if (!isMeant) continue;
       const times = [
         this.newestMs(title, masters.storage.contents.values()),
@@ -58,8 +63,14 @@ export class CopiedData extends Checker implements Observer {
       if (task.agent !== latest.task.agent) this.acceptedMs.delete(title);
       if (found === latest.content) continue;
       if (acceptedMs === undefined) this.checkLoss(latest, found, finds);
-      else if (acceptedMs === 0) this.excuse('no data was left, or the doctor was not asked', 'copies/newest');
-      else this.expect(foundMs >= acceptedMs, () => `${finds}, although a reachable host or a backup had it as of ${seconds(acceptedMs)}`, 'copies/newest');
+      else if (acceptedMs === 0)
+        this.excuse('no data was left, or the doctor was not asked', 'copies/newest');
+      else
+        this.expect(
+          foundMs >= acceptedMs,
+          () => `${finds}, although a reachable host or a backup had it as of ${seconds(acceptedMs)}`,
+          'copies/newest',
+        );
     }
   }
 
@@ -74,8 +85,12 @@ export class CopiedData extends Checker implements Observer {
   }
 
   private checkLoss(latest: State, found: string, finds: string): void {
-    const { failover, maxLoss = DEFAULT_MAX_LOSS } = this.cluster.releases.of(latest.name).at(-1)!.spec.volumes[0]!;
-    const firstLost = [...this.states.values()].find(({ content }) => latest.content.startsWith(content) && !found.startsWith(content)) ?? latest;
+    const { failover, maxLoss = DEFAULT_MAX_LOSS } = this.cluster.releases.of(latest.name).at(-1)!.spec
+      .volumes[0]!;
+    const firstLost =
+      [...this.states.values()].find(
+        ({ content }) => latest.content.startsWith(content) && !found.startsWith(content),
+      ) ?? latest;
     const mayLose = failover === 'automatic' && latest.task.agent.cutMs >= firstLost.atMs;
     this.expect(
       mayLose && latest.atMs - firstLost.atMs <= maxLoss * 1000,

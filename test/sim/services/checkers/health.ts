@@ -12,7 +12,9 @@ export function specsOf({ releases }: Cluster): ServiceSpec[] {
 }
 
 export function answering(cluster: Cluster, { name }: ServiceSpec): Task[] {
-  return cluster.tasksOf(name).filter(({ agent, process }) => agent.lostMs === null && process?.answers(cluster.nowMs));
+  return cluster
+    .tasksOf(name)
+    .filter(({ agent, process }) => agent.lostMs === null && process?.answers(cluster.nowMs));
 }
 
 /** The services that lack an instance. */
@@ -26,13 +28,17 @@ export async function untilWhole(cluster: Cluster, patienceMs: number): Promise<
 }
 
 /** Its own volumes, and the shared ones that it mounts. */
-export function volumesOf({ releases }: Cluster, { volumes, sharedVolumes }: ServiceSpec): ServiceSpec['volumes'] {
+export function volumesOf(
+  { releases }: Cluster,
+  { volumes, sharedVolumes }: ServiceSpec,
+): ServiceSpec['volumes'] {
   return [...volumes, ...sharedVolumes.flatMap(({ from }) => releases.of(from).at(-1)!.spec.volumes)];
 }
 
 export async function askDoctor({ operator, time }: Cluster): Promise<Finding[]> {
   const findings = await operator.ask(true, ({ parts }) => workloadFindings(parts, FULL_ACCESS));
-  for (const { summary, evidence, remedy } of findings) time.note('doctor', () => `${summary} (${evidence.join('; ')}). ${remedy}`);
+  for (const { summary, evidence, remedy } of findings)
+    time.note('doctor', () => `${summary} (${evidence.join('; ')}). ${remedy}`);
   return findings;
 }
 
@@ -40,6 +46,7 @@ export async function askDoctor({ operator, time }: Cluster): Promise<Finding[]>
 export function findingsAbout({ name, sharedVolumes }: ServiceSpec, findings: readonly Finding[]): Finding[] {
   const names = [name, ...sharedVolumes.map(({ from }) => from)];
   return findings.filter(
-    ({ code, subject }) => code === 'rebuilding' || (names.includes(subject.split(':')[0]!) && !/backup|kept-writes/.test(code)),
+    ({ code, subject }) =>
+      code === 'rebuilding' || (names.includes(subject.split(':')[0]!) && !/backup|kept-writes/.test(code)),
   );
 }

@@ -22,7 +22,12 @@ export class Recovery extends Checker {
         const lack = this.lackOf(spec, data);
         const holds = lack === null || findingsAbout(spec, findings).length > 0;
         if (!holds && cluster.nowMs < endMs) unexplained.push(spec);
-        else this.expect(holds, () => `${spec.name} lacks ${lack}, and the doctor has no finding about it`, lack === null ? 'recovery' : 'recovery/finding');
+        else
+          this.expect(
+            holds,
+            () => `${spec.name} lacks ${lack}, and the doctor has no finding about it`,
+            lack === null ? 'recovery' : 'recovery/finding',
+          );
       }
       open = unexplained;
       if (open.length === 0) return;
@@ -35,9 +40,13 @@ export class Recovery extends Checker {
     const volumes = volumesOf(cluster, spec);
     const sizeMb = volumes.reduce((sum, { size }) => sum + size, 0);
     const large = cluster.agents.filter(({ lostMs, diskMb }) => lostMs === null && diskMb >= sizeMb);
-    const titles = answering(cluster, spec).flatMap((task) => task.launch.volumes.map((use) => identify(task, use).title));
+    const titles = answering(cluster, spec).flatMap((task) =>
+      task.launch.volumes.map((use) => identify(task, use).title),
+    );
     const bare = titles.find(
-      (title) => large.filter((one) => data.heldMs(title, one) > Math.max(0, cluster.nowMs - RECENT_MS)).length < (volumes[0]!.copies ?? 1),
+      (title) =>
+        large.filter((one) => data.heldMs(title, one) > Math.max(0, cluster.nowMs - RECENT_MS)).length <
+        (volumes[0]!.copies ?? 1),
     );
     return bare === undefined ? null : `a recent copy of ${bare} on a host with the disk for it`;
   }

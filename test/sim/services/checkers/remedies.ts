@@ -30,24 +30,32 @@ export class Remedies extends Checker {
     for (const spec of new Set([...needed, ...down]))
       this.expect(
         !down.includes(spec),
-        () => `${spec.name} lacks an instance after all remedies; the doctor has ${findings.map(({ code }) => code).join(', ') || 'no finding'}`,
+        () =>
+          `${spec.name} lacks an instance after all remedies; the doctor has ${findings.map(({ code }) => code).join(', ') || 'no finding'}`,
         'remedies/cured',
       );
-    for (const { code } of findings.filter((one) => one.code !== 'no-backup')) this.excuse(`${code} is left to a person`);
+    for (const { code } of findings.filter((one) => one.code !== 'no-backup'))
+      this.excuse(`${code} is left to a person`);
   }
 
-  /** The first that can be followed, of the gravest finding. Only waiting in vain leads on to an option with older data. */
+  /** That of the gravest finding, but acting goes before waiting. Only waiting in vain leads on to an option with older data. */
   private takeOption(findings: readonly Finding[]): RemedyOption | undefined {
-    for (const { subject, options = [] } of findings.toSorted((a, b) => a.severity.localeCompare(b.severity))) {
-      for (const option of options.filter((one) => canFollow(this.cluster, one))) {
-        const key = JSON.stringify([subject, option]);
-        const [tries, waits] = [this.tries.get(key) ?? 0, option.steps[0]!.kind === 'wait'];
-        this.tries.set(key, tries + 1);
-        if (tries < TRIES[waits ? 'waiting' : 'acting']) return option;
-        if (!waits) break;
-      }
-    }
-    return undefined;
+    const offers = findings
+      .toSorted((a, b) => a.severity.localeCompare(b.severity))
+      .flatMap(({ subject, options = [] }) => {
+        const all = options
+          .filter((one) => canFollow(this.cluster, one))
+          .map((option) => {
+            const key = JSON.stringify([subject, option]);
+            return { option, key, tries: this.tries.get(key) ?? 0, waits: option.steps[0]!.kind === 'wait' };
+          });
+        return all.find(({ waits, tries }) => !waits || tries < TRIES.waiting) ?? [];
+      });
+    const chosen =
+      offers.find(({ waits, tries }) => !waits && tries < TRIES.acting) ??
+      offers.find(({ waits }) => waits && degraded(this.cluster).length > 0);
+    if (chosen !== undefined) this.tries.set(chosen.key, chosen.tries + 1);
+    return chosen?.option;
   }
 
   private async attempt(option: RemedyOption): Promise<void> {

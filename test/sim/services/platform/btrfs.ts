@@ -21,7 +21,11 @@ export function findObstacle(): string {
   return '';
 }
 
-export async function btrfs(_noun: 'subvolume', verb: 'create' | 'snapshot', ...args: string[]): Promise<void> {
+export async function btrfs(
+  _noun: 'subvolume',
+  verb: 'create' | 'snapshot',
+  ...args: string[]
+): Promise<void> {
   if (verb === 'create') mkdir(args[0]!);
   else copy(args.at(-2)!, args.at(-1)!);
   await work('snapshot');

@@ -11,9 +11,11 @@ interface Directory {
 export const ROOT = '/dev/null';
 
 let top: Directory = {};
+let wallMs: () => number;
+const createdMs = new WeakMap<Directory, number>();
 
-export function eraseAll(): void {
-  top = {};
+export function eraseAll(clock: () => number): void {
+  [top, wallMs] = [{}, clock];
 }
 
 export function find(file: string): Tree | undefined {
@@ -29,7 +31,9 @@ export function get(file: string): Tree {
 }
 
 export function mkdir(directory: string): Directory {
-  return directory.split('/').reduce((parent, name) => (parent[name] ??= {}) as Directory, top);
+  const made = directory.split('/').reduce((parent, name) => (parent[name] ??= {}) as Directory, top);
+  if (!createdMs.has(made)) createdMs.set(made, wallMs());
+  return made;
 }
 
 export function put(file: string, tree: Tree): void {
@@ -57,7 +61,8 @@ function rename(from: string, to: string): void {
 function describe(name: string, tree: Tree | undefined): object | undefined {
   if (tree === undefined) return undefined;
   const isFile = typeof tree === 'string';
-  return { name, uid: 0, mode: 0o755, isFile: () => isFile, isDirectory: () => !isFile };
+  const mtimeMs = isFile ? 0 : (createdMs.get(tree) ?? 0);
+  return { name, mtimeMs, uid: 0, mode: 0o755, isFile: () => isFile, isDirectory: () => !isFile };
 }
 
 const fs: object = {

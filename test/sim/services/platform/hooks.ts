@@ -13,7 +13,8 @@ const STAND_INS: readonly (readonly [RegExp, string])[] = [
   [/\/lib\/(tools|pki|agent\/confined)\/index\.js$/, 'trees'],
   [/\/agent\/(backups\/staging\/space|volumes\/first-content|volumes\/store)\.js$/, 'trees'],
 ];
-const RELINKED = /\/lib\/(agent\/(copies\/|leases\/|names\.js)|orchestrator\/backups\/(scheduler|master-runs)\.js)/;
+const RELINKED =
+  /\/lib\/(agent\/(copies\/|leases\/|names\.js)|orchestrator\/backups\/(scheduler|master-runs)\.js)/;
 
 /** @public Node calls it. */
 export const resolve: ResolveHook = async (specifier, context, next) => {

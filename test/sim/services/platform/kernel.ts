@@ -2,6 +2,7 @@
 import { below, must, type Random } from '../../../../lib/base/index.js';
 import type { Host, Running } from '../../node/host.js';
 import type { HostState } from '../host-state.js';
+import type { Time } from '../time.js';
 import { eraseAll } from './files.js';
 
 export { createHash } from 'node:crypto';
@@ -21,10 +22,10 @@ export interface Boot {
 export const boots: Map<string, Boot> = new Map();
 let running: Running = { host: null };
 
-export function resetPlatform(ofRun: Running): void {
-  running = ofRun;
+export function resetPlatform(time: Time): void {
+  running = time.running;
   boots.clear();
-  eraseAll();
+  eraseAll(() => time.wallMs);
 }
 
 export function thisBoot(): Boot {
@@ -32,7 +33,11 @@ export function thisBoot(): Boot {
   return must(boot, "an agent's code runs outside the events of its process");
 }
 
-export async function setTimeout(delayMs: number, _value?: undefined, options?: { signal?: AbortSignal }): Promise<void> {
+export async function setTimeout(
+  delayMs: number,
+  _value?: undefined,
+  options?: { signal?: AbortSignal },
+): Promise<void> {
   await new Promise<void>((resolve) => thisBoot().process.after(delayMs, resolve));
   options?.signal?.throwIfAborted();
 }

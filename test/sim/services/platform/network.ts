@@ -31,12 +31,17 @@ export class CopyConnection {
     this.address = address;
   }
 
-  request({ method, path: url, headers = {} }: Request, write?: (body: PassThrough) => void): Promise<string> {
+  request(
+    { method, path: url, headers = {} }: Request,
+    write?: (body: PassThrough) => void,
+  ): Promise<string> {
     const [own, peer] = [thisBoot(), boots.get(this.address)];
     return new Promise((resolve, reject) => {
       this.fail = reject;
       if (this.isClosed) return this.close();
-      const timer = own.process.after(SILENCE_MS, () => reject(new Error(`the connection to ${this.address} failed (ETIMEDOUT)`)));
+      const timer = own.process.after(SILENCE_MS, () =>
+        reject(new Error(`the connection to ${this.address} failed (ETIMEDOUT)`)),
+      );
       if (peer === undefined) return;
       let status = 200;
       const response = {
@@ -53,7 +58,12 @@ export class CopyConnection {
           }),
       };
       const send = (body?: Buffer): void =>
-        carry(own, peer, () => peer.serve(Object.assign(new PassThrough().end(body), { method, url, headers, socket: own }), response));
+        carry(own, peer, () =>
+          peer.serve(
+            Object.assign(new PassThrough().end(body), { method, url, headers, socket: own }),
+            response,
+          ),
+        );
       if (write === undefined) return send();
       const body = Object.assign(new PassThrough(), { flushHeaders() {} });
       write(body);
@@ -68,5 +78,6 @@ export class CopyConnection {
 }
 
 function carry(from: Boot, to: Boot, deliver: () => void): void {
-  if (from.host.isolatedMs === null && to.host.isolatedMs === null) to.process.after(between(from.random, 1, 20), deliver);
+  if (from.host.isolatedMs === null && to.host.isolatedMs === null)
+    to.process.after(between(from.random, 1, 20), deliver);
 }
