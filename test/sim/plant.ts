@@ -13,7 +13,7 @@ export async function plant(name: string, edits: readonly Edit[]): Promise<strin
   for (const part of ['lib', 'chaos/mutants', 'test/sim']) {
     await cp(path.join(DIST, part), path.join(folder, 'dist', part), { recursive: true, filter: isLoaded });
   }
-  for (const shared of ['node_modules', 'protos']) {
+  for (const shared of ['node_modules', 'protos', 'test']) {
     await symlink(path.join(DIST, '..', shared), path.join(folder, shared), 'junction');
   }
   await writeFile(path.join(folder, 'package.json'), '{ "type": "module" }\n');
