@@ -9,8 +9,8 @@ import { copyOn, isConfirmed, liveCopies, switchOf, type CopySet } from './copie
 
 /** Throws if the writes could lose data. */
 export function assertInvariants(world: World, writes: readonly Write[]): void {
-  const after = <T extends object>(key: string): T | undefined =>
-    ((writes.findLast((one) => one.key === key) ?? world.record(key))?.value ?? undefined) as T | undefined;
+  const after = (key: string): Partial<Slot & CopySet> =>
+    (writes.findLast((one) => one.key === key) ?? world.record(key))?.value ?? {};
   for (const { key, value } of writes) {
     const [, name = '', part] = /^service\/(.+)#(copies|slot|release)\//.exec(key) ?? [];
     const before = part && world.record(key)?.value;
@@ -20,11 +20,11 @@ export function assertInvariants(world: World, writes: readonly Write[]): void {
       const { ordinal, reservation, copySet = '' } = value as Slot;
       const move = lastMoveOf(world, { name, ordinal });
       const isFilled = move?.state === 'copied' && move.target?.reservation === reservation;
-      const isPromoted = after<CopySet>(copySet)?.members.some((one) => one.reservation === reservation);
+      const isPromoted = after(copySet).members?.some((one) => one.reservation === reservation);
       must(isFilled || isPromoted === true, 'a slot switches only to a place that has its files');
     }
     if (part === 'release' && value && (value as Release).hold === undefined) {
-      const kept = world.parts(volumeOwner(name), 'slot/').map((one) => after<Slot>(one.key)?.reservation);
+      const kept = world.parts(volumeOwner(name), 'slot/').map((one) => after(one.key).reservation);
       must(!kept.includes((value as Release).reservation), "a slot's volumes are not deleted");
     }
   }
