@@ -24,7 +24,7 @@ const TIES: Readonly<
   },
   'automatic-failover': {
     why: 'its volumes must fail over first',
-    remedy: 'Nothing is needed: it would have room on another agent.',
+    remedy: 'Nothing is needed: it would fit on another agent.',
   },
   'no-room': {
     why: 'after a failover no agent would have the resources or the quota for the users of its volumes',
