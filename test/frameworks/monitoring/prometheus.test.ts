@@ -120,6 +120,8 @@ describe('monitoring a secure cluster', () => {
     const names = new Set(rules.flatMap(({ expr }) => expr.match(/tepui_\w+/g) ?? []));
     // Only an agent with health checks has it.
     names.delete('tepui_agent_health_check_failing');
+    // These need a volume whose size is enforced; test/copies/support/alerts-suite.ts reads them.
+    for (const name of ['tepui_volume_used_bytes', 'tepui_volume_size_bytes']) names.delete(name);
     for (const name of names) assert.notDeepEqual(await query(name), [], name);
   });
 
