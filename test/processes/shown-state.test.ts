@@ -114,7 +114,7 @@ describe('what a cluster shows of its services', function () {
       assert.match(await get('/v2/apps/db'), /"tasksRunning":0.*"state":"TASK_RUNNING"/);
       await shows(
         ['explain', 'db'],
-        /1 instance is unreachable, on agent a1\n.*services replace[^]*State: down/,
+        /1 instance is unreachable, on agent a1\n.*which copy or backup[^]*State: down/,
       );
       assert.match(await tepui('volumes'), /^db:0\/data +a1 .* unreachable +db$/m);
       await found(client.operator, 'service-degraded', /db is down/);
