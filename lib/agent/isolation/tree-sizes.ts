@@ -66,12 +66,10 @@ export class TreeSizes {
     const nowMs = this.ports.clock.monotonicMs();
     const urgent = new Set(quotas.filter((one) => this.mayExceed(one)).flatMap((one) => one.directories));
     await this.walk('mayExceed', ({ directory }) => urgent.has(directory));
-    await this.walk(
-      'mayDiffer',
-      ({ used, walkedMs }) => walkedMs < nowMs && !(used.most - used.least < NOISE_BYTES),
-    );
-    if ([...this.trees.values()].some(({ walkedMs }) => nowMs - walkedMs >= OLD_MS))
-      await this.walk('isOld', ({ walkedMs }) => walkedMs < nowMs);
+    await this.walk('mayDiffer', (tree) => tree.walkedMs < nowMs && mayDiffer(tree));
+    // A tree that may differ waits for its turn already.
+    if ([...this.trees.values()].some((tree) => nowMs - tree.walkedMs >= OLD_MS && !mayDiffer(tree)))
+      await this.walk('isOld', (tree) => tree.walkedMs < nowMs && !mayDiffer(tree));
   }
 
   private async track(wanted: ReadonlySet<string>): Promise<void> {
@@ -117,6 +115,10 @@ export class TreeSizes {
     this.dueMs[reason] = startedMs + PAUSE_FACTORS[reason] * (clock.monotonicMs() - startedMs);
     await this.readUsedSpace();
   }
+}
+
+function mayDiffer({ used }: Tree): boolean {
+  return !(used.most - used.least < NOISE_BYTES);
 }
 
 function steadyAt(bytes: number): Tree['used'] {
