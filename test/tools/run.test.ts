@@ -15,7 +15,7 @@ describe("a host's tool", () => {
   });
 
   it('fails with its last complaint, however much came before', async () => {
-    await assert.rejects(shell('yes | head -n 3000000 >&2; echo why >&2; exit 3'), {
+    await assert.rejects(shell('seq 1000000 >&2; echo why >&2; exit 3'), {
       code: 3,
       message: 'sh: why',
     });
@@ -28,7 +28,7 @@ describe("a host's tool", () => {
   });
 
   it('is killed if it prints without end', async () => {
-    await assert.rejects(runTool('yes', []), { code: 'ENOBUFS' });
+    await assert.rejects(runTool('cat', ['/dev/zero']), { code: 'ENOBUFS' });
   });
 
   it('has finished although its daemon keeps its pipes', async () => {
@@ -36,7 +36,7 @@ describe("a host's tool", () => {
   });
 
   it('streams more than the limit of collected output', async () => {
-    const { child, failure } = startTool('sh', ['-c', 'yes | head -n 3000000']);
+    const { child, failure } = startTool('sh', ['-c', 'head -c 6000000 /dev/zero']);
     assert.equal((await buffer(child.stdout)).length, 6_000_000);
     assert.equal(await failure, null);
   });
@@ -56,7 +56,7 @@ describe("a host's tool", () => {
 
   if (process.platform === 'linux')
     it('outlives an idle tool while its child works in silence', async () => {
-      const busy = startTool('sh', ['-c', 'echo; yes >/dev/null; true'], { stallMs: 800 });
+      const busy = startTool('sh', ['-c', 'echo; cat /dev/zero >/dev/null; true'], { stallMs: 800 });
       await once(busy.child.stdout, 'data');
       await assert.rejects(shell('sleep 1000; true', { stallMs: 1200 }), /no progress for 1.2 s/);
       busy.kill();
