@@ -158,11 +158,15 @@ function underWay(rollout: Rollout, status: Status, awaitsBalancer: boolean): St
     awaitsReplacement(pass, spec, deployment);
   const pulledMs = lastPullProgressMs(rollout);
   const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
+  const { deadline } = spec.update;
+  // Instances that are ready for promotion only for moments must not renew the deadline for ever.
+  const isFlapping =
+    deployment.state === 'awaiting-promotion' &&
+    pass.world.ageMs(deployment.progressMs, nowMs) < (2 * deadline * 1000) / DEADLINE_PARTS;
   const hasProgressed =
-    available > deployment.best || hasPulled || (!isAhead && !awaitsInstances(deployment));
+    available > deployment.best || hasPulled || (!isAhead && !awaitsInstances(deployment) && !isFlapping);
   const counts = `${available} of ${rollout.obstacle === null ? rollout.quota : count} instances are ready`;
   const crashes = tooManyFailures(desired, status, deployment.failures);
-  const { deadline } = spec.update;
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;
   const { isLate, ...stall } = stallOf(pass, sinceProgress, isAhead ? 0 : deadline * 1000);
   if (crashes !== null || isLate) {
