@@ -51,7 +51,11 @@ export function drawCopies(random: Random, turn: number): Scenario & { readonly 
   ];
   const at = second(20, 35);
   if (plot === 'twice') {
-    steps.push(strike(at), strike(at + second(0, 40)));
+    // Only a writer that runs on in isolation needs its lease to stop it.
+    steps.push(
+      turn % 2 === 1 ? [at, 'strike', 'writer', name, 'isolate', 45] : strike(at),
+      strike(at + second(0, 40)),
+    );
     if (chance(random, 0.4)) steps.push([at + second(5, 25), 'fail-over', volume]);
   }
   // The first writer's host returns only after its successor's is gone.

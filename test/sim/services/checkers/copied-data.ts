@@ -38,16 +38,28 @@ export class CopiedData extends Checker implements Observer {
   /** The shared volumes of a scenario are all mounted together. */
   lossAccepted(volume: string | null, isAdvised: boolean): void {
     const { agents, masters } = this.cluster;
-    for (const { title, name, ordinal } of this.latest.values()) {
-      const isMeant =
+    const meant = [...this.latest.values()].filter(
+      ({ name, ordinal }) =>
         volume === null ||
-        (ordinal === null ? !volume.includes(':') : volume.startsWith(`${name}:${ordinal}`));
-      if (!isMeant) continue;
-      const times = [
-        this.newestMs(title, masters.storage.contents.values()),
-        ...agents.filter(({ lostMs }) => lostMs === null).map((one) => this.heldMs(title, one)),
-      ];
-      this.acceptedMs.set(title, isAdvised ? Math.max(...times) : 0);
+        (ordinal === null ? !volume.includes(':') : volume.startsWith(`${name}:${ordinal}`)),
+    );
+    const holders = agents.filter((host) => {
+      const held =
+        host.lostMs === null ? meant.filter(({ title }) => this.heldMs(title, host) > 0).length : 0;
+      if (held > 0 && held < meant.length)
+        this.excuse('a host has only some of the volumes', 'copies/newest');
+      return held === meant.length;
+    });
+    const contents = [
+      ...masters.storage.contents.values(),
+      ...holders.flatMap(({ name }) => [...this.cluster.agent(name).disk.contents.values()]),
+    ];
+    for (const { title, content: latest } of meant) {
+      // Writes that the users have already gone on without are not owed to them again.
+      const owed = [...this.states.keys()].filter(
+        (one) => latest.startsWith(one) && contents.some((held) => held.startsWith(one)),
+      );
+      this.acceptedMs.set(title, isAdvised ? this.newestMs(title, owed) : 0);
     }
   }
 
