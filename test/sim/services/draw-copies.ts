@@ -17,6 +17,8 @@ const COMMON = { command: 'serve start=0.5', ready: {}, role: 'shop', cpus: 0.1 
 export function drawCopies(random: Random, turn: number): Scenario & { readonly calmAt: number } {
   const plot = PLOTS[turn % PLOTS.length]!;
   const isQuiet = plot === 'crowded' || plot === 'grown';
+  // Only a writer that runs on in isolation needs its lease to stop it.
+  const isolates = plot === 'twice' && turn % 2 === 1;
   const agents = Array.from(
     { length: between(random, plot === 'relapse' ? 2 : 3, 4) },
     (_, i): AgentPlan => ({
@@ -26,7 +28,7 @@ export function drawCopies(random: Random, turn: number): Scenario & { readonly 
     }),
   );
   const names = chance(random, 0.2) ? ['db', 'app'] : [pick(random, ['db', 'app'])];
-  const workloads = names.map((name) => drawWorkload(random, name, isQuiet));
+  const workloads = names.map((name) => drawWorkload(random, name, isQuiet || isolates));
   const { name, volume, specs } = pick(random, workloads);
   const second = (from: number, to: number): number => between(random, from * 10, to * 10) / 10;
   const steps: Step[] = [[4, 'apply', ...workloads.flatMap((one) => one.specs(100))]];
@@ -51,9 +53,8 @@ export function drawCopies(random: Random, turn: number): Scenario & { readonly 
   ];
   const at = second(20, 35);
   if (plot === 'twice') {
-    // Only a writer that runs on in isolation needs its lease to stop it.
     steps.push(
-      turn % 2 === 1 ? [at, 'strike', 'writer', name, 'isolate', 45] : strike(at),
+      isolates ? [at, 'strike', 'writer', name, 'isolate', 45] : strike(at),
       strike(at + second(0, 40)),
     );
     if (chance(random, 0.4)) steps.push([at + second(5, 25), 'fail-over', volume]);
