@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { hierarchies } from '../../chaos/hosts/box.js';
+import { BalancerIsolator } from '../../lib/agent/isolation/balancer.js';
+import { markOf } from '../../lib/agent/isolation/containers.js';
+import type { Container } from '../../lib/agent/isolation/types.js';
 import { removeCgroup } from '../../lib/agent/platform/cgroup-files.js';
 
 const lib = (file: string): string => JSON.stringify(new URL(`../../lib/${file}.js`, import.meta.url));
@@ -46,6 +52,22 @@ describe('a heavy tool of a process that has precedence over tasks', () => {
       assert.equal(output, `0::/precedence-${process.pid}/tools\n`);
     } finally {
       removeCgroup(directory);
+    }
+  });
+});
+
+describe('the precedence of a load balancer without a cgroup', () => {
+  it("does not reach its supervisor, which has the task's mark during the start", async () => {
+    const container = { id: randomBytes(16).toString('hex'), isBalancer: true } as Container;
+    const start = `console.log(String(child_process.spawn('cat', { detached: true }).pid))`;
+    const supervisor = spawn('prlimit', [`--locks=${markOf(container)}`, process.execPath, '-e', start]);
+    try {
+      const pid = Number(await once(supervisor.stdout, 'data'));
+      for (const one of [pid, supervisor.pid!]) os.setPriority(one, 0);
+      new BalancerIsolator(() => undefined).update({ ...container, pid });
+      assert.deepEqual([os.getPriority(pid), os.getPriority(supervisor.pid)], [-10, 0]);
+    } finally {
+      supervisor.kill();
     }
   });
 });

@@ -1,7 +1,7 @@
 import { raiseCpuPriority, raiseSession } from '../../tools/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import { processesIn, readControl } from '../platform/cgroup-files.js';
-import { thisPlatform } from '../platform/index.js';
+import { identityOf, thisPlatform } from '../platform/index.js';
 import { lowerOomScore } from '../platform/oom-score.js';
 import { markOf } from './containers.js';
 import type { Container, Isolator } from './types.js';
@@ -37,7 +37,11 @@ export class BalancerIsolator implements Isolator {
   private members(container: Container, leader: number): number[] {
     const cgroup = this.cgroupOf(container);
     if (cgroup !== undefined) return processesIn(cgroup);
-    const marked = thisPlatform().membersOf([{ leaderIsOurs: false, mark: markOf(container) }]);
+    const platform = thisPlatform();
+    const identity = identityOf(platform, leader);
+    if (identity === undefined) return [];
+    // With the leader, older processes do not count. The supervisor is one, and has the mark while it starts the task.
+    const marked = platform.membersOf([{ leader: identity, leaderIsOurs: false, mark: markOf(container) }]);
     return marked.filter((pid) => realUser(pid) === realUser(leader));
   }
 }
