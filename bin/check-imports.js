@@ -50,7 +50,7 @@ const lib = process.argv[2] ?? path.join(__dirname, '..', 'lib');
 const table = JSON.parse(readFileSync(path.join(lib, 'modules.json'), 'utf8'));
 const faults = [
   ...tableFaults(table),
-  ...readdirSync(lib, { recursive: true })
+  ...readdirSync(lib, { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.tsx?$/.test(file))
     .sort()
     .flatMap((file) => importFaults(table, file, readFileSync(path.join(lib, file), 'utf8'))),

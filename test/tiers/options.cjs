@@ -55,7 +55,7 @@ function allExcept(ignore) {
 
 /** The test files below a directory of test/, as `built` takes them. */
 function filesUnder(directory) {
-  return readdirSync(path.join(__dirname, '..', directory), { recursive: true })
+  return readdirSync(path.join(__dirname, '..', directory), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.ts'))
     .map((file) => `${directory}/${file.slice(0, -'.test.ts'.length)}`)
     .sort();

@@ -43,7 +43,9 @@ export function throughHostTools(order: SpawnOrder): Command {
     ...becomeUser(order),
     ...enterWorkingDir(order),
     // `env` expands these before it clears the environment.
-    ...['env', '-S', ['-i', '--', ...hidden.map(([name]) => `\${${name}}`)].join(' ')],
+    'env',
+    '-S',
+    ['-i', '--', ...hidden.map(([name]) => `\${${name}}`)].join(' '),
     ...programWords(order),
   ];
   return { file: '/bin/sh', argv, env: { ...Object.fromEntries(hidden), PATH: SYSTEM_PATH } };
