@@ -19,6 +19,11 @@ describe('the program of a container', () => {
 
   after(() => image.remove());
 
+  it('is refused if its working directory is a file', () => {
+    const program = { args: ['/bin/httpd'], env: [], cwd: '/bin/httpd' };
+    assert.throws(() => checkProgram(image.path, program, []), /"\/bin\/httpd" is a file in the image/);
+  });
+
   it("is looked for in the image, and not among the host's files", () => {
     for (const program of ['httpd', '/bin/httpd', './bin/httpd']) check(program);
     assert.throws(() => check('htpd'), /no program "htpd" on its PATH; correct the command/);

@@ -94,6 +94,8 @@ describe('following a deployment', () => {
     await cluster.run(1_000);
     cluster.update(cluster.live()[0]!, { healthy: false });
     assert.match(follow({ version: 1 })(), /^pending 0: .* running; 1 instance fails its health check$/);
+    cluster.update(cluster.live()[0]!, { message: 'The health check failed (3 in a row): it timed out' });
+    assert.match(follow({ version: 1 })(), /fails its health check: it timed out$/);
   });
 
   it('a version that awaits promotion is pending while the leader hears none of its instances', async () => {

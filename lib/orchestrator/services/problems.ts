@@ -38,7 +38,7 @@ export function serviceProblems(world: World, evidence: Evidence): Problem[] {
     // Once they are replaced, they are no problem of this service.
     ready < desired ? unreachable(world, evidence, inState('unreachable')) : [],
     unknown(world, inState('unknown')),
-    unready(inState('running'), evidence),
+    unready(world, inState('running'), evidence),
     pulling(world, inState('starting')),
     starting(
       world,
@@ -216,7 +216,7 @@ function unknown(world: World, instances: Instances): Problem[] {
   ];
 }
 
-function unready(running: Instances, { spec, status }: Evidence): Problem[] {
+function unready(world: World, running: Instances, { spec, status }: Evidence): Problem[] {
   const sick = running.filter(({ healthy }) => healthy === false);
   // The idle side of a blue/green deployment passes its checks, and still is not ready.
   const mayBeIdle = spec.update.strategy === 'blue-green' && status.deployment?.state !== 'complete';
@@ -229,10 +229,17 @@ function unready(running: Instances, { spec, status }: Evidence): Problem[] {
       .map(({ task_ids: [taskId] }) =>
         problem(kind, counted(instances.length, one, many), [], logsCommand(taskId)),
       );
+  const why = healthFailure(world, sick[0]?.task_ids ?? []);
   return [
-    ...about('unhealthy', sick, 'fails its health check', 'fail their health check'),
+    ...about('unhealthy', sick, `fails its health check${why}`, `fail their health check${why}`),
     ...about('not-ready', pending, 'runs, but does not pass its checks', 'run, but do not pass their checks'),
   ];
+}
+
+/** The agent's reason, such as `: it timed out`, which the task's log does not have. Empty if a later status has replaced it. */
+function healthFailure(world: World, taskIds: readonly string[]): string {
+  const task = taskIds.map((id) => world.task(id)).find((one) => one?.healthy === false);
+  return /^The health check failed \(\d+ in a row\)(: .*)/.exec(task?.message ?? '')?.[1] ?? '';
 }
 
 function pullMessage(world: World, { task_ids: ids }: api.InstanceStatus): string | undefined {

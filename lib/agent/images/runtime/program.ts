@@ -22,6 +22,11 @@ export function checkProgram(
     ? [program]
     : searched.split(':').map((directory) => `${directory || '.'}/${program}`);
   const mounted = [...RUNTIME_MOUNTS, ...mountPoints];
+  if (
+    !mayBeMounted(rootfs, cwd, mounted) &&
+    fs.statSync(resolveIn(rootfs, cwd), { throwIfNoEntry: false })?.isFile()
+  )
+    throw new Error(`the working directory ${JSON.stringify(cwd)} is a file in the image; name a directory`);
   const found = candidates
     .map((file) => (path.isAbsolute(file) ? file : `${cwd}/${file}`))
     .find((file) => mayExist(rootfs, file, mounted));
