@@ -1,14 +1,19 @@
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
 import net from 'node:net';
 import type { mesos } from '../../wire/index.js';
 import type { Command } from '../holder/port.js';
+import { killProcess } from '../holder/signals.js';
 import type { InnerCommand } from '../isolation/types.js';
+import { identityOf, thisPlatform, type ProcessIdentity } from '../platform/index.js';
 
 /** From SIGTERM to SIGKILL for a check command that takes too long. */
 const KILL_AFTER_MS = 1000;
 const REDIRECTS = 10;
+/** Has a new value in each run of a check, by which its descendants are found. */
+const RUN_VARIABLE = 'TEPUI_CHECK_ID';
 
 /** What a probe is aimed at. */
 export interface ProbeTarget {
@@ -27,7 +32,8 @@ export function probeCommand(
   signal: AbortSignal,
 ): Promise<number | null> {
   const { shell = true, value = '', arguments: args = [] } = info;
-  const variables = info.environment?.variables ?? [];
+  const runId = randomUUID();
+  const variables = [...(info.environment?.variables ?? []), { name: RUN_VARIABLE, value: runId }];
   const command = target.inside({
     file: shell ? '/bin/sh' : value,
     argv: shell ? ['sh', '-c', value] : args.length > 0 ? args : [value],
@@ -42,7 +48,10 @@ export function probeCommand(
       detached: true,
     });
     let timer: NodeJS.Timeout | undefined;
+    let leader: ProcessIdentity | undefined;
+    const onExit = child.pid === undefined ? undefined : command.follow(child.pid);
     const abort = (): void => {
+      if (child.pid !== undefined) leader = identityOf(thisPlatform(), child.pid);
       // An OCI runtime passes SIGTERM on to the command; SIGKILL would end only the runtime.
       signalGroup(child.pid, 'SIGTERM');
       timer = setTimeout(() => signalGroup(child.pid, 'SIGKILL'), KILL_AFTER_MS).unref();
@@ -51,12 +60,19 @@ export function probeCommand(
       signal.removeEventListener('abort', abort);
       clearTimeout(timer);
       signalGroup(child.pid, 'SIGKILL');
-      if (child.pid !== undefined) command.onExit(child.pid);
+      onExit?.();
+      if (leader !== undefined) killDescendants(leader, runId);
       resolve(signal.aborted ? null : code);
     };
     signal.addEventListener('abort', abort);
     child.once('error', () => finish(null)).once('exit', finish);
   });
+}
+
+/** Also those that have left the process group, as under `timeout` or `su`. Each run that hangs would add more. */
+function killDescendants(leader: ProcessIdentity, runId: string): void {
+  const run = { leader, leaderIsOurs: true, variable: `${RUN_VARIABLE}=${runId}` };
+  for (const pid of thisPlatform().membersOf([run])) killProcess(pid, 'SIGKILL');
 }
 
 function signalGroup(pid: number | undefined, name: NodeJS.Signals): void {

@@ -26,7 +26,7 @@ import {
 } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { runtimeCall } from './runtime/commands.js';
-import { execCommand, finishExec } from './runtime/exec.js';
+import { execCommand, finishExec, releaseExec } from './runtime/exec.js';
 import { openStreamsHook, visibleLimitsHook, withLateQuota } from './runtime/hooks.js';
 import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci-config.js';
 import {
@@ -123,7 +123,11 @@ export class RuntimeIsolator implements Isolator {
     return asRoot(order, execCommand(bundle, record, processJson(process, order.rlimits)));
   }
 
-  leave(container: Container, pid: number): void {
+  reviewCommand(container: Container, pid: number): void {
+    if (hasImage(infoOf(container))) releaseExec(this.options.bundles.pathOf(container), pid);
+  }
+
+  finishCommand(container: Container, pid: number): void {
     if (hasImage(infoOf(container))) finishExec(this.options.bundles.pathOf(container), pid);
   }
 

@@ -118,7 +118,7 @@ export class Containers {
     const usesTools = fitsHostTools(order) && (kind === 'check' || !mountsOverLink(order));
     return {
       ...(usesTools ? throughHostTools(order) : throughHelper(order)),
-      onExit: (pid) => this.each(container, (isolator) => isolator.leave?.(container, pid)),
+      follow: (pid) => this.followCommand(container, pid),
     };
   }
 
@@ -227,6 +227,19 @@ export class Containers {
     this.timer?.cancel();
     this.live.clear();
     for (const isolator of this.options.isolators) isolator.close?.();
+  }
+
+  private followCommand(container: Container, pid: number): () => void {
+    const reviewLater = (): TimerHandle =>
+      this.options.timers.after(CHECK_MS, () => {
+        this.each(container, (isolator) => isolator.reviewCommand?.(container, pid));
+        timer = reviewLater();
+      });
+    let timer = reviewLater();
+    return () => {
+      timer.cancel();
+      this.each(container, (isolator) => isolator.finishCommand?.(container, pid));
+    };
   }
 
   private recover(): void {

@@ -55,8 +55,10 @@ export interface Isolator {
   reclaim?(): Promise<boolean>;
   /** Changes the order of a further command so that it runs inside the container. */
   enter?(container: Container, order: SpawnOrder): SpawnOrder;
-  /** The process of such a command has exited. */
-  leave?(container: Container, pid: number): void;
+  /** Called each second while the process of such a command runs. */
+  reviewCommand?(container: Container, pid: number): void;
+  /** That process has exited. */
+  finishCommand?(container: Container, pid: number): void;
   /** The container runs, and its resources may have changed. */
   update?(container: Container): void;
   /** Called every second. A limitation kills the container and is the reason of its tasks' failure. */
@@ -88,6 +90,6 @@ export interface Isolator {
 
 /** What to spawn for a further command in a container. */
 export interface InnerCommand extends Command {
-  /** To be called when the spawned process has exited. */
-  onExit(pid: number): void;
+  /** To be called with the spawned process. Returns what to call when it has exited. */
+  follow(pid: number): () => void;
 }

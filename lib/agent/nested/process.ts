@@ -45,9 +45,10 @@ export class NestedProcess {
         detached: true,
       });
       child.once('error', (error) => this.notStarted(error));
-      if (child.pid !== undefined)
+      const finish = child.pid === undefined ? undefined : command.follow(child.pid);
+      if (finish !== undefined)
         reap(child, (code, signal) => {
-          command.onExit(child.pid!);
+          finish();
           this.exited(signal === null ? code! << 8 : signalNumber(signal)!);
         });
       this.pid = child.pid;

@@ -555,11 +555,11 @@ describe('an agent with images', () => {
       await ending(rig, launched);
     });
 
-    it("runs a check in the container's cgroups, and kills one that outlasts its timeout and ignores SIGTERM", async () => {
+    it("runs a check in the container's cgroups, and kills one that outlasts its timeout and ignores SIGTERM, with its daemon", async () => {
       const check = `trap '' TERM; [ ! -e /hung ] || exit 0
-        [ "$(cat /proc/self/cgroup)" = "$(cat /proc/1/cgroup)" ] && echo $$ > /hung; exec sleep 600`;
-      const watch = `until [ -s /hung ]; do sleep 0.05; done; read p < /hung
-        while grep -q '^State:.[^Z]' /proc/$p/status; do sleep 0.05; done`;
+        [ "$(cat /proc/self/cgroup)" = "$(cat /proc/1/cgroup)" ] && { setsid sleep 600 & echo $$ $! > /hung; }; exec sleep 600`;
+      const watch = `until [ -s /hung ]; do sleep 0.05; done; read p q < /hung
+        while cat /proc/$p/status /proc/$q/status | grep -q '^State:.[^Z]'; do sleep 0.05; done`;
       const task = {
         container: docker(plain),
         command: { value: watch },

@@ -168,6 +168,15 @@ describe('a cluster with an image in a local registry', () => {
     });
     const [main, side] = (await client.healthy('placed')).instances[0]!.task_ids;
     assert.equal((await tepui('exec', main!, '--', 'pwd')).stdout, '/www\n');
+    const left = await tepui(
+      'exec',
+      main!,
+      '--',
+      'sh',
+      '-c',
+      'sleep 600 & setsid sleep 600 & echo x; exit 3',
+    );
+    assert.deepEqual([left.code, left.stdout], [3, 'x\n']);
     const swap = `pwd && cd / && mv new old && ln -s ${outside} new`;
     assert.equal((await tepui('exec', side!, '--', 'sh', '-c', swap)).stdout, '/new/dir\n');
     assert.notEqual((await tepui('exec', side!, '--', 'pwd')).code, 0);

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { removeFile } from '../../confined/index.js';
 import type { Command } from '../../holder/port.js';
-import { killGroup } from '../../holder/signals.js';
+import { killGroup, killProcess } from '../../holder/signals.js';
 import type { BundleRecord } from './bundle.js';
 import { runtimeEnv } from './commands.js';
 
@@ -33,6 +33,28 @@ export function finishExec(bundle: string, runtimePid: number): void {
   if (namespace !== undefined && namespace === mountNamespace(readPid(bundle, 'pid')))
     killGroup(pid, 'SIGKILL');
   removeFile(bundle, name);
+}
+
+/** runc waits for the end of its command's output. Once the command has exited, this kills the processes that keep the output open. */
+export function releaseExec(bundle: string, runtimePid: number): void {
+  const pid = readPid(bundle, `exec-${runtimePid}`);
+  if (pid === undefined || fs.existsSync(`/proc/${pid}`)) return;
+  const namespace = mountNamespace(readPid(bundle, 'pid'));
+  if (namespace === undefined) return;
+  const pipes = new Set(fs.readdirSync(`/proc/${runtimePid}/fd`).flatMap((fd) => pipeAt(runtimePid, fd)));
+  for (const other of fs.readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    const holdsOutput = ['1', '2'].flatMap((fd) => pipeAt(other, fd)).some((pipe) => pipes.has(pipe));
+    if (holdsOutput && mountNamespace(other) === namespace) killProcess(other, 'SIGKILL');
+  }
+}
+
+/** Empty unless that descriptor is open, and a pipe. */
+function pipeAt(pid: number, fd: string): string[] {
+  try {
+    return [fs.readlinkSync(`/proc/${pid}/fd/${fd}`)].filter((target) => target.startsWith('pipe:'));
+  } catch {
+    return [];
+  }
 }
 
 function readPid(bundle: string, name: string): number | undefined {
