@@ -6,7 +6,7 @@ export function killProcess(pid: number, signal: NodeJS.Signals | number): void 
 }
 
 /** Signals every process of the group that `leader` leads. */
-export function killGroup(leader: number, signal: NodeJS.Signals): void {
+export function killGroup(leader: number, signal: NodeJS.Signals | number): void {
   send(leader, -leader, signal);
 }
 

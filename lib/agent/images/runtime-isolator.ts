@@ -26,7 +26,7 @@ import {
 } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { runtimeCall } from './runtime/commands.js';
-import { execCommand, finishExec, releaseExec } from './runtime/exec.js';
+import { execCommand, finishExec, releaseExec, signalExec } from './runtime/exec.js';
 import { openStreamsHook, visibleLimitsHook, withLateQuota } from './runtime/hooks.js';
 import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci-config.js';
 import {
@@ -125,6 +125,10 @@ export class RuntimeIsolator implements Isolator {
 
   reviewCommand(container: Container, pid: number): void {
     if (hasImage(infoOf(container))) releaseExec(this.options.bundles.pathOf(container), pid);
+  }
+
+  signalCommand(container: Container, pid: number, signal: number): boolean {
+    return hasImage(infoOf(container)) && signalExec(this.options.bundles.pathOf(container), pid, signal);
   }
 
   finishCommand(container: Container, pid: number): void {

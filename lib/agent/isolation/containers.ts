@@ -33,6 +33,7 @@ export class Containers {
   readonly counts = { destroyed: 0, destroyErrors: 0 };
   private readonly options: ContainersOptions;
   private readonly live: Map<string, Container> = new Map();
+  private readonly checkOrders: WeakMap<Container, SpawnOrder | undefined> = new WeakMap();
   private recovered = false;
   private timer: TimerHandle | null = null;
 
@@ -110,7 +111,7 @@ export class Containers {
     command: Omit<Command, 'env'> & Partial<Command>,
     kind: 'check' | 'session' = 'session',
   ): InnerCommand {
-    const base = this.options.records.orderOf(container);
+    const base = kind === 'check' ? this.orderForChecks(container) : this.options.records.orderOf(container);
     if (base === undefined || container.pid === null)
       throw new TepuiError('UNKNOWN_TASK', `container ${container.id} is not running`);
     let order = marked(container, { ...base, ...command, env: { ...base.env, ...command.env } });
@@ -119,6 +120,8 @@ export class Containers {
     return {
       ...(usesTools ? throughHostTools(order) : throughHelper(order)),
       follow: (pid) => this.followCommand(container, pid),
+      signal: (pid, signal) =>
+        this.options.isolators.some((one) => one.signalCommand?.(container, pid, signal)),
     };
   }
 
@@ -227,6 +230,13 @@ export class Containers {
     this.timer?.cancel();
     this.live.clear();
     for (const isolator of this.options.isolators) isolator.close?.();
+  }
+
+  /** Kept, since making it runs the host's tools to look the user up. */
+  private orderForChecks(container: Container): SpawnOrder | undefined {
+    const order = this.checkOrders.get(container) ?? this.options.records.orderOf(container);
+    this.checkOrders.set(container, order);
+    return order;
   }
 
   private followCommand(container: Container, pid: number): () => void {

@@ -57,6 +57,8 @@ export interface Isolator {
   enter?(container: Container, order: SpawnOrder): SpawnOrder;
   /** Called each second while the process of such a command runs. */
   reviewCommand?(container: Container, pid: number): void;
+  /** If that process only relays signals, signals the process group of the command itself and returns true. */
+  signalCommand?(container: Container, pid: number, signal: number): boolean;
   /** That process has exited. */
   finishCommand?(container: Container, pid: number): void;
   /** The container runs, and its resources may have changed. */
@@ -92,4 +94,6 @@ export interface Isolator {
 export interface InnerCommand extends Command {
   /** To be called with the spawned process. Returns what to call when it has exited. */
   follow(pid: number): () => void;
+  /** See `Isolator.signalCommand`. */
+  signal(pid: number, signal: number): boolean;
 }

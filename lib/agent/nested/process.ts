@@ -21,6 +21,7 @@ export class NestedProcess {
   /** As waitpid(2) reports it; null while it runs. */
   waitStatus: number | null = null;
   readonly pid: number | undefined;
+  private readonly command: InnerCommand;
   private readonly stdio: Stdio;
   private readonly changes: EventEmitter = new EventEmitter().setMaxListeners(0);
   private readonly chunks: Chunk[] = [];
@@ -31,6 +32,7 @@ export class NestedProcess {
   private inputSequence = 0;
 
   constructor(command: InnerCommand, stdio: Stdio, session: boolean) {
+    this.command = command;
     this.stdio = stdio;
     this.acknowledged = session ? 0 : Infinity;
     stdio.input.on('error', () => {}).on('drain', () => this.changes.emit('change'));
@@ -62,7 +64,8 @@ export class NestedProcess {
   kill(signal: number = constants.signals.SIGKILL): void {
     if (this.waitStatus !== null || this.pid === undefined) return;
     try {
-      process.kill(-this.pid, signal);
+      if (signal === constants.signals.SIGKILL || !this.command.signal(this.pid, signal))
+        process.kill(-this.pid, signal);
     } catch {
       // The group is empty.
     }

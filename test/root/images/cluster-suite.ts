@@ -177,6 +177,19 @@ describe('a cluster with an image in a local registry', () => {
       'sleep 600 & setsid sleep 600 & echo x; exit 3',
     );
     assert.deepEqual([left.code, left.stdout], [3, 'x\n']);
+    const line = 'trap : INT; sh -c "echo go; exec sleep 600"; exit 4';
+    const interrupted = new TepuiProcess([
+      'exec',
+      '--masters',
+      master.address,
+      main!,
+      '--',
+      'sh',
+      '-c',
+      line,
+    ]);
+    await eventually(() => interrupted.stdout === 'go\n', WAIT_MS);
+    assert.equal((await interrupted.end('SIGINT')).code, 4);
     const swap = `pwd && cd / && mv new old && ln -s ${outside} new`;
     assert.equal((await tepui('exec', side!, '--', 'sh', '-c', swap)).stdout, '/new/dir\n');
     assert.notEqual((await tepui('exec', side!, '--', 'pwd')).code, 0);

@@ -24,15 +24,20 @@ export function execCommand(bundle: string, { runtime, id }: BundleRecord, proce
   };
 }
 
-/** A runtime cannot pass SIGKILL on. After the runtime's exit, this kills its command if that is still in the container. */
+/** Signals the command's process group, where the runtime would signal only its leader. False unless that leader is in the container. */
+export function signalExec(bundle: string, runtimePid: number, signal: NodeJS.Signals | number): boolean {
+  const pid = readPid(bundle, `exec-${runtimePid}`);
+  const namespace = mountNamespace(pid);
+  if (namespace === undefined || namespace !== mountNamespace(readPid(bundle, 'pid'))) return false;
+  killGroup(pid!, signal);
+  return true;
+}
+
+/** To be called after the runtime's exit, since a runtime cannot pass SIGKILL on. */
 export function finishExec(bundle: string, runtimePid: number): void {
   const name = `exec-${runtimePid}`;
-  const pid = readPid(bundle, name);
-  if (pid === undefined) return;
-  const namespace = mountNamespace(pid);
-  if (namespace !== undefined && namespace === mountNamespace(readPid(bundle, 'pid')))
-    killGroup(pid, 'SIGKILL');
-  removeFile(bundle, name);
+  signalExec(bundle, runtimePid, 'SIGKILL');
+  if (fs.existsSync(path.join(bundle, name))) removeFile(bundle, name);
 }
 
 /** runc waits for the end of its command's output. Once the command has exited, this kills the processes that keep the output open. */
