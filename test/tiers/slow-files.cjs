@@ -32,7 +32,6 @@ const SAMPLE = [
   'processes/jobs',
   'processes/mesos-conformance',
   'processes/named-volumes',
-  'processes/readme',
   'processes/run',
   'processes/services-without-masters',
   'processes/volume-guard',

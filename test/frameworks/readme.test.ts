@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../docs/pages.js';
+import { debianPackages } from '../support/debian-packages.js';
 import { DevCluster } from '../support/dev-cluster.js';
 import { blocksOf, commandsOf } from '../support/document.js';
 import { Program } from '../support/program.js';
@@ -21,6 +22,7 @@ describe("the README's commands", function () {
   let work: ReturnType<typeof tempFolder>;
 
   before(() => {
+    debianPackages('curl', 'python3');
     work = tempFolder();
   });
 
