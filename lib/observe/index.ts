@@ -4,4 +4,3 @@ export { Observer, type ObserverOptions } from './observer.js';
 export type { AnswerProcess, ProcessQuestion } from './questions.js';
 export { Peers } from './peers.js';
 export type { Finding } from './doctor/finding.js';
-export { workloadFindings } from './doctor/workloads.js';
