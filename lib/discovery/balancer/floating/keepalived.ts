@@ -34,8 +34,9 @@ function renderConfig({ address, peers, password, source, sourceDevice, device }
     `virtual_router_id ${vrrpRouterId(address)}`,
     'advert_int 1',
     'garp_master_refresh 10',
-    ...(peers.length > 0 ? [`unicast_src_ip ${source}`] : []),
-    ...block('unicast_peer', peers),
+    `unicast_src_ip ${source}`,
+    // Without any peer, keepalived would use multicast, and would drop the address when the first peer joins.
+    ...block('unicast_peer', peers.length > 0 ? peers : ['127.0.0.1']),
     ...block('authentication', ['auth_type PASS', `auth_pass ${digest}`]),
     ...block('virtual_ipaddress', device === 'lo' ? [] : [held]),
   ]);
