@@ -33,7 +33,19 @@ const [WEIGHT, WEIGHT_OF_CPU] = cpu.version === 1 ? ['cpu.shares', 1024] : ['cpu
 function web(image: string, text: string): object {
   const command = ['/bin/sh', '-c', `echo ${text} > /index.html; exec /bin/httpd -f -p 80 -h /`];
   const ports = [{ name: 'http', containerPort: 80, lb: { hosts: ['web.test'] } }];
-  return { name: 'web', image, command, network: 'cluster', instances: 2, ports, ready: '/', stopGrace: 1 };
+  // A command runs with its task's small share of the CPU.
+  const health = { command: '/bin/wget -q -O /dev/null http://127.0.0.1/', interval: 5, timeout: 5 };
+  return {
+    name: 'web',
+    image,
+    command,
+    health,
+    network: 'cluster',
+    instances: 2,
+    ports,
+    ready: '/',
+    stopGrace: 1,
+  };
 }
 
 function named(host: Server, ...names: readonly string[]): HostProcess[] {
