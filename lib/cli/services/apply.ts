@@ -14,6 +14,7 @@ import { clientAddressHints, newJobHints, pullHints, runOnceHints, upgradeHints 
 import { imageVolumeWarnings, mountChangeWarnings } from '../compose/mount-changes.js';
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare, withBuiltVolumes, type Prepared } from '../compose/prepare.js';
+import { withUpgradeReasons } from '../compose/upgrade-reasons.js';
 import { describeImport, fillVolumes } from '../compose/volumes.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -191,7 +192,7 @@ async function submitFiles(
     checkStrict(context, warnings.all);
     if (dryRun) {
       warn(context, warnings.addGeneral(imageVolumeWarnings(preview.changes)));
-      return { ...preview, steps, notes };
+      return { ...preview, changes: withUpgradeReasons(preview.changes), steps, notes };
     }
   }
   const performed = await perform(prepared, ({ description }) => showStep(context, description));
@@ -210,7 +211,7 @@ async function submitFiles(
   warn(context, warnings.addGeneral(imageVolumeWarnings(result.changes)));
   await retryFailedJobs(operator, project.group, result.changes);
   const hintsAfterFailure = prepared.actions.flatMap(({ hintAfterFailure }) => hintAfterFailure ?? []);
-  return { ...result, steps, notes, imports, hintsAfterFailure };
+  return { ...result, changes: withUpgradeReasons(result.changes), steps, notes, imports, hintsAfterFailure };
 }
 
 async function sendSpecs(

@@ -7,6 +7,11 @@ import { paint } from '../colours.js';
 import { printable } from '../table.js';
 import type { JobSchedule } from './schedules.js';
 
+export interface ExplainedChange extends SpecChange {
+  /** Why the spec changes even if its file has not. */
+  readonly reasons?: readonly string[];
+}
+
 const MAX_TEXT_LINES = 20;
 /** The heading has the first two, and `bundle.sha256` stands for the archive. */
 const OMITTED: ReadonlySet<string> = new Set(['name', 'kind', 'bundle.data', 'bundle.upload']);
@@ -159,7 +164,7 @@ export function describeSteps(steps: readonly string[] = []): string {
 }
 
 export function describeChanges(
-  changes: readonly SpecChange[],
+  changes: readonly ExplainedChange[],
   schedules: readonly JobSchedule[] = [],
   showValues: boolean = false,
 ): string {
@@ -170,6 +175,7 @@ export function describeChanges(
       (line) => `    ${line}`,
     ),
     ...below(change),
+    ...(change.reasons ?? []).map((reason) => printable(`    why: ${reason}`)),
     ...(change.grantWarning === undefined ? [] : [printable(`    warning: ${change.grantWarning}`)]),
   ]);
   return lines.map((line) => `${line}\n`).join('');

@@ -1,0 +1,31 @@
+/** Explains the changes that an unchanged Compose file makes to what release 0.3.0 deployed. */
+import type { SpecChange } from '../../client/index.js';
+import { withoutDefaults, type Spec } from '../../spec/index.js';
+import type { ExplainedChange } from '../services/diff.js';
+
+interface Reason {
+  readonly applies: (before: Spec, after: Spec) => boolean;
+  /** A spec does not say which release made it, so the text must also be true if the user has just edited the file. */
+  readonly text: string;
+}
+
+/** For a Compose key that release 0.3.0 ignored, and the key of specs that it now sets. */
+function onceIgnored(composeKey: string, specKey: string): Reason {
+  const isSet = (spec: Spec): boolean => Object.hasOwn(withoutDefaults(spec), specKey);
+  return {
+    applies: (before, after) => !isSet(before) && isSet(after),
+    text: `${specKey} comes from the file's \`${composeKey}\`, which release 0.3.0 ignored`,
+  };
+}
+
+/** Each change of the mapper that alters the spec of an unchanged file needs an entry. */
+const REASONS: readonly Reason[] = [onceIgnored('tty', 'tty')];
+
+export function withUpgradeReasons(changes: readonly SpecChange[]): ExplainedChange[] {
+  return changes.map((change) => {
+    const { before, after, action } = change;
+    if (before === null || after === null || action === 'none') return change;
+    const reasons = REASONS.filter(({ applies }) => applies(before, after)).map(({ text }) => text);
+    return reasons.length === 0 ? change : { ...change, reasons };
+  });
+}
