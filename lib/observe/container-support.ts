@@ -1,7 +1,7 @@
 import { TepuiError, utf8Decode } from '../base/index.js';
 import { networkSettings } from '../master/network/index.js';
 import { currentState } from '../replica/index.js';
-import { IMAGE_PROBE, INIT_PROBE, agentReply, type api } from '../wire/index.js';
+import { IMAGE_PROBE, INIT_PROBE, agentInfoExtension, agentReply, type api } from '../wire/index.js';
 import type { ObservedMaster } from './source.js';
 
 const MOST_ASKED = 20;
@@ -33,6 +33,9 @@ export async function containerSupport(
     cluster_network: networkSettings(machine) !== null,
     // A master that has yet to report its level must not cost a project the keys that it has.
     knows_level_14: machine.cluster.members().every(({ commandLevel }) => commandLevel >= 14),
+    knows_level_15:
+      machine.cluster.members().every(({ commandLevel }) => commandLevel >= 15) &&
+      known.every(({ spec }) => (agentInfoExtension.decode(spec).protocol ?? 0) >= 4),
     image_fault: await faultOfAll(IMAGE_PROBE),
     ...(init === true && { init_fault: await faultOfAll(INIT_PROBE) }),
   };

@@ -119,7 +119,7 @@ describe('stream of an agent over gRPC', () => {
       incarnation,
       knownRevision,
       tasks,
-      protocol: 3,
+      protocol: 4,
       enforced: [],
       hostAccess: null,
       dnsPort: 0,

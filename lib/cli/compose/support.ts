@@ -29,9 +29,10 @@ export const supportStep: Step = async ({ operator, project }) => {
       `no agent can run Compose's services. One says: ${support.image_fault}. See docs/guides/containers.md`,
     );
   if (faults.length > 0) throw new TepuiError('USAGE', faults.join('\n       '));
-  if (support?.knows_level_14 !== false) return {};
+  if (support === null || support.knows_level_15) return {};
+  if (support.knows_level_14) return { answers: { isUpgrading: true } };
   return {
-    answers: { hasOldMasters: true },
+    answers: { hasOldMasters: true, isUpgrading: true },
     notes: [
       'until all masters are upgraded, the project runs as under release 0.2.0: a service is restarted after a success too, depends_on waits for health, and a failed update is rolled back',
     ],

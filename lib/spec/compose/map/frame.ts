@@ -9,6 +9,8 @@ import type { Draft } from './draft.js';
 export interface Answers {
   /** Some master would refuse the keys of command level 14. */
   readonly hasOldMasters?: boolean;
+  /** Some master or agent does not know the keys of command level 15. */
+  readonly isUpgrading?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
   /** The image of each service with `build`, by its name in the file. */
