@@ -8,16 +8,10 @@ import { parseJoinToken } from '../../pki/index.js';
 import { startsEncrypted } from '../encryption.js';
 import { clusterText, invitationText, setUpCluster, type InitFlags, type NewCluster } from '../init.js';
 import { setUpAgent, type AgentSetupFlags } from '../join-agent.js';
+import { checkAdvertised, checkUntranslated } from './advertised.js';
 import { checkHost, requirePackage } from './check.js';
 import type { HostFlags } from './flags.js';
-import {
-  agentFlags,
-  agentFlagsBeside,
-  checkAdvertised,
-  planAgent,
-  planMaster,
-  type Planned,
-} from './plan.js';
+import { agentFlags, agentFlagsBeside, planAgent, planMaster, type Planned } from './plan.js';
 import { servingText, startUnit, waitUntilServing } from './serve.js';
 
 const TIMEOUT_MS = 120_000;
@@ -27,7 +21,7 @@ export async function initHost(given: InitFlags & HostFlags, io: CliIo): Promise
   await requirePackage();
   const flags = { ...given, hasKernelWireguard: await kernelHasWireguard() };
   const master = planMaster(flags, io, { network: chooseNetwork(flags.portOffset) });
-  const { id, network } = master.config;
+  const { id, network, advertise } = master.config;
   const agent = planAgent({ ...agentFlags(flags), id }, [listenOf(master.config).grpc], io);
   if (master.isNew && !agent.isNew)
     throw new TepuiError(
@@ -43,7 +37,9 @@ export async function initHost(given: InitFlags & HostFlags, io: CliIo): Promise
     isEncrypted,
     clockAheadMs: 0,
   };
-  if (master.isNew) await checkAdvertised(master.config, isEncrypted);
+  if (master.isNew) await checkAdvertised(advertise.grpc!);
+  const hasOwnMasters = flags.setAgent?.some((one) => one.startsWith('masters=')) === true;
+  if (isEncrypted && !hasOwnMasters) await checkUntranslated(advertise.grpc!, listenOf(master.config).grpc);
   const gaps = await checkHost(plan, flags, io);
   if (master.isNew && !isEncrypted && flags.encryption !== false && !flags.hasKernelWireguard)
     io.err(

@@ -1,8 +1,6 @@
 // The configurations that a host has or would get. Nothing here writes a file.
 import { lookup } from 'node:dns/promises';
-import { once } from 'node:events';
-import { connect, isIP, isIPv4 } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { isIP } from 'node:net';
 import { TepuiError } from '../../base/index.js';
 import type { CliIo } from '../../cli/index.js';
 import { agentSchema, masterSchema, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
@@ -11,8 +9,6 @@ import { agentSettings, type AgentSetupFlags } from '../join-agent.js';
 import { checked, earlierConfig, layoutOf, withAssignments, type Settings } from '../layout.js';
 import { masterSettings, onlyAddress } from '../master-settings.js';
 import type { HostFlags } from './flags.js';
-
-const CONNECT_MS = 15_000;
 
 export interface Planned<Config> {
   readonly config: Config;
@@ -75,35 +71,5 @@ function outsideAddress(name: string): string {
     throw new TepuiError('USAGE', `${name} resolves to a loopback address on this host: ${remedy}`, {
       cause,
     });
-  }
-}
-
-function isOwnAddress(host: string): boolean {
-  return (
-    host.startsWith('127.') ||
-    Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === host))
-  );
-}
-
-/** The first agent joins at this address, and a second run would keep a mistyped one. Throws USAGE. */
-export async function checkAdvertised({ advertise }: MasterConfig, isEncrypted: boolean): Promise<void> {
-  const { host, port } = parseAddress(advertise.grpc!);
-  const remedy =
-    'give --advertise one of its own addresses. Behind NAT that is the private one, and clients can still use the public one';
-  if (isEncrypted && isIPv4(host) && !isOwnAddress(host))
-    throw new TepuiError(
-      'USAGE',
-      `${host} is not an address of this host, which encryption needs: ${remedy}`,
-    );
-  const socket = connect({ host, port, signal: AbortSignal.timeout(CONNECT_MS) });
-  try {
-    await once(socket, 'connect');
-  } catch (cause) {
-    // A name with several addresses has an error for each.
-    const errors = (cause instanceof AggregateError ? cause.errors : [cause]) as NodeJS.ErrnoException[];
-    if (errors.some(({ code }) => code === 'ECONNREFUSED')) return;
-    throw new TepuiError('USAGE', `this host cannot reach itself at ${advertise.grpc}: ${remedy}`, { cause });
-  } finally {
-    socket.destroy();
   }
 }
