@@ -5,6 +5,7 @@ import { failoverWrites } from '../../lib/orchestrator/volumes/core/copies/lease
 import { copiesView } from '../../lib/orchestrator/copies/view.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { allVolumes } from '../../lib/orchestrator/volumes/stored.js';
+import { quantityOf } from '../../lib/resources/index.js';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { ModelCluster } from './support/model-cluster.js';
@@ -44,9 +45,9 @@ describe('automatic failover', () => {
   }
 
   /** One look of a leader whose own grant has run out. */
-  async function review(grant: api.CopyGrant): Promise<void> {
+  async function review(grant: api.CopyGrant, more: Partial<api.CopySetStatus> = {}): Promise<void> {
     const reports = new Map(
-      [...agents.reports(set())].map(([id, status]) => [id, status && { ...status, grant }]),
+      [...agents.reports(set())].map(([id, status]) => [id, status && { ...status, grant, ...more }]),
     );
     const now = { revision: 2, monotonicMs: OUTSTANDING_MS, wallMs: cluster.time.wallMs() };
     cluster.call(({ world }) => failoverWrites(world, set(), new LeaderLease(0), reports, now));
@@ -84,6 +85,41 @@ describe('automatic failover', () => {
     cluster.changeAgent(primary, { status: 'connected' });
     await review({ silence_ms: 0, lag_ms: 0 });
     assert.deepEqual([view().automatic?.declined, set().epoch], ['', 1]);
+  });
+
+  describe('to a sealed copy', () => {
+    const reviewSealed = async (): Promise<void> => {
+      for (let i = 0; i < 2; i++) await review(RUN_OUT, { shutdown: { version: 1, sealed: true } });
+    };
+
+    /** Fills the agent of the first copy. Returns the agents of the primary and the copies. */
+    async function shutDownPrimary(copies: number): Promise<string[]> {
+      await deploy({ ...db({ ...AUTOMATIC, copies }), cpus: 1 });
+      const ids = set().copies.map(({ agentId }) => agentId);
+      const cpus = quantityOf(cluster.free(ids[0]!), 'cpus') / 1000 - 0.5;
+      await deploy({ name: 'hog', command: 'hog', cpus, constraints: [`hostname IS ${ids[0]}.test`] });
+      cluster.call(() => [
+        setWrite({ ...set(), lease: { epoch: 1, version: 1, grantors: ids, eligible: ids } }),
+      ]);
+      const shutdown = { sinceMs: cluster.time.wallMs() };
+      cluster.changeAgent(set().primary, { status: 'disconnected', mode: 'draining', shutdown });
+      return [set().primary, ...ids];
+    }
+
+    it('takes the copy beside which the users fit', async () => {
+      const [, , roomy] = await shutDownPrimary(3);
+      await reviewSealed();
+      assert.equal(set().lastFailover?.to, roomy);
+    });
+
+    it('waits for the reboot if the users do not fit, and goes on if the host stays off', async () => {
+      const [primary, full] = await shutDownPrimary(2);
+      await reviewSealed();
+      assert.deepEqual([set().primary, set().change, set().declined], [primary, undefined, undefined]);
+      await cluster.run(300_000);
+      await reviewSealed();
+      assert.equal(set().lastFailover?.to, full);
+    });
   });
 
   it('follows the strictest volume of a set, and restarts nothing when its keys change', async () => {

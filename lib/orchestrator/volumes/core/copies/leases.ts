@@ -29,6 +29,8 @@ export const WHY_DECLINED: Readonly<Record<DeclineReason, string>> = {
   'not-sealed': 'its host has shut down with writes that no available copy is known to have',
 };
 
+const REBOOT_MS = 300_000;
+
 export interface Moment {
   readonly revision: number;
   /** When the reports were asked for. */
@@ -124,7 +126,14 @@ export function failoverWrites(
     return [setWrite({ ...set, change: { ...change, ...outcome } })];
   }
   if (set.members.some((one) => isRestoring(lastMoveOf(world, one)))) return [];
-  const step = lease.considerFailover(leased, usable, now.monotonicMs);
+  let step = lease.considerFailover(leased, usable, now.monotonicMs);
+  if (step.kind === 'proceed' && leased.isShutDown) {
+    const roomy = usable.filter(({ agentId }) => copyOn(set, agentId)!.crampedMs === undefined);
+    const better = lease.considerFailover(leased, roomy, now.monotonicMs);
+    if (better.kind === 'proceed') step = better;
+    // The users would stay down on that copy, and would then have to move back.
+    else if (mayBeRebooting(world, set, now.wallMs)) step = { kind: 'wait' };
+  }
   if (step.kind === 'proceed') {
     const order = {
       id: `automatic-${set.id}-${now.wallMs}`,
@@ -139,6 +148,10 @@ export function failoverWrites(
   if (isSilent && lease.isOutstanding(now.monotonicMs)) return [];
   const declined = isSilent && step.kind === 'decline' ? step.reason : undefined;
   return declined === set.declined ? [] : [setWrite({ ...set, declined })];
+}
+
+function mayBeRebooting(world: World, set: CopySet, nowMs: number): boolean {
+  return Math.abs(nowMs - (world.agent(set.primary)?.shutdown?.sinceMs ?? -Infinity)) < REBOOT_MS;
 }
 
 function usableCopies(world: World, set: CopySet, reports: Reports): CopyReport[] {
