@@ -1,9 +1,10 @@
 import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { Issuer, hostStatuses, type AcmeParts } from '../acme/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { NameService } from '../discovery/index.js';
 import { createMaster, type VerdictListener } from '../master/index.js';
-import { MasterTimings } from '../observe/index.js';
+import { MasterTimings, type Observer } from '../observe/index.js';
 import {
   CopyPlanFeed,
   Repositories,
@@ -62,6 +63,7 @@ const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
 /** A stop that takes longer than this hangs. */
 const STOP_LIMIT_MS = 3_000;
+const HAND_OVER_MS = 2_000;
 const PEERS_INTERVAL_MS = 1_000;
 
 /** The composition of one master: what is built first is stopped last. */
@@ -79,6 +81,8 @@ export class MasterProcess {
   private readonly timings = new MasterTimings(SYSTEM.clock);
   private schedule: BackupSchedule | null = null;
   private replica: Replica | null = null;
+  private observer: Observer | null = null;
+  private handedOver: Promise<void> = Promise.resolve();
 
   constructor(config: MasterConfig, listen: Listen, secrets: Secrets, logger: FileLogger) {
     this.config = config;
@@ -177,6 +181,7 @@ export class MasterProcess {
       claimConflicts: (access) => storedConflicts(replica, orchestrator.view.claims, access),
       schedule: () => this.schedule,
     });
+    this.observer = observer;
     this.stops.push(observer.start());
     const backups = makeBackupSource(disk, replica);
     const repositoryBackups = makeRepositoryBackups({
@@ -259,19 +264,24 @@ export class MasterProcess {
   }
 
   /** The host shuts down. The master keeps voting until it is stopped. */
-  passLeadership(): void {
-    if (this.replica?.leadership().kind !== 'leading') return;
-    this.replica.transferLeadership(null, (refusal) => {
-      if (refusal === null) this.logger.info({}, 'the host is shutting down: passed the leadership on');
-      else this.logger.info({ why: refusal.message }, 'the host is shutting down, and the leadership stays');
-    });
+  handOver(): void {
+    const announced = this.passLeadership().then(() => this.observer?.shutdown.announce());
+    // On a host without an agent, SIGTERM follows at once.
+    this.handedOver = Promise.race([announced, delay(HAND_OVER_MS)]);
+  }
+
+  private async passLeadership(): Promise<void> {
+    const { replica, logger } = this;
+    if (replica?.leadership().kind !== 'leading') return;
+    const refusal = await new Promise<Error | null>((resolve) => replica.transferLeadership(null, resolve));
+    if (refusal === null) logger.info({}, 'the host is shutting down: passed the leadership on');
+    else logger.info({ why: refusal.message }, 'the host is shutting down, and the leadership stays');
   }
 
   /** Leads on no longer, answers what it can, and ends the process. */
   stop(): void {
     if (this.stopping) return;
     this.stopping = true;
-    setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
     this.stopAll().then(
       () => process.exit(0),
       (error: unknown) => die(this.logger, error),
@@ -279,6 +289,8 @@ export class MasterProcess {
   }
 
   private async stopAll(): Promise<void> {
+    await this.handedOver;
+    setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
     for (const stop of this.stops.reverse()) await stop();
     this.logger.info({}, 'master stopped');
   }

@@ -68,7 +68,7 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   const stop = () => process_.stop();
   process.once('SIGTERM', stop);
   process.once('SIGINT', stop);
-  process.on('SIGUSR2', () => process_.passLeadership());
+  process.on('SIGUSR2', () => process_.handOver());
   const fd = lifelineFd(process.env);
   if (fd !== undefined) watchLifeline(fd, stop);
   notifyReady();

@@ -12,6 +12,7 @@ import { survey } from './doctor/survey.js';
 import { MasterMetrics } from './metrics/master-metrics.js';
 import { Peers } from './peers.js';
 import type { AnswerProcess, PeerQuestion, ProcessQuestion } from './questions.js';
+import { MasterShutdown } from './reboots/master-shutdown.js';
 import { RebootTurns } from './reboots/turns.js';
 import type { ObservedMaster } from './source.js';
 import { Recorder } from './timeline/recorder.js';
@@ -36,6 +37,7 @@ const PROCESS_MS = 4000;
 export class Observer {
   readonly metrics: MasterMetrics;
   readonly reboots: RebootTurns;
+  readonly shutdown: MasterShutdown;
   private readonly options: ObserverOptions;
   private readonly recorder: Recorder;
   private readonly peers: Peers<PeerQuestion>;
@@ -47,12 +49,13 @@ export class Observer {
     this.metrics = new MasterMetrics(options, this.recorder);
     this.peers = new Peers(options, (question) => this.answer(question));
     this.reboots = new RebootTurns(options, () => survey(options, this.peers));
+    this.shutdown = new MasterShutdown(options);
     this.timeline = new Timeline(options, this.recorder, this.peers);
   }
 
   /** Call it before the replica starts, so that the history has what is replayed. Returns what stops it. */
   start(): () => Promise<void> {
-    const stops = [this.recorder.start(), this.peers.start(), this.reboots.start()];
+    const stops = [this.recorder.start(), this.peers.start(), this.reboots.start(), this.shutdown.start()];
     const stopTraces = this.startTraces();
     return async () => {
       for (const stop of stops) stop();

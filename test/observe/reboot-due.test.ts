@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { rebootDueSinceMs } from '../../lib/metrics/index.js';
+import { dnfAsksForReboot } from '../../lib/setup/lifecycle/needs-restarting.js';
 import { tempFolder } from '../support/temp-folder.js';
 
 const WRITTEN_MS = 5000;
@@ -30,4 +31,21 @@ describe('a distribution asks for a reboot', () => {
     assert.equal(await dueWith('boot/vmlinuz-0-rescue-9f', '6.1.0-9-amd64'), null);
     assert.equal(await dueWith('boot/vmlinuz-6.2.0', '6.1.0', Infinity), null);
   });
+});
+
+describe('`dnf needs-restarting`', () => {
+  for (const [title, script, expected] of [
+    ['asks for a reboot', 'echo Reboot is required to fully utilize these updates.; exit 1', [true, 0]],
+    ['asks for none', 'echo Reboot should not be necessary.', [false, 0]],
+    ['causes only a warning if it fails', 'echo No such command: needs-restarting. >&2; exit 1', [false, 1]],
+    ['need not exist', null, [false, 0]],
+  ] as const)
+    it(title, async () => {
+      const folder = tempFolder();
+      const dnf = path.join(folder.path, 'dnf');
+      if (script !== null) writeFileSync(dnf, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+      let warnings = 0;
+      const isAsked = await dnfAsksForReboot(() => warnings++, dnf).finally(() => folder.remove());
+      assert.deepEqual([isAsked, warnings], expected);
+    });
 });

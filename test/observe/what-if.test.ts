@@ -71,6 +71,18 @@ describe('the forecast of the loss of a host', () => {
     await assertComesTrue();
   });
 
+  it('lets an instance that is never replaced leave a host that shuts down, if it fits elsewhere', async () => {
+    const severity = (): string =>
+      forecastHosts({ host: 'a0', offset: 0, isShutdown: true }, snapshot()).hosts[0]!.loss.effects[0]!
+        .severity;
+    await deploy('waits', { unreachable: { replaceAfter: 'never' } });
+    assert.equal(severity(), 'critical');
+    cluster.addAgent('a1');
+    assert.equal(severity(), 'warning');
+    cluster.changeAgent('a0', { mode: 'draining', shutdown: { sinceMs: cluster.time.wallMs() } });
+    await cluster.until(() => cluster.live().some(({ facts }) => facts.agentId === 'a1'), 10_000);
+  });
+
   it('gives the age of a copy on another host, and names the failover', async () => {
     await deploy('db', { volumes: [{ path: 'data', size: 10 }] });
     const textWithCopyOn = (agent: string, more: object = {}, rest: Partial<Snapshot> = {}): string => {

@@ -61,6 +61,23 @@ describe('an agent whose host shuts down', function () {
     await Promise.all([cluster.remove(), receiver.stop()]);
   });
 
+  it('is rebooted only after a wait for a job without retries, which is then named', async () => {
+    const { stderr } = await cluster.cli(
+      'reboot-host',
+      '--dir',
+      file('a1'),
+      '--run',
+      'false',
+      '--wait',
+      '20s',
+    );
+    assert.match(
+      stderr,
+      /waiting: job once [^]*job again .* run again\n.*job once .* fail, [^]*`false` failed/,
+    );
+    assert.doesNotMatch(stderr, /waiting: job again/);
+  });
+
   it('stops dependents first, and is shown as shutting down', async () => {
     await shutDown();
     assert.deepEqual(lines('stops').slice(2), ['web', 'db']);
@@ -81,7 +98,10 @@ describe('an agent whose host shuts down', function () {
     assert.equal((await agent()).mode, 'active');
     assert.ifError((await operator.jobs.get('again')).lastFailure);
     assert.ifError((await operator.services.get('web')).lastFailure);
-    assert.match((await operator.jobs.get('once')).lastFailure!.message, /its host \S+ shut down/);
+    assert.match(
+      (await operator.jobs.get('once')).lastFailure!.message,
+      /its host \S+ shut down, and a job without `retries`/,
+    );
     assert.ok(!lines('starts').includes('once'));
   });
 

@@ -18,4 +18,4 @@ export {
   isTakenOut,
   storedImageKeys,
 } from './records.js';
-export { announcedShutdown, changedShutdown, shutdownWrites } from './shutdowns.js';
+export { announcedShutdown, changedShutdown, servicesAtShutdown, shutdownWrites } from './shutdowns.js';

@@ -17,11 +17,18 @@ export function announcedShutdown(
   return agents.get(agentId as AgentId)?.bootId === bootId ? { sinceMs } : null;
 }
 
+/** The services that had an instance on the agent when it announced its shutdown. */
+export function servicesAtShutdown({ store }: Machine, agentId: string): readonly string[] {
+  const stored = store.get(HEALTH_NAMESPACE, SHUTDOWN + agentId);
+  return stored === null ? [] : shutdownRecord.decode(stored.value).services;
+}
+
 /** The writes after which the record says what the agent says. */
 export function shutdownWrites(
   machine: Machine,
   agentId: AgentId,
   isStopping: boolean,
+  services: readonly string[],
   nowMs: number,
 ): RecordWrite[] {
   const write = { namespace: HEALTH_NAMESPACE, key: SHUTDOWN + agentId, expectedVersion: ANY_VERSION };
@@ -29,7 +36,12 @@ export function shutdownWrites(
     return machine.store.get(write.namespace, write.key) === null ? [] : [{ ...write, value: null }];
   const agent = machine.agents.get(agentId);
   if (agent === null || announcedShutdown(machine, agentId) !== null) return [];
-  return [{ ...write, value: shutdownRecord.encode({ boot_id: agent.bootId, since_ms: Math.round(nowMs) }) }];
+  return [
+    {
+      ...write,
+      value: shutdownRecord.encode({ boot_id: agent.bootId, since_ms: Math.round(nowMs), services }),
+    },
+  ];
 }
 
 export function changedShutdown(event: StateEvent): AgentId | null {

@@ -84,8 +84,7 @@ export async function observe(
     restores: (name) => listRestores(orchestrator.world(), FULL_ACCESS, name),
     isUnrevoked: (id) => master.authority.isUnrevoked(id),
   };
-  const away = { agentIds, masters: examined.masters.filter((one) => !isUp(one)).length };
-  const isExcused = rebootExcuse(source.replica.machine, away, source.clock.wallMs());
+  const isExcused = rebootExcuse(source.replica.machine, sight, source.clock.wallMs());
   return {
     findings: findings
       .filter((one) => !isExcused(one))

@@ -6,7 +6,9 @@ import { ANY_VERSION, type Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import type { Baseline } from './rules.js';
 
-const NAMESPACE = 'reboots';
+/** An older leader would never end a turn. */
+export const LEVEL_OF_REBOOTS = 15;
+export const NAMESPACE = 'reboots';
 const KEY = 'last';
 
 export interface Reboot {

@@ -112,16 +112,20 @@ export function recoveryGaps(cluster: ClusterCondition, host: api.RebootingHost,
   ];
 }
 
-/** The forecast is for a sudden loss. At a shutdown, stateless instances that fit elsewhere start there before they stop. */
+/** At a shutdown, stateless instances that fit elsewhere start there before they stop. */
 export function describeDowntime(
   cluster: ClusterCondition,
   host: api.RebootingHost,
   effects: readonly api.HostLossEffect[],
+  failingJobs: readonly string[] = [],
 ): string[] {
   const withVolumes = new Set(cluster.services.flatMap(({ name, hasVolumes }) => (hasVolumes ? name : [])));
   const lines = effects.flatMap(({ code, severity, subject }) => {
-    if (code === 'job' || code === 'framework')
-      return `the tasks of ${code} ${subject} on this host are stopped`;
+    if (code === 'job')
+      return failingJobs.includes(subject)
+        ? `the tasks of job ${subject} on this host fail, because it has no \`retries\``
+        : `the tasks of job ${subject} on this host are stopped, and run again`;
+    if (code === 'framework') return `the tasks of framework ${subject} on this host are stopped`;
     if (code === 'registry') return `the registry ${subject} is down until this host is back`;
     if (code !== 'single-instance' && code !== 'all-instances') return [];
     if (severity === 'critical') return `service ${subject} is down until this host is back`;

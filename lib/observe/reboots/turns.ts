@@ -1,6 +1,7 @@
 import { FULL_ACCESS, REBOOT_HOLDER_PREFIX, describeLockHolder, type Access } from '../../auth/index.js';
 import { TepuiError, repeat, type AgentId } from '../../base/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
+import { isJobWithoutRetries } from '../../orchestrator/forecast/index.js';
 import { currentState } from '../../replica/index.js';
 import { agentName } from '../../state/index.js';
 import { required, type RebootsMethods, type api } from '../../wire/index.js';
@@ -8,7 +9,7 @@ import type { Surveyed } from '../doctor/survey.js';
 import type { ObservedMaster } from '../source.js';
 import { answerWhatIf } from '../what-if/answer.js';
 import { readCondition } from './condition.js';
-import { readLock, releaseLock, writeLock, writeReboot, type HostLock } from './lock.js';
+import { LEVEL_OF_REBOOTS, readLock, releaseLock, writeLock, writeReboot, type HostLock } from './lock.js';
 import {
   describeDowntime,
   rebootBlockers,
@@ -20,8 +21,6 @@ import {
 /** Returns the name in an agent's certificate, or null if it has none. Throws if the certificate is revoked, or no agent's. */
 export type CertifyAgent = (certificate: NonNullable<Caller['certificate']>) => string | null;
 
-/** An older leader would never end a turn. */
-const LEVEL_OF_REBOOTS = 15;
 const CHECK_MS = 2000;
 const LONGEST_ID = 255;
 const RACES: readonly string[] = ['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'];
@@ -124,9 +123,18 @@ export class RebootTurns {
     const forecast =
       this.findAgentName(host) === null
         ? null
-        : await answerWhatIf(this.source, { host: host.agent_id, offset: 0 }, caller);
-    const reply = { blockers, downtime: describeDowntime(cluster, host, forecast?.hosts[0]?.effects ?? []) };
-    if (request.dry_run) return reply;
+        : await answerWhatIf(this.source, { host: host.agent_id, offset: 0, isShutdown: true }, caller);
+    const effects = forecast?.hosts[0]?.effects ?? [];
+    const failingJobs = effects.flatMap(({ code, subject }) =>
+      code === 'job' && isJobWithoutRetries(this.source.orchestrator.world(), subject) ? subject : [],
+    );
+    const reply = {
+      blockers: request.awaits_jobs
+        ? failingJobs.map((name) => `job ${name} runs on this host, and has no \`retries\``)
+        : [],
+      downtime: describeDowntime(cluster, host, effects, failingJobs),
+    };
+    if (request.dry_run || reply.blockers.length > 0) return reply;
     if (readLock(replica.machine)?.zxid !== seen?.zxid) return OVERTAKEN;
     await writeLock(replica, seen, holder);
     await currentState(replica);

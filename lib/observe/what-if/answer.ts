@@ -3,13 +3,13 @@ import { parserThread } from '../../offload/index.js';
 import type { api } from '../../wire/index.js';
 import type { ObservedMaster } from '../source.js';
 import { frameworkEffect, withEffects } from './effects.js';
-import { FORECAST_HOST_LOSS } from './forecast.js';
+import { FORECAST_HOST_LOSS, type ForecastRequest } from './forecast.js';
 import { frameworkTasks, takeSnapshot } from './snapshot.js';
 
 /** Placement costs instances times agents, and runs the patterns of constraints, so a worker thread does it. */
 export async function answerWhatIf(
   source: ObservedMaster,
-  request: api.WhatIfRequest,
+  request: ForecastRequest,
   { access, isGone }: Caller,
 ): Promise<api.WhatIfReply> {
   access.check('agent.read');

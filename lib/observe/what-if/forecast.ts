@@ -39,6 +39,11 @@ export interface Snapshot {
   readonly quotas: readonly QuotaSpace[];
 }
 
+export interface ForecastRequest extends api.WhatIfRequest {
+  /** The host hands over before it goes. */
+  readonly isShutdown?: boolean;
+}
+
 type LongList = 'agents' | 'workloads' | 'volumes' | 'failovers';
 
 /** Each item of a long list is JSON. */
@@ -59,7 +64,7 @@ const MOST_HOSTS = 50;
 const MOST_HOSTS_TIMES_AGENTS = 20_000;
 
 export const FORECAST_HOST_LOSS: Task<
-  { readonly request: api.WhatIfRequest; readonly snapshot: PackedSnapshot },
+  { readonly request: ForecastRequest; readonly snapshot: PackedSnapshot },
   Forecast
 > = {
   name: 'forecast-host-loss',
@@ -77,7 +82,8 @@ function unpack<Item>(texts: readonly string[]): Item[] {
   return texts.map((text) => JSON.parse(text) as Item);
 }
 
-export function forecastHosts({ host, offset }: api.WhatIfRequest, snapshot: Snapshot): Forecast {
+export function forecastHosts({ host, offset, isShutdown }: ForecastRequest, present: Snapshot): Forecast {
+  const snapshot = isShutdown ? atShutdown(present) : present;
   const agents = snapshot.agents.map(({ name, facts: { id, hostname, ip } }) => ({
     id,
     name,
@@ -88,6 +94,18 @@ export function forecastHosts({ host, offset }: api.WhatIfRequest, snapshot: Sna
   const most = Math.min(MOST_HOSTS, Math.ceil(MOST_HOSTS_TIMES_AGENTS / agents.length));
   const chosen = host === '' ? all.slice(offset, offset + most) : [findHost(all, host)];
   return { hosts: chosen.map((one) => forecastHost(snapshot, one)), total: all.length };
+}
+
+/** Instances leave whatever `replaceAfter` says, and volumes go no further than to a copy. */
+function atShutdown(snapshot: Snapshot): Snapshot {
+  return {
+    ...snapshot,
+    workloads: snapshot.workloads.map((one) => (one.tie === 'never-replaced' ? { ...one, tie: null } : one)),
+    failovers: (snapshot.failovers ?? []).map((one) => ({
+      ...one,
+      sites: one.sites.filter(({ hasCopy }) => hasCopy),
+    })),
+  };
 }
 
 /** Names the failover as the way out, if all of a service's volumes on the host have a copy elsewhere. */

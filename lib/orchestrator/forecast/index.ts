@@ -7,4 +7,4 @@ export {
   type QuotaSpace,
   type RoomDemand,
 } from './replacements.js';
-export { runningWorkload, type Workload } from './workloads.js';
+export { isJobWithoutRetries, runningWorkload, type Workload } from './workloads.js';

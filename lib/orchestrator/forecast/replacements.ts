@@ -39,7 +39,11 @@ export interface RoomDemand {
   /** The names of the services. */
   readonly users: readonly string[];
   readonly primary: string;
-  readonly sites: readonly { readonly agentId: string; readonly lacking: Resources }[];
+  readonly sites: readonly {
+    readonly agentId: string;
+    readonly hasCopy: boolean;
+    readonly lacking: Resources;
+  }[];
 }
 
 /** An instance that the forecast has placed has no id. */

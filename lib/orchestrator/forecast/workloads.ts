@@ -8,7 +8,7 @@ import {
 } from '../../spec/index.js';
 import type { Desired, Want } from '../engine/core.js';
 import { liveTasks } from '../engine/placement.js';
-import { splitOwner, type Owner } from '../engine/records.js';
+import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { Claim, World } from '../engine/world.js';
 import { findDirectPorts, requestOf } from '../launch/index.js';
 import { conditionOf } from '../services/condition.js';
@@ -111,6 +111,10 @@ function serviceTie(spec: ServiceSpec): Workload['tie'] {
   if (spec.sharedVolumes.length > 0) return 'shared-volumes';
   if (spec.instances === 'per-agent') return 'per-agent';
   return spec.unreachable.replaceAfter === 'never' ? 'never-replaced' : null;
+}
+
+export function isJobWithoutRetries(world: World, name: string): boolean {
+  return world.record<Desired<JobSpec>>(ownerOf('job', name))?.value.spec.retries === 0;
 }
 
 function runningJob(world: World, owner: Owner): Running {

@@ -55,6 +55,11 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
     if (record.timedOut) return ended('failed', TIMED_OUT, false);
     if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
     if (isRepeatedFreely(task, spec)) return ended('stopped', killCause(world, record, task));
+    if (endedWithHost(task))
+      return ended(
+        'failed',
+        `${killCause(world, record, task)}, and a job without \`retries\` is not repeated`,
+      );
     if (task.killRequested || task.state === 'TASK_KILLED')
       return ended('failed', killCause(world, record, task));
     return ended('failed', task.message || task.state, false, howItFailed(task));

@@ -6,6 +6,7 @@ import { SHUTDOWN_PLAN } from '../../wire/index.js';
 import { setIndexOf } from '../copies/set-index.js';
 import type { OrchestratorView } from '../host/view.js';
 import { awaitedMoves } from './awaited.js';
+import { servicesOn } from './local-services.js';
 import { stopRanks } from './stop-order.js';
 
 /** An older leader would not read the record. */
@@ -18,7 +19,8 @@ export async function answerShutdown(
   agentId: AgentId,
   isStopping: boolean,
 ): Promise<Uint8Array> {
-  const writes = shutdownWrites(replica.machine, agentId, isStopping, clock.wallMs());
+  const services = isStopping ? servicesOn(view.world(), agentId).map(({ spec }) => spec.name) : [];
+  const writes = shutdownWrites(replica.machine, agentId, isStopping, services, clock.wallMs());
   if (writes.length > 0 && replica.allKnow(LEVEL_OF_SHUTDOWNS))
     await updateRecords(replica, () => essentialWrite(replica, writes));
   const world = view.world();

@@ -38,6 +38,10 @@ export class HostContext extends Context<HostFlags> {
     return this.hostTls;
   }
 
+  get waitMs(): number {
+    return this.flags.wait ?? DEFAULT_WAIT_MS;
+  }
+
   /** For the steps of other commands, which print their progress as their result. */
   forProgress(): HostContext {
     const io = { ...this.io, out: (text: string): void => this.io.err(text) };
@@ -59,7 +63,6 @@ export class HostContext extends Context<HostFlags> {
 
   /** Polls until `findObstacles` finds none, and prints each new one. An outage of the masters is an obstacle too. */
   async waitUntilClear(findObstacles: () => Promise<readonly string[]>, consequence: string): Promise<void> {
-    const waitMs = this.flags.wait ?? DEFAULT_WAIT_MS;
     const startMs = performance.now();
     for (let shown: readonly string[] = []; ; await pause(POLL_MS)) {
       const obstacles = await findObstacles().catch((error: unknown) => {
@@ -68,7 +71,7 @@ export class HostContext extends Context<HostFlags> {
       });
       if (obstacles.length === 0) return;
       const elapsedMs = performance.now() - startMs;
-      if (elapsedMs >= waitMs)
+      if (elapsedMs >= this.waitMs)
         throw new TepuiError(
           'HOST_BLOCKED',
           `gave up after ${formatDuration(Math.round(elapsedMs / 1000) * 1000)}: ${printable(obstacles.join('; '))}. ${consequence}`,

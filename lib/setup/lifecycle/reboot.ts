@@ -17,6 +17,7 @@ import {
   type HostFlags,
   type LocalProcess,
 } from './local-host.js';
+import { dnfAsksForReboot } from './needs-restarting.js';
 
 export interface RebootFlags extends HostFlags {
   readonly ifRequired?: boolean;
@@ -30,7 +31,7 @@ export async function rebootHost(flags: RebootFlags, io: CliIo): Promise<number>
   const processes = findProcesses(flags, io);
   if (processes[0] === undefined) throw notConfiguredError(flags, io);
   if (flags.run?.trim() === '') throw new TepuiError('USAGE', '--run needs a command that reboots this host');
-  if (flags.ifRequired && (await rebootDueSinceMs()) === null) {
+  if (flags.ifRequired && !(await isRebootRequired(io))) {
     new Context(io, flags).print(
       { rebooting: false, blockers: [], downtime: [] },
       () => 'This host needs no reboot.\n',
@@ -44,6 +45,11 @@ export async function rebootHost(flags: RebootFlags, io: CliIo): Promise<number>
       rebootInTurn(context, operator, flags.run ?? 'systemctl reboot'),
     ),
   );
+}
+
+async function isRebootRequired(io: CliIo): Promise<boolean> {
+  if ((await rebootDueSinceMs()) !== null) return true;
+  return dnfAsksForReboot((text) => io.err(`tepui: warning: ${printable(text)}\n`));
 }
 
 async function checkStartsAtBoot(process: LocalProcess): Promise<void> {
@@ -73,15 +79,18 @@ function askForTurn(
   context: HostContext,
   operator: Operator,
   host: api.RebootingHost,
-  dryRun: boolean,
+  how: Pick<api.BeginRebootRequest, 'dry_run' | 'awaits_jobs'>,
 ): Promise<api.BeginRebootReply> {
-  const request = { host, take_over_from: context.flags.takeOverFrom ?? '', dry_run: dryRun };
+  const request = { host, take_over_from: context.flags.takeOverFrom ?? '', ...how };
   // The survey of the masters waits for those that do not answer, so an attempt needs more time than a read.
   return operator.invoke(beginReboot, request, context.timeoutMs, context.timeoutMs / 2);
 }
 
 async function preview(context: HostContext, operator: Operator): Promise<number> {
-  const { blockers, downtime } = await askForTurn(context, operator, identifyHost(context), true);
+  const { blockers, downtime } = await askForTurn(context, operator, identifyHost(context), {
+    dry_run: true,
+    awaits_jobs: true,
+  });
   const lines = [
     blockers.length === 0 ? 'This host could reboot now.' : 'This host would wait.',
     ...blockers.map((one) => `waiting: ${one}`),
@@ -96,8 +105,13 @@ async function preview(context: HostContext, operator: Operator): Promise<number
 async function rebootInTurn(context: HostContext, operator: Operator, command: string): Promise<number> {
   const host = identifyHost(context);
   let downtime: readonly string[] = [];
+  // A long job, or a steady stream of jobs, must not keep a host from its updates.
+  const jobsUntilMs = performance.now() + context.waitMs / 2;
   await context.waitUntilClear(async () => {
-    const reply = await askForTurn(context, operator, host, false);
+    const reply = await askForTurn(context, operator, host, {
+      dry_run: false,
+      awaits_jobs: performance.now() < jobsUntilMs,
+    });
     downtime = reply.downtime;
     return reply.blockers;
   }, 'This host was not rebooted');

@@ -73,6 +73,7 @@ function roomDemand(world: World, set: CopySet, agentIds: readonly string[]): Ro
     primary,
     sites: agentIds.map((agentId) => ({
       agentId,
+      hasCopy: copyOn(set, agentId) !== undefined,
       lacking: agentId === primary || copyOn(set, agentId) ? lackingOn(agentId).reduce(add, []) : elsewhere,
     })),
   };
