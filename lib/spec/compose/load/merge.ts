@@ -1,4 +1,5 @@
 /** Compose's rules for a later file over an earlier one. `extends` and `include` follow them too. */
+import { WHOLE_LISTS, itemIdentity } from './spec-lists.js';
 import { entriesOf, isList, isSection, mapChildren, textAt, type Tree } from './tree.js';
 
 /** The project is settled after each of its files, most of which change a small part of it. */
@@ -16,7 +17,13 @@ export function settled(tree: Tree): Tree {
 /** The tags of `over` stay in the result, since they also hold against the files before both. */
 export function merge(base: Tree, over: Tree): Tree {
   if (over.tag !== undefined || over.isWhole === true) return over;
-  if (isList(base.value) && isList(over.value)) return { ...over, value: mergeItems(base.value, over.value) };
+  if (isList(base.value) && isList(over.value)) {
+    const { path } = over.origin;
+    const value = path.includes('x-tepui')
+      ? mergeSpecItems(String(path.at(-1)), base.value, over.value)
+      : mergeItems(base.value, over.value);
+    return { ...over, value };
+  }
   if (!isSection(base.value)) return over;
   // A network that is only named keeps its settings.
   if (over.value === null) return base;
@@ -33,6 +40,23 @@ function mergeItems(base: readonly Tree[], over: readonly Tree[]): Tree[] {
   const items = new Map<unknown, Tree>();
   for (const item of [...base, ...over]) items.set(item.identity ?? items.size, item);
   return [...items.values()];
+}
+
+/** An item changes the earlier one that it names. Repeats within one file stay, for the schema to refuse. */
+function mergeSpecItems(list: string, base: readonly Tree[], over: readonly Tree[]): readonly Tree[] {
+  if (WHOLE_LISTS.has(list)) return over;
+  const items = [...base];
+  const places = new Map(base.map((item, i) => [itemIdentity(list, item), i]));
+  places.delete(undefined);
+  for (const item of over) {
+    const identity = itemIdentity(list, item);
+    const place = places.get(identity);
+    places.delete(identity);
+    // A file has either `content` or `from`, so the later one replaces it whole.
+    if (place === undefined) items.push(item);
+    else items[place] = list === 'files' ? item : merge(items[place]!, item);
+  }
+  return items;
 }
 
 /** One driver's options mean nothing to another. */

@@ -2,6 +2,7 @@
 import { coerce, definedKeys, isBlank, isRecord, type KeyPath } from '../../../documents/index.js';
 import { shapeOfKind } from '../../parse.js';
 import type { Extensions } from '../load/index.js';
+import { WHOLE_LISTS } from '../load/spec-lists.js';
 import type { Frame, Workload } from './frame.js';
 import { copyFields } from '../../copies.js';
 
@@ -10,9 +11,6 @@ export const OVERRIDES = 'x-tepui';
 export const COPY_KEYS: readonly string[] = Object.keys(copyFields);
 
 type Section = Readonly<Record<string, unknown>>;
-
-/** Lists that are one value. */
-const WHOLE_LISTS = new Set(['command', 'args', 'hosts', 'statuses']);
 
 /** What the mapper drafts, and does not go with a key of `x-tepui`. */
 const DISPLACED: Readonly<Record<string, readonly string[]>> = {
