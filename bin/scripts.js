@@ -51,6 +51,7 @@ const SCRIPTS = {
     entry: [mocha('entry')],
     stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],
+    shares: [built('test/root/guest/shares/boot-main')],
     server: [built('test/root/guest/server/boot-main')],
     damage: [built('test/storage/damage/damage-main')],
     cuts: [built('test/replica/power-cuts-main')],

@@ -174,7 +174,7 @@ Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: $libraries, passwd
 Recommends: runc | containerd.io | crun, skopeo, catatonit, containernetworking-plugins, iptables, iproute2, nftables,
  conntrack, wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
-Suggests: openssh-client, wireguard-go
+Suggests: openssh-client, wireguard-go, nfs-common, cifs-utils
 Description: $summary
  Its masters share an embedded Raft log on LevelDB, and serve a gRPC API.
  It has the master, the agent and the command line, with a Node.js of their own.

@@ -7,6 +7,9 @@ export interface HostAccess {
   /** Beyond the default ones; without `CAP_`. */
   readonly allowedCapabilities: readonly string[];
   readonly allowPrivileged: boolean;
+  readonly devices: readonly string[];
+  /** `nfs` and `cifs`. Not configured: an agent has those whose mount helper is installed. */
+  readonly shareTypes: readonly string[];
 }
 
 /** An admin's services and jobs may add these on every agent. Docker gives NET_RAW to every container. */
@@ -48,6 +51,8 @@ export function mergeAccess(all: readonly HostAccess[]): HostAccess {
     readOnlyHostPaths: [...new Set(all.flatMap((one) => one.readOnlyHostPaths))],
     allowedCapabilities: [...new Set(all.flatMap((one) => one.allowedCapabilities))],
     allowPrivileged: all.some((one) => one.allowPrivileged),
+    devices: [...new Set(all.flatMap((one) => one.devices))],
+    shareTypes: [...new Set(all.flatMap((one) => one.shareTypes))],
   };
 }
 
@@ -65,6 +70,8 @@ export function missingAccess(needed: HostAccess, allowed: HostAccess): HostAcce
       (name) => !allowed.allowPrivileged && !allowed.allowedCapabilities.includes(name),
     ),
     allowPrivileged: needed.allowPrivileged && !allowed.allowPrivileged,
+    devices: outside(needed.devices, allowed.devices),
+    shareTypes: needed.shareTypes.filter((type) => !allowed.shareTypes.includes(type)),
   };
 }
 
@@ -79,6 +86,8 @@ export function describeAccess(access: HostAccess): string {
     ...setting('hostPaths'),
     ...setting('readOnlyHostPaths'),
     ...setting('allowedCapabilities'),
+    ...setting('devices'),
+    ...access.shareTypes.map((type) => `${type.toUpperCase()} shares (needs mount.${type})`),
     ...(access.allowPrivileged ? ['privileged containers (containers.allowPrivileged)'] : []),
   ].join(' and ');
 }

@@ -226,6 +226,7 @@ function addAllow(config: Command, io: CliIo, finish: (exitCode: number) => void
       'a path that containers may mount read-only; may be repeated',
       repeated,
     )
+    .option('--device <path>', 'a device that containers may use; may be repeated', repeated)
     .option('--capability <name>', 'a capability that containers may add; may be repeated', repeated)
     .option('--privileged', 'allow privileged containers, which have root on this host')
     .option('--config <file>', "the agent's configuration (default: where `tepui join agent` writes it)")

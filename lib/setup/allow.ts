@@ -19,11 +19,12 @@ export interface AllowFlags {
   readonly path?: readonly string[];
   readonly readOnlyPath?: readonly string[];
   readonly capability?: readonly string[];
+  readonly device?: readonly string[];
   readonly privileged?: boolean;
   readonly json?: boolean;
 }
 
-const LISTS = ['hostPaths', 'readOnlyHostPaths', 'allowedCapabilities'] as const;
+const LISTS = ['hostPaths', 'readOnlyHostPaths', 'allowedCapabilities', 'devices'] as const;
 
 /** Adds to the `containers` section of an agent's configuration, and keeps the file's comments and mode. */
 export function allowHostAccess(flags: AllowFlags, io: CliIo): void {
@@ -37,11 +38,12 @@ export function allowHostAccess(flags: AllowFlags, io: CliIo): void {
   // The agent may get these two keys from its flags.
   const required = { masters: 'localhost:5060', dataDir: '/' };
   const { containers } = loadConfig(agentSchema, file, required, surroundingsOf(io));
-  const added = missingAccess(wanted, containers);
+  const present = { ...containers, shareTypes: [] };
+  const added = missingAccess(wanted, present);
   const changed = !isEmptyAccess(added);
   if (changed) {
     const document = parseDocument(fs.readFileSync(file, 'utf8'));
-    addAccess(document, containers, added);
+    addAccess(document, present, added);
     const text = file.endsWith('.json') ? `${JSON.stringify(document, null, 2)}\n` : document.toString();
     replaceFile(fs.realpathSync(file), text, fs.statSync(file).mode & 0o777);
   }
@@ -55,6 +57,7 @@ function parseFlags({
   path = [],
   readOnlyPath = [],
   capability = [],
+  device = [],
   privileged = false,
 }: AllowFlags): HostAccess {
   const wanted = {
@@ -62,15 +65,17 @@ function parseFlags({
     readOnlyHostPaths: readOnlyPath,
     allowedCapabilities: capability.map((name) => name.toUpperCase().replace(/^CAP_/, '')),
     allowPrivileged: privileged,
+    devices: device,
   };
-  if (isEmptyAccess(wanted))
+  const access = mergeAccess([{ ...wanted, shareTypes: [] }]);
+  if (isEmptyAccess(access))
     throw new TepuiError(
       'USAGE',
-      'say what to allow with --path, --read-only-path, --capability or --privileged',
+      'say what to allow with --path, --read-only-path, --device, --capability or --privileged',
     );
   const issue = containersSchema.safeParse(wanted, { reportInput: true }).error?.issues[0];
   if (issue !== undefined) throw new TepuiError('USAGE', `${JSON.stringify(issue.input)} ${issue.message}`);
-  return mergeAccess([wanted]);
+  return access;
 }
 
 function addAccess(document: Document, present: HostAccess, added: HostAccess): void {

@@ -13,6 +13,7 @@ import {
   sysctlNamespace,
 } from '../base/index.js';
 import { line, listOf, megabytes } from './fields.js';
+import { devices, networkShares } from './network-shares.js';
 
 const ULIMITS =
   'as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(
@@ -50,6 +51,8 @@ export const dockerFields = {
   tmpfs: listOf(parsedBy(parseTmpfs), 64)
     .default([])
     .describe('Directories in memory, as `PATH` or `PATH:size=64m,mode=1777`. Their files count as `mem`.'),
+  networkShares,
+  devices,
   shmSize: megabytes
     .min(1)
     .optional()

@@ -46,6 +46,14 @@ export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedul
 export { portVariable } from './views.js';
 export { dockerKeysInUse, ulimitRange } from './docker-options.js';
 export { canMapAnyPort } from './host-ports.js';
+export {
+  adminOnlyKey,
+  awaitsLostWriter,
+  exclusiveSources,
+  isSoleUser,
+  unreachablePolicy,
+  writtenShares,
+} from './sole-users.js';
 export { writesSharedVolume } from './shared-volumes.js';
 export { BUNDLE_DIRECTORY } from './bundle.js';
 export { faultLine, kindOf, volumeSpecOf } from './stored/volumes.js';

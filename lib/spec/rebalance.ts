@@ -3,11 +3,14 @@ import { MARATHON_ANNOTATION } from './marathon/environment.js';
 import type { ServiceSpec } from './service.js';
 import { hasReplicas } from './unreachable.js';
 import { containersOf } from './views.js';
+import { isSoleUser } from './sole-users.js';
 
 /** Null if the service can be rebalanced. */
 export function rebalanceObstacle(spec: ServiceSpec): string | null {
   if (!hasReplicas(spec))
     return 'instances that are stateful, are per-agent or have volumes stay on their agents';
+  if (isSoleUser(spec))
+    return 'its only instance has a network share or a device, and would have to stop first';
   if (spec.packing === 'binpack')
     return '`packing: binpack` keeps its instances together; remove that key first';
   return null;

@@ -30,14 +30,22 @@ export function acmeSecrets({ ports }: Spec): string[] {
 }
 
 function taskSecrets(spec: Spec): SecretReference[] {
-  return [spec, ...(spec.kind === 'service' ? spec.sidecars : [])].flatMap((one, i) =>
-    (['secrets', 'secretFiles'] as const).flatMap((section) =>
+  return [spec, ...(spec.kind === 'service' ? spec.sidecars : [])].flatMap((one, i) => [
+    ...one.networkShares.flatMap(({ passwordSecret }, share) =>
+      passwordSecret === undefined
+        ? []
+        : {
+            secret: passwordSecret.replace(/^\//, ''),
+            path: [...(i === 0 ? [] : ['sidecars', i - 1]), 'networkShares', share, 'passwordSecret'],
+          },
+    ),
+    ...(['secrets', 'secretFiles'] as const).flatMap((section) =>
       Object.entries(one[section] ?? {}).map(([key, name]) => ({
         secret: name.replace(/^\//, ''),
         path: [...(i === 0 ? [] : ['sidecars', i - 1]), section, key],
       })),
     ),
-  );
+  ]);
 }
 
 export function usesSecret(spec: Spec, name: string): boolean {

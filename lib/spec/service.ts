@@ -28,6 +28,7 @@ import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
 import { checkCopyFields, copyFields } from './copies.js';
 import { defaultRole } from './default-roles.js';
+import { writtenShares } from './sole-users.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;
@@ -323,6 +324,15 @@ function checkSharing(spec: Fields, refuse: Refuse): void {
     if (one.backup && one.backup.service !== undefined)
       refuse(['volumes', i, 'backup', 'service'], 'is only for a document with `kind: volume`');
   }
+  if (
+    (spec.autoscale?.max ?? spec.instances) === 1 &&
+    spec.update.strategy !== 'rolling' &&
+    writtenShares(spec).length > 0
+  )
+    refuse(
+      ['update', 'strategy'],
+      'must be rolling, since a single instance that writes to a network share stops before its successor starts',
+    );
   if (spec.sharedVolumes.length === 0) return;
   for (const [i, { path }] of spec.sharedVolumes.entries()) {
     const own = spec.volumes.find(

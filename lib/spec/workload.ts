@@ -118,6 +118,15 @@ export function checkProcess(one: Omit<ContainerSpec, 'name'>, at: Path, refuse:
     if (containerPathFault(one.image === undefined ? path : path.replace(/^\/+/, '')) !== null)
       refuse([...at, 'secretFiles', path], 'must be a path in the sandbox, or with an image an absolute one');
   }
+  const mounted = new Set([
+    ...one.mounts.map(({ path }) => path),
+    ...one.tmpfs.map((text) => text.split(':')[0]),
+  ]);
+  for (const [i, { path }] of one.networkShares.entries()) {
+    if (mounted.has(path))
+      refuse([...at, 'networkShares', i, 'path'], `${path} is mounted twice: remove one`);
+    mounted.add(path);
+  }
   for (const [i, file] of one.files.entries()) {
     const fault = file.template ? templateFault(file.content) : null;
     if (fault !== null) refuse([...at, 'files', i, 'content'], fault);

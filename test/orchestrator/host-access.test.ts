@@ -11,6 +11,8 @@ const NOTHING: HostAccess = {
   readOnlyHostPaths: [],
   allowedCapabilities: [],
   allowPrivileged: false,
+  devices: [],
+  shareTypes: [],
 };
 const WEB = { name: 'web', image: `app@sha256:${'0'.repeat(64)}`, user: 'app', role: 'shop' };
 /** It may launch with privileges, but not as root. */

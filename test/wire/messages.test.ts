@@ -217,6 +217,8 @@ describe('messages that carry Mesos', () => {
           readOnlyHostPaths: ['/opt'],
           allowedCapabilities: ['NET_ADMIN'],
           allowPrivileged: true,
+          devices: ['/dev/dri'],
+          shareTypes: ['nfs'],
         },
         release: '0.2.0+1a2b3c4d',
         moreResources: [{ name: 'gpus', type: 'SET', set: { item: ['a'] } }],

@@ -6,12 +6,13 @@ import { makeDirectories } from '../confined/index.js';
 import type { Mount } from '../holder/port.js';
 import { absentMounts, isOnMount } from '../platform/mounts.js';
 import { CONTAINER_SETTINGS, type ContainerSettings } from './settings.js';
+import { mountableShareTypes } from './runtime/shares.js';
 
 type Source = Omit<Mount, 'target'>;
 
 /** A configured path that is a link allows its target too. */
 export function allowedHostAccess(settings: Partial<ContainerSettings> | undefined): HostAccess {
-  const { hostPaths, readOnlyHostPaths, allowedCapabilities, allowPrivileged } = {
+  const { hostPaths, readOnlyHostPaths, allowedCapabilities, allowPrivileged, devices } = {
     ...CONTAINER_SETTINGS,
     ...settings,
   };
@@ -23,6 +24,8 @@ export function allowedHostAccess(settings: Partial<ContainerSettings> | undefin
     readOnlyHostPaths: withTargets(readOnlyHostPaths),
     allowedCapabilities,
     allowPrivileged,
+    devices,
+    shareTypes: mountableShareTypes(),
   };
 }
 

@@ -45,6 +45,8 @@ import { prepareStart } from './runtime/start.js';
 import type { ContainerSettings } from './settings.js';
 import { findRuntime } from './tools.js';
 import { unkeptVolumes } from './unkept-volumes.js';
+import { withNamedDevices } from './runtime/devices.js';
+import { takeShares } from './runtime/shares.js';
 
 export interface RuntimeOptions {
   readonly bundles: Bundles;
@@ -66,17 +68,24 @@ export class RuntimeIsolator implements Isolator {
     this.options = options;
   }
 
-  async prepare(container: Container, given: SpawnOrder): Promise<SpawnOrder> {
+  async prepare(container: Container, whole: SpawnOrder): Promise<SpawnOrder> {
     const { bundles, settings, provisionOf } = this.options;
     const provision = provisionOf(container);
-    if (provision === undefined) return given;
+    if (provision === undefined) return whole;
+    const { launch } = container;
+    if (launch.network_shares.length + launch.devices.length > 0 && launch.by_admin !== true)
+      throw new Error('network shares and devices need an admin; apply the spec as one');
+    const [shares, given] = takeShares(launch, whole);
     const bundle = bundles.pathOf(container);
     const owner = { uid: given.uid ?? 0, gid: given.gid ?? 0 };
-    const cdi = this.options.cdiEditsOf(container);
+    const cdi = withNamedDevices(this.options.cdiEditsOf(container), launch.devices, settings.devices);
     makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings, container.launch.by_admin === true);
     await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
-    const record = this.recordOf(container, given, provision, binds, cdi);
+    const record = {
+      ...this.recordOf(container, given, provision, binds, cdi),
+      ...(shares.length > 0 && { shares }),
+    };
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
     hooks.push(visibleLimitsHook(given, container.id), openStreamsHook());
     const memory = this.options.memoryOf(container);
@@ -155,7 +164,10 @@ export class RuntimeIsolator implements Isolator {
       env: environmentOf(imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
-    const mountPoints = [...binds.map(({ target }) => target), ...spec.tmpfs.map((one) => one.path)];
+    const mountPoints = [
+      ...binds.map(({ target }) => target),
+      ...[...spec.tmpfs, ...container.launch.network_shares].map((one) => one.path),
+    ];
     checkProgram(rootfs, program, [...mountPoints, ...cdi.mounts.map((one) => one.containerPath)]);
     const runtime = must(findRuntime(this.options.settings), 'the runtime was found before the pull');
     return {
@@ -210,6 +222,10 @@ export class RuntimeIsolator implements Isolator {
       readOnly: one.readOnly,
       noExec: !one.executable,
     }));
+    const shares = container.launch.network_shares.map((one) => ({
+      target: one.path,
+      readOnly: one.read_only,
+    }));
     const input = {
       spec: { ...spec, shmMb: shmMbOf(spec, limitOf(container, 'mem'), order) },
       hooks,
@@ -221,7 +237,7 @@ export class RuntimeIsolator implements Isolator {
       binds: [
         // Entrypoints add to /etc/hosts. The disk limit does not count these files.
         ...nameMounts(bundle).map((one) => ({ ...one, readOnly: spec.readOnlyRoot || isRestricted(order) })),
-        ...[...binds, ...tmpfs].map((bind, i) => ({
+        ...[...binds, ...tmpfs, ...shares].map((bind, i) => ({
           ...bind,
           source: path.join(bundle, 'binds', String(i)),
         })),

@@ -16,6 +16,7 @@ export interface ContainerSettings {
   readonly imageCacheMb: number;
   readonly hostPaths: readonly string[];
   readonly readOnlyHostPaths: readonly string[];
+  readonly devices: readonly string[];
   readonly allowPrivileged: boolean;
   /** Beyond the default ones; without `CAP_`. */
   readonly allowedCapabilities: readonly string[];
@@ -32,6 +33,7 @@ export const CONTAINER_SETTINGS: ContainerSettings = {
   imageCacheMb: 10_240,
   hostPaths: [],
   readOnlyHostPaths: [],
+  devices: [],
   allowPrivileged: false,
   allowedCapabilities: [],
   bridgeSubnet: '172.27.64.0/20',

@@ -6,6 +6,7 @@ import { hostDataStep } from './host-data.js';
 import { hostPortStep } from './host-ports.js';
 import { findImageVolumes, imageVolumeStep } from './image-volumes.js';
 import { imageStep } from './images.js';
+import { otherProjectStep } from './other-projects.js';
 import { roleStep } from './role.js';
 import { secretStep } from './secrets.js';
 import type { Action, Step, StepRun } from './steps.js';
@@ -19,6 +20,7 @@ const STEPS: readonly Step[] = [
   supportStep,
   deployedStep,
   roleStep,
+  otherProjectStep,
   hostDataStep,
   hostPortStep,
   takenPortStep,

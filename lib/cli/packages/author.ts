@@ -44,6 +44,11 @@ function containerRights(spec: Spec, container: ContainerSpec): string[] {
   return [
     launchRight(spec.role, user, isImageOnly),
     ...(privileged ? ['a privileged container'] : []),
+    ...container.networkShares.flatMap(({ source, passwordSecret }) => [
+      `the network share ${source}`,
+      ...(passwordSecret === undefined ? [] : [secretRight(passwordSecret)]),
+    ]),
+    ...container.devices.map(({ source }) => `the device ${source}`),
     ...[...capabilities, ...capAdd].map((one) => `the capability ${one}`),
     ...mounts.flatMap(({ source }) => (source.startsWith('/') ? `the host path ${source}` : [])),
     ...[...Object.values(secrets), ...Object.values(secretFiles)].map(secretRight),

@@ -141,7 +141,10 @@ function headline(change: SpecChange): string {
   const subject = `${kind} ${name}${change.stopped === true ? ' (stopped)' : ''}`;
   if (action === 'create') return added(`${subject}: create`);
   if (action === 'delete') return removed(`${subject}: delete`);
-  if (action === 'none' && managerBefore !== undefined) return changed(`${subject}: change of manager`);
+  if (action === 'none' && managerBefore !== undefined)
+    return changed(
+      `${subject}: change of manager${kind === 'volume' ? ', who gets the data that it has' : ''}`,
+    );
   if (action === 'none' && change.retries)
     return changed(`${subject}: unchanged; its deployment is tried again`);
   if (action === 'none') return paint('dim', printable(`  ${subject}: unchanged`));

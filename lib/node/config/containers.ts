@@ -62,6 +62,10 @@ export const containersSchema: z.ZodType<ContainerSettings, object> = z.strictOb
     .array(absolutePath)
     .default([])
     .describe('Paths of the host that containers may mount read-only.'),
+  devices: z
+    .array(absolutePath)
+    .default([])
+    .describe("Device files, or directories of them, that an admin's containers may use."),
   allowPrivileged: z
     .boolean()
     .default(DEFAULTS.allowPrivileged)

@@ -41,7 +41,7 @@ const TIES: Readonly<
   },
   'per-agent': { why: 'it runs one instance per agent', remedy: 'Add an agent that meets its constraints.' },
   'never-replaced': {
-    why: '`unreachable.replaceAfter` is `never`',
+    why: '`unreachable.replaceAfter` is `never`, as by default for the only writer of a network share',
     remedy: 'Set `unreachable.replaceAfter` to a duration, if an instance may safely run twice.',
   },
   'no-retries': { why: '`retries` is 0', remedy: 'Set `retries`, if a task may safely run twice.' },

@@ -44,14 +44,23 @@ export function hostAccessFaults(
       missing: mergeAccess(settings.map((allowed) => missingAccess(needed, allowed))),
     }));
   if (refused.length === 0) return [];
-  const flags = allowFlags(mergeAccess(refused.map(({ missing }) => missing)));
+  const all = mergeAccess(refused.map(({ missing }) => missing));
+  const flags = allowFlags(all);
   return [
     ...refused
       .slice(0, MOST_SHOWN)
       .map(({ spec, missing }) =>
         faultLine(spec, `${firstKey(spec, missing)}: no agent allows ${describeAccess(missing)}`),
       ),
-    `To allow that, run this as root on an agent's host: \`tepui config allow ${flags} && systemctl restart tepui-agent\``,
+    ...all.shareTypes.map(
+      (type) =>
+        `To mount ${type.toUpperCase()} shares, install ${type === 'nfs' ? 'nfs-common or nfs-utils' : 'cifs-utils'} on the agents' hosts, and run \`systemctl restart tepui-agent\` there. Agents of release 0.3.0 also need an upgrade`,
+    ),
+    ...(flags === ''
+      ? []
+      : [
+          `To allow that, run this as root on an agent's host: \`tepui config allow ${flags} && systemctl restart tepui-agent\``,
+        ]),
   ];
 }
 
@@ -63,6 +72,8 @@ function firstKey(spec: Spec, missing: HostAccess): string {
   const paths = new Set([...missing.hostPaths, ...missing.readOnlyHostPaths]);
   const mount = spec.mounts.findIndex(({ source }) => paths.has(source));
   if (mount >= 0) return `mounts.${mount}`;
+  if (missing.devices.length > 0 && spec.devices.length > 0) return 'devices';
+  if (missing.shareTypes.length > 0 && spec.networkShares.length > 0) return 'networkShares';
   if (missing.allowPrivileged && spec.privileged) return 'privileged';
   if (missing.allowedCapabilities.length === 0) return 'sidecars';
   if (spec.capabilities !== undefined) return 'capabilities';
@@ -73,6 +84,7 @@ function allowFlags(access: HostAccess): string {
   return [
     ...access.hostPaths.map((path) => `--path ${shellWord(path)}`),
     ...access.readOnlyHostPaths.map((path) => `--read-only-path ${shellWord(path)}`),
+    ...access.devices.map((path) => `--device ${shellWord(path)}`),
     ...access.allowedCapabilities.map((name) => `--capability ${name}`),
     ...(access.allowPrivileged ? ['--privileged'] : []),
   ].join(' ');

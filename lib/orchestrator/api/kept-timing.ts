@@ -1,4 +1,4 @@
-import { DEFAULT_REPLACE_AFTER, hasReplicas, type Spec } from '../../spec/index.js';
+import { DEFAULT_REPLACE_AFTER, hasReplicas, writtenShares, type Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { withoutAutoReplacement } from './digest.js';
@@ -13,6 +13,8 @@ const QUICK_REPLACEMENT_LEVEL = 14;
  */
 export function withKeptTiming(world: World, mastersBelow: MastersBelow, spec: Spec): Spec {
   if (spec.kind !== 'service' || spec.unreachable.replaceWhenGone !== 'auto') return spec;
+  // Without `auto`, the writer of a share would seem to have asked for a replacement.
+  if (writtenShares(spec).length > 0) return spec;
   const stored = standing(world, ownerOf('service', spec.name))?.spec;
   const before = stored?.kind === 'service' && hasReplicas(stored) ? stored.unreachable : undefined;
   const behind = mastersBelow(QUICK_REPLACEMENT_LEVEL);

@@ -13,7 +13,14 @@ import type { Desired, SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { containerRights } from '../launch/index.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
-import { certificateSecrets, containersOf, kindOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import {
+  adminOnlyKey,
+  certificateSecrets,
+  containersOf,
+  kindOf,
+  type ContainerSpec,
+  type Spec,
+} from '../../spec/index.js';
 
 export function checkWrite(access: Access, { kind, role, name }: Spec): void {
   access.check(`${kind}.write`, { role, name });
@@ -26,6 +33,12 @@ export function mayWrite(access: Access, { kind, role, name }: Spec): boolean {
 /** Whoever writes a spec runs its code. Returns what its tasks are held to. */
 export function checkRun(access: Access, spec: Spec): SpecGrant {
   checkWrite(access, spec);
+  const key = adminOnlyKey(spec);
+  if (key !== undefined && !access.allows('task.launch', { role: spec.role, user: 'root', privileged: true }))
+    throw new TepuiError(
+      'PERMISSION_DENIED',
+      `${spec.kind} ${spec.name}: ${key}: need an admin, who may launch privileged containers as root. Ask one to apply this spec`,
+    );
   if (spec.preempt) access.check('task.preempt');
   for (const { secret } of certificateSecrets(spec))
     access.check('secret.use', { secret: secretName(secret) });

@@ -116,6 +116,12 @@ export function unsuitable(request: Want['request'], facts: AgentFacts): string 
     return `not in the cluster network${facts.network.fault === '' ? ' yet' : ` (${facts.network.fault})`}`;
   if (directPorts !== undefined && facts.hostAccess === undefined)
     return 'needs an upgrade for a hostPort outside its ports';
+  if (
+    facts.hostAccess === undefined &&
+    hostAccess &&
+    hostAccess.devices.length + hostAccess.shareTypes.length > 0
+  )
+    return 'needs an upgrade for networkShares and devices';
   const missing = hostAccess && facts.hostAccess && missingAccess(hostAccess, facts.hostAccess);
   if (missing !== undefined && !isEmptyAccess(missing)) return `does not allow ${describeAccess(missing)}`;
   return request.holdsCopies ? whyNoCopies(facts) : null;

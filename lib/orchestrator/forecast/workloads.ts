@@ -1,6 +1,7 @@
 // A running service or job as plain data, so that another thread can work out what the loss of a host does to it.
 import {
   containersOf,
+  unreachablePolicy,
   wantsRebalancing,
   type JobSpec,
   type ServiceSpec,
@@ -93,7 +94,7 @@ export function runningService(world: World, name: string): Running {
     records.desired()!.mayRebalance === true &&
     wantsRebalancing(spec) &&
     records.instances().every(({ stayedMs }) => stayedMs === undefined);
-  const { replaceWhenGone = false, replaceAfter } = spec.unreachable;
+  const { replaceWhenGone = false, replaceAfter } = unreachablePolicy(spec);
   const isReplacedEarly = replaceWhenGone !== false || replaceAfter === 0;
   return {
     spec,
@@ -110,7 +111,7 @@ function serviceTie(spec: ServiceSpec): Workload['tie'] {
   if (spec.stateful) return 'volumes';
   if (spec.sharedVolumes.length > 0) return 'shared-volumes';
   if (spec.instances === 'per-agent') return 'per-agent';
-  return spec.unreachable.replaceAfter === 'never' ? 'never-replaced' : null;
+  return unreachablePolicy(spec).replaceAfter === 'never' ? 'never-replaced' : null;
 }
 
 export function isJobWithoutRetries(world: World, name: string): boolean {

@@ -39,6 +39,8 @@ function containerAccess(container: ContainerSpec, byAdmin: boolean): HostAccess
       .map(parseCapability)
       .flatMap((name) => (typeof name !== 'string' || given.includes(name) ? [] : name)),
     allowPrivileged: privileged,
+    devices: container.devices.map(({ source }) => source),
+    shareTypes: container.networkShares.map(({ type }) => type),
   };
   return isEmptyAccess(access) ? undefined : access;
 }

@@ -17,6 +17,7 @@ import { networkContainer, pinned, podContainer, taskContainer, withUlimits } fr
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
 import { publishedPorts, reachablePorts } from './network.js';
 import { podLaunch, taskLaunch, type LaunchFacts } from './task-launch.js';
+import { sharePasswords } from './shares.js';
 
 export interface Peer {
   readonly ordinal: number;
@@ -148,9 +149,10 @@ export function launchOperation(given: Spec, grant: Place, identity: Identity): 
 }
 
 function withSecretFiles(
-  { secretFiles = {} }: ContainerSpec,
+  one: ContainerSpec,
   container: mesos.ContainerInfo | null,
 ): mesos.ContainerInfo | null {
+  const secretFiles = { ...one.secretFiles, ...sharePasswords(one) };
   const volumes = Object.entries(secretFiles).map(([container_path, name]): mesos.Volume => ({
     container_path,
     mode: 'RO',

@@ -5,6 +5,7 @@ import {
   dockerKeysInUse,
   onChangeOf,
   writesSharedVolume,
+  writtenShares,
   type ContainerSpec,
   type ServiceSpec,
   type Spec,
@@ -27,6 +28,7 @@ import type { Grant, Want } from '../engine/core.js';
 import { healthCheckOf, type PortOf } from './checks.js';
 import { usesHost } from './host-access.js';
 import { isInClusterNetwork } from './network.js';
+import { sharesAndDevices } from './shares.js';
 
 /** What a TaskLaunch says of an instance or run that its spec does not. */
 export interface LaunchFacts {
@@ -88,6 +90,7 @@ export function taskLaunch(
     filled_mounts: filledMounts(spec, container),
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
+    ...sharesAndDevices(container),
     shared_volumes: isPod ? [] : shared,
     copy_sets: isPod ? [] : copySets,
     direct_ports: isPod ? [] : directPorts,
@@ -169,7 +172,7 @@ function restartPolicy(spec: ServiceSpec, isMain: boolean): api.TaskLaunchRestar
     factor,
     max_delay_ms: maxDelay * 1000,
     may_finish: !isMain || !spec.restart.afterSuccess,
-    stateful: spec.stateful || writesSharedVolume(spec),
+    stateful: spec.stateful || writesSharedVolume(spec) || writtenShares(spec).length > 0,
   };
 }
 

@@ -1,7 +1,8 @@
 import type { LaunchRights } from '../../auth/index.js';
 import { DEFAULT_CAPABILITIES, parseCapability } from '../../base/index.js';
-import { containersOf, kindOf, type ContainerSpec, type Spec } from '../../spec/index.js';
+import { adminOnlyKey, containersOf, kindOf, type ContainerSpec, type Spec } from '../../spec/index.js';
 import { isHostFileUri, secretName } from '../../wire/index.js';
+import { sharePasswords } from './shares.js';
 
 /** What each container of a spec uses, whatever its grant would allow. A shared volume has no container. */
 export function usedRights(spec: Spec): LaunchRights[] {
@@ -13,6 +14,7 @@ export function containerRights(role: string, container: ContainerSpec): LaunchR
   const privileged =
     container.privileged ||
     capabilities !== undefined ||
+    adminOnlyKey(container) !== undefined ||
     capAdd.some((one) => !DEFAULT_CAPABILITIES.includes(parseCapability(one) as string)) ||
     mounts.some(({ source }) => source.startsWith('/'));
   return {
@@ -20,6 +22,8 @@ export function containerRights(role: string, container: ContainerSpec): LaunchR
     user,
     privileged,
     imageOnly: image !== undefined && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
-    secrets: [...Object.values(secrets), ...Object.values(secretFiles)].map((one) => secretName(one)),
+    secrets: [secrets, secretFiles, sharePasswords(container)]
+      .flatMap((names) => Object.values(names))
+      .map((one) => secretName(one)),
   };
 }

@@ -1,7 +1,7 @@
 // Which grant a spec has after a change.
 import { isDeepStrictEqual } from 'node:util';
 import { UNRESTRICTED, grantAllows, mayLaunch, type Access } from '../../auth/index.js';
-import { encodeSpec, kindOf, type ServiceSpec, type Spec } from '../../spec/index.js';
+import { adminOnlyKey, encodeSpec, kindOf, type ServiceSpec, type Spec } from '../../spec/index.js';
 import { hashOf } from '../api/digest.js';
 import { checkRun, narrowedGrant } from '../api/rights.js';
 import type { Desired, RestrictedGrant, SpecGrant } from '../engine/core.js';
@@ -79,6 +79,7 @@ function restoredVersion(world: World, spec: Spec): Granted | undefined {
 function asksForMore(world: World, before: Spec, grant: RestrictedGrant, spec: Spec): boolean {
   return (
     hasNewDump(before, spec) ||
+    adminOnlyKey(spec) !== undefined ||
     !usedRights(spec).every((one) => grantAllows(grant, one)) ||
     findDirectPorts(world, spec, UNRESTRICTED).some(
       ({ port }) => !before.ports.some((one) => one.hostPort === port),

@@ -1,5 +1,5 @@
 // The instances that a deployment does without: the cluster has lost their place, so no version could run them.
-import { hasReplicas, type ServiceSpec } from '../../spec/index.js';
+import { hasReplicas, unreachablePolicy, type ServiceSpec } from '../../spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { partKey } from '../engine/records.js';
 import { isLost, takesTasks, type AgentFacts } from '../engine/world.js';
@@ -122,7 +122,7 @@ function hasOld({ members }: Pass, { hash }: Deployment): boolean {
 
 /** Whether a new instance is unreachable but will be replaced. The deadline rests meanwhile. */
 export function awaitsReplacement({ members }: Pass, spec: ServiceSpec, { hash }: Deployment): boolean {
-  if (!hasReplicas(spec) || spec.unreachable.replaceAfter === 'never') return false;
+  if (!hasReplicas(spec) || unreachablePolicy(spec).replaceAfter === 'never') return false;
   return members.some((one) => one.instance.hash === hash && isAwaited(one));
 }
 

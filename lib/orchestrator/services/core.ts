@@ -32,6 +32,7 @@ import { chooseStandbys } from './standbys.js';
 import { stepStateful } from './stateful.js';
 import { markSteady } from './trial.js';
 import { isLeftBehind } from '../volumes/core/copies/members.js';
+import { awaitsLostWriter, isSoleUser } from '../../spec/index.js';
 
 const NOTES_KEPT = 20;
 
@@ -46,11 +47,13 @@ function runPass(pass: Pass): Step {
   const { world } = pass;
   const desired = pass.records.desired();
   const failed = observe(pass);
-  // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume must be waited for.
+  // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume or a share must be waited for.
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;
     const awaited =
-      (ordinal !== undefined && desired?.deleted !== true) || mayStillWrite(world, member.instance);
+      (ordinal !== undefined && desired?.deleted !== true) ||
+      mayStillWrite(world, member.instance) ||
+      (member.instance.exclusive !== undefined && desired !== null && awaitsLostWriter(desired.spec));
     pass.watches.push(...volumeOwners(member.instance.shares ?? []));
     const isGivenUp = member.phase === 'unreachable' && killAtMs !== undefined && !awaited;
     if ((isGivenUp || isLeftBehind(world, pass.records.name, member.instance)) && !pass.isFull)
@@ -111,6 +114,7 @@ function runPass(pass: Pass): Step {
     if (!spec.stateful && member.instance.shares === undefined && member.instance.priority !== spec.priority)
       pass.update(member, { priority: spec.priority });
   return pass.finish({
+    ...(isSoleUser(spec) && { readsRooms: true }),
     deliveries,
     measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId),
   });

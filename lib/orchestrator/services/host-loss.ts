@@ -2,6 +2,7 @@
 import type { AgentFacts, World } from '../engine/world.js';
 import type { Member } from './pass.js';
 import type { Rollout } from './rollout.js';
+import { unreachablePolicy } from '../../spec/index.js';
 
 /** Hosts that fail together get their verdicts up to this far apart. */
 const VERDICTS_APART_MS = 2_000;
@@ -12,7 +13,7 @@ const MASS_LOSS = { leastHosts: 2, aboveShare: 1 / 3 } as const;
 /** Marks the instances that others may replace, and forgets them after `forgetAfter`. Returns them. */
 export function giveUpLost(rollout: Rollout, active: readonly Member[]): Set<Member> {
   const { pass, spec, count } = rollout;
-  const { forgetAfter } = spec.unreachable;
+  const { forgetAfter } = unreachablePolicy(spec);
   const givenUp = active.filter((one) => isReplaceable(rollout, one));
   const isWhole = active.filter((one) => rollout.isServing(one)).length >= count;
   for (const member of givenUp) {
@@ -26,7 +27,7 @@ export function giveUpLost(rollout: Rollout, active: readonly Member[]): Set<Mem
 }
 
 function isReplaceable({ pass, spec }: Rollout, { phase, instance }: Member): boolean {
-  const { replaceAfter, replaceWhenGone = false } = spec.unreachable;
+  const { replaceAfter, replaceWhenGone = false } = unreachablePolicy(spec);
   const { lostMs, goneMs, replacedMs, shares, agentId } = instance;
   // The replacement of one with a shared volume would need the same agent.
   if (phase !== 'unreachable' || replaceAfter === 'never' || shares !== undefined) return false;

@@ -232,7 +232,11 @@ function digestOf(value: unknown): string {
 function secretsOf(spec: ServiceSpec): Record<'variables' | 'files', string[]> {
   const named = (key: 'secrets' | 'secretFiles'): string[] =>
     containersOf(spec).flatMap((one) => Object.values(one[key] ?? {}).map((name) => name.replace(/^\//, '')));
-  return { variables: named('secrets'), files: named('secretFiles') };
+  // Like a variable, a share's password is read only at the start.
+  const passwords = containersOf(spec).flatMap(({ networkShares }) =>
+    networkShares.flatMap(({ passwordSecret }) => passwordSecret?.replace(/^\//, '') ?? []),
+  );
+  return { variables: [...named('secrets'), ...passwords], files: named('secretFiles') };
 }
 
 function digestsOf(spec: ServiceSpec, values: InputValues): InputDigests | undefined {

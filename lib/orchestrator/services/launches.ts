@@ -9,7 +9,7 @@ import {
   taskIdsOf,
   type Identity,
 } from '../launch/index.js';
-import { canMapAnyPort, containersOf, marathonVariables } from '../../spec/index.js';
+import { canMapAnyPort, containersOf, exclusiveSources, marathonVariables } from '../../spec/index.js';
 import { takeHostName } from './host-names.js';
 import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
@@ -82,6 +82,7 @@ export function launchInstance(
   const kept = takeHostName(rollout, launched, more);
   const ports = reachablePorts(spec, grant.agent, identity.self?.ports ?? hostPortsOf(spec, grant.ports));
   const digests = inputs.digests(launched);
+  const exclusive = exclusiveSources(spec);
   const instance: Instance = {
     id,
     taskIds: taskIdsOf(spec, id),
@@ -94,6 +95,7 @@ export function launchInstance(
     ports: spec.ports.map(({ name, protocol }) => ({ name, port: ports[name]!, protocol })),
     ...(isInClusterNetwork(spec, grant.agent) && { clusterNetwork: true }),
     ...(directPorts.length > 0 && { directPorts }),
+    ...(exclusive.length > 0 && { exclusive }),
     version,
     hash,
     launchedMs: grant.nowMs,

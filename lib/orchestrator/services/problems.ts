@@ -7,6 +7,7 @@ import { manualOption, option, optionGiven, type Remedy, type RemedyOption } fro
 import { describeRemedy } from '../remedies/text.js';
 import type { Retry } from './records.js';
 import { copiedVolumeOf } from '../volumes/core/copies/members.js';
+import { unreachablePolicy } from '../../spec/index.js';
 
 /** So many failures in a row are a crash loop. */
 const CRASH_LOOP_STREAK = 3;
@@ -174,7 +175,7 @@ function crashes({ status, retries }: Evidence, staying: Instances): Problem[] {
 
 function unreachable(world: World, { spec }: Evidence, instances: Instances): Problem[] {
   if (instances.length === 0) return [];
-  const { replaceAfter, replaceWhenGone = false } = spec.unreachable;
+  const { replaceAfter, replaceWhenGone = false } = unreachablePolicy(spec);
   const sooner = replaceWhenGone === false ? '' : ', or within seconds if its host alone is gone';
   const message = `${counted(instances.length, 'is', 'are')} unreachable, on ${agents(world, instances)}`;
   const [start, remove] = agentOptions(world, instances);

@@ -74,6 +74,8 @@ export interface Instance {
   /** The label of a stateful instance's reservation. */
   readonly reservation?: string;
   readonly shares?: readonly Share[];
+  /** The network shares that it writes to, and its devices. Absent if there are none. */
+  readonly exclusive?: readonly string[];
   /** The protocol of a stateful instance's agent at its launch. Absent from records that an earlier release wrote. */
   readonly agentProtocol?: number;
   /** When it first passed its checks. */

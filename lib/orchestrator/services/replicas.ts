@@ -1,5 +1,5 @@
 // A service of interchangeable instances: new ones start before old ones stop.
-import { writesSharedVolume } from '../../spec/index.js';
+import { hasReplicas, isSoleUser, writesSharedVolume } from '../../spec/index.js';
 import type { Want } from '../engine/core.js';
 import { launchObstacle } from './absent.js';
 import { inKeepingOrder } from './balance.js';
@@ -11,6 +11,7 @@ import type { Instance, Version } from './records.js';
 import type { Rollout } from './rollout.js';
 import { placesForWriters } from './shared-volumes.js';
 import { isOnStoppingHost, leaveStoppingHosts } from './host-shutdown.js';
+import { evictSoleUser, placesForSoleUser } from './sole-users.js';
 
 /** An instance on a draining agent waits this long for its replacement to be placed. Then the disruption budget applies. */
 export const PLACEMENT_MS = 3_000;
@@ -65,6 +66,7 @@ function endYields({ pass, retries }: Rollout): void {
 function evict(rollout: Rollout, active: readonly Member[], serving: number): void {
   const { pass, count, retries } = rollout;
   const evicted = active.filter((one) => isActive(one) && rollout.isEvicted(one));
+  if (isSoleUser(rollout.spec) && hasReplicas(rollout.spec)) return evictSoleUser(rollout, evicted);
   const drained = evicted.filter((one) => !isOnStoppingHost(pass.world, one));
   // While replacements fail, nothing would bring back an instance that stops.
   const overdue =
@@ -110,7 +112,8 @@ function surplus(rollout: Rollout, members: readonly Member[], keep: number): Me
 function retire(rollout: Rollout, old: readonly Member[], current: readonly Member[]): void {
   const { status, count, spec } = rollout;
   // The writer of a shared volume stops before its successor starts.
-  const minHealthy = Math.min(rollout.minHealthy, writesSharedVolume(spec) ? Math.max(0, count - 1) : count);
+  const stopsFirst = writesSharedVolume(spec) || isSoleUser(spec);
+  const minHealthy = Math.min(rollout.minHealthy, stopsFirst ? Math.max(0, count - 1) : count);
   const serving = [...old, ...current].filter((one) => rollout.isServing(one)).length;
   const replacements = current.filter((one) => rollout.isServing(one)).length;
   const isOut = ({ instance, passing }: Member): boolean =>
@@ -149,7 +152,10 @@ function spawn(rollout: Rollout, version: Version, vacant: number, most: number)
     return exceptAgentId === undefined ? want : { ...want, request: { ...want.request, exceptAgentId } };
   };
   const wants = retries.wants(version.hash, null, vacant - failing.length, launch);
-  const places = wants.length === 0 ? 0 : Math.min(most, placesForWriters(rollout, version.spec));
+  const places =
+    wants.length === 0
+      ? 0
+      : Math.min(most, placesForWriters(rollout, version.spec), placesForSoleUser(rollout, version.spec));
   for (const want of pins.admit(version, wants.slice(0, Math.max(0, places)))) pass.wants.push(want);
 }
 

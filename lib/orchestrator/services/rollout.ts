@@ -1,4 +1,4 @@
-import { hasReplicas, writesSharedVolume, type ServiceSpec } from '../../spec/index.js';
+import { hasReplicas, writesSharedVolume, writtenShares, type ServiceSpec } from '../../spec/index.js';
 import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
 import { constraintTest } from './constraints.js';
@@ -84,8 +84,8 @@ export class Rollout {
 
   /** A version that failed may have migrated the volume, and the spec does not allow going back. */
   private mayFindNewerData(previous: Version | null): boolean {
-    if (previous === null || this.spec.update.autoRollback || !writesSharedVolume(previous.spec))
-      return false;
+    if (previous === null || this.spec.update.autoRollback) return false;
+    if (!writesSharedVolume(previous.spec) && writtenShares(previous.spec).length === 0) return false;
     return this.pass.records
       .versions()
       .some(({ version, hash }) => version > previous.version && this.status.verdicts?.[hash] === 'failed');

@@ -65,7 +65,7 @@ function isMovable({ stateful, instances, sharedVolumes }: ServiceSpec): boolean
 }
 
 /** Whether an instance could be placed on the agent if that were empty. An image must not reach a host that is closed to its service. */
-function suitabilityTest({ spec, grant }: Version): (agent: AgentFacts) => boolean {
+export function suitabilityTest({ spec, grant }: Version): (agent: AgentFacts) => boolean {
   const [meetsConstraints, request] = [constraintTest(spec), requestOf(spec, grant)];
   const demand = [...quantitiesByName(demandOf(spec))];
   return (agent) => {

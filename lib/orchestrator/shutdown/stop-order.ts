@@ -1,5 +1,5 @@
 // The order in which an agent stops the instances that are still on its host at a shutdown.
-import { prerequisitesOf, type ServiceSpec } from '../../spec/index.js';
+import { prerequisitesOf, writtenShares, type ServiceSpec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
 import { ServiceRecords } from '../services/records.js';
@@ -25,8 +25,11 @@ export function stopRanks(world: World, agentId: string): api.StopRank[] {
 }
 
 /** Applications often use a database without naming it in `dependsOn`, and a per-agent service serves the rest of its host. */
-function ownRank({ instances, stateful, sharedVolumes }: ServiceSpec): number {
-  return instances === 'per-agent' ? PER_AGENT_RANK : Number(stateful || sharedVolumes.length > 0);
+function ownRank(spec: ServiceSpec): number {
+  const { instances, stateful, sharedVolumes } = spec;
+  return instances === 'per-agent'
+    ? PER_AGENT_RANK
+    : Number(stateful || sharedVolumes.length > 0 || writtenShares(spec).length > 0);
 }
 
 /** These specs, and all that they depend on. */

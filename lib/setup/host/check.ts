@@ -11,7 +11,7 @@ import { findGaps, gapsText, type Gap, type HostFacts, type Port } from './gaps.
 import { ignoredFlags } from './ignored-flags.js';
 import { inspectHost } from './inspect.js';
 import { agentModules } from './modules.js';
-import { installCommand } from './packages.js';
+import { SHARE_TOOLS, installCommand } from './packages.js';
 import type { Planned } from './plan.js';
 import { unitState } from './units.js';
 
@@ -58,10 +58,24 @@ export async function checkHost(plan: HostPlan, flags: HostFlags, io: CliIo): Pr
   ];
   const ready = !gaps.some(({ fatal }) => fatal);
   if (flags.check === true || !ready)
-    print(flags, io, { ready, gaps }, () => gapsText(gaps) + (ready ? 'This host is ready.\n' : ''));
+    print(
+      flags,
+      io,
+      { ready, gaps },
+      () =>
+        gapsText(gaps) +
+        (agent === null ? '' : shareToolsText(facts.osRelease)) +
+        (ready ? 'This host is ready.\n' : ''),
+    );
   else if (flags.json !== true) io.err(gapsText(gaps));
   if (!ready) throw new TepuiError('HOST_NOT_READY', 'this host has failed a check, and nothing was changed');
   return gaps;
+}
+
+function shareToolsText(osRelease: string): string {
+  return SHARE_TOOLS.filter(({ programs }) => findTool(programs[0]!) === undefined)
+    .map((tool) => `Optional, for ${tool.neededFor}: ${installCommand(osRelease, [tool])}\n`)
+    .join('');
 }
 
 /** A master runs no tasks. It needs restic to back up the cluster's state. */

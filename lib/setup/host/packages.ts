@@ -29,6 +29,12 @@ export const TOOLS: readonly Tool[] = [
   { programs: ['keepalived'], neededFor: 'a floating address', required: false, deb: 'keepalived' },
 ];
 
+/** The packages only suggest these, and their absence is no gap, because NFS's tools bring rpcbind and its open port. */
+export const SHARE_TOOLS: readonly Tool[] = [
+  { programs: ['mount.nfs'], neededFor: 'NFS shares', required: false, deb: 'nfs-common', rpm: 'nfs-utils' },
+  { programs: ['mount.cifs'], neededFor: 'CIFS shares', required: false, deb: 'cifs-utils' },
+];
+
 /** Red Hat's own repositories lack these. */
 const IN_EPEL = ['restic', 'btrfs-progs'];
 

@@ -24,6 +24,15 @@ export function loadComposeText(name: string, text: string): LoadedSpec[] {
         ];
   const specs = composeSpecs(source);
   refuseUploads(specs);
+  const passwords = specs.needs.secrets.flatMap(({ at, value }) =>
+    value === null
+      ? []
+      : {
+          path: at,
+          text: 'has a password, which only `tepui apply` stores as a secret. Apply the file with that command',
+        },
+  );
+  if (passwords.length > 0) throw refusal(composeLines(source, passwords));
   const { loaded, warnings } = specs;
   const [first, ...rest] = loaded;
   if (first === undefined) throw refusal(['the project has no active service', ...leftOut]);

@@ -33,7 +33,7 @@ export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive' | 'no
 }
 
 /** The warnings about these keys are for those who write Compose's forms in a spec, or about secrets that `apply` sets. */
-const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env', 'secretFiles']);
+const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env', 'secretFiles', 'networkShares']);
 
 function placeIn(source: LoadedProject, key: KeyPath): string {
   const { file, line } = source.locate(key);

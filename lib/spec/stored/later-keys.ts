@@ -143,4 +143,14 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['ports', '*', 'lb', 'acme'], level: 14 },
   { kind: 'job', path: ['ports', '*', 'lb', 'acme'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'backup', 'dumpTimeout'], level: 15 },
+  ...ofContainers(['networkShares'], { default: [], level: 15 }),
+  ...['type', 'source', 'path', 'options', 'passwordSecret', 'subpath'].flatMap((key) =>
+    ofContainers(['networkShares', '*', key], { level: 15 }),
+  ),
+  ...ofContainers(['networkShares', '*', 'readOnly'], { default: false, level: 15 }),
+  ...ofContainers(['networkShares', '*', 'noCopy'], { default: false, level: 15 }),
+  ...ofContainers(['devices'], { default: [], level: 15 }),
+  ...ofContainers(['devices', '*', 'source'], { level: 15 }),
+  ...ofContainers(['devices', '*', 'path'], { level: 15 }),
+  ...ofContainers(['devices', '*', 'permissions'], { default: 'rwm', level: 15 }),
 ];

@@ -224,6 +224,8 @@ const hostAccess = struct<HostAccess>({
   readOnlyHostPaths: texts(),
   allowedCapabilities: texts(),
   allowPrivileged: bool,
+  devices: texts(),
+  shareTypes: texts(),
 });
 
 const executorRun: Codec<ExecutorRun> = struct<ExecutorRun>({

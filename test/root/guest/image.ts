@@ -72,7 +72,7 @@ TasksMax=infinity
 OOMPolicy=continue
 `;
 
-export function makeGuest(directory: string, selection: Selection): Guest {
+export function makeGuest(directory: string, selection: Selection, addMore?: (root: string) => void): Guest {
   const root = path.join(directory, 'root');
   for (const name of [
     ...MERGED.map((one) => `usr/${one}`),
@@ -88,6 +88,7 @@ export function makeGuest(directory: string, selection: Selection): Guest {
   fs.chmodSync(path.join(root, 'tmp'), 0o1777);
   for (const name of MERGED) fs.symlinkSync(`usr/${name}`, path.join(root, name));
   addPrograms(root);
+  addMore?.(root);
   addTepui(root);
   addSettings(root, selection);
   const release = addKernel(directory, root);
@@ -116,10 +117,7 @@ function addPrograms(root: string): void {
     process.execPath,
     ...files.filter((file) => /\.so/.test(file) || fs.statSync(file).mode & 1),
   ];
-  // It fails for scripts and static programs, and lists the libraries of the others all the same.
-  const { stdout } = spawnSync('ldd', programs, { encoding: 'utf8', maxBuffer: 1 << 26 });
-  for (const library of new Set(stdout.match(/\/\S+(?= \(0x)/g)))
-    if (!fs.existsSync(path.join(root, library))) copy(library, path.join(root, library), true);
+  addLibraries(root, programs);
   const links = {
     'sbin/modprobe': '/bin/busybox',
     'sbin/iptables': 'iptables-nft',
@@ -127,6 +125,13 @@ function addPrograms(root: string): void {
     'sbin/ip6tables': 'ip6tables-nft',
   };
   for (const [link, target] of Object.entries(links)) fs.symlinkSync(target, path.join(root, link));
+}
+
+export function addLibraries(root: string, programs: readonly string[]): void {
+  // It fails for scripts and static programs, and lists the libraries of the others all the same.
+  const { stdout } = spawnSync('ldd', programs, { encoding: 'utf8', maxBuffer: 1 << 26 });
+  for (const library of new Set(stdout.match(/\/\S+(?= \(0x)/g)))
+    if (!fs.existsSync(path.join(root, library))) copy(library, path.join(root, library), true);
 }
 
 function addTepui(root: string): void {

@@ -149,8 +149,8 @@ describe("a Compose file's volumes and local files", () => {
     const cases: [object, RegExp][] = [
       [{ services: { web }, volumes: { a_b: { driver: 'rexray' } } }, /volumes.a_b.driver: is not supported/],
       [
-        { services: { web }, volumes: { a_b: { driver_opts: { type: 'nfs' } } } },
-        /driver_opts: are not supported/,
+        { services: { web }, volumes: { a_b: { driver_opts: { type: 'ext4' } } } },
+        /driver_opts: must have the type nfs or cifs/,
       ],
       [
         { services: { web }, volumes: { a_b: { 'x-tepui': { sise: 1 } } } },

@@ -5,6 +5,7 @@ import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { openToAll, removeTree } from '../../confined/index.js';
 import { detach, type Attachment } from '../network/cni.js';
 import type { OciProcess } from './oci-config.js';
+import type { ShareMount } from './shares.js';
 
 /**
  * A bundle is the directory of one container. All that is needed to enter or remove the container is in it, so the
@@ -30,6 +31,8 @@ export interface BundleRecord {
   readonly hasFixedSources?: boolean;
   /** The options of each tmpfs. They are mounted at the `binds` after those. */
   readonly tmpfs?: readonly string[];
+  /** Mounted at the last `binds`. Absent if there are none. */
+  readonly shares?: readonly ShareMount[];
   /** Of the image. */
   readonly digest?: string | undefined;
   readonly unkeptVolumes?: readonly string[];

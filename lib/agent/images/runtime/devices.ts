@@ -1,5 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { isPathWithin } from '../../../base/index.js';
+import type { api } from '../../../wire/index.js';
+import type { Edits } from '../cdi/specs.js';
 
 export interface OciDevice {
   readonly path: string;
@@ -35,4 +38,35 @@ export function deviceOf(file: string): OciDevice[] {
       fileMode: Number(stats.mode & 0o777n),
     },
   ];
+}
+
+/** Adds the devices that a spec names. As under Docker, they keep their owners and modes. */
+export function withNamedDevices(
+  edits: Edits,
+  named: readonly api.TaskLaunchDevice[],
+  allowed: readonly string[],
+): Edits {
+  const nodes = named.flatMap(({ source, path: target, permissions }) => {
+    if (!allowed.some((one) => isPathWithin(one, source)))
+      throw new Error(`the device ${source} is not under containers.devices of the agent's configuration`);
+    const files = deviceOf(source).length > 0 ? [source] : devicesBelow(source);
+    if (files.length === 0)
+      throw new Error(
+        `this host has no device ${source}; attach it, or remove it from the agent's containers.devices`,
+      );
+    return files.map((hostPath) => {
+      const { uid, gid } = fs.statSync(hostPath);
+      return { hostPath, path: path.join(target, path.relative(source, hostPath)), permissions, uid, gid };
+    });
+  });
+  return { ...edits, deviceNodes: [...edits.deviceNodes, ...nodes] };
+}
+
+function devicesBelow(directory: string): string[] {
+  if (fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
+  return fs.readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    const file = path.join(directory, entry.name);
+    if (entry.isDirectory()) return devicesBelow(file);
+    return entry.isCharacterDevice() || entry.isBlockDevice() ? [file] : [];
+  });
 }

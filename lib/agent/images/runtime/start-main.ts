@@ -1,9 +1,11 @@
 import fs from 'node:fs';
 import { constants } from 'node:os';
+import path from 'node:path';
 import { enterOwnMountNamespace, mountFrom } from '../../confined/index.js';
 import { closeOnExec, libc } from '../../platform/libc.js';
 import { mountWritable } from '../overlay.js';
 import { CANNOT_START, NOT_STARTED, readRecord, runWords } from './bundle.js';
+import { mountShare } from './shares.js';
 
 /** Starts a container that the script of `start.ts` cannot. It follows no link in the source of a mount. */
 
@@ -16,23 +18,27 @@ function mountTmpfs(mountPoint: string, options: string): void {
   libc('mount', 'tmpfs', mountPoint, 'tmpfs', MS_NODEV, Buffer.from(`${options}\0`));
 }
 
-function start(bundle: string): void {
+async function start(bundle: string): Promise<void> {
   const record = readRecord(bundle)!;
-  const { runtime, sources, tmpfs = [] } = record;
+  const { runtime, sources, tmpfs = [], shares = [] } = record;
   process.chdir(bundle);
   enterOwnMountNamespace();
   mountWritable(fs.readlinkSync('lower'));
   sources.forEach((source, i) => mountFrom(source, `binds/${i}`));
   tmpfs.forEach((options, i) => mountTmpfs(`binds/${sources.length + i}`, options));
+  for (const [i, share] of shares.entries())
+    await mountShare(
+      share,
+      path.resolve(`binds/${sources.length + tmpfs.length + i}`),
+      path.resolve('rootfs'),
+    );
   // Node ignores these signals and closes these files on exec.
   for (const name of ['SIGPIPE', 'SIGXFSZ'] as const) libc('signal', constants.signals[name], SIG_DFL);
   for (const fd of [0, 1, 2]) closeOnExec(fd, false);
   libc('execvp', runtime[0], [...runWords(bundle, record), null]);
 }
 
-try {
-  start(process.argv[2]!);
-} catch (error) {
+start(process.argv[2]!).catch((error: unknown) => {
   fs.writeSync(2, `${CANNOT_START}: ${(error as Error).message}\n`);
   process.exit(NOT_STARTED);
-}
+});

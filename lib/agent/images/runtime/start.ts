@@ -16,7 +16,7 @@ const MOUNT_ENV = { LIBMOUNT_FORCE_MOUNT2: 'always' };
 export function prepareStart(bundle: string, record: BundleRecord): Command {
   // `mount` follows links, so it must not get a source that a task could replace by one.
   const { argv, env } =
-    record.hasFixedSources === true && hasSystemTools()
+    record.hasFixedSources === true && record.shares === undefined && hasSystemTools()
       ? prepareMountScript(bundle, record)
       : nodeCommand('./start-main.js', bundle);
   // A shell enters cgroups at a fraction of the cost of the supervisor's helper.

@@ -28,6 +28,8 @@ export function loadProject(options: ProjectOptions, files: ProjectFiles): Loade
   const { directory } = found;
   // The name comes from the files, and is then a variable in them.
   const own = new Map<string, string>();
+  // Only shells set it, and sudo removes it.
+  if (found.variables('PWD') === undefined) own.set('PWD', options.workingDirectory);
   const variables: Lookup = (key) => own.get(key) ?? found.variables(key);
   const assembler = new Assembler(loading);
   const documents = found.files.flatMap((file) => assembler.parse(file, { directory, variables }, ''));
@@ -126,6 +128,7 @@ function finish(
     warnings: [...loading.warnings],
     locate: (key) => ({ file: originAt(key).scope.file, line: originAt(key).line }),
     writtenPath: (key) => childAt(tree, ...key)?.written,
+    startsWithPwd: (key) => originAt(key).startsWithPwd === true,
     directoryAt: (key) => originAt(key).scope.directory,
     variableAt: (key, name) => originAt(key).scope.variables(name),
   };

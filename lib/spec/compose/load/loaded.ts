@@ -48,6 +48,8 @@ export interface LoadedProject {
   locate(key: KeyPath): Place;
   /** A path as it was written, such as `./data`, for a key whose value was made absolute. */
   writtenPath(key: KeyPath): string | undefined;
+  /** Whether the value was written as `${PWD}/…`. */
+  startsWithPwd(key: KeyPath): boolean;
   /** The absolute directory from which relative paths start in the file that has this key, as in `x-tepui`. */
   directoryAt(key: KeyPath): string;
   /** A variable as the file that has this key sees it: an included project has a `.env` of its own. */

@@ -15,6 +15,8 @@ export interface Origin {
   readonly line: number;
   /** The key in that file. */
   readonly path: KeyPath;
+  /** The value begins with the variable PWD. */
+  readonly startsWithPwd?: boolean;
 }
 
 export type Entries = ReadonlyMap<string, Tree>;

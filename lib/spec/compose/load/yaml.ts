@@ -146,5 +146,8 @@ export function interpolateTree(tree: Tree, loading: Loading): Tree {
         `${mayBePassword(value, name) ? 'a $NAME in the value' : `the variable ${name}`} is not set, and counts as empty. Set it in .env or in your environment, or write $$ for a $ that is to stay`,
       );
   }
+  const pwd = /\$\{?PWD\b/.test(value) ? origin.scope.variables('PWD') : undefined;
+  if (pwd && text.startsWith(pwd))
+    return { ...tree, value: text, origin: { ...origin, startsWithPwd: true } };
   return { ...tree, value: text };
 }

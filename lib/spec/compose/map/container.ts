@@ -25,6 +25,18 @@ export function mapContainer(frame: Frame, workload: Workload): void {
     draft.put('sysctls', name, value, [...at, 'sysctls', name]);
   for (const [i, one] of (service.extra_hosts ?? []).entries())
     draft.add('extraHosts', one, [...at, 'extra_hosts', i]);
+  for (const [i, { source, target, permissions }] of (service.devices ?? []).entries())
+    if (/^[^/].*=/.test(source))
+      frame.error(
+        [...at, 'devices', i],
+        "is a CDI name. For a GPU write `gpus`; otherwise write the device's path",
+      );
+    else
+      draft.add('devices', { source, path: target || source, permissions: permissions || 'rwm' }, [
+        ...at,
+        'devices',
+        i,
+      ]);
   mapHostname(frame, workload);
   for (const [i, option] of (service.security_opt ?? []).entries())
     if (NO_NEW_PRIVILEGES.test(option))

@@ -25,7 +25,9 @@ export function mapDockerWays(frame: Frame, workload: Workload): void {
 }
 
 function writesData({ draft }: Workload): boolean {
-  const writesVolume = (draft.get('sharedVolumes') ?? []).some(({ readOnly }) => readOnly !== true);
+  const writesVolume = [...(draft.get('sharedVolumes') ?? []), ...(draft.get('networkShares') ?? [])].some(
+    ({ readOnly }) => readOnly !== true,
+  );
   return (
     writesVolume ||
     (draft.get('mounts') ?? []).some(

@@ -17,6 +17,8 @@ export interface Answers {
   readonly images?: Readonly<Record<string, string>>;
   /** The names in the cluster of the services and jobs that already use absolute paths without an anchor. */
   readonly unanchored?: readonly string[];
+  /** Binds of `${PWD}` are paths on the agent, as they were up to release 0.3.0. */
+  readonly pwdIsOnAgent?: boolean;
   /** For services without `x-tepui.role`. */
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */

@@ -83,6 +83,17 @@ function mapIdentities(frame: Frame): void {
 }
 
 export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped {
+  const mapped = runPasses(loaded, answers);
+  const isAboutPwd = mapped.errors.some(
+    ({ path }) => loaded.startsWithPwd(path) || loaded.startsWithPwd([...path, 'source']),
+  );
+  // Until the cluster has been asked, a bind that cannot be local may be one that is deployed on an agent.
+  return isAboutPwd && answers.deployed === undefined
+    ? runPasses(loaded, { ...answers, pwdIsOnAgent: true })
+    : mapped;
+}
+
+function runPasses(loaded: LoadedProject, answers: Answers): Mapped {
   const { project } = loaded;
   const group = asLabel(project.name);
   const errors: Problem[] = [];

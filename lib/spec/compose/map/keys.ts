@@ -190,11 +190,8 @@ const SERVICE: readonly Row[] = [
     'is ignored, since it is for Windows. Remove it',
     { except: /^default$/ },
   ],
-  [
-    'devices device_cgroup_rules',
-    'error',
-    'a service may run on any agent, and gets no devices of its host. For GPUs write `gpus`; otherwise run it outside the cluster',
-  ],
+  ['devices', 'honoured', 'Becomes `devices`, which need an admin and an agent that allows them'],
+  ['device_cgroup_rules', 'error', 'agents allow devices by their paths. List them under `devices`'],
   [
     'pid ipc',
     'error',
@@ -327,9 +324,14 @@ const TOP: readonly Row[] = [
     "other services are kept out, but these can still connect to hosts outside the cluster. Forbid that in the hosts' firewall",
   ],
   [
-    'volumes.*.driver volumes.*.driver_opts',
+    'volumes.*.driver_opts',
+    'honoured',
+    'The types `nfs` and `cifs` become `networkShares`, and `o: bind` a bind mount. Others are errors',
+  ],
+  [
+    'volumes.*.driver',
     'error',
-    'Only `local` without options. Mount other storage on each agent, and bind its path',
+    'Only `local`. Mount other storage on each agent, and bind its path',
     IN_PASS,
   ],
   [

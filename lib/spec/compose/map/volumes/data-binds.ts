@@ -22,8 +22,8 @@ export interface DataRoot {
 const PLACEHOLDERS: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore']);
 const CONFIGURATION_TARGET = /\/etc(?:\/|$)|^\/docker-entrypoint/;
 
-export function writtenSource({ loaded }: Frame, { at, mount }: Use): string {
-  return loaded.writtenPath([...at, 'source']) ?? mount.source!;
+export function writtenSource({ loaded }: Frame, { at, mount, written }: Use): string {
+  return written ?? loaded.writtenPath([...at, 'source']) ?? mount.source!;
 }
 
 /** The user's own choice, which `judgeBind` checks. */

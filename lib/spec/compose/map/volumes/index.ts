@@ -7,6 +7,7 @@ import { DataBinds, type DataRoot } from './data-binds.js';
 import { imageVolumes, type ImageVolume } from './image-volumes.js';
 import { Keepers } from './keepers.js';
 import { usesByWorkload, type Use } from './mounts.js';
+import { isShare, mapShare } from './driver-options.js';
 
 export function mapVolumes(frame: Frame): void {
   const keepers = new Keepers(frame);
@@ -41,6 +42,7 @@ function mapMounts(
     const { type, source = '' } = mount;
     const bind = bindOf(use);
     if (type === 'tmpfs') draft.add('tmpfs', tmpfsOf(use), at);
+    else if (isShare(frame, mount)) mapShare(frame, workload, use);
     else if (type === 'volume')
       volumes.push([
         source === '' ? anonymous(frame, keepers, workload, use, uses) : keepers.named(source, workload),
@@ -61,11 +63,11 @@ function mapMounts(
   }
   volumes.push(...ofImages);
   mountVolumes(frame, workload, volumes);
-  const inMemory = [
+  const others = [
     ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
-    ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' ? target : [])),
+    ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' || isShare(frame, mount) ? target : [])),
   ];
-  mapLocalFiles(frame, workload, local, [...volumes.map(([, { target }]) => target), ...inMemory]);
+  mapLocalFiles(frame, workload, local, [...volumes.map(([, { target }]) => target), ...others]);
 }
 
 function bindVolume(
@@ -132,7 +134,12 @@ function mountVolumes(
       draft.add('mounts', { source, path: target, readOnly, noCopy: nocopy || mount.type === 'bind' }, at);
     }
   }
-  if (service.deploy?.update_config?.order === 'start-first' && volumes.some(([, use]) => !use.readOnly))
+  const writesShare =
+    instances === 1 && draft.get('networkShares')?.some(({ readOnly }) => !readOnly) === true;
+  if (
+    service.deploy?.update_config?.order === 'start-first' &&
+    (writesShare || volumes.some(([, use]) => !use.readOnly))
+  )
     frame.warn(
       [...serviceAt, 'deploy', 'update_config', 'order'],
       'is ignored: an instance that writes to a volume stops before its successor starts. Remove it, or mount the volume with :ro',

@@ -56,7 +56,7 @@ export class Keepers {
     else if (Object.keys(volume.driver_opts ?? {}).length > 0)
       frame.error(
         [...at, 'driver_opts'],
-        'are not supported. For NFS or a device, mount it on each agent and bind its absolute path; for memory, write `type: tmpfs` in the service',
+        'must have the type nfs or cifs, or `o: bind` and a device. For a disk, mount it on an agent and bind its absolute path; for memory, write `type: tmpfs` in the service',
       );
     this.emit(name, at, overrides);
     return name;

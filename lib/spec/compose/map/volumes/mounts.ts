@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import type { KeyPath } from '../../../../documents/index.js';
 import type { Mount } from '../../load/index.js';
 import type { Frame, Workload } from '../frame.js';
+import { withBindSource } from './bind-sources.js';
 
 export interface Use {
   readonly mount: Mount;
@@ -10,6 +11,8 @@ export interface Use {
   readonly owner: Workload;
   readonly target: string;
   readonly readOnly: boolean;
+  /** The source of a bind for messages and names, if its key does not have it in that form. */
+  readonly written?: string;
 }
 
 /** Above what a spec can hold. More are refused before they multiply through `volumes_from`. */
@@ -63,7 +66,7 @@ function collectUses(frame: Frame, workload: Workload, known: ReadonlyMap<Worklo
     target: posix.resolve('/', mount.target),
     readOnly: mount.read_only === true,
   }));
-  for (const use of own) byTarget.set(use.target, use);
+  for (const use of own) byTarget.set(use.target, withBindSource(frame, use));
   if (byTarget.size > MOST_USES)
     frame.error(
       at,

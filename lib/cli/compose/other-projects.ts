@@ -1,0 +1,113 @@
+/** Finds what a project would share with other projects, since `--project-name` changes no name that the file gives. */
+import type { Problem } from '../../documents/index.js';
+import { kindOf, usesSecret, writtenShares, type Spec } from '../../spec/index.js';
+import { composeLines, isHostDataPath, refusal, type ComposeSpecs } from '../../spec/read/index.js';
+import type { Findings, StepRun } from './steps.js';
+
+interface Sharable {
+  readonly at: Problem['path'];
+  readonly noun: string;
+  readonly remedy: string;
+  readonly isUsedBy: (spec: Spec) => boolean;
+  readonly isVolume?: true;
+}
+
+const RENAME =
+  'To keep the projects apart, remove its `name`, or put ${COMPOSE_PROJECT_NAME} in it. To share it, write `external: true`';
+const MOVE = 'To keep the projects apart, put ${COMPOSE_PROJECT_NAME} in its path';
+
+export async function otherProjectStep({ operator, project }: StepRun): Promise<Findings> {
+  if (sharables(project).length === 0) return {};
+  const listed = await operator.services.list({ details: true });
+  return checkSharing(
+    project,
+    listed.items.flatMap(({ state, spec }) => (state === 'deleting' ? [] : (spec ?? []))),
+  );
+}
+
+/**
+ * Different projects share things on purpose, and get a note. A project with a service of the same name is a second copy, such
+ * as staging. Throws BAD_SPEC if such a copy would begin to write to the other's volume.
+ */
+export function checkSharing(project: ComposeSpecs, stored: readonly Spec[]): Findings {
+  const { group, loaded, answers, source } = project;
+  const foreign = stored.filter(({ name }) => !name.startsWith(`${group}/`));
+  const [errors, warnings, notes]: [Problem[], Problem[], Problem[]] = [[], [], []];
+  for (const { at, noun, remedy, isUsedBy, isVolume } of sharables(project)) {
+    const own = loaded.map(({ spec }) => spec).filter(isUsedBy);
+    const others = foreign.filter(isUsedBy);
+    if (own.length === 0 || others.length === 0) continue;
+    const twin = others.find((other) => own.some((spec) => withoutProject(spec) === withoutProject(other)));
+    const isNew = ![...(answers.deployed?.values() ?? [])].some(isUsedBy);
+    const text = `this project shares ${noun} with ${(twin ?? others[0]!).name}. ${remedy}`;
+    if (twin === undefined || !isNew) notes.push({ path: at, text });
+    else if (isVolume && isCopy(project, twin, foreign))
+      errors.push({
+        path: at,
+        text: `this project would write to ${noun}, which has the data of ${twin.name}. ${remedy}`,
+      });
+    else warnings.push({ path: at, text });
+  }
+  if (errors.length > 0) throw refusal(composeLines(source, errors));
+  return { warnings: composeLines(source, warnings), notes: composeLines(source, notes) };
+}
+
+/** Unrelated projects both have an `app` or a `web`, but a copy has all services of its original, or the same image. */
+function isCopy({ loaded }: ComposeSpecs, twin: Spec, foreign: readonly Spec[]): boolean {
+  const repository = ({ image }: Spec): string | undefined => image?.replace(/(?::[^/@]*)?(?:@.*)?$/, '');
+  const own = new Map(loaded.map(({ spec }) => [withoutProject(spec), spec]));
+  const prefix = `${twin.name.split('/')[0]!}/`;
+  return (
+    repository(own.get(withoutProject(twin))!) === repository(twin) ||
+    foreign.every(
+      (one) => !one.name.startsWith(prefix) || kindOf(one) === 'volume' || own.has(withoutProject(one)),
+    )
+  );
+}
+
+function withoutProject({ name }: Spec): string {
+  return name.replace(/^[^/]*(?=\/)/, '');
+}
+
+function sharables({ group, needs, loaded, source: { project } }: ComposeSpecs): Sharable[] {
+  const isGlobal = (name: string): boolean => !name.startsWith(`${group}/`);
+  const volumes = needs.volumes
+    .filter(({ name, origin }) => isGlobal(name) && origin.kind === 'named' && !origin.isExternal)
+    .map(({ name, at }): Sharable => ({
+      at,
+      noun: `the volume ${name}`,
+      remedy: RENAME,
+      isUsedBy: (spec) => spec.sharedVolumes.some(({ from, readOnly }) => from === name && !readOnly),
+      isVolume: true,
+    }));
+  const secrets = needs.secrets
+    .filter(({ name, value }) => isGlobal(name) && value !== null)
+    .map(({ name, at }): Sharable => ({
+      at,
+      noun: `the secret ${name}, whose value it sets,`,
+      remedy: RENAME,
+      isUsedBy: (spec) => usesSecret(spec, name),
+    }));
+  const networks = Object.entries(project.networks)
+    .filter(([key, { name, external }]) => external !== true && name !== `${project.name}_${key}`)
+    .map(([key, { name }]): Sharable => ({
+      at: ['networks', key],
+      noun: `the network ${name}`,
+      remedy: RENAME,
+      isUsedBy: (spec) => spec.kind === 'service' && spec.allowFrom?.networks?.includes(name) === true,
+    }));
+  const paths = [...new Set(loaded.flatMap(({ spec }) => writtenPaths(spec)))].map((path): Sharable => ({
+    at: ['services'],
+    noun: `the files in ${path}`,
+    remedy: MOVE,
+    isUsedBy: (spec) => writtenPaths(spec).includes(path),
+  }));
+  return [...volumes, ...secrets, ...networks, ...paths];
+}
+
+function writtenPaths(spec: Spec): string[] {
+  const onHost = spec.mounts.flatMap(({ source, readOnly }) =>
+    !readOnly && isHostDataPath(source) ? source : [],
+  );
+  return [...onHost, ...writtenShares(spec)];
+}

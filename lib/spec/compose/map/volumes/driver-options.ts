@@ -1,0 +1,111 @@
+/** Volumes with `driver_opts`, which Docker passes to mount(2): NFS and CIFS shares, and binds. */
+import { isIP } from 'node:net';
+import type { Mount } from '../../load/index.js';
+import type { Frame, Workload } from '../frame.js';
+import { asLabel } from '../names.js';
+import { OVERRIDES } from '../overrides.js';
+import type { Use } from './mounts.js';
+
+const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
+  ['nfs', 'nfs'],
+  ['nfs4', 'nfs'],
+  ['cifs', 'cifs'],
+  ['smb3', 'cifs'],
+]);
+/** The kernel reads two commas in a password as one. */
+const PASSWORD = /(?:^|,)\s*pass(?:word)?=((?:[^,]|,,)*)/g;
+/** These mean something only in fstab, from which options are often copied. */
+const FSTAB_OPTION = /^(?:bg|nofail|_netdev|defaults|(?:no)?auto|x-systemd\..*)$/;
+/** Has the times at which the passwords were set, so that a corrected one replaces the instances. */
+const VERSIONS_LABEL = 'compose.share-passwords';
+
+function driverOptions(
+  { project }: Frame,
+  { type, source }: Mount,
+): Readonly<Partial<Record<string, string>>> {
+  const volume = type === 'volume' && source !== undefined ? project.volumes[source] : undefined;
+  const isLocal = volume?.external !== true && (volume?.driver ?? 'local') === 'local';
+  return isLocal ? (volume?.driver_opts ?? {}) : {};
+}
+
+export function isShare(frame: Frame, mount: Mount): boolean {
+  return SHARE_TYPES.has(driverOptions(frame, mount)['type'] ?? '');
+}
+
+/** What a volume with `o: bind` stands for. */
+export function boundDirectory(
+  frame: Frame,
+  mount: Mount,
+): { device: string; readOnly: boolean } | undefined {
+  const { o = '', device } = driverOptions(frame, mount);
+  const options = o.split(',');
+  const isBind = options.includes('bind') || options.includes('rbind');
+  return isBind && device ? { device, readOnly: options.includes('ro') } : undefined;
+}
+
+export function mapShare(frame: Frame, user: Workload, { mount, target, readOnly }: Use): void {
+  const key = mount.source!;
+  const at = ['volumes', key, 'driver_opts'];
+  const { type: written = '', device = '', o = '', ...others } = driverOptions(frame, mount);
+  for (const other of Object.keys(others))
+    frame.error([...at, other], 'is unknown: a share has type, device and o. Put mount options into o');
+  if (frame.project.volumes[key]![OVERRIDES] !== undefined)
+    frame.error(
+      ['volumes', key, OVERRIDES],
+      "has no effect, since the share's server keeps the data. Remove it",
+    );
+  const type = SHARE_TYPES.get(written)!;
+  const password = [...o.matchAll(PASSWORD)].at(-1)?.[1]?.replaceAll(',,', ',');
+  const all = o
+    .replaceAll(PASSWORD, '')
+    .split(',')
+    .map((one) => one.trim());
+  const address = all.findLast((one) => one.startsWith('addr='))?.slice('addr='.length);
+  const options = all.filter((one) => !/^(?:|r[ow]|addr=.*)$/.test(one) && !FSTAB_OPTION.test(one));
+  if (written === 'nfs4' && !options.some((one) => /^(?:nfs)?vers=/.test(one))) options.push('vers=4');
+  if (type === 'cifs' && isIP(address ?? '') !== 0) options.push(`ip=${address}`);
+  if (type === 'nfs' && !address && /^(?:[:/]|$)/.test(device))
+    return frame.error(at, 'name no server. Write `o: addr=HOST` and `device: ":/PATH"`');
+  const { subpath, nocopy = false } = mount.volume ?? {};
+  const share = {
+    type,
+    source: type === 'nfs' ? nfsSource(device, address) : cifsSource(device, address),
+    path: target,
+    ...(options.length > 0 && { options: options.join() }),
+    ...(password ? { passwordSecret: passwordSecret(frame, user, key, password) } : {}),
+    ...(subpath ? { subpath } : {}),
+    readOnly: readOnly || all.findLast((one) => /^r[ow]$/.test(one)) === 'ro',
+    noCopy: nocopy,
+  };
+  user.draft.add('networkShares', share, at);
+}
+
+function nfsSource(device: string, address: string | undefined): string {
+  if (!address) return device;
+  const exported = device.replace(/^[^/]*:/, '').replace(/^\/?/, '/');
+  return `${isIP(address) === 6 ? `[${address}]` : address}:${exported}`;
+}
+
+/** Docker resolves a name in `addr`, and mount.cifs only the one in the source. */
+function cifsSource(device: string, address: string | undefined): string {
+  const source = device.replaceAll('\\', '/');
+  return address && isIP(address) === 0 ? source.replace(/(?<=^\/\/)[^/]*/, () => address) : source;
+}
+
+function passwordSecret(frame: Frame, { kind, draft }: Workload, key: string, password: string): string {
+  const name = `${frame.group}/volumes/${asLabel(key)}/password`;
+  const at = ['volumes', key, 'driver_opts', 'o'];
+  const known = frame.needs.secrets.find((one) => one.name === name);
+  if (known === undefined) frame.needs.secrets.push({ name, at, value: Buffer.from(password) });
+  else if (known.at[1] !== key)
+    frame.error(at, `${String(known.at[1])} has the secret ${name} too. Rename one`);
+  const version = frame.answers.secretVersions?.[name];
+  if (kind === 'service' && version !== undefined)
+    draft.put(
+      'labels',
+      VERSIONS_LABEL,
+      `${draft.get('labels')?.[VERSIONS_LABEL] ?? ''} ${version}`.trim(),
+      at,
+    );
+  return name;
+}

@@ -1,0 +1,54 @@
+/** The rules for a single instance that writes to a network share or has a device. Replicas are meant to run side by side. */
+import type { ContainerSpec } from './container.js';
+import type { ServiceSpec } from './service.js';
+import { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
+
+type Container = Pick<ContainerSpec, 'networkShares' | 'devices'>;
+type Pod = Container & { readonly sidecars?: readonly Container[] };
+
+function containersIn(spec: Pod): Container[] {
+  return [spec, ...(spec.sidecars ?? [])];
+}
+
+export function writtenShares(spec: Pod): string[] {
+  return containersIn(spec)
+    .flatMap(({ networkShares }) => networkShares)
+    .flatMap(({ source, subpath, readOnly }) =>
+      readOnly ? [] : subpath === undefined ? source : `${source}/${subpath}`,
+    );
+}
+
+export function exclusiveSources(spec: Pod): string[] {
+  const devices = containersIn(spec).flatMap((one) => one.devices.map(({ source }) => source));
+  return [...new Set([...writtenShares(spec), ...devices])];
+}
+
+/** The first key that only an admin may use. */
+export function adminOnlyKey(spec: Pod): keyof Container | undefined {
+  return (['networkShares', 'devices'] as const).find((key) =>
+    containersIn(spec).some((one) => one[key].length > 0),
+  );
+}
+
+function isSingle({ instances, autoscale }: ServiceSpec): boolean {
+  return instances !== 'per-agent' && (autoscale?.max ?? instances) <= 1;
+}
+
+/** Whether the service's instance must end before its successor starts. */
+export function isSoleUser(spec: ServiceSpec): boolean {
+  return isSingle(spec) && spec.update.strategy === 'rolling' && exclusiveSources(spec).length > 0;
+}
+
+/** An unreachable writer may still reach its share. It is replaced only if its spec asks for that. */
+export function awaitsLostWriter(spec: ServiceSpec): boolean {
+  if (!isSingle(spec) || writtenShares(spec).length === 0) return false;
+  const { replaceAfter, replaceWhenGone } = spec.unreachable;
+  const isDefault =
+    replaceAfter === DEFAULT_REPLACE_AFTER && (replaceWhenGone === 'auto' || replaceWhenGone === false);
+  return isDefault || replaceAfter === 'never' || !hasReplicas(spec);
+}
+
+/** The `unreachable` that is in effect. It is not stored, since scaling changes it. */
+export function unreachablePolicy(spec: ServiceSpec): ServiceSpec['unreachable'] {
+  return awaitsLostWriter(spec) ? { replaceAfter: 'never', forgetAfter: 'never' } : spec.unreachable;
+}
