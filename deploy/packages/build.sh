@@ -172,7 +172,7 @@ Section: admin
 Priority: optional
 Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: $libraries, passwd
-Recommends: runc | containerd.io | crun, skopeo, catatonit, containernetworking-plugins, iptables, iproute2, nftables,
+Recommends: runc | containerd.io | crun, skopeo, catatonit, tini, containernetworking-plugins, iptables, iproute2, nftables,
  conntrack, wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
 Suggests: openssh-client, wireguard-go, nfs-common, cifs-utils
 Description: $summary

@@ -5,6 +5,7 @@ import {
   ServiceRecords,
   instancesInTraffic,
   isGone,
+  keptHostName,
   serviceView,
   type ServiceView,
   type World,
@@ -27,6 +28,11 @@ export function describeService(world: World, name: string, thumbprint = ''): ap
     const role = world.task(taskId)?.role ?? spec.role;
     return role === spec.role ? {} : { role };
   };
+  const nameIndexes = new Map(
+    spec.keepHostname ? records.instances().map((one) => [one.id, one.nameIndex]) : [],
+  );
+  const keptName = (index: number | undefined): { hostname?: string; name_index?: number } =>
+    index === undefined ? {} : { hostname: keptHostName(name, index), name_index: index };
   return {
     name,
     role: spec.role,
@@ -44,7 +50,11 @@ export function describeService(world: World, name: string, thumbprint = ''): ap
         version,
         ready: inTraffic.has(id),
         ...hostFields(world, agent_id, cluster_network === true),
-        ...(cluster_network && { cluster_network, ...earlierRole(task_ids) }),
+        ...(cluster_network && {
+          cluster_network,
+          ...earlierRole(task_ids),
+          ...keptName(nameIndexes.get(id)),
+        }),
         ...(indexes.has(id) && { earlier: indexes.get(id)! }),
       }),
     ),

@@ -61,3 +61,4 @@ export { WHY_DECLINED } from './volumes/core/copies/leases.js';
 export { failoverDemand } from './volumes/core/copies/room.js';
 export { findOwnCopy } from './rights/one-off-copies.js';
 export { answerShutdown } from './shutdown/answer.js';
+export { keptHostName } from './services/host-names.js';

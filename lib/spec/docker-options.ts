@@ -20,6 +20,10 @@ const ULIMITS =
     ' ',
   );
 const MOST_SYSCTLS = 64;
+/** Linux has no more process ids. */
+export const MOST_PIDS = 4_194_304;
+/** The keys that need `PROTOCOL_OF_TUNING`. */
+export const TUNING_KEYS = ['maxPids', 'oomScoreAdj', 'useAgentHostname', 'secretPermissions'] as const;
 
 function parsedBy(parse: (text: string) => unknown) {
   return line.superRefine((text, context) => {
@@ -84,6 +88,33 @@ export const dockerFields = {
     .record(line, line)
     .default({})
     .describe("Kernel parameters of the container's own namespaces, such as `net.core.somaxconn`."),
+  maxPids: z
+    .int()
+    .min(1)
+    .max(MOST_PIDS)
+    .optional()
+    .describe(
+      "The most processes and threads in the container. The agent's `isolation.maxPids` also applies.",
+    ),
+  oomScoreAdj: z
+    .int()
+    .min(0)
+    .max(1000)
+    .optional()
+    .describe('The higher it is, the sooner Linux kills the container when its host runs out of memory.'),
+  useAgentHostname: z
+    .boolean()
+    .optional()
+    .describe(
+      "Whether the container has the name of its agent's host in every network, in place of `hostname`.",
+    ),
+  secretPermissions: z
+    .record(
+      line,
+      z.string().regex(/^\d{1,9}:\d{1,9}:0?[0-7]{3}$/, 'must be UID:GID:MODE, such as 999:999:0400'),
+    )
+    .optional()
+    .describe('For paths of `secretFiles`, their owner and mode as `UID:GID:MODE`. Default: `0:0:0444`.'),
   imageUser: parsedBy(parseImageUser)
     .optional()
     .describe("In place of `user`: `USER` or `USER:GROUP`, as numbers or as names of the image's own."),
@@ -109,6 +140,7 @@ type Options = z.output<z.ZodObject<typeof dockerFields>> & {
   readonly image?: string | undefined;
   readonly user?: string | undefined;
   readonly capabilities?: readonly string[] | undefined;
+  readonly secretFiles?: Readonly<Record<string, string>> | undefined;
   readonly mem: number;
   readonly limits: { readonly mem?: number | 'unlimited' | undefined };
 };
@@ -145,6 +177,9 @@ export function checkDockerOptions(one: Options, network: string, at: Path, refu
       within([key], `does not go with ${rival}: remove one`);
   }
   checkMemory(one, within);
+  for (const path of Object.keys(one.secretPermissions ?? {}))
+    if (!Object.hasOwn(one.secretFiles ?? {}, path))
+      within(['secretPermissions', path], 'is no path of secretFiles; add it there, or remove it');
   for (const [name, limit] of Object.entries(one.ulimits)) {
     const { soft, hard } = ulimitRange(limit);
     if (!ULIMITS.includes(name)) within(['ulimits', name], `is not a limit; use ${ULIMITS.join(', ')}`);

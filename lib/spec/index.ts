@@ -44,7 +44,7 @@ export {
 } from './marathon/service-ports.js';
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
-export { dockerKeysInUse, ulimitRange } from './docker-options.js';
+export { TUNING_KEYS, dockerKeysInUse, ulimitRange } from './docker-options.js';
 export { canMapAnyPort } from './host-ports.js';
 export {
   adminOnlyKey,

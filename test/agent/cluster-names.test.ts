@@ -63,6 +63,27 @@ describe('names in the cluster network', () => {
     );
   });
 
+  it("include Compose's names of containers and networks, for peers only, and after all others", () => {
+    const joined = { only_clients: true, networks: ['shop_default', 'io'], clients: ['job:shop/seed'] };
+    const nodes = [
+      member('a', '10.208.2.5', { hostname: 'aaa', name_index: 1 }),
+      member('b', '10.208.2.6', { hostname: 'bbb', name_index: 0 }),
+      member('c', '10.208.2.7', { hostname: 'bbb', name_index: 0, ready: false }),
+    ];
+    const catalogue = [inNetwork('shop/web', 1, [], joined), inNetwork('shop/node', 2, nodes, joined)];
+    const resolve = resolver(catalogue);
+    assert.deepEqual(
+      ['aaa', 'shop-node-1', 'shop-node-2.shop_default', 'node.shop_default', 'node.other', 'node.io'].map(
+        (host) => resolve(host),
+      ),
+      ['10.208.2.5', '10.208.2.6', '10.208.2.5', '10.209.0.2', 'upstream', 'upstream'],
+    );
+    assert.equal(resolve('aaa', { role: 'shop', name: 'job:shop/seed' }), '10.208.2.5');
+    assert.equal(resolve('aaa', { role: 'shop', name: 'shop/apart' }), 'upstream');
+    assert.equal(resolve('aaa', { ...WEB, role: 'blog' }), 'upstream');
+    assert.equal(resolver([...catalogue, inNetwork('aaa', 3)])('aaa'), '10.209.0.3');
+  });
+
   it('never give localhost to a service', () => {
     assert.equal(resolver([inNetwork('localhost', 1)])('localhost'), '127.0.0.1');
   });

@@ -65,7 +65,8 @@ describe('a project under Docker Compose and under Tepui', () => {
 
     for (const service of ['honoured', 'deployed', 'warned'])
       it(`differs only as listed in the service ${service}`, async () => {
-        await compareLogs(service);
+        const facts = await compareLogs(service);
+        if (service !== 'honoured') assert.equal(facts['limit.pids'], '99');
       });
   });
 
@@ -93,8 +94,8 @@ describe('a project under Docker Compose and under Tepui', () => {
     });
 
     it("shares another project's network and volume", async () => {
-      const { page, note } = await compareLogs('guest');
-      assert.deepEqual([page, note], ['hello', 'shared']);
+      const { page, note, secret } = await compareLogs('guest');
+      assert.deepEqual([page, note, secret], ['hello', 'shared', '1234:5 440']);
     });
 
     for (const service of ['tuned', 'attached'])

@@ -14,7 +14,7 @@ describe('containers beside those of a Docker engine', function () {
   it('pass the tests of probe-suite.ts', async () => {
     const network = ['containernetworking-plugins', 'nftables', 'conntrack'];
     const probe = ['busybox-static', 'gcc', 'libc6-dev', 'libcap2-bin'];
-    debianPackages('skopeo', 'umoci', 'catatonit', 'docker-registry', ...network, ...probe);
+    debianPackages('skopeo', 'umoci', 'catatonit', 'tini', 'docker-registry', ...network, ...probe);
     const only = ['--grep', process.env['DOCKER_GREP'] ?? '.'];
     assert.equal(await runInBox([process.execPath, MOCHA, ...OPTIONS, ...only, SUITE], installDocker()), 0);
   });

@@ -26,6 +26,7 @@ import {
 } from './runtime/bundle.js';
 import { capabilitiesOf } from './runtime/capabilities.js';
 import { runtimeCall } from './runtime/commands.js';
+import { planDockerFiles } from './runtime/docker-files.js';
 import { execCommand, finishExec, releaseExec, signalExec } from './runtime/exec.js';
 import { openStreamsHook, visibleLimitsHook, withLateQuota } from './runtime/hooks.js';
 import { ociConfig, ociProcess, processJson, type OciInput } from './runtime/oci-config.js';
@@ -87,10 +88,10 @@ export class RuntimeIsolator implements Isolator {
       ...(shares.length > 0 && { shares }),
     };
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
-    hooks.push(visibleLimitsHook(given, container.id), openStreamsHook());
+    hooks.push(visibleLimitsHook(given, container.id, container.launch.max_pids), openStreamsHook());
     const memory = this.options.memoryOf(container);
     if (memory !== undefined) keepInMemory(bundle, memory);
-    makeLayers(bundle, provision.image.lower);
+    makeLayers(bundle, provision.image.lower, record.dockerFiles);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
     this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks, cdi });
@@ -177,6 +178,7 @@ export class RuntimeIsolator implements Isolator {
       hasFixedSources: hasFixedSources(binds, order),
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
+      ...(spec.type === 'DOCKER' && { dockerFiles: planDockerFiles(rootfs) }),
       healthcheck: config.healthcheck,
       unkeptVolumes: unkeptVolumes(config.volumes ?? [], mountPoints),
       replacedVariables: replacedVariables(config.env, program.env, container.launch.port_variables?.names),
@@ -241,9 +243,12 @@ export class RuntimeIsolator implements Isolator {
           ...bind,
           source: path.join(bundle, 'binds', String(i)),
         })),
-        ...(process.args[0] === INIT_PATH ? [{ source: findInit(), target: INIT_PATH, readOnly: true }] : []),
+        ...(process.args[0] === INIT_PATH
+          ? [{ source: findInit(container), target: INIT_PATH, readOnly: true }]
+          : []),
       ].sort(parentsFirst),
       joined,
+      oomScoreAdj: container.launch.oom_score_adj,
       devices: this.options.devicesOf(container),
       // Relative, and so below the cgroups that have the container's limits.
       cgroupsPath: runtimeCgroup(container.id),
@@ -256,7 +261,8 @@ function isOnHostNetwork({ namespaces = [] }: SpawnOrder, { network }: Container
   return network.kind === 'host' && !namespaces.some((file) => path.basename(file) === 'net');
 }
 
-function containerHostname({ id }: Container, order: SpawnOrder, spec: ContainerSpec): string {
+function containerHostname({ id, launch }: Container, order: SpawnOrder, spec: ContainerSpec): string {
+  if (launch.use_agent_hostname === true) return hostName();
   return spec.hostname ?? (isOnHostNetwork(order, spec) ? hostName() : ownHostname({ id }));
 }
 

@@ -60,7 +60,7 @@ export class SecretIsolator implements Isolator {
     const mounts = files.flatMap(([to, value], i) => {
       const file = path.join(directory, String(i));
       if (hasImage((container.task ?? container.executor)?.container))
-        return [asMount(order, file, value, to)];
+        return [asMount(container, order, file, value, to)];
       asLink(order, file, value, to);
       return [];
     });
@@ -86,8 +86,8 @@ export class SecretIsolator implements Isolator {
     if (directory === undefined) return false;
     const inPlace = hasImage(container.task?.container);
     const changes = values.map((value, i) => {
-      const { uid, gid } = fs.lstatSync(path.join(directory, String(i)));
-      const mode = inPlace ? 0o444 : 0o400;
+      const { uid, gid, mode: present } = fs.lstatSync(path.join(directory, String(i)));
+      const mode = inPlace ? present & 0o777 : 0o400;
       return rewriteFile(directory, String(i), value, { owner: { uid, gid }, mode, inPlace });
     });
     return changes.includes(true);
@@ -115,10 +115,18 @@ function withVariables(order: SpawnOrder, variables: Variables): SpawnOrder {
   return { ...order, env: { ...order.env, ...Object.fromEntries(unset) } };
 }
 
-/** Only root reaches the file on the host. In the container every user may read it, since many images drop privileges. */
-function asMount(order: SpawnOrder, file: string, value: Buffer, containerPath: string): Mount {
+/** Only root reaches the file on the host. By default every user of the container may read it, since many images drop privileges. */
+function asMount(
+  { launch }: Container,
+  order: SpawnOrder,
+  file: string,
+  value: Buffer,
+  containerPath: string,
+): Mount {
   fs.writeFileSync(file, value);
-  fs.chmodSync(file, 0o444);
+  const chosen = launch.secret_permissions?.files.find((one) => one.path === containerPath);
+  if (chosen !== undefined) fs.chownSync(file, chosen.uid, chosen.gid);
+  fs.chmodSync(file, (chosen?.mode ?? 0o444) & 0o777);
   if (!path.isAbsolute(containerPath)) addToSandbox(order, containerPath, 'file');
   return { source: file, target: path.resolve(order.sandbox, containerPath), readOnly: true };
 }

@@ -9,7 +9,10 @@ export async function deployedStep({ operator, project }: StepRun): Promise<Find
   const specs: Spec[] = services.flatMap(({ state, spec }) => (state === 'deleting' ? [] : (spec ?? [])));
   // A list of jobs has no specs.
   for (const { spec } of project.loaded) {
-    const job = spec.kind === 'job' ? await findStoredSpec(operator, spec) : undefined;
+    const { name } = spec;
+    // Release 0.3.0 took some workers for jobs.
+    const mayBeJob = spec.kind === 'job' || !specs.some((one) => one.name === name);
+    const job = mayBeJob ? await findStoredSpec(operator, { kind: 'job', name }) : undefined;
     if (job !== undefined) specs.push(job);
   }
   return { answers: { deployed: new Map(specs.map((spec) => [spec.name, spec])) } };

@@ -19,7 +19,13 @@ function onceIgnored(composeKey: string, specKey: string): Reason {
 }
 
 /** Each change of the mapper that alters the spec of an unchanged file needs an entry. */
-const REASONS: readonly Reason[] = [onceIgnored('tty', 'tty')];
+const REASONS: readonly Reason[] = [
+  onceIgnored('pids_limit', 'maxPids'),
+  onceIgnored('oom_score_adj', 'oomScoreAdj'),
+  onceIgnored('uts', 'useAgentHostname'),
+  onceIgnored('secrets.*.{uid,gid,mode}', 'secretPermissions'),
+  onceIgnored('tty', 'tty'),
+];
 
 export function withUpgradeReasons(changes: readonly SpecChange[]): ExplainedChange[] {
   return changes.map((change) => {

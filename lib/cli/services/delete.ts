@@ -11,6 +11,7 @@ import {
   type VariableSources,
 } from '../../spec/read/index.js';
 import { withOperator } from '../commands/with-operator.js';
+import { withoutRight } from '../compose/role.js';
 import { listVolumes } from '../compose/volumes.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -61,7 +62,13 @@ export function deleteCommand(context: Context<DeleteFlags>, names: readonly str
   // What is doubtful in a spec no longer matters, but a variable may decide which names are deleted.
   context.io.err(warningLines(new Warnings([], warnings).all));
   return withOperator(context, async (operator) => {
-    const defined = isCompose ? [...written, ...(await imageVolumesOf(operator, written))] : written;
+    const defined = isCompose
+      ? [
+          ...written,
+          ...(await imageVolumesOf(operator, written)),
+          ...(await deployedAsJobs(operator, written)),
+        ]
+      : written;
     // As with Compose, a volume stays while another project or an inactive profile uses it.
     const kept = isCompose ? await remainingUsers(operator, defined) : new Map<string, string>();
     for (const [volume, user] of kept)
@@ -79,6 +86,17 @@ async function imageVolumesOf(operator: Operator, defined: readonly Named[]): Pr
     .filter(({ name, shared }) => shared && prefixes.some((prefix) => name.startsWith(prefix)))
     .filter(({ name }) => !defined.some((one) => one.name === name))
     .map(({ name }) => ({ kind: 'service', name }));
+}
+
+/** The services of the files that are deployed as jobs, as release 0.3.0 did with some workers. */
+async function deployedAsJobs({ jobs }: Operator, defined: readonly Named[]): Promise<Named[]> {
+  const listed = await jobs
+    .list(`${defined[0]?.name.split('/')[0]}/`)
+    .then(({ items }) => items, withoutRight);
+  return listed
+    .filter(({ manager }) => manager.startsWith('compose:'))
+    .filter(({ name }) => defined.some((one) => one.kind === 'service' && one.name === name))
+    .map(({ name }) => ({ kind: 'job', name }));
 }
 
 /** What has left the files, or belongs to a profile that is not active. */

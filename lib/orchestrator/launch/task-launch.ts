@@ -1,6 +1,7 @@
 // What a spec asks of an agent beyond Mesos's messages, and which agents understand that.
 import { UNRESTRICTED, type AuthorGrant } from '../../auth/index.js';
 import {
+  TUNING_KEYS,
   containersOf,
   dockerKeysInUse,
   onChangeOf,
@@ -14,6 +15,7 @@ import {
   PROTOCOL_OF_DOCKER_OPTIONS,
   PROTOCOL_OF_NEW_PRIVILEGES,
   PROTOCOL_OF_RESTARTS,
+  PROTOCOL_OF_TUNING,
   PROTOCOL_OF_REWRITES,
   PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
@@ -87,6 +89,7 @@ export function taskLaunch(
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
     https_check: container.ready?.type === 'https',
     ...(imageCheck && { image_check: { own_command: imageCheck.command !== undefined } }),
+    ...tuningLaunch(container),
     filled_mounts: filledMounts(spec, container),
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
@@ -98,6 +101,27 @@ export function taskLaunch(
     ...(container.image !== undefined &&
       (agent.protocol ?? 0) >= PROTOCOL_OF_NEW_PRIVILEGES &&
       imageLaunch(container, portVariableNames, mayGainPrivileges === true)),
+  };
+}
+
+function tuningLaunch({
+  maxPids,
+  oomScoreAdj,
+  useAgentHostname,
+  secretPermissions = {},
+}: ContainerSpec): Pick<
+  api.TaskLaunch,
+  'max_pids' | 'oom_score_adj' | 'use_agent_hostname' | 'secret_permissions'
+> {
+  const files = Object.entries(secretPermissions).map(([path, text]) => {
+    const [uid, gid, mode] = text.split(':');
+    return { path, uid: Number(uid), gid: Number(gid), mode: parseInt(mode!, 8) };
+  });
+  return {
+    ...(maxPids !== undefined && { max_pids: maxPids }),
+    ...(oomScoreAdj !== undefined && { oom_score_adj: oomScoreAdj }),
+    ...(useAgentHostname === true && { use_agent_hostname: true }),
+    ...(files.length > 0 && { secret_permissions: { files } }),
   };
 }
 
@@ -135,6 +159,8 @@ export function podLaunch(
 
 /** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
 export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request'], 'needs'> {
+  const tuned = TUNING_KEYS.find((name) => containersOf(spec).some((one) => one[name] !== undefined));
+  if (tuned !== undefined) return { needs: { protocol: PROTOCOL_OF_TUNING, key: tuned } };
   if (spec.kind === 'service' && spec.idle === true)
     return { needs: { protocol: PROTOCOL_OF_IDLE_CONTAINERS, key: 'idle' } };
   if (allowed !== UNRESTRICTED && allowed.imageUsers !== undefined)

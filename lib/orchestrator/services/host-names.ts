@@ -25,8 +25,9 @@ export function takeHostName(
   let nameIndex = ordinal ?? 0;
   if (ordinal === undefined && rollout.count > 1) while (taken.has(`${hash} ${nameIndex}`)) nameIndex++;
   taken.add(`${hash} ${nameIndex}`);
-  return {
-    nameIndex,
-    hostname: createHash('sha256').update(`${spec.name} ${nameIndex}`).digest('hex').slice(0, 12),
-  };
+  return { nameIndex, hostname: keptHostName(spec.name, nameIndex) };
+}
+
+export function keptHostName(service: string, nameIndex: number): string {
+  return createHash('sha256').update(`${service} ${nameIndex}`).digest('hex').slice(0, 12);
 }

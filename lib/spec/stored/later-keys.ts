@@ -153,4 +153,8 @@ export const LATER_KEYS: readonly LaterKey[] = [
   ...ofContainers(['devices', '*', 'source'], { level: 15 }),
   ...ofContainers(['devices', '*', 'path'], { level: 15 }),
   ...ofContainers(['devices', '*', 'permissions'], { default: 'rwm', level: 15 }),
+  ...ofContainers(['maxPids'], { level: 15 }),
+  ...ofContainers(['oomScoreAdj'], { level: 15 }),
+  ...ofContainers(['useAgentHostname'], { level: 15 }),
+  ...ofContainers(['secretPermissions'], { level: 15 }),
 ];

@@ -6,6 +6,7 @@ export const PROTOCOL_OF_WORKING_DIRS = 2;
 export const PROTOCOL_OF_ROOT_IN_IMAGES = 3;
 export const PROTOCOL_OF_SHARING_PODS = 3;
 export const PROTOCOL_OF_IDLE_CONTAINERS = 3;
+export const PROTOCOL_OF_TUNING = 4;
 export const PROTOCOL_OF_SUBSETS = 3;
 export const PROTOCOL_OF_TYPED_LAUNCHES = 3;
 

@@ -4,6 +4,7 @@ import { runTool } from '../../../tools/index.js';
 import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { openToAll, removeTree } from '../../confined/index.js';
 import { detach, type Attachment } from '../network/cni.js';
+import { addDockerFiles, type DockerFiles } from './docker-files.js';
 import type { OciProcess } from './oci-config.js';
 import type { ShareMount } from './shares.js';
 
@@ -35,6 +36,7 @@ export interface BundleRecord {
   readonly shares?: readonly ShareMount[];
   /** Of the image. */
   readonly digest?: string | undefined;
+  readonly dockerFiles?: DockerFiles;
   readonly unkeptVolumes?: readonly string[];
   readonly replacedVariables?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
@@ -79,16 +81,17 @@ export function keepInMemory(bundle: string, memory: string): void {
     fs.symlinkSync(path.join(directory, name), path.join(bundle, name));
 }
 
-export function makeLayers(bundle: string, rootfs: string): void {
-  makeDirectories(bundle);
+export function makeLayers(bundle: string, rootfs: string, dockerFiles?: DockerFiles): void {
+  makeDirectories(bundle, dockerFiles);
   fs.symlinkSync(rootfs, path.join(bundle, 'lower'));
 }
 
-function makeDirectories(bundle: string): void {
+function makeDirectories(bundle: string, dockerFiles: DockerFiles | undefined): void {
   for (const name of ['upper', 'work', 'rootfs', 'binds', 'state'])
     fs.mkdirSync(path.join(bundle, name), { recursive: true, mode: 0o700 });
   // This becomes the container's root directory.
   openToAll(path.join(bundle, 'upper'));
+  if (dockerFiles !== undefined) addDockerFiles(path.join(bundle, 'upper'), dockerFiles);
 }
 
 /** The files of the container's image; undefined for a container without a bundle. */
@@ -109,7 +112,7 @@ export async function removeBundle(bundle: string): Promise<void> {
 export async function resetBundle(bundle: string): Promise<void> {
   await deleteContainer(bundle);
   for (const name of ['pid', 'upper', 'work', 'binds']) await removeTree(path.join(bundle, name));
-  makeDirectories(bundle);
+  makeDirectories(bundle, readRecord(bundle)?.dockerFiles);
 }
 
 async function deleteContainer(bundle: string): Promise<void> {

@@ -15,12 +15,13 @@ case $now in -1 | max*) echo "$2" > "$1" ;; esac`;
 /** It reads each limit anew, since an executor may have grown. crun makes no cgroup, and enables no controller for the leaf. */
 const COPY_LIMITS = `
 while read -r _; do :; done
-child=$1; shift
+child=$1; pids=$2; shift 2
 for control; do
   cd "\${control%/*}"; file=\${control##*/}
   if [ -d "$child" ]; then inner=$child; elif [ -d ${LEAF} ]; then inner=${LEAF}; else continue; fi
   [ -e "$inner/$file" ] || echo "+\${file%%.*}" > cgroup.subtree_control
   read -r value < "$file"
+  if [ "$file" = pids.max ] && [ -n "$pids" ] && [ "$pids" -lt "$value" ]; then value=$pids; fi
   echo "$value" > "$inner/$file"
 done`;
 
@@ -53,11 +54,15 @@ export function withLateQuota(order: SpawnOrder): { order: SpawnOrder; hooks: Oc
 }
 
 /** Copies the limits to the cgroup that the container sees. It must run after the hooks of `withLateQuota`. */
-export function visibleLimitsHook({ cgroups = [] }: SpawnOrder, containerId: string): OciHook {
+export function visibleLimitsHook(
+  { cgroups = [] }: SpawnOrder,
+  containerId: string,
+  maxPids?: number,
+): OciHook {
   const controls = cgroups.flatMap((cgroup) =>
     copiedSettings(cgroup.settings).map(([file]) => path.join(cgroup.path, file)),
   );
-  return shellHook(COPY_LIMITS, runtimeCgroup(containerId), ...controls);
+  return shellHook(COPY_LIMITS, runtimeCgroup(containerId), String(maxPids ?? ''), ...controls);
 }
 
 /** Lets a program that has dropped root open /dev/stdout. Only a process that has one of the pipes has a path to it. */

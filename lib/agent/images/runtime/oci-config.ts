@@ -36,6 +36,7 @@ export interface OciInput {
   readonly devices: readonly string[];
   readonly cdi: Edits;
   readonly cgroupsPath: string;
+  readonly oomScoreAdj?: number | undefined;
 }
 
 const SAFE = ['nosuid', 'noexec', 'nodev'];
@@ -102,7 +103,7 @@ export function ociConfig(input: OciInput, rlimits: readonly Rlimit[] | undefine
         : { seccomp: seccompProfile(capabilities.bounding, input.refusesSetId) }),
     },
   });
-  return `{"process":${processJson(input.process, rlimits)},${rest.slice(1)}`;
+  return `{"process":${processJson({ ...input.process, oomScoreAdj: input.oomScoreAdj }, rlimits)},${rest.slice(1)}`;
 }
 
 /** As in a CNI network, any user may listen on a low port and ping. */

@@ -8,8 +8,10 @@ import type { Container } from '../../isolation/types.js';
 /** Where a container sees its init. `/dev` is its own, so the image gets no mount point. */
 export const INIT_PATH = '/dev/init';
 
-/** Each is linked statically, and so runs in any image. */
-export const INITS: readonly string[] = ['catatonit', 'tini-static', 'docker-init'];
+/** Each is linked statically, and so runs in any image. Docker's is tini; catatonit leaves the signals of job control blocked. */
+export const INITS: readonly string[] = ['tini-static', 'docker-init', 'catatonit'];
+/** Only these can wait without a program of the image. */
+const WAITING_INITS: readonly string[] = ['catatonit'];
 /** Where the packages of Docker and Podman keep theirs. */
 export const INIT_DIRECTORIES: readonly string[] = ['/usr/libexec/docker', '/usr/libexec/podman'];
 const SIGTERM = 15;
@@ -22,21 +24,21 @@ const HARMLESS_NETWORK_SYSCTL =
 
 const NO_INIT = "a container with an init process needs catatonit or tini; install one on the agent's host";
 
-export function installedInit(): string | undefined {
+export function installedInit(names: readonly string[] = INITS): string | undefined {
   const directories = [...toolPath().split(':'), ...INIT_DIRECTORIES];
-  return INITS.map((name) => findTool(name, directories)).find((one) => one !== undefined);
+  return names.map((name) => findTool(name, directories)).find((one) => one !== undefined);
 }
 
 /** Throws if the host has none. */
-export function findInit(): string {
-  const file = installedInit();
+export function findInit({ launch }: Container): string {
+  const file = installedInit(launch.idle === true ? [...WAITING_INITS, ...INITS] : INITS);
   if (file === undefined) throw new Error(NO_INIT);
   return file;
 }
 
-/** The process of an idle container. Only catatonit can wait without a program of the image. */
+/** The process of an idle container. */
 export function idleArgs(): string[] {
-  return installedInit()?.endsWith('catatonit') === true ? [INIT_PATH, '-P'] : ['sleep', '2147483647'];
+  return installedInit(WAITING_INITS) !== undefined ? [INIT_PATH, '-P'] : ['sleep', '2147483647'];
 }
 
 export function initObstacle(): string | undefined {

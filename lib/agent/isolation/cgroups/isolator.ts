@@ -32,6 +32,8 @@ const SHARES_PER_CPU = 1024;
 const SHARES_PER_REVOCABLE_CPU = 10;
 /** The load balancer weighs four times as much as tasks that have all CPUs, and at least as much as a thread of the agent. */
 const BALANCER_CPUS = Math.max(10, 4 * availableParallelism());
+/** The OCI runtime runs in the container's outer cgroup, once for its program and once for each check or command. */
+const RUNTIME_THREADS = 32;
 const ENTRY = { 1: 'tasks', 2: `${LEAF}/cgroup.procs` } as const;
 /** The file that shows whether the kernel can enforce each limit. */
 const NEEDED_FILES = {
@@ -112,7 +114,8 @@ export class CgroupsIsolator implements Isolator {
         settingsOf(parent, { ...limits, maxCpus: Infinity, maxBytes: Infinity }).toReversed(),
       );
       for (const [file, value] of settings.toReversed()) writeControl(cgroup, file, value);
-      writeCopies(inner, settings);
+      const maxPids = Math.min(limits.maxPids, container.launch.max_pids ?? Infinity);
+      writeCopies(inner, settingsOf(parent, { ...limits, maxBytes, maxPids }));
     }
   }
 
@@ -198,7 +201,7 @@ export class CgroupsIsolator implements Isolator {
       maxCpus: cpuQuota || hasOwnLimit(container, 'cpus') ? limitOf(container, 'cpus') : Infinity,
       requestBytes: bytesOf(requestOf(container, 'mem')),
       maxBytes: bytesOf(limitOf(container, 'mem')),
-      maxPids,
+      maxPids: Math.min(maxPids, (container.launch.max_pids ?? Infinity) + RUNTIME_THREADS),
     };
   }
 }

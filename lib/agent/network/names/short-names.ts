@@ -27,6 +27,7 @@ export class ShortNames {
   private readonly networks: Map<string, ReadonlySet<string>>;
   /** The services that have networks, by their names within their groups. Earlier claims first. */
   private readonly neighbours: ReadonlyMap<string, Entry[]>;
+  private readonly containers: ReadonlyMap<string, Entry[]>;
 
   constructor(services: readonly Service[]) {
     // Age settles only the conflicts that release 0.2.0 stored, whose claims have no place in line.
@@ -36,6 +37,7 @@ export class ShortNames {
     this.entries = byName([ownEntries, instanceEntries, aliasEntries].flatMap(inLine));
     this.networks = new Map(services.map(({ name, networks }) => [name, networks]));
     this.neighbours = byName(inLine(neighbourEntries));
+    this.containers = byName(oldestFirst.flatMap(containerEntries));
   }
 
   /**
@@ -53,15 +55,38 @@ export class ShortNames {
     const isOwn = ({ service }: Entry): boolean => roles.includes(service.role);
     const [near = [], far = []] = [inGroup(host, group), host].map((name) => this.entries.get(name));
     const own = near.find(isOwn) ?? far.find(isOwn) ?? this.neighbour(host, client, isOwn);
-    const isItself = own?.service.earlyTraffic === true && own.service.name === client?.name;
-    if (isItself && client.address !== undefined && own.endpoints[0]?.host === own.service.virtualAddress)
+    const found =
+      own ??
+      (looksPublic(host) ? undefined : foreign(near[0], far[0], client)) ??
+      this.composeEntries(host).find((entry) => isOwn(entry) && this.isPeer(entry.service, client!));
+    const isItself =
+      found?.service.earlyTraffic === true && isOwn(found) && found.service.name === client?.name;
+    if (isItself && client.address !== undefined && found.endpoints[0]?.host === found.service.virtualAddress)
       return [{ host: client.address }];
-    return (own ?? (looksPublic(host) ? undefined : foreign(near[0], far[0], client)))?.endpoints ?? null;
+    return found?.endpoints ?? null;
   }
 
   /** For the long form, which cannot be mistaken for another name. */
   lookupInFull(host: string): readonly Endpoint[] | null {
     return this.entries.get(host)?.[0]?.endpoints ?? null;
+  }
+
+  /** A container's name, or any name as `NAME.NETWORK`. These have no claims, so every other name goes first. */
+  private composeEntries(host: string): Entry[] {
+    if (looksPublic(host)) return [];
+    const qualified = [...host.matchAll(/[.]/g)].flatMap(({ index }) => {
+      const [name, network] = [host.slice(0, index), host.slice(index + 1)];
+      return [this.neighbours, this.containers]
+        .flatMap((entries) => entries.get(name) ?? [])
+        .filter(({ service }) => [...service.networks].some((one) => one.toLowerCase() === network));
+    });
+    return [...(this.containers.get(host) ?? []), ...qualified];
+  }
+
+  private isPeer({ clients, networks }: Service, { name }: Identity): boolean {
+    return (
+      clients?.has(name) === true || [...(this.networks.get(name) ?? [])].some((one) => networks.has(one))
+    );
   }
 
   private neighbour(
@@ -135,4 +160,19 @@ function neighbourEntries(service: Service): Entry[] {
     entryOf(service, CLAIM_IDS.virtual, service.name.slice(service.name.lastIndexOf('/') + 1)),
     ...bareAliasEntries(service),
   ];
+}
+
+/** A container's host name and `PROJECT-SERVICE-N`, as under Docker Compose. */
+function containerEntries(service: Service): Entry[] {
+  if (service.networks.size === 0) return [];
+  // During an update, two instances have the same names.
+  return service.instances
+    .map((instance, i) => ({ nameIndex: i, ...instance }))
+    .toReversed()
+    .sort((a, b) => Number(b.ready) - Number(a.ready))
+    .flatMap(({ hostname, nameIndex, address }) =>
+      [`${service.name.replaceAll('/', '-')}-${nameIndex + 1}`, hostname ?? []]
+        .flat()
+        .map((name) => entryOf(service, CLAIM_IDS.instances, name, address)),
+    );
 }

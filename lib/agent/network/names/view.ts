@@ -21,6 +21,9 @@ export interface LocalTask extends Identity {
 export interface Instance extends Identity {
   readonly id: string;
   readonly ordinal: number | undefined;
+  /** With `keepHostname`. */
+  readonly hostname?: string;
+  readonly nameIndex?: number;
   /** Empty if it has none. */
   readonly address: string;
   readonly ready: boolean;
@@ -83,7 +86,18 @@ export function clusterServices(
     const members = instances
       .filter((one) => one.cluster_network)
       .map(
-        ({ id, ordinal, address: listed, ready, role: earlierRole, ports, earlier, host_gone }): Instance => {
+        ({
+          id,
+          ordinal,
+          address: listed,
+          ready,
+          role: earlierRole,
+          ports,
+          earlier,
+          host_gone,
+          hostname,
+          name_index,
+        }): Instance => {
           const address = local.get(id) ?? (listed === '' || subnetHas(subnet, listed) ? '' : listed);
           const version = (earlier === undefined ? undefined : declared.earlier[earlier]) ?? declared;
           const balanced = version.ports.flatMap((port) => (port.lb && ports[port.name]) || []);
@@ -92,6 +106,7 @@ export function clusterServices(
             name,
             role: earlierRole ?? role,
             ordinal,
+            ...(hostname !== undefined && { hostname, nameIndex: name_index ?? 0 }),
             address,
             ready: (ready || (takesUnready && host_gone !== true)) && address !== '',
             balanced,

@@ -18,6 +18,7 @@ import { mapProcess } from './process.js';
 import { fitToMemory, mapResources } from './resources.js';
 import { mapSecrets } from './secrets.js';
 import { explainTraefikLabels } from './traefik.js';
+import { mapTuning } from './tuning.js';
 import { mapHostData } from './volumes/host-data.js';
 import { mapVolumes } from './volumes/index.js';
 import { workloadsOf } from './workloads.js';
@@ -62,6 +63,7 @@ const PASSES: readonly ((frame: Frame) => void)[] = [
   ...[mapProcess, mapContainer, mapResources, mapLifecycle, mapDeploy].map(each),
   mapDependencies,
   mapSecrets,
+  each(mapTuning),
   mapBuilds,
   mapPorts,
   mapVolumes,
@@ -102,7 +104,7 @@ function runPasses(loaded: LoadedProject, answers: Answers): Mapped {
     loaded,
     project,
     group,
-    workloads: workloadsOf(project, group),
+    workloads: workloadsOf(project, group, answers),
     extras: [],
     answers,
     needs: noNeeds(),

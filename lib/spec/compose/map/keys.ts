@@ -89,6 +89,17 @@ const SERVICE: readonly Row[] = [
   ],
   ['cpus cpu_quota cpu_period mem_limit', 'honoured', 'Becomes `limits`'],
   ['mem_reservation', 'honoured', 'Becomes `mem`'],
+  ['cpu_shares', 'honoured', 'Sets aside 0.1 CPUs for each 1024 shares, up to one CPU'],
+  [
+    'pids_limit oom_score_adj uts',
+    'honoured',
+    'Becomes `maxPids`, `oomScoreAdj` and `useAgentHostname`. A negative score is ignored, with a warning',
+  ],
+  [
+    'secrets.*.uid secrets.*.gid secrets.*.mode',
+    'honoured',
+    'Becomes `secretPermissions`. As in Docker Compose, a secret with `file` ignores them',
+  ],
   ['gpus', 'honoured', 'Becomes `gpus`. `all` and `device_ids` become a number, with a warning'],
   [
     'hostname domainname',
@@ -141,27 +152,20 @@ const SERVICE: readonly Row[] = [
     "is ignored: the agent resolves all names. Set `dns.forwarders` in the agents' configuration, or write full names",
   ],
   [
-    'secrets.*.uid secrets.*.gid secrets.*.mode',
-    'warning',
-    "is ignored: a secret's file belongs to root, and has mode 0444. If the program wants another, copy the file at its start",
-    { except: /^(?:0|292)$/ },
-  ],
-  [
     'mac_address networks.*.mac_address networks.*.link_local_ips networks.*.interface_name networks.*.driver_opts networks.*.priority networks.*.gw_priority',
     'warning',
     'is ignored: a container has one interface, which its agent sets up. Remove it',
   ],
   [
-    'cpu_shares cpu_count cpu_percent cpuset cpu_rt_period cpu_rt_runtime',
+    'cpu_count cpu_percent cpuset cpu_rt_period cpu_rt_runtime',
     'warning',
     'is ignored. Write `deploy.resources.reservations.cpus` for a share, or `cpus` for a limit',
   ],
   [
-    'mem_swappiness memswap_limit oom_kill_disable oom_score_adj',
+    'mem_swappiness memswap_limit oom_kill_disable',
     'warning',
     'is ignored. Protect the service with `mem_reservation`, or limit it with `mem_limit`',
   ],
-  ['pids_limit', 'warning', 'is ignored. Write `ulimits: {nproc: N}` to limit the processes of its user'],
   [
     'blkio_config storage_opt',
     'warning',
@@ -172,11 +176,6 @@ const SERVICE: readonly Row[] = [
     'warning',
     'is ignored: the agent chooses the cgroups. Remove it',
     { except: /^private$/ },
-  ],
-  [
-    'uts',
-    'warning',
-    "is ignored: the container has a host name of its own. With `network_mode: host` that is the agent's",
   ],
   [
     'userns_mode',
@@ -259,11 +258,7 @@ const DEPLOY: readonly Row[] = [
     'warning',
     'is ignored: a minute without a failure resets the back-off. Remove it',
   ],
-  [
-    'resources.limits.pids',
-    'warning',
-    'is ignored. Write `ulimits: {nproc: N}` to limit the processes of its user',
-  ],
+  ['resources.limits.pids', 'honoured', 'Becomes `maxPids`'],
   [
     'rollback_config',
     'warning',

@@ -7,6 +7,7 @@ import type { Frame, Workload } from './frame.js';
 /** Set aside without a reservation, as in a spec. */
 const USUAL = { cpus: 0.1, mem: 128 } as const;
 const MEGABYTE = 2 ** 20;
+const CPU_SHARES = { usual: 1024, most: 10_240 } as const;
 const DEFAULT_CPU_PERIOD = 100_000;
 
 type Amount = readonly [value: number | undefined, at: KeyPath];
@@ -45,9 +46,10 @@ export function mapResources(frame: Frame, workload: Workload): void {
       ),
     ],
   };
+  const usual = { ...USUAL, cpus: sharedCpus(frame, workload, amounts.cpus[0] !== undefined) };
   for (const key of ['cpus', 'mem'] as const) {
     const [reserved, limit] = amounts[key];
-    const [aside, from] = reserved ?? [Math.min(USUAL[key], limit?.[0] ?? Infinity), at];
+    const [aside, from] = reserved ?? [Math.min(usual[key], limit?.[0] ?? Infinity), at];
     draft.set(key, aside, from);
     draft.put('limits', key, limit?.[0] ?? 'unlimited', limit?.[1] ?? at);
   }
@@ -70,6 +72,25 @@ export function mapResources(frame: Frame, workload: Workload): void {
         "only GPUs can be requested. Write `capabilities: [gpu]`, or ask for an agent's resource with generic_resources",
       );
   }
+}
+
+/** Containers share busy CPUs in proportion to what is set aside for them, so `cpu_shares` scales the usual amount. */
+function sharedCpus(frame: Frame, { service, at, name }: Workload, hasReservation: boolean): number {
+  const { cpu_shares: shares = 0 } = service;
+  const key = [...at, 'cpu_shares'];
+  if (shares <= 0) return USUAL.cpus;
+  const stored = frame.answers.deployed?.get(name);
+  const remedy = 'Write `deploy.resources.reservations.cpus` instead';
+  if (hasReservation) frame.warn(key, 'is ignored, since the reservation of CPUs sets the share. Remove it');
+  else if (stored?.kind === 'job' && stored.cpus === USUAL.cpus && shares !== CPU_SHARES.usual) {
+    frame.warn(key, `is ignored, since the job is deployed without it and would run again. ${remedy}`);
+    return USUAL.cpus;
+  } else if (shares > CPU_SHARES.most)
+    frame.warn(key, `is reduced to ${CPU_SHARES.most}, which sets aside one CPU. ${remedy}`);
+  if (!hasReservation && stored?.cpus === USUAL.cpus && shares !== CPU_SHARES.usual)
+    frame.notes.push(`${name}: cpus comes from the file's \`cpu_shares\`, which release 0.3.0 ignored`);
+  const cpus = (USUAL.cpus * Math.min(shares, CPU_SHARES.most)) / CPU_SHARES.usual;
+  return Math.max(1, Math.round(cpus * 1000)) / 1000;
 }
 
 function addGpus({ draft }: Workload, count: number, at: KeyPath): void {

@@ -1,25 +1,31 @@
 /** Decides for each service of the project what it becomes, and how many of it run. */
 import type { Project, Service } from '../load/index.js';
 import { Draft } from './draft.js';
-import type { Workload } from './frame.js';
+import type { Answers, Workload } from './frame.js';
 import { asLabel } from './names.js';
 import { overrideValue, overridesFor, overridesIn } from './overrides.js';
 
 const HOST_IN_WORD = /(?:\/\/|@)([\w.-]+)|^([\w.-]+):\d/g;
+const WORKER_NAME =
+  /^(?!(?:init|setup|create|build|migrate|test)[_.-])(?:.*[_.-])?(?:worker|celery|beat|sidekiq|scheduler|consumer|watcher)\d*$/i;
 
-export function workloadsOf(project: Project, group: string): Map<string, Workload> {
+export function workloadsOf(project: Project, group: string, { deployed }: Answers): Map<string, Workload> {
   const conditions = new Map<string, Set<string>>();
   for (const { depends_on: dependencies = {} } of Object.values(project.services))
     for (const [key, { condition }] of Object.entries(dependencies))
       conditions.set(key, (conditions.get(key) ?? new Set<string>()).add(condition));
   const called = new Set(Object.values(project.services).flatMap(hostsNamedBy));
+  const all = Object.values(project.services);
+  const restartsNothing = all.every(isNeverRestarted) && all.some(({ ports = [] }) => ports.length > 0);
   const workloads = Object.keys(project.services)
     .sort()
     .map((key): Workload => {
       const service = project.services[key]!;
-      const kind = kindOf(service, conditions.get(key) ?? new Set(), called.has(key));
-      const overrides = overridesFor(project, service, kind);
       const name = `${group}/${asLabel(key)}`;
+      const keepsRunning =
+        looksLikeWorker(key, service, restartsNothing) && deployed?.get(name)?.kind !== 'job';
+      const kind = kindOf(service, conditions.get(key) ?? new Set(), called.has(key) || keepsRunning);
+      const overrides = overridesFor(project, service, kind);
       const instances = instancesOf(service, overrideValue(overrides, kind, 'instances'));
       return { key, at: ['services', key], service, kind, name, instances, overrides, draft: new Draft() };
     });
@@ -30,6 +36,14 @@ export function workloadsOf(project: Project, group: string): Map<string, Worklo
 export function isNeverRestarted({ restart, deploy }: Service): boolean {
   const condition = deploy?.restart_policy?.condition;
   return condition === undefined ? restart === 'no' : condition === 'none';
+}
+
+/** Where even the servers have `restart: "no"`, that key marks no one-off command, but a program that expects to be stopped is none. */
+function looksLikeWorker(key: string, service: Service, restartsNothing: boolean): boolean {
+  const expectsStop = (service.stop_grace_period ?? service.stop_signal) !== undefined;
+  return (
+    WORKER_NAME.test(key) || service.command?.includes('--watch') === true || (restartsNothing && expectsStop)
+  );
 }
 
 /** The names that it uses as hosts: in `redis://cache`, `user@db`, `db:5432` or `DB_HOST=db`. */
@@ -44,8 +58,8 @@ function hostsNamedBy({ environment = {}, command = [] }: Service): string[] {
   ];
 }
 
-/** `awaited` has the conditions with which other services depend on it. `isCalled`: one of them uses its name. */
-function kindOf(service: Service, awaited: ReadonlySet<string>, isCalled: boolean): Workload['kind'] {
+/** `awaited` has the conditions with which other services depend on it. `looksLasting`: one of them uses its name, or it looks like a worker. */
+function kindOf(service: Service, awaited: ReadonlySet<string>, looksLasting: boolean): Workload['kind'] {
   const own = overridesIn(service);
   const written = overrideValue(own, 'job', 'kind');
   if (written === 'job' || written === 'service') return written;
@@ -65,7 +79,7 @@ function kindOf(service: Service, awaited: ReadonlySet<string>, isCalled: boolea
   const serves = awaited.size + ports.length + expose.length > 0 || isChecked || deploy?.mode === 'global';
   // An image that runs as it comes, and needs nothing, is a server such as `redis`.
   const hasWork = (command ?? entrypoint ?? build ?? Object.keys(depends_on)[0]) !== undefined;
-  return isNeverRestarted(service) && !serves && !isCalled && hasWork ? 'job' : 'service';
+  return isNeverRestarted(service) && !serves && !looksLasting && hasWork ? 'job' : 'service';
 }
 
 function instancesOf({ deploy, scale }: Service, override: unknown): Workload['instances'] {

@@ -34,6 +34,7 @@ services:
     <<: *reporter
     command: neighbour
     volumes: [common:/common]
+    secrets: [{ source: owned, uid: '1234', gid: '5', mode: 0440 }]
     networks: [common]
   tuned:
     <<: *reporter
@@ -67,3 +68,5 @@ volumes:
   common: { external: true }
 configs:
   report: { file: report.sh }
+secrets:
+  owned: { environment: GIVEN }

@@ -4,6 +4,8 @@ for name; do
   until page=$(wget -qO- "http://$name/"); do sleep 1; done
   echo "page $page"
   echo "note $(cat /common/note)"
+  echo "secret $(stat -c '%u:%g %a' /run/secrets/owned)"
+  until nslookup -type=a "$(hostname)." >/dev/null; do sleep 1; done
 done
 if [ -t 1 ]; then echo "terminal yes"; else echo "terminal no"; fi
 echo "processors $(nproc)"

@@ -6,8 +6,8 @@ import { checkChoice, judgeBind, type Bind } from './binds.js';
 import { DataBinds, type DataRoot } from './data-binds.js';
 import { imageVolumes, type ImageVolume } from './image-volumes.js';
 import { Keepers } from './keepers.js';
-import { usesByWorkload, type Use } from './mounts.js';
 import { isShare, mapShare } from './driver-options.js';
+import { lenderOf, usesByWorkload, type Use } from './mounts.js';
 
 export function mapVolumes(frame: Frame): void {
   const keepers = new Keepers(frame);
@@ -35,7 +35,7 @@ function mapMounts(
   bindOf: (use: Use) => Bind | undefined,
 ): void {
   const { draft, service } = workload;
-  const local: LocalFile[] = configsOf(frame, workload);
+  const local: LocalFile[] = configsWithBorrowed(frame, workload, uses);
   const volumes: [name: string, use: Use][] = [];
   for (const use of uses) {
     const { mount, at, target, readOnly } = use;
@@ -68,6 +68,27 @@ function mapMounts(
     ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' || isShare(frame, mount) ? target : [])),
   ];
   mapLocalFiles(frame, workload, local, [...volumes.map(([, { target }]) => target), ...others]);
+}
+
+/** Compose binds a config that has `file`, so `volumes_from` passes it on. A deployed service or job stays without it. */
+function configsWithBorrowed(frame: Frame, workload: Workload, uses: readonly Use[]): LocalFile[] {
+  const configs = configsOf(frame, workload);
+  const taken = new Set([...configs, ...uses].map(({ target }) => target));
+  const stored = frame.answers.deployed?.get(workload.name);
+  for (const entry of (workload.service.volumes_from ?? []).toReversed()) {
+    const lender = lenderOf(frame, entry);
+    if (lender === undefined) continue;
+    for (const config of configsOf(frame, lender)) {
+      const isMounted = ({ path }: { readonly path: string }): boolean => path === config.target;
+      const wasLeftOut =
+        stored?.mounts.some(isMounted) === false &&
+        frame.answers.deployed?.get(lender.name)?.mounts.some(isMounted) === true;
+      if (typeof config.source !== 'string' || taken.has(config.target) || wasLeftOut) continue;
+      taken.add(config.target);
+      configs.push(config);
+    }
+  }
+  return configs;
 }
 
 function bindVolume(
