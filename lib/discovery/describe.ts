@@ -126,6 +126,7 @@ function declaredIn(
       protocol,
       labels,
       ...(labelled[i] && { labelled: labelled[i] }),
+      ...(lb?.clientAddress === true && { client_address: true }),
       ...(lb?.address === undefined
         ? lb && { lb: { ...routeOf(world, lb, thumbprint), ...(lb.http2 === true && { http2: true }) } }
         : { address_lb: { address: lb.address, port: lb.port! } }),

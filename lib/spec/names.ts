@@ -47,7 +47,7 @@ export const nameFields = {
     .boolean()
     .optional()
     .describe(
-      "While no instance is ready, the virtual address leads to those that have started. For an instance, the service's names mean that instance. Needs `network: cluster`.",
+      "While no instance is ready, the virtual address and TCP routes lead to those that have started. For an instance, the service's names mean that instance. Needs `network: cluster`.",
     ),
   allowFrom: z
     .strictObject({

@@ -27,6 +27,12 @@ const loadBalancer = z
       .describe(
         "The only address on which `port` is open, such as `127.0.0.1`. Default: the load balancer's own.",
       ),
+    clientAddress: z
+      .boolean()
+      .optional()
+      .describe(
+        "With `true`, instances on the load balancer's host see their clients' IPv4 addresses. Needs mode `tcp` and `network: cluster`.",
+      ),
     hosts: z
       .array(
         z

@@ -12,6 +12,7 @@ import { RESOLVER_PORT, deviceName, layoutOf, type Layout } from './layout.js';
 import { addressObstacle, overlapObstacle, toolObstacle } from './obstacles.js';
 import { cniNetwork } from './plugins.js';
 import { probePeers, probeResolver } from './probe.js';
+import { keepReturnPath } from './return-path.js';
 import { tasksTable } from './rules.js';
 import { NO_PLAN, readPlan, withEncryption, writePlan, type SavedPlan } from './saved-plan.js';
 import type { AgentNetworkSettings } from './settings.js';
@@ -60,6 +61,7 @@ export class ClusterNetwork implements Isolator {
   private timer: NodeJS.Timeout | undefined;
   private work: Promise<void> = Promise.resolve();
   private queued: Promise<void> | undefined;
+  private returnPathFault: string | undefined;
   private probing: Promise<NetworkProbe> | undefined;
 
   constructor(options: ClusterNetworkOptions) {
@@ -275,6 +277,7 @@ export class ClusterNetwork implements Isolator {
     const changes = await this.driver.apply(layout, host);
     if (changes > 0) logger.debug({ changes, peers: layout.peers.length }, 'changed the cluster network');
     this.layout = layout;
+    await this.reviewReturnPath(layout);
     await this.usersUp(layout);
     if (this.options.openFirewall === true)
       await trustInFirewalld(name).catch((error: Error) =>
@@ -283,6 +286,19 @@ export class ClusterNetwork implements Isolator {
     return isCurrent
       ? (disabled ?? overlap)
       : `its instances still use ${own.subnet}, which the masters have changed; stop them`;
+  }
+
+  private async reviewReturnPath(layout: Layout): Promise<void> {
+    const error = await keepReturnPath(this.driver, layout).then(
+      () => undefined,
+      ({ message }: Error) => message,
+    );
+    if (error !== undefined && error !== this.returnPathFault)
+      this.options.logger.warn(
+        { error },
+        "published ports cannot keep their clients' addresses; the host needs Linux 5.10 with the module nft_socket",
+      );
+    this.returnPathFault = error;
   }
 
   /** Puts the masters' plan in force, unless containers depend on the old one. Its encryption never waits. */

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import { findTool, runTool } from '../../tools/index.js';
+import { NETWORK_RUN_DIR, findTool, runTool } from '../../tools/index.js';
 import { removeTree } from '../confined/index.js';
 import { isNamespace, unmountNamespace } from '../images/network/cni.js';
 import { deviceChanges, hostRemovals, routeChanges } from './changes.js';
@@ -8,12 +8,11 @@ import { turnOnForwarding } from './firewall/tools.js';
 import type { Link, Namespace, Route, RouterNamespace } from './host.js';
 import { TUNNEL, type Layout } from './layout.js';
 import { HOST_LISTINGS, Listings, type ListingTool } from './listings.js';
+import { removeReturnPath } from './return-path.js';
 import { ROUTER_TABLE, hostRules, iptablesRules, routerRules, tasksTable, withoutTable } from './rules.js';
 
 type Place = 'host' | 'router';
 
-/** A reboot empties it, as it removes all that it describes. */
-const RUN_DIR = '/run/tepui/network';
 const TOOL_LIMIT_MS = 20_000;
 /** A new namespace inherits some of the host's values. `fib` rules do the work of rp_filter, and `tepui doctor` counts on every ICMP error. */
 const ROUTER_SYSCTLS = {
@@ -35,12 +34,12 @@ export class NetworkDriver {
   readonly directory: string;
   readonly routerFile: string;
   /** The last script for each table, and how nft listed the result. */
-  private readonly tables: Map<Place, { readonly script: string; readonly listed: string }> = new Map();
+  private readonly tables: Map<string, { readonly script: string; readonly listed: string }> = new Map();
   private readonly listings: Readonly<Record<Place, Listings>>;
 
   constructor(name: string) {
     this.name = name;
-    this.directory = path.join(RUN_DIR, name);
+    this.directory = path.join(NETWORK_RUN_DIR, name);
     this.routerFile = path.join(this.directory, 'router');
     this.listings = { host: HOST_LISTINGS, router: new Listings(this.routerFile) };
   }
@@ -103,6 +102,7 @@ export class NetworkDriver {
   /** May be repeated. It leaves the host's forwarding on, which others may need. */
   async remove(): Promise<void> {
     if (!this.exists) return this.release();
+    await removeReturnPath(this);
     // The kernel would remove it with the namespace, but only some time later.
     if (this.routerId !== undefined && hasTunnel(await this.read('router')))
       await this.batch('router', 'ip', [`link delete ${TUNNEL}`]);
@@ -118,7 +118,7 @@ export class NetworkDriver {
   private async makeRouter(): Promise<void> {
     this.release();
     await removeTree(this.directory);
-    fs.mkdirSync(path.dirname(RUN_DIR), { recursive: true, mode: 0o755 });
+    fs.mkdirSync(path.dirname(NETWORK_RUN_DIR), { recursive: true, mode: 0o755 });
     fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     fs.writeFileSync(this.routerFile, '');
     const script = Object.entries(ROUTER_SYSCTLS)
@@ -145,10 +145,10 @@ export class NetworkDriver {
   async setTable(place: Place, name: string, script: string): Promise<number> {
     const list = (): Promise<string> =>
       this.show(place, 'nft', ['list', 'table', 'ip', name]).catch(() => '');
-    const last = this.tables.get(place);
+    const last = this.tables.get(name);
     if (last?.script === script && last.listed !== '' && last.listed === (await list())) return 0;
     await this.run(place, 'nft', ['-f', '-'], script);
-    this.tables.set(place, { script, listed: await list() });
+    this.tables.set(name, { script, listed: await list() });
     return 1;
   }
 

@@ -5,6 +5,7 @@ import { usualOwnerOf } from '../../base/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import type { Certificates } from './certificates.js';
+import { withReturnPaths } from './client-address.js';
 import { renderConfig, serverName, serverOptions, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { listenerKey, mayListenOn } from './ownership.js';
@@ -73,7 +74,7 @@ export class Balancer {
       onDemand,
       obstacles: await this.obstacles(services),
     });
-    const plan = this.options.hosts?.steer(whole, services) ?? whole;
+    const plan = withReturnPaths(this.options.hosts?.steer(whole, services) ?? whole);
     const pems = (await https?.certificates.select(plan.https?.claims ?? [])) ?? this.pems;
     const hasSamePems = isDeepStrictEqual(pems, this.pems);
     const before = this.applied;
@@ -180,8 +181,9 @@ export class Balancer {
   }
 }
 
-function routesOf({ frontends, https, challenges }: Plan): string {
-  return JSON.stringify([frontends, https?.rules, challenges?.thumbprint, challenges?.hosts]);
+function routesOf({ frontends, backends, https, challenges }: Plan): string {
+  const sources = backends.map(({ returnPaths }) => returnPaths);
+  return JSON.stringify([frontends, sources, https?.rules, challenges?.thumbprint, challenges?.hosts]);
 }
 
 function listenersOf({ frontends, https }: Plan): Listener[] {

@@ -1,5 +1,6 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
 import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
+import { sourceOption, sourceRules } from './client-address.js';
 import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 
 export type Listener = Pick<Frontend, 'port' | 'address'>;
@@ -13,8 +14,9 @@ interface Listening {
 /** Finds an instance that has died on a host that the masters do not hear, and a dead host whose firewall drops probes. */
 const CHECK = 'check inter 2s fall 2 rise 1';
 
-export function serverOptions({ http2Servers }: Backend, server: string): string {
-  return http2Servers?.includes(server) === true ? `${CHECK} proto h2` : CHECK;
+export function serverOptions(backend: Backend, server: string): string {
+  const protocol = backend.http2Servers?.includes(server) === true ? ' proto h2' : '';
+  return CHECK + protocol + sourceOption(backend, server);
 }
 
 const HEAD = `# Written by tepui lb. Changes to this file are overwritten.
@@ -212,7 +214,7 @@ function backendLines(backend: Backend): string[] {
   return [
     `backend ${name}`,
     `mode ${mode}`,
-    ...(mode === 'http' ? ['option forwardfor', ...retries] : []),
+    ...(mode === 'http' ? ['option forwardfor', ...retries] : sourceRules(backend)),
     ...servers.map((server) => `server ${serverName(server)} ${server} ${serverOptions(backend, server)}`),
   ];
 }

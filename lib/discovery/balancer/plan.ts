@@ -1,5 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import { index, remembered } from '../../base/index.js';
+import type { ReturnPath } from '../../tools/index.js';
 import { CLAIM_IDS, type api } from '../../wire/index.js';
 import { planChallenges, type Challenges } from './challenges.js';
 import { decideOwnership, inClaimOrder, listenerKey, type PlanOptions } from './ownership.js';
@@ -15,6 +16,10 @@ export interface Backend {
   readonly servers: readonly string[];
   /** Those that speak HTTP/2. During a rollout, others may not. */
   readonly http2Servers?: readonly string[];
+  /** Its route has `lb.clientAddress`. */
+  readonly keepsClient?: true;
+  /** The servers in these subnets get their connections from the clients' own addresses. */
+  readonly returnPaths?: readonly ReturnPath[];
 }
 
 export interface Rule {
@@ -177,6 +182,7 @@ function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHt
         name,
         mode,
         servers: serversOf(service, byVersion),
+        ...(route.keepsClient && { keepsClient: true }),
         ...(withHttp2.some(Boolean) && { http2Servers: serversOf(service, withHttp2) }),
       });
     }
@@ -185,11 +191,13 @@ function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHt
 }
 
 /** `routes`: for the current version, and then for each earlier one. */
-function serversOf({ instances }: api.DiscoveredService, routes: readonly (Route | undefined)[]): string[] {
-  return instances
-    .flatMap(({ ready, address, ports, earlier = -1 }) => {
-      const name = routes[earlier + 1]?.portName;
-      if (!ready || name === undefined || !Object.hasOwn(ports, name)) return [];
+function serversOf(service: api.DiscoveredService, routes: readonly (Route | undefined)[]): string[] {
+  const isEarly = service.network?.early_traffic === true && readyInstances(service).length === 0;
+  return service.instances
+    .flatMap(({ ready, address, ports, host_gone, earlier = -1 }) => {
+      const { portName: name, mode } = routes[earlier + 1] ?? {};
+      const getsTraffic = ready || (isEarly && mode === 'tcp' && host_gone !== true);
+      if (!getsTraffic || name === undefined || !Object.hasOwn(ports, name)) return [];
       if (isIP(address) === 0 || address.includes('%')) return [];
       return `${isIPv6(address) ? `[${address}]` : address}:${ports[name]}`;
     })

@@ -22,6 +22,7 @@ export interface Route extends Match {
   readonly address: string | undefined;
   readonly mode: 'http' | 'tcp';
   readonly http2: boolean;
+  readonly keepsClient: boolean;
   readonly tls: api.DiscoveredServiceTls | undefined;
   /** To HTTPS, where that is served. */
   readonly redirects: boolean;
@@ -41,7 +42,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
   // The newest version with a port says where it is open, so that a rollout cannot expose new instances on an old address.
   const addresses = new Map<number, string | undefined>();
   const routes = [service, ...service.earlier].flatMap(({ ports }, version) =>
-    ports.flatMap(({ name: portName, lb: plain, address_lb: narrow, labelled }): Route[] => {
+    ports.flatMap(({ name: portName, lb: plain, address_lb: narrow, labelled, client_address }): Route[] => {
       const lb = narrow === undefined ? plain : { mode: 'tcp', port: narrow.port, hosts: [], path: '' };
       if (lb === undefined) return [];
       const isSafe =
@@ -62,6 +63,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
         address: addresses.get(port),
         mode,
         http2: lb.http2 === true,
+        keepsClient: mode === 'tcp' && client_address === true,
         host,
         path,
         tls: lb.tls && hostTls(lb.tls, host, i),

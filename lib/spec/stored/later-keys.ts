@@ -157,4 +157,7 @@ export const LATER_KEYS: readonly LaterKey[] = [
   ...ofContainers(['oomScoreAdj'], { level: 15 }),
   ...ofContainers(['useAgentHostname'], { level: 15 }),
   ...ofContainers(['secretPermissions'], { level: 15 }),
+  { kind: 'service', path: ['ports', '*', 'lb', 'clientAddress'], level: 15 },
+  { kind: 'job', path: ['ports', '*', 'lb', 'clientAddress'], level: 15 },
+
 ];
