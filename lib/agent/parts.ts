@@ -10,6 +10,7 @@ import { CopyCalls } from './copies/calls.js';
 import { CopySets } from './copies/copy-sets.js';
 import { CopiedVolumes } from './copies/volumes.js';
 import { disksOf, loadSandboxes, privateDirectories } from './directories.js';
+import { BridgeResolver } from './dns/bridge-resolver.js';
 import { AgentCatalogue } from './dns/catalogue.js';
 import { Resolver } from './dns/resolver/resolver.js';
 import { hostEnvironment } from './environment.js';
@@ -259,6 +260,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
               ),
           (one) => pods.executorOfTask(one),
           network,
+          new BridgeResolver(resolverOptions),
           images.store,
           names.hostTasks,
           writableVolumes,

@@ -23,6 +23,7 @@ const CHANGED_IN_PLACE: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'aliases',
   'subsets',
   'allowFrom',
+  'networkUsers',
   'update',
   'restart',
   'unreachable',

@@ -63,3 +63,4 @@ export { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 export { rebalanceObstacle, wantsRebalancing } from './rebalance.js';
 export { networksOpenTo, oneOffCopy, writtenEntrypoint } from './one-off-copy.js';
 export { DEFAULT_MAX_LOSS } from './copies.js';
+export { networkKeysInUse } from './network-options.js';

@@ -49,6 +49,13 @@ export const nameFields = {
     .describe(
       "While no instance is ready, the virtual address and TCP routes lead to those that have started. For an instance, the service's names mean that instance. Needs `network: cluster`.",
     ),
+  networkUsers: z
+    .array(dependency)
+    .max(256)
+    .optional()
+    .describe(
+      "The services, and jobs as `job:NAME`, that may name it in `networkOf`. An admin's always may.",
+    ),
   allowFrom: z
     .strictObject({
       roles: z
@@ -86,7 +93,7 @@ export function checkNameFields(
   network: string,
   refuse: Refuse,
 ): void {
-  for (const key of ['aliases', 'subsets', 'earlyTraffic', 'allowFrom'] as const)
+  for (const key of ['aliases', 'subsets', 'earlyTraffic', 'networkUsers', 'allowFrom'] as const)
     if (spec[key] !== undefined && network !== CLUSTER_NETWORK) refuse([key], 'needs `network: cluster`');
   refuseRepeats(spec.aliases ?? [], (i) => ['aliases', i], refuse);
   const taken = new Set([spec.name.split('/').at(-1), ...(spec.aliases ?? [])]);

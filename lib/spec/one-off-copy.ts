@@ -11,6 +11,7 @@ export const ENTRYPOINT_WORDS = 'compose.entrypoint-words';
 const LEFT_OUT: ReadonlySet<string> = new Set<keyof ServiceSpec>([
   'aliases',
   'subsets',
+  'networkUsers',
   'annotations',
   'labels',
   'autoscale',

@@ -112,6 +112,10 @@ export const port = withShortForm(
       .describe(
         "A fixed port on the agent. It must be among the agent's `ports`, unless an admin applies a service in the cluster network that is not stateful. Default: any free one.",
       ),
+    hostAddress: z
+      .ipv4({ error: 'must be an IPv4 address such as 127.0.0.1' })
+      .optional()
+      .describe('The only address on which `hostPort` is open. Needs `network: cluster`.'),
     containerPort: portNumber
       .optional()
       .describe('The port inside the container that the host port is mapped to.'),

@@ -11,6 +11,7 @@ export function rebalanceObstacle(spec: ServiceSpec): string | null {
     return 'instances that are stateful, are per-agent or have volumes stay on their agents';
   if (isSoleUser(spec))
     return 'its only instance has a network share or a device, and would have to stop first';
+  if (spec.networkOf !== undefined) return `its instances stay with an instance of ${spec.networkOf}`;
   if (spec.packing === 'binpack')
     return '`packing: binpack` keeps its instances together; remove that key first';
   return null;
@@ -25,6 +26,7 @@ export function wantsRebalancing(spec: ServiceSpec): boolean {
   );
   return (
     !writesToHost &&
+    spec.networkUsers === undefined &&
     spec.affinity.length === 0 &&
     spec.unreachable.replaceAfter !== 'never' &&
     spec.annotations[MARATHON_ANNOTATION] === undefined

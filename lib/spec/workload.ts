@@ -7,6 +7,7 @@ import { processFields, type ContainerSpec } from './container.js';
 import { checkDockerOptions } from './docker-options.js';
 import { labels, line, text } from './fields.js';
 import { lookups } from './lookups.js';
+import { checkNetworkOptions, networkFields } from './network-options.js';
 import { placement } from './placement.js';
 import { sharedVolumes } from './shared-volumes.js';
 import { MOST_ACME_HOSTS, MOST_PORTS, acmeHostNames, port } from './ports.js';
@@ -53,6 +54,7 @@ export const workloadFields = {
     .describe(
       '`host`, `cluster`, `bridge`, `none`, or the name of a CNI network. Default: `bridge` if a port has a `containerPort`, otherwise `host`.',
     ),
+  ...networkFields,
   ...placement,
 };
 
@@ -169,6 +171,7 @@ export function checkWorkload(
       refuse(['ports', i, 'lb', 'clientAddress'], 'needs mode tcp and `network: cluster`');
     if (one.protocol === 'udp' && one.lb !== undefined) refuse(['ports', i, 'lb'], 'needs protocol tcp');
   }
+  checkNetworkOptions(spec, network, refuse);
   checkDockerOptions(spec, network, [], refuse);
   for (const [i, one] of (spec.sidecars ?? []).entries())
     checkDockerOptions(one, network, ['sidecars', i], refuse);

@@ -14,6 +14,8 @@ export interface Side {
   /** This side's own copy of the project. */
   readonly directory: string;
   up(): Promise<unknown>;
+  /** Waits for no health check. */
+  start(): Promise<unknown>;
   buildAndUp(): Promise<unknown>;
   down(): Promise<unknown>;
   restart(service: string): Promise<unknown>;
@@ -42,6 +44,7 @@ export function underCompose(site: Site, project: string): Side {
     name: 'docker',
     directory,
     up: () => compose('up', '--detach'),
+    start: () => compose('up', '--detach'),
     buildAndUp: () => compose('up', '--detach', '--build'),
     down: () => compose('down'),
     restart: (service) => compose('restart', service),
@@ -60,6 +63,7 @@ export function underTepui(site: Site, project: string): Side {
     name: 'tepui',
     directory,
     up: () => succeed(cluster, 'apply', '-f', directory),
+    start: () => succeed(cluster, 'apply', '-f', directory, '--detach'),
     async buildAndUp() {
       const flags = ['-f', directory, '--build', '--builder', 'docker', '--registry', site.registry.address];
       const { code, stdout, stderr } = await cluster.cliWith(

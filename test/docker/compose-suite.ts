@@ -8,6 +8,7 @@ import { underCompose, underTepui, type Side } from './compose-sides.js';
 import { compareFacts, covers, readListed, type Difference } from './differences.js';
 import { PROBE_CONFIG, parseFacts, type Facts } from './probe.js';
 import { readPorts } from './published-ports.js';
+import { readReach } from './reach.js';
 import { startSite, type Site } from './site.js';
 
 const WAIT_MS = 180_000;
@@ -106,6 +107,32 @@ describe('a project under Docker Compose and under Tepui', () => {
     it('publishes its ports on the same addresses', async () => {
       const facts = await compare('published', (side) => readPorts(portPrefix(side)));
       assert.deepEqual([facts['range-end.host'], facts['local.host']], ['83', 'refused']);
+    });
+  });
+
+  describe('with a server that is not healthy yet', () => {
+    const portOf = ({ name }: Side): number => (name === 'docker' ? 8110 : 8210);
+
+    before(async () => {
+      const image = site.registry.push('early');
+      sides = [underCompose(site, 'early'), underTepui(site, 'early')];
+      for (const side of sides) write(side, { '.env': `IMAGE=${image}\nPORT=${portOf(side)}\n` });
+      await onBoth((side) => side.start());
+    });
+
+    after(() => onBoth((side) => side.down()));
+
+    it('is reached from the same places, which its health does not change', async () => {
+      const facts = await compare('early', (side) => readReach(side, portOf(side)));
+      assert.deepEqual(
+        ['host.loopback', 'peer.name', 'peer.gateway', 'joined.loopback', 'stranger.name'].map(
+          (one) => facts[one],
+        ),
+        ['hello', 'hello', 'hello', 'hello', 'none'],
+      );
+      assert.equal((await site.cluster.admin.services.get('early/web')).instances[0]!.ready, false);
+      await onBoth((side) => side.exec('web', 'touch', '/tmp/healthy').then(() => side.up()));
+      assert.deepEqual(await compare('early', (side) => readReach(side, portOf(side))), facts);
     });
   });
 

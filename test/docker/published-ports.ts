@@ -7,7 +7,7 @@ import { UPSTREAM } from './site.js';
 const ANSWER_MS = 10_000;
 
 /** Rejects unless the port answers or refuses. */
-async function askTcp(host: string, port: number): Promise<string> {
+export async function askTcp(host: string, port: number): Promise<string> {
   try {
     return await (await fetch(`http://${host}:${port}/`, { signal: AbortSignal.timeout(ANSWER_MS) })).text();
   } catch (error) {

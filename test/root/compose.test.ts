@@ -1,3 +1,4 @@
+import { debianPackages } from '../support/debian-packages.js';
 import { runNetworkSuite } from './network/run-suite.js';
 
 describe('Compose files, in namespaces of their own', function () {
@@ -11,6 +12,11 @@ describe('Compose files, in namespaces of their own', function () {
 
   it('passes the tests of compose/host-suite.ts', () =>
     runNetworkSuite(new URL('./compose/host-suite.js', import.meta.url)));
+
+  it('passes the tests of compose/network-suite.ts', () => {
+    debianPackages('bind9-dnsutils');
+    return runNetworkSuite(new URL('./compose/network-suite.js', import.meta.url));
+  });
 
   it('passes the tests of compose/ports-suite.ts', () =>
     runNetworkSuite(new URL('./compose/ports-suite.js', import.meta.url)));

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { hasImage } from '../../wire/index.js';
+import type { BridgeResolver } from '../dns/bridge-resolver.js';
 import type { DevicesIsolator } from '../isolation/devices.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
@@ -45,6 +46,7 @@ export function imageIsolators(
   secrets: SecretIsolator,
   podExecutorOf: (container: Container) => Container | undefined,
   cluster: ClusterNetwork,
+  bridgeResolver: BridgeResolver,
   store: ImageStore,
 ): ImageIsolators {
   const { containers, dns, logger, timers } = options;
@@ -61,7 +63,15 @@ export function imageIsolators(
     timers,
     logger,
   });
-  const network = new NetworkIsolator(settings, bundles, dns, podExecutorOf, cluster, firewall);
+  const network = new NetworkIsolator(
+    settings,
+    bundles,
+    dns,
+    podExecutorOf,
+    cluster,
+    firewall,
+    bridgeResolver,
+  );
   const runtime = new RuntimeIsolator({
     bundles,
     settings,

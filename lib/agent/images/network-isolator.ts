@@ -2,7 +2,8 @@ import fs from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { findTool } from '../../tools/index.js';
-import { CLUSTER_NETWORK, hasImage, networkOf, type mesos } from '../../wire/index.js';
+import { CLUSTER_NETWORK, hasImage, networkOf, type NetworkSpec, type mesos } from '../../wire/index.js';
+import type { BridgeResolver } from '../dns/bridge-resolver.js';
 import { nameserverFor } from '../dns/clients.js';
 import type { AgentDnsOptions } from '../dns/settings.js';
 import type { Mount, SpawnOrder } from '../holder/port.js';
@@ -11,8 +12,15 @@ import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { HostFirewall } from '../network/firewall/host-firewall.js';
 import type { Bundles } from './bundles.js';
 import { infoOf } from './image-isolator.js';
-import { addressesOf, attach, type Attachment } from './network/cni.js';
-import { addHostsOfHost, nameMounts, ownHostname, writeNameFiles } from './network/name-files.js';
+import { addressesOf, attach, isAttached, shareNamespace, type Attachment } from './network/cni.js';
+import { redirectDockerResolver } from './network/docker-resolver.js';
+import {
+  addHostsOfHost,
+  lacksResolver,
+  nameMounts,
+  ownHostname,
+  writeNameFiles,
+} from './network/name-files.js';
 import { networkFor } from './network/networks.js';
 import { readAttachment, writeAttachment } from './runtime/bundle.js';
 import type { ContainerSettings } from './settings.js';
@@ -24,6 +32,7 @@ export class NetworkIsolator implements Isolator {
   private readonly dns: AgentDnsOptions | undefined;
   private readonly cluster: ClusterNetwork;
   private readonly firewall: HostFirewall;
+  private readonly bridgeResolver: BridgeResolver;
   private readonly podExecutorOf: (container: Container) => Container | undefined;
 
   constructor(
@@ -33,7 +42,9 @@ export class NetworkIsolator implements Isolator {
     podExecutorOf: NetworkIsolator['podExecutorOf'],
     cluster: ClusterNetwork,
     firewall: HostFirewall,
+    bridgeResolver: BridgeResolver,
   ) {
+    this.bridgeResolver = bridgeResolver;
     this.firewall = firewall;
     this.cluster = cluster;
     this.podExecutorOf = podExecutorOf;
@@ -46,6 +57,8 @@ export class NetworkIsolator implements Isolator {
     for (const container of containers) {
       const attachment = this.attachmentOf(container);
       if (attachment === undefined || addressesOf(attachment).length === 0) continue;
+      if (attachment.ownerHostname !== undefined) continue;
+      this.bridgeResolver.recover(attachment);
       this.firewall.watch(attachment);
       if (attachment.router !== undefined) this.cluster.found(container, attachment);
     }
@@ -59,6 +72,17 @@ export class NetworkIsolator implements Isolator {
     if (wanted.kind !== 'cni') return this.withPodResolver(container, given);
     if (process.platform !== 'linux' || process.getuid?.() !== 0)
       throw new Error('a CNI network needs an agent that runs as root on Linux');
+    const ownerId = container.launch.network?.instance_id;
+    if (ownerId === undefined) return this.connect(container, given, info, wanted);
+    return this.share(container, given, ownerId);
+  }
+
+  private async connect(
+    container: Container,
+    given: SpawnOrder,
+    info: mesos.ContainerInfo,
+    wanted: Extract<NetworkSpec, { kind: 'cni' }>,
+  ): Promise<SpawnOrder> {
     const bundle = this.bundles.pathOf(container);
     const isClusterWide = wanted.name === CLUSTER_NETWORK && this.cluster.isOn;
     const joined = isClusterWide ? await this.cluster.admit(container, wanted.ports.length > 0) : undefined;
@@ -74,13 +98,12 @@ export class NetworkIsolator implements Isolator {
       network: lacksLoopback ? network : { ...network, plugins: [...network.plugins, { type: 'loopback' }] },
       pluginDirs: this.settings.cniPluginDirs,
       ports: wanted.ports,
+      options: container.launch.network,
     };
     const order = await this.bundles.open(container, given);
     writeAttachment(bundle, planned);
     const [attached] = await Promise.all([attach(planned), this.firewall.admit(planned)]);
-    const nameserver = joined
-      ? joined.nameserver
-      : nameserverFor(this.dns, this.settings.bridgeSubnet, attached.result ?? {});
+    const nameserver = await this.provideNameserver(attached);
     const attachment = { ...attached, nameserver };
     writeAttachment(bundle, attachment);
     this.firewall.watch(attachment);
@@ -88,6 +111,37 @@ export class NetworkIsolator implements Isolator {
     if (!hasImage(info))
       writeNameFiles(bundle, joined ? ownHostname(container) : hostname(), false, attachment);
     if (!hasImage(info) && joined) addHostsOfHost(bundle);
+    return this.enter(container, order);
+  }
+
+  private async provideNameserver(attachment: Attachment): Promise<string | undefined> {
+    const { router, netns, nameserver, result = {} } = attachment;
+    if (router !== undefined) {
+      if (nameserver !== undefined) await redirectDockerResolver(netns, `${nameserver}:53`);
+      return nameserver;
+    }
+    const listener = nameserverFor(this.dns, this.settings.bridgeSubnet, result);
+    return listener ?? (lacksResolver(attachment) ? this.bridgeResolver.admit(attachment) : undefined);
+  }
+
+  /** The router sees the container as the instance whose namespace it joins. */
+  private async share(container: Container, given: SpawnOrder, instanceId: string): Promise<SpawnOrder> {
+    const owner = this.cluster.findInstance(instanceId);
+    const shared = owner && this.attachmentOf(owner);
+    if (owner === undefined || shared === undefined || !isAttached(shared))
+      throw new Error(`the instance ${instanceId}, whose network it shares, has stopped`);
+    const bundle = this.bundles.pathOf(container);
+    const attachment: Attachment = {
+      ...shared,
+      containerId: container.id,
+      netns: path.join(bundle, 'net'),
+      network: { ...shared.network, plugins: [] },
+      ports: [],
+      ownerHostname: infoOf(owner)?.hostname ?? ownHostname(owner),
+    };
+    const order = await this.bundles.open(container, given);
+    writeAttachment(bundle, attachment);
+    await shareNamespace(shared, attachment);
     return this.enter(container, order);
   }
 
@@ -103,12 +157,14 @@ export class NetworkIsolator implements Isolator {
     };
   }
 
-  destroy({ id }: Container): Promise<void> {
-    return this.firewall.forget(id);
+  async destroy({ id }: Container): Promise<void> {
+    await this.bridgeResolver.release(id);
+    await this.firewall.forget(id);
   }
 
   close(): void {
     this.firewall.close();
+    this.bridgeResolver.close();
   }
 
   /** What a command has over the host's /etc. A pod's task shares its executor's resolv.conf. An image gets its files from the runtime. */
@@ -122,7 +178,7 @@ export class NetworkIsolator implements Isolator {
 
   networks(container: Container): mesos.NetworkInfo[] {
     const attachment = this.attachmentOf(container);
-    if (attachment?.result === undefined) return [];
+    if (attachment?.result === undefined || attachment.ownerHostname !== undefined) return [];
     const ip_addresses = addressesOf(attachment).map((ip_address) => ({
       ip_address,
       protocol: ip_address.includes(':') ? ('IPv6' as const) : ('IPv4' as const),

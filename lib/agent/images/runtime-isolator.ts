@@ -205,7 +205,7 @@ export class RuntimeIsolator implements Isolator {
       (order.namespaces ?? []).map((file) => [path.basename(file).replace(/^net$/, 'network'), file]),
     );
     const onHost = isOnHostNetwork(order, spec);
-    const hostname = containerHostname(container, order, spec);
+    const hostname = readAttachment(bundle)?.ownerHostname ?? containerHostname(container, order, spec);
     writeNameFiles(
       bundle,
       hostname,

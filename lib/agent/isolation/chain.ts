@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { quantityOf } from '../../resources/index.js';
+import type { BridgeResolver } from '../dns/bridge-resolver.js';
 import { imageIsolators } from '../images/index.js';
 import type { ImageStore } from '../images/store/store.js';
 import { glooIsolator } from '../gangs/gloo.js';
@@ -32,6 +33,7 @@ export function isolatorChain(
   volumeLimits: (container: Container) => readonly VolumeLimit[],
   podExecutorOf: (container: Container) => Container | undefined,
   network: ClusterNetwork,
+  bridgeResolver: BridgeResolver,
   imageStore: ImageStore,
   hostTasks: Isolator,
   writableVolumes: FillerOptions['volumesOf'],
@@ -50,7 +52,16 @@ export function isolatorChain(
     quantityOf(options.resources, 'gpus') / 1000,
     path.join(folder.meta, 'devices.json'),
   );
-  const images = imageIsolators(options, folder, devices, secrets, podExecutorOf, network, imageStore);
+  const images = imageIsolators(
+    options,
+    folder,
+    devices,
+    secrets,
+    podExecutorOf,
+    network,
+    bridgeResolver,
+    imageStore,
+  );
   return [
     images.image,
     ...volumes,

@@ -47,13 +47,19 @@ export class DirectPortIsolator implements Isolator {
     this.bound.set(id, sockets);
     for (const { port, protocol } of launch.direct_ports) {
       signal.throwIfAborted();
+      const host = launch.network?.host_addresses[`${port}/${protocol}`] ?? '0.0.0.0';
       const socket =
         protocol === 'udp'
-          ? createSocket({ type: 'udp4', signal }).bind(port)
-          : createServer((client) => client.destroy()).listen({ port, host: '0.0.0.0', signal });
+          ? createSocket({ type: 'udp4', signal }).bind(port, host)
+          : createServer((client) => client.destroy()).listen({ port, host, signal });
       // It serves nobody, so an error after the bind does not matter.
       socket.on('error', () => {});
       await once(socket, 'listening', { signal }).catch((cause: NodeJS.ErrnoException) => {
+        if (cause.code === 'EADDRNOTAVAIL')
+          throw new Error(
+            `the agent's host lacks the address ${host} of port ${port}/${protocol}; add a constraint for the host that has it`,
+            { cause },
+          );
         if (cause.code !== 'EADDRINUSE') throw cause;
         throw new Error(
           `port ${port}/${protocol} is in use on the agent's host; stop the program that \`ss -lnp --${protocol}\` shows there, or publish another port`,

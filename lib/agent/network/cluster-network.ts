@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { Logger } from '../../base/index.js';
+import { ORCHESTRATOR_ID, type Logger } from '../../base/index.js';
 import { NETWORK_PLAN, type NetworkProbe, type api } from '../../wire/index.js';
 import { addressesOf, type Attachment } from '../images/network/cni.js';
 import type { Container, Isolator } from '../isolation/types.js';
@@ -156,7 +156,7 @@ export class ClusterNetwork implements Isolator {
   async admit(
     container: Container,
     publishesPorts: boolean,
-  ): Promise<Pick<Attachment, 'network' | 'router' | 'nameserver'>> {
+  ): Promise<Pick<Attachment, 'network' | 'router' | 'nameserver' | 'hostAddress'>> {
     this.containers.set(container.id, { container });
     // A review that is under way may be removing the router.
     await (this.report?.joined === true ? this.work : undefined);
@@ -167,8 +167,17 @@ export class ClusterNetwork implements Isolator {
     return {
       network: cniNetwork(layout, driver.directory, publishesPorts),
       router: driver.routerFile,
+      hostAddress: layout.own.hostAddress,
       nameserver: this.users.length > 0 ? layout.own.gateway : undefined,
     };
+  }
+
+  /** The task or pod of a service's instance, if it has an address here. */
+  findInstance(id: string): Container | undefined {
+    return [...this.containers.values()].find(
+      ({ container: { frameworkId, executorId }, address }) =>
+        frameworkId === ORCHESTRATOR_ID && executorId === id && address !== undefined,
+    )?.container;
   }
 
   async attached(container: Container, attachment: Attachment): Promise<void> {

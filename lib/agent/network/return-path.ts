@@ -1,9 +1,18 @@
 // The load balancer connects to this host's instances from its clients' addresses. These rules give it the replies, which the host would forward.
 import fs from 'node:fs';
 import { returnPathFile, type ReturnPath } from '../../tools/index.js';
-import type { NetworkDriver } from './driver.js';
+import { removeTree } from '../confined/index.js';
 import { routeMetric, type Layout } from './layout.js';
 import { withoutTable } from './rules.js';
+
+/** The part of `NetworkDriver` that is needed here. */
+interface HostCommands {
+  readonly name: string;
+  list<T>(place: 'host', tool: 'ip', args: string): Promise<T[]>;
+  batch(place: 'host', tool: 'ip', lines: readonly string[]): Promise<number>;
+  setTable(place: 'host', name: string, script: string): Promise<number>;
+  run(place: 'host', tool: 'nft', args: readonly string[], input: string): Promise<string>;
+}
 
 const MARK = '0x800';
 /** Before the rules of encryption, since a client may be another agent's host. */
@@ -18,13 +27,13 @@ function policyRule(device: string): string {
   return `priority ${PRIORITY} iif ${device} fwmark ${MARK}/${MARK} table ${routeMetric(device)} protocol kernel`;
 }
 
-async function hasPolicyRule(driver: NetworkDriver): Promise<boolean> {
+async function hasPolicyRule(driver: HostCommands): Promise<boolean> {
   const rules = await driver.list<{ priority: number; iif?: string }>('host', 'ip', '-4 rule show');
   return rules.some(({ priority, iif }) => priority === PRIORITY && iif === driver.name);
 }
 
 /** Rejects on a kernel without nft_socket or policy routing. Load balancers then connect from the host's address. */
-export async function keepReturnPath(driver: NetworkDriver, { name, own, settings }: Layout): Promise<void> {
+export async function keepReturnPath(driver: HostCommands, { name, own, settings }: Layout): Promise<void> {
   const script = `${withoutTable(tableName(name))}table ip ${tableName(name)} {
   chain prerouting {
     type filter hook prerouting priority filter;
@@ -37,7 +46,9 @@ export async function keepReturnPath(driver: NetworkDriver, { name, own, setting
   // A table exists only from its first route on.
   const routes = await driver.list('host', 'ip', `-4 route show table ${table}`).catch(() => []);
   await driver.batch('host', 'ip', [
-    ...(routes.length > 0 ? [] : [`route replace local 0.0.0.0/0 dev ${name} table ${table} protocol kernel`]),
+    ...(routes.length > 0
+      ? []
+      : [`route replace local 0.0.0.0/0 dev ${name} table ${table} protocol kernel`]),
     ...((await hasPolicyRule(driver)) ? [] : [`rule add ${policyRule(name)}`]),
   ]);
   const offer: ReturnPath = { subnet: own.subnet, ranges: [settings.range, settings.virtual_range] };
@@ -45,9 +56,9 @@ export async function keepReturnPath(driver: NetworkDriver, { name, own, setting
 }
 
 /** May be repeated. The route goes with the device. */
-export async function removeReturnPath(driver: NetworkDriver): Promise<void> {
+export async function removeReturnPath(driver: HostCommands): Promise<void> {
   const { name } = driver;
-  fs.rmSync(returnPathFile(name), { force: true });
+  await removeTree(returnPathFile(name));
   if (await hasPolicyRule(driver).catch(() => false))
     await driver.batch('host', 'ip', [`rule del ${policyRule(name)}`]);
   await driver.run('host', 'nft', ['-f', '-'], withoutTable(tableName(name)));

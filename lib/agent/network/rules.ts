@@ -33,6 +33,8 @@ export function hostRules({ name, settings, own, peers }: Layout): string {
     ${ofTunnel(`udp dport ${port} ip daddr @agents iifname "${BRIDGE_DEVICE}" drop`)}
     oifname != "${name}" accept
     ct state established,related accept
+    # A neighbour's packet for a port that is published on loopback.
+    ct original ip daddr 127.0.0.0/8 drop
     # A published port.
     ct status dnat accept
     # From an agent of this host, or from one that a plain route leads to.

@@ -65,11 +65,15 @@ export function clientAddressHints(changes: readonly SpecChange[]): string[] {
     const added = (after?.ports ?? []).filter(
       ({ lb }) =>
         lb?.mode === 'tcp' &&
-        lb.address === undefined &&
+        !/^(?:127\.|::1$)/.test(lb.address ?? '') &&
         !before?.ports.some((old) => old.lb?.port === lb.port),
     );
     const [first] = added;
     if (first === undefined) return [];
-    return `on port ${added.map(({ lb }) => lb!.port).join(', ')}, ${name} sees the load balancer's address instead of its client's. If it needs the client's, publish \`{target: ${first.containerPort}, published: ${first.lb!.port}, mode: host}\``;
+    const when =
+      first.lb!.clientAddress === true
+        ? ', unless the client connects to the host of the instance that serves it'
+        : '';
+    return `on port ${added.map(({ lb }) => lb!.port).join(', ')}, ${name} sees the load balancer's address instead of its client's${when}. If it always needs the client's, publish \`{target: ${first.containerPort}, published: ${first.lb!.port}, mode: host}\``;
   });
 }

@@ -13,8 +13,8 @@ function includes(ranges: string, port: number): boolean {
 /** Refuses a host port that no agent offers, for which the service would wait for ever. An admin's service needs no offer. */
 export async function hostPortStep({ operator, project }: StepRun): Promise<Findings> {
   const wanted = project.loaded.flatMap(({ spec, locate }) =>
-    spec.ports.flatMap(({ hostPort, protocol }, i) =>
-      hostPort === undefined ? [] : { spec, hostPort, protocol, place: locate(['ports', i]) },
+    spec.ports.flatMap(({ hostPort, hostAddress, protocol }, i) =>
+      hostPort === undefined ? [] : { spec, hostPort, hostAddress, protocol, place: locate(['ports', i]) },
     ),
   );
   if (wanted.length === 0) return {};
@@ -26,13 +26,18 @@ export async function hostPortStep({ operator, project }: StepRun): Promise<Find
   const offered = (await operator.agents()).items.flatMap(({ totalNonScalar }) =>
     totalNonScalar.flatMap(({ name, text }) => (name === 'ports' ? text : [])),
   );
-  const lines = wanted
+  const unoffered = wanted
     .filter(({ spec }) => !isAdmin || !canMapAnyPort(spec))
-    .filter(({ hostPort }) => offered.length > 0 && !offered.some((one) => includes(one, hostPort)))
+    .filter(({ hostPort }) => offered.length > 0 && !offered.some((one) => includes(one, hostPort)));
+  // Release 0.3.0 accepted a file with a UDP port on one address, so that port is only left out.
+  const lines = unoffered
+    .filter(({ hostAddress }) => hostAddress === undefined)
     .map(
       ({ hostPort, protocol, place }) =>
         `${place}: ${hostPort}/${protocol} is a port of the instance's host, and no agent offers it. ${isAdmin ? 'Add' : 'Have an admin apply the project, add'} it to resources.ports of an agent, publish one of ${offered[0]}, or remove ${protocol === 'udp' ? 'it' : 'mode: host'}`,
     );
   if (lines.length > 0) throw new TepuiError('BAD_SPEC', lines.join('\n       '));
-  return {};
+  return unoffered.length === 0
+    ? {}
+    : { answers: { unofferedPorts: unoffered.map(({ hostPort }) => hostPort) } };
 }

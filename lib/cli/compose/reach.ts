@@ -49,10 +49,10 @@ export function balancedPorts({ kind, name: service, ports }: Spec): Published[]
 
 export function hostPorts(specs: readonly Spec[], services: readonly Service[]): Reach[] {
   return specs.flatMap(({ name: service, ports }) =>
-    ports.flatMap(({ name: portName, containerPort = 0, protocol, hostPort: port }) => {
+    ports.flatMap(({ name: portName, containerPort = 0, protocol, hostPort: port, hostAddress }) => {
       if (port === undefined) return [];
       const { instances = [] } = services.find(({ name }) => name === service) ?? {};
-      const addresses = [...new Set(instances.map(({ ip }) => joined(ip, port)))];
+      const addresses = [...new Set(instances.map(({ ip }) => joined(hostAddress ?? ip, port)))];
       return {
         service,
         portName,

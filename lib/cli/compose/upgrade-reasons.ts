@@ -18,12 +18,27 @@ function onceIgnored(composeKey: string, specKey: string): Reason {
   };
 }
 
+function newInPorts(has: (port: Spec['ports'][number]) => unknown, text: string): Reason {
+  return { applies: (before, after) => !before.ports.some(has) && after.ports.some(has), text };
+}
+
 /** Each change of the mapper that alters the spec of an unchanged file needs an entry. */
 const REASONS: readonly Reason[] = [
   onceIgnored('pids_limit', 'maxPids'),
   onceIgnored('oom_score_adj', 'oomScoreAdj'),
   onceIgnored('uts', 'useAgentHostname'),
   onceIgnored('secrets.*.{uid,gid,mode}', 'secretPermissions'),
+  onceIgnored('dns_search', 'dnsSearch'),
+  onceIgnored('dns_opt', 'dnsOptions'),
+  onceIgnored('networks.*.internal', 'internal'),
+  newInPorts(
+    (port) => port.hostAddress,
+    'hostAddress publishes a UDP port on one address, which release 0.3.0 left out. An update now stops the old container first',
+  ),
+  newInPorts(
+    (port) => port.lb?.clientAddress,
+    "clientAddress shows the service its clients' addresses, as under Docker, and restarts nothing",
+  ),
   onceIgnored('tty', 'tty'),
 ];
 

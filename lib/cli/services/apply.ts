@@ -74,7 +74,8 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
           ? `${hiddenValuesHint(changes, context.flags.showValues)}Dry run: nothing was changed.\n`
           : ''),
     );
-    if (files.compose !== undefined) sayHints(context, upgradeHints(changes));
+    if (files.compose !== undefined)
+      sayHints(context, [...upgradeHints(changes), ...clientAddressHints(changes)]);
     sayHints(context, copyHints(changes));
     if (dryRun) return EXIT.done;
     // It loads the packages, which other files have no use for.
@@ -91,7 +92,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     if (code === EXIT.done) await showCertificates(context, operator, specs, detach !== true);
     const { compose } = files;
     if (compose === undefined || context.json) return code;
-    const hints = [...pullHints(changes), ...clientAddressHints(changes)];
+    const hints = pullHints(changes);
     if (code === EXIT.endedBadly)
       hints.push(...(await runOnceHints(operator, compose)), ...hintsAfterFailure);
     sayHints(context, hints);
@@ -115,7 +116,8 @@ export function diff(context: Context<ApplyFlags>): Promise<number> {
         describeChanges(changes, [], context.flags.showValues) +
         hiddenValuesHint(changes, context.flags.showValues),
     );
-    if (files.compose !== undefined) sayHints(context, upgradeHints(changes));
+    if (files.compose !== undefined)
+      sayHints(context, [...upgradeHints(changes), ...clientAddressHints(changes)]);
     sayHints(context, copyHints(changes));
     return differs ? EXIT.endedBadly : EXIT.done;
   });

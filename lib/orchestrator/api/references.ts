@@ -79,6 +79,7 @@ function targetsOf(spec: Spec): Owner[] {
     ...requiredJobs(spec).map((name) => ownerOf('job', name)),
     ...spec.sharedVolumes.map(({ from }) => ownerOf('service', from)),
     ...(spec.kind === 'job' ? dependenciesOf(spec) : []),
+    ...(spec.networkOf === undefined ? [] : [ownerOf('service', spec.networkOf)]),
     ...(lender === undefined ? [] : [ownerOf('service', lender)]),
   ];
 }

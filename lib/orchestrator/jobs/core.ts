@@ -6,6 +6,7 @@ import { dependenciesOf } from './dependencies.js';
 import { Draft } from './draft.js';
 import { desiredOf, stateKey } from './records.js';
 import { Progress, RUNS_PER_STEP } from './runs.js';
+import { networkOwners } from '../services/shared-network.js';
 import { volumeOwners } from '../volumes/core/lookup.js';
 import { followRestore, nextSlotMs, trigger } from './triggers.js';
 
@@ -40,7 +41,9 @@ export const stepJob: Core = (name, world, nowMs) => {
     wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),
     watches: [
       ...desired.spec.parents.map((parent) => ownerOf('job', parent)),
-      ...(draft.openRuns().length > 0 ? dependenciesOf(desired.spec) : []),
+      ...(draft.openRuns().length > 0
+        ? [...dependenciesOf(desired.spec), ...networkOwners(desired.spec)]
+        : []),
       ...(desired.spec.volumesFrom ? [ownerOf('service', desired.spec.volumesFrom.service)] : []),
       ...volumeOwners(desired.spec.sharedVolumes),
       ...draft

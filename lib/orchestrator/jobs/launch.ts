@@ -7,6 +7,7 @@ import { findEndpoints } from '../launch/endpoints.js';
 import { launchOperation, requestOf, usedRights, type Identity } from '../launch/index.js';
 import type { Endpoint, JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
+import { locateNetwork, type SharedNetwork } from '../services/shared-network.js';
 import { taskKey, type Run, type TaskRecord } from './records.js';
 import type { Located, Unavailable } from '../volumes/core/lookup.js';
 import { borrowedVolumes, type Borrowed } from './volumes.js';
@@ -18,6 +19,7 @@ export class Launcher {
   private readonly borrowed: Borrowed | null;
   private readonly sharing: Located | Unavailable | null;
   private readonly located: Located | undefined;
+  private readonly network: Partial<SharedNetwork> & { readonly obstacle?: string };
   /** By the run's number. Wants that share a request are placed together. */
   private readonly requests: Map<number, Want['request']> = new Map();
 
@@ -26,6 +28,7 @@ export class Launcher {
     this.job = job;
     this.borrowed = borrowedVolumes(world, job.spec);
     this.sharing = sharing;
+    this.network = locateNetwork(world, job) ?? {};
     this.located = sharing !== null && 'agentId' in sharing ? sharing : undefined;
   }
 
@@ -54,17 +57,21 @@ export class Launcher {
 
   request(run: Run): Want['request'] {
     const { borrowed, located } = this;
-    const agentId = borrowed !== null && 'agentId' in borrowed ? borrowed.agentId : located?.agentId;
+    const agentId =
+      borrowed !== null && 'agentId' in borrowed
+        ? borrowed.agentId
+        : (located?.agentId ?? this.network.agentId);
     return {
       ...requestOf(this.job.spec, runGrant(this.job, run)),
       ...(agentId !== undefined && { agentId }),
     };
   }
 
-  /** Returns the lookups. Throws if one of them, or a shared volume, is not available, which uses up no attempt. */
+  /** Returns the lookups. Throws if one of them, a shared volume or a shared network is not available, which uses up no attempt. */
   inputs(): Record<string, readonly Endpoint[]> {
     const { sharing } = this;
     if (sharing !== null && 'obstacle' in sharing) throw new TepuiError('UNKNOWN_VOLUME', sharing.obstacle);
+    if (this.network.obstacle !== undefined) throw new TepuiError('UNKNOWN_SERVICE', this.network.obstacle);
     return lookupsOf(this.world, this.job);
   }
 
@@ -127,6 +134,7 @@ export class Launcher {
       shared: located?.shared,
       copySets: located?.copySets,
       used: located?.used,
+      networkOf: this.network.id,
     });
   }
 }

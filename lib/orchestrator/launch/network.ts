@@ -1,7 +1,7 @@
 // What is different in the cluster network. While that is off, `cluster` is the name of a CNI network like any other.
-import { instanceHostName, type Spec } from '../../spec/index.js';
+import { instanceHostName, networkKeysInUse, type Spec } from '../../spec/index.js';
 import type { RecordView } from '../../state/index.js';
-import { CLUSTER_NETWORK } from '../../wire/index.js';
+import { CLUSTER_NETWORK, type api } from '../../wire/index.js';
 import { decodeRecord } from '../engine/records.js';
 import type { AgentFacts } from '../engine/world.js';
 
@@ -32,6 +32,23 @@ export function reachablePeer<Peer extends { readonly ordinal: number; readonly 
 /** The ports that are mapped from the host. */
 export function publishedPorts(spec: Spec, agent: Pick<AgentFacts, 'network'>): Spec['ports'] {
   return spec.ports.filter(({ hostPort }) => hostPort !== undefined || !isInClusterNetwork(spec, agent));
+}
+
+/** `instanceId` is the instance that was chosen for `networkOf`. */
+export function networkLaunch(spec: Spec, instanceId?: string): Pick<api.TaskLaunch, 'network'> {
+  if (networkKeysInUse(spec).length === 0) return {};
+  const addresses = spec.ports.flatMap(({ hostPort, protocol, hostAddress }) =>
+    hostAddress === undefined ? [] : [[`${hostPort}/${protocol}`, hostAddress] as const],
+  );
+  return {
+    network: {
+      ...(instanceId !== undefined && { instance_id: instanceId }),
+      internal: spec.internal === true,
+      dns_search: spec.dnsSearch ?? [],
+      dns_options: spec.dnsOptions ?? [],
+      host_addresses: Object.fromEntries(addresses),
+    },
+  };
 }
 
 /** Whether it is the record of a service, a job or an instance that needs the cluster network. */

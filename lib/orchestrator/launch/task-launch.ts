@@ -4,6 +4,7 @@ import {
   TUNING_KEYS,
   containersOf,
   dockerKeysInUse,
+  networkKeysInUse,
   onChangeOf,
   writesSharedVolume,
   writtenShares,
@@ -13,6 +14,7 @@ import {
 } from '../../spec/index.js';
 import {
   PROTOCOL_OF_DOCKER_OPTIONS,
+  PROTOCOL_OF_NETWORK_OPTIONS,
   PROTOCOL_OF_NEW_PRIVILEGES,
   PROTOCOL_OF_RESTARTS,
   PROTOCOL_OF_TUNING,
@@ -29,8 +31,8 @@ import {
 import type { Grant, Want } from '../engine/core.js';
 import { healthCheckOf, type PortOf } from './checks.js';
 import { usesHost } from './host-access.js';
-import { isInClusterNetwork } from './network.js';
 import { sharesAndDevices } from './shares.js';
+import { isInClusterNetwork, networkLaunch } from './network.js';
 
 /** What a TaskLaunch says of an instance or run that its spec does not. */
 export interface LaunchFacts {
@@ -45,6 +47,8 @@ export interface LaunchFacts {
   /** Of a rank of an MPI job. Its task holds it. */
   readonly launcherPort?: number | undefined;
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
+  /** The id of the instance whose network namespace it joins. */
+  readonly networkOf?: string | undefined;
   /** What whoever wrote the spec may launch. */
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
@@ -70,6 +74,7 @@ export function taskLaunch(
     copySets = [],
     held,
     launcherPort,
+    networkOf,
     directPorts = [],
     allowed,
     mayGainPrivileges,
@@ -91,6 +96,7 @@ export function taskLaunch(
     ...(imageCheck && { image_check: { own_command: imageCheck.command !== undefined } }),
     ...tuningLaunch(container),
     filled_mounts: filledMounts(spec, container),
+    ...(!isPod && networkLaunch(spec, networkOf)),
     used_volume_paths: isPod ? [] : used,
     borrowed_volume_ids: borrowed,
     ...sharesAndDevices(container),
@@ -150,6 +156,7 @@ export function podLaunch(
     // The agent must know whose pod it is before the tasks start.
     ...(isInClusterNetwork(spec, agent) && launchOwner(spec)),
     filled_mounts: containersOf(spec).flatMap((container) => filledMounts(spec, container)),
+    ...networkLaunch(spec),
     used_volume_paths: used,
     shared_volumes: shared,
     copy_sets: copySets,
@@ -161,6 +168,8 @@ export function podLaunch(
 export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request'], 'needs'> {
   const tuned = TUNING_KEYS.find((name) => containersOf(spec).some((one) => one[name] !== undefined));
   if (tuned !== undefined) return { needs: { protocol: PROTOCOL_OF_TUNING, key: tuned } };
+  const [networkKey] = networkKeysInUse(spec);
+  if (networkKey !== undefined) return { needs: { protocol: PROTOCOL_OF_NETWORK_OPTIONS, key: networkKey } };
   if (spec.kind === 'service' && spec.idle === true)
     return { needs: { protocol: PROTOCOL_OF_IDLE_CONTAINERS, key: 'idle' } };
   if (allowed !== UNRESTRICTED && allowed.imageUsers !== undefined)

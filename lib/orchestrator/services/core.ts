@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { keepingReleases } from '../claims/lifetime.js';
 import type { Step } from '../engine/core.js';
+import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { packageMarkWrites } from '../rights/packages.js';
 import { mayStillWrite, stopDisplaced } from './shared-volumes.js';
@@ -27,6 +28,7 @@ import { holdingOf } from '../volumes/core/reservations.js';
 import { Retries, retriesAfter } from './retries.js';
 import { Rollout } from './rollout.js';
 import { awaitedTurn } from './sequence.js';
+import { hasLostNetwork } from './shared-network.js';
 import { stepSignals } from './signals.js';
 import { chooseStandbys } from './standbys.js';
 import { stepStateful } from './stateful.js';
@@ -90,6 +92,7 @@ function runPass(pass: Pass): Step {
       rollout.stop(member);
   }
   stopDisplaced(rollout);
+  followNetworks(rollout);
   if (spec.stateful) stepStateful(rollout);
   else if (spec.instances === 'per-agent') stepPerAgent(rollout);
   else stepReplicas(rollout);
@@ -118,6 +121,16 @@ function runPass(pass: Pass): Step {
     deliveries,
     measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId),
   });
+}
+
+function followNetworks(rollout: Rollout): void {
+  const { pass } = rollout;
+  for (const member of pass.members) {
+    const { networkOf } = member.instance;
+    if (networkOf === undefined) continue;
+    pass.watches.push(ownerOf('service', networkOf.service));
+    if (hasLostNetwork(pass.world, networkOf)) rollout.stop(member);
+  }
 }
 
 function setNotes(pass: Pass, notes: readonly string[]): void {

@@ -13,6 +13,7 @@ import { canMapAnyPort, containersOf, exclusiveSources, marathonVariables } from
 import { takeHostName } from './host-names.js';
 import { flatName, type Instance, type Version } from './records.js';
 import type { Rollout } from './rollout.js';
+import { locateNetwork } from './shared-network.js';
 import { locateFor } from './shared-volumes.js';
 
 /** One more instance of a stateless service, on any agent or on a given one. */
@@ -24,12 +25,14 @@ export function instanceWant(
 ): Want {
   const { spec } = version;
   const located = locateFor(rollout, spec);
+  const network = locateNetwork(rollout.pass.world, version);
+  if (network !== null && 'obstacle' in network) throw new Error(`cannot launch: ${network.obstacle}`);
   const directPorts = findDirectPorts(rollout.pass.world, spec, version.grant);
   // Which ports are direct depends on the agents' resources.
   if (canMapAnyPort(spec)) rollout.pass.watches.push('agents');
   return {
     request: {
-      agentId: located?.agentId ?? agentId,
+      agentId: located?.agentId ?? network?.agentId ?? agentId,
       ...requestOf(spec, version.grant, directPorts),
       ...imagePreference(rollout, version, more),
     },
@@ -44,9 +47,14 @@ export function instanceWant(
           shared: located?.shared,
           copySets: located?.copySets,
           used: located?.used,
+          networkOf: network?.id,
           directPorts,
         },
-        { ...(located === null ? { priority: spec.priority } : { shares: located.shares }), ...more },
+        {
+          ...(located === null ? { priority: spec.priority } : { shares: located.shares }),
+          ...(network && { networkOf: { service: network.service, id: network.id } }),
+          ...more,
+        },
       ),
   };
 }

@@ -76,6 +76,8 @@ export interface Instance {
   readonly shares?: readonly Share[];
   /** The network shares that it writes to, and its devices. Absent if there are none. */
   readonly exclusive?: readonly string[];
+  /** The instance whose network namespace it has joined. */
+  readonly networkOf?: { readonly service: string; readonly id: string };
   /** The protocol of a stateful instance's agent at its launch. Absent from records that an earlier release wrote. */
   readonly agentProtocol?: number;
   /** When it first passed its checks. */

@@ -7,6 +7,7 @@ import { isActive, type Member, type Pass } from './pass.js';
 import { PinGate } from './pins.js';
 import { isHeld, type DesiredService, type Status, type Version } from './records.js';
 import type { Retries } from './retries.js';
+import { locateNetwork, networkOwners } from './shared-network.js';
 import { ranWell } from './verdicts.js';
 
 /** A delay of 0 stands for an instance that had no traffic. */
@@ -92,6 +93,14 @@ export class Rollout {
   }
 
   obstacleTo(version: Version): string | null {
+    this.pass.watches.push(...networkOwners(version.spec));
+    const network = locateNetwork(this.pass.world, version);
+    return (
+      this.dataObstacle(version) ?? (network !== null && 'obstacle' in network ? network.obstacle : null)
+    );
+  }
+
+  private dataObstacle(version: Version): string | null {
     this.pass.watches.push(...volumeOwners(version.spec.sharedVolumes));
     const located = locateShared(this.pass.world, version.spec);
     const ofInputs = this.inputs.obstacle(version);

@@ -107,7 +107,8 @@ function serviceClaims({ name, spec, instances }: Service, agentId: string): Cla
   const assigned = instances.flatMap((one) =>
     one.agentId === agentId && network !== 'cluster' ? one.ports : [],
   );
-  return ports.flatMap(({ name: portName, protocol, hostPort }) => {
+  return ports.flatMap(({ name: portName, protocol, hostPort, hostAddress }) => {
+    if (hostAddress?.startsWith('127.') === true) return [];
     const here = assigned.filter((one) => one.name === portName).map(({ port }) => port);
     return [...new Set([...here, hostPort ?? []].flat())].map((port) =>
       onPort(protocol, port, {

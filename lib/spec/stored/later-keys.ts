@@ -159,5 +159,12 @@ export const LATER_KEYS: readonly LaterKey[] = [
   ...ofContainers(['secretPermissions'], { level: 15 }),
   { kind: 'service', path: ['ports', '*', 'lb', 'clientAddress'], level: 15 },
   { kind: 'job', path: ['ports', '*', 'lb', 'clientAddress'], level: 15 },
-
+  ...(['service', 'job'] as const).flatMap((kind) => [
+    { kind, path: ['networkOf'], level: 15 },
+    { kind, path: ['internal'], level: 15 },
+    { kind, path: ['dnsSearch'], level: 15 },
+    { kind, path: ['dnsOptions'], level: 15 },
+    { kind, path: ['ports', '*', 'hostAddress'], level: 15 },
+  ]),
+  { kind: 'service', path: ['networkUsers'], level: 15 },
 ];

@@ -116,6 +116,23 @@ describe('Compose projects that use their host, on agents with default settings'
     );
   });
 
+  it("see the client's address through their own host's load balancer, and are served through the others", async () => {
+    await site.tepui('install lb');
+    await apply('web', { command: mail.command, ports: ['8080:80'], extra_hosts: ['outer:host-gateway'] });
+    const own = await hostOf('web');
+    const other = hosts.find((one) => one !== own)!;
+    const seen = async (client: Host, { address }: Host): Promise<string> =>
+      (
+        await until('the page is served', () =>
+          client.sh(`busybox wget -qO- http://${address}:8080/cgi-bin/client`),
+        )
+      ).trim();
+    for (const client of [control, other]) assert.equal(await seen(client, own), client.address);
+    assert.match(await seen(control, other), /^10\.\d+\.\d+\.2$/);
+    assert.equal(await site.tepui('exec web/app -- wget -qO- http://outer:8080/'), 'hello\n');
+    assert.match(await site.tepui('exec web/app -- nslookup -type=a app. 127.0.0.11'), /^Name:/m);
+  });
+
   const notes = { volumes: [`${data}:/data`] };
 
   it('are refused another path, which the named command allows and the agent creates', async () => {

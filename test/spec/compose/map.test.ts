@@ -219,7 +219,17 @@ describe('a Compose project as specs', () => {
     ],
     ['a:\n  image: app\n  stop_signal: NONE', /^f: line 5: services.a.stop_signal: .*must be a signal/],
     ['a:\n  image: app\n  cap_add: [ALL]', /^f: line 5: services.a.cap_add: .*name each capability/],
-    ['a: {image: app, network_mode: "service:b"}\nb: {image: app}', /cannot share a network namespace/],
+    [
+      'a: {image: app, network_mode: "service:b", ports: ["80:80"]}\nb: {image: app}',
+      /publish them in that service/,
+    ],
+    [
+      'a: {image: app, network_mode: "service:b"}\nb: {image: app, x-tepui: {role: other}}',
+      /b has another role/,
+    ],
+    ['a: {image: app, network_mode: "service:b"}\nb: {image: app, network_mode: "service:a"}', /cycle/],
+    ['a: {image: app, network_mode: "service:a"}', /cycle|itself/],
+    ['a: {image: app, dns_search: "a b"}', /dns_search.*must be a domain/],
     ['a: {image: app, deploy: {mode: global-job}}', /A job cannot run on every agent/],
     ['a: {image: app, deploy: {placement: {constraints: [node.id == x]}}}', /constraints.0: cannot be met/],
     [

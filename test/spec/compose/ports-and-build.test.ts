@@ -30,6 +30,17 @@ describe("a Compose file's", () => {
     };
   }
 
+  it('network keys of command level 15 are neither gained nor lost during an upgrade', () => {
+    const services = { web: { image, ports: ['80:80', '127.0.0.1:53:53/udp'], dns_search: 'example.com' } };
+    const early = read(services, { isUpgrading: true });
+    assert.doesNotMatch(JSON.stringify(early.specs), /clientAddress|hostPort|dnsSearch/);
+    assert.match(early.text, /upgraded/);
+    const { specs } = read(services);
+    assert.equal(specs[0]!.ports[1]!.hostAddress, '127.0.0.1');
+    const deployed = new Map([['shop/web', specs[0]!]]);
+    assert.deepEqual(read(services, { isUpgrading: true, deployed }).specs, specs);
+  });
+
   describe('ports', () => {
     const publishing = (...ports: unknown[]) => read({ web: { image, ports } });
     const shown = ({ ports }: ServiceSpec): string[] =>
@@ -55,7 +66,8 @@ describe("a Compose file's", () => {
       [{ target: 53, published: 31_053, protocol: 'udp', mode: 'host' }, ['53/udp host 31053']],
       ['53:53/udp', ['53/udp host 53'], /has no UDP/],
       ['53/udp', ['53/udp'], /needs a number/],
-      ['127.0.0.1:53:53/udp', ['53/udp'], /is not published/],
+      ['127.0.0.1:53:53/udp', ['53/udp host 53'], /has no UDP/],
+      ['[::1]:53:53/udp', ['53/udp'], /is not published/],
       [
         { target: 80, published: 81, mode: 'host', host_ip: '127.0.0.1' },
         ['80/tcp tcp 127.0.0.1 81'],

@@ -44,6 +44,8 @@ export class ResolverNames {
         ? undefined
         : new Forwarder(upstreamsOf(listen, forwarders), { skipsFailures: kind === 'cluster' });
     const common = { domains, ttlSeconds, forward: forwarder?.forward.bind(forwarder) };
+    if (kind === 'bridge')
+      return { ...common, admits: subnetMatcher([listener.bridgeSubnet]), lookup: () => null };
     if (kind === 'host') {
       const isOnBridge = subnetMatcher([listener.bridgeSubnet]);
       return {
@@ -61,7 +63,11 @@ export class ResolverNames {
       ...common,
       admits: subnetMatcher([listener.ranges.subnet]),
       ownsAddress: subnetMatcher([listener.ranges.range, listener.ranges.virtualRange]),
-      lookupShort: (name, client) => short().lookup(name, this.tasks.get(client)),
+      lookupShort: (name, client) => {
+        const task = this.tasks.get(client);
+        // A forwarded query could carry data out.
+        return short().lookup(name, task) ?? (task?.isInternal === true ? [] : null);
+      },
       lookup: (name) =>
         (name.endsWith(LONG_FORM) ? short().lookupInFull(name.slice(0, -LONG_FORM.length)) : null) ??
         this.lookup(name),

@@ -9,9 +9,10 @@ import type { api } from '../../../wire/index.js';
 import type { LocalTask, Ranges } from '../../network/names/view.js';
 import type { AgentDnsOptions, ResolverSettings } from '../settings.js';
 
-/** The listener of `listen.dns`, or that of the cluster network. Each has a process of its own. */
+/** The listener of `listen.dns`, that of the cluster network, or the bridge's forwarder. Each has a process of its own. */
 export type Listener =
   | (AgentDnsOptions & { readonly kind: 'host'; readonly bridgeSubnet: string })
+  | (ResolverSettings & { readonly kind: 'bridge'; readonly listen: string; readonly bridgeSubnet: string })
   | (ResolverSettings & {
       readonly kind: 'cluster';
       readonly listen: string;

@@ -49,7 +49,7 @@ export class Resolver {
     const order = (this.order = { listener, tasks, unwatch: () => unwatch() });
     await catalogue.load();
     if (this.order !== order) return;
-    unwatch = catalogue.watch(() => this.changed());
+    if (listener.kind !== 'bridge') unwatch = catalogue.watch(() => this.changed());
     await this.update().catch((error: unknown) => {
       this.leave();
       throw error;

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { findTool, runTool } from '../../../tools/index.js';
 import { libc } from '../../platform/libc.js';
-import type { PortMapping } from '../../../wire/index.js';
+import type { PortMapping, api } from '../../../wire/index.js';
 
 export interface Plugin {
   readonly type: string;
@@ -37,6 +37,11 @@ export interface Attachment {
   readonly result?: CniResult;
   /** Where the container reaches its agent's DNS listener. */
   readonly nameserver?: string | undefined;
+  /** Where the container reaches its host, if that is not its gateway. */
+  readonly hostAddress?: string;
+  readonly options?: api.TaskLaunchNetworkOptions | undefined;
+  /** Set if the namespace and the address are another container's: that container's host name. */
+  readonly ownerHostname?: string;
 }
 
 const PLUGIN_LIMIT_MS = 45_000;
@@ -55,6 +60,12 @@ export async function attach(attachment: Attachment): Promise<Attachment> {
   for (const plugin of attachment.network.plugins)
     done = { ...done, result: JSON.parse(await call('ADD', plugin, done)) as CniResult };
   return done;
+}
+
+/** Mounts the owner's namespace for another container, which then needs no plug-ins. */
+export async function shareNamespace(owner: Attachment, { netns }: Attachment): Promise<void> {
+  fs.writeFileSync(netns, '');
+  await runTool('mount', ['--bind', owner.netns, netns]);
 }
 
 /** May be repeated, also after a reboot. Calls every plug-in even if one fails. */
@@ -116,6 +127,7 @@ async function call(command: 'ADD' | 'DEL', plugin: Plugin, attachment: Attachme
     hostPort: one.host_port,
     containerPort: one.container_port,
     protocol: one.protocol,
+    hostIP: attachment.options?.host_addresses[`${one.host_port}/${one.protocol}`],
   }));
   // The specification has the runtime turn `capabilities` into `runtimeConfig`, and not pass it on.
   const { capabilities, ...own } = plugin;

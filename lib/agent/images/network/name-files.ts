@@ -36,7 +36,7 @@ export function writeNameFiles(
 
 /** Adds to the file that `writeNameFiles` wrote. Without a gateway, the host is on loopback or out of reach. */
 export function addExtraHosts(bundle: string, hosts: readonly ExtraHost[], attachment?: Attachment): void {
-  const gateway = attachment?.result?.ips?.[0]?.gateway ?? '127.0.0.1';
+  const gateway = attachment?.hostAddress ?? attachment?.result?.ips?.[0]?.gateway ?? '127.0.0.1';
   const lines = hosts.map(({ name, address }) => `${address === HOST_GATEWAY ? gateway : address} ${name}\n`);
   fs.appendFileSync(path.join(bundle, 'hosts'), lines.join(''));
 }
@@ -76,10 +76,31 @@ function resolverOf(attachment: Attachment | undefined): string {
   if (nameservers.length > 0) return lines.join('');
   // No second server: musl asks all at once, and would take another's NXDOMAIN for a name of the cluster.
   if (attachment?.nameserver !== undefined) {
-    // In the cluster network, `db` is asked as it is before any search domain is tried.
-    const options = attachment.router === undefined ? '' : '\noptions ndots:0\n';
-    return `nameserver ${attachment.nameserver}\n${read('/etc/resolv.conf').replaceAll(ANY_SERVER, '')}${options}`;
+    const ofHost = read('/etc/resolv.conf').replaceAll(ANY_SERVER, '');
+    return `nameserver ${attachment.nameserver}\n${attachment.router === undefined ? ofHost : clusterSettings(ofHost, attachment)}`;
   }
+  return reachableResolvers();
+}
+
+function clusterSettings(ofHost: string, { options }: Attachment): string {
+  const { dns_search: search = [], dns_options: own = [] } = options ?? {};
+  let kept = ofHost;
+  if (search.length > 0) kept = kept.replaceAll(/^\s*(search|domain)\s.*$/gm, '');
+  if (own.length > 0) kept = kept.replaceAll(/^\s*options\s.*$/gm, '');
+  const domains = search.filter((one) => one !== '.');
+  // `db` is asked as it is before any search domain is tried.
+  const all = own.some((one) => one.startsWith('ndots:')) ? own : [...own, 'ndots:0'];
+  return `${kept}\n${domains.length > 0 ? `search ${domains.join(' ')}\n` : ''}options ${all.join(' ')}\n`;
+}
+
+/** Whether the container would have no name server, because those of the host are on loopback. */
+export function lacksResolver(attachment: Attachment): boolean {
+  const usable = resolverOf(attachment).replaceAll(LOOPBACK_SERVER, '');
+  const isOwn = (attachment.result?.dns?.nameservers ?? []).length > 0;
+  return !isOwn && usable.search(ANY_SERVER) < 0 && read('/etc/resolv.conf').search(LOOPBACK_SERVER) >= 0;
+}
+
+function reachableResolvers(): string {
   const reachable = read('/etc/resolv.conf').replaceAll(LOOPBACK_SERVER, '');
   return /^\s*nameserver/m.test(reachable) ? reachable : read(UPSTREAM_SERVERS) || reachable;
 }

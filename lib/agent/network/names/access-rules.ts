@@ -35,10 +35,12 @@ export function addAccessRules(
   }
   sets.set('clients', { kind: 'map', type: 'type ipv4_addr : verdict', elements: clients });
   sets.set('servers', { kind: 'map', type: 'type ipv4_addr : verdict', elements: servers });
+  sets.set('internal', addressSet(tasks.filter(({ isInternal }) => isInternal)));
   chains.set('leaving', ['ip saddr vmap @clients', 'drop']);
   chains.set('access', [
     'type filter hook forward priority filter',
     ...ALREADY_JUDGED,
+    `ip saddr @internal ip daddr != ${range} reject with icmp type net-unreachable`,
     ...['saddr', 'daddr'].flatMap((end) => [
       `ip ${end} != ${range} accept`,
       `ip ${end} ${isRouterOrHost(subnetPrefix)} accept`,

@@ -12,5 +12,6 @@ export function identityOf(container: Container): Identity {
 }
 
 export function localTask(container: Container, address: string): LocalTask {
-  return { id: container.executorId, address, ...identityOf(container) };
+  const isInternal = container.launch.network?.internal === true;
+  return { id: container.executorId, address, ...identityOf(container), ...(isInternal && { isInternal }) };
 }

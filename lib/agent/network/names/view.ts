@@ -16,6 +16,8 @@ export interface LocalTask extends Identity {
   /** For a service, the id of the instance. */
   readonly id: string;
   readonly address: string;
+  /** The spec's `internal`. */
+  readonly isInternal?: true;
 }
 
 export interface Instance extends Identity {

@@ -21,7 +21,11 @@ function mapWorkload(frame: Frame, workload: Workload, direct: Dependencies): vo
   if (started.length > 0 && frame.answers.hasOldMasters !== true && !('dependsOn' in workload.overrides))
     draft.set('dependsOnStart', started, [...at, 'depends_on']);
   const implied = new Set(
-    [...(service.links ?? []), ...(service.volumes_from ?? [])].map((one) => one.split(':')[0]),
+    [
+      ...(service.links ?? []),
+      ...(service.volumes_from ?? []),
+      /^service:(.*)/.exec(service.network_mode ?? '')?.[1] ?? '',
+    ].map((one) => one.split(':')[0]),
   );
   for (const [key, { condition, required, restart }] of Object.entries(service.depends_on ?? {})) {
     const [other, here] = [frame.workloads.get(key)!, [...at, 'depends_on', key]];

@@ -19,6 +19,8 @@ export interface Answers {
   readonly unanchored?: readonly string[];
   /** Binds of `${PWD}` are paths on the agent, as they were up to release 0.3.0. */
   readonly pwdIsOnAgent?: boolean;
+  /** The host ports that no agent offers, and that the caller may therefore not have. */
+  readonly unofferedPorts?: readonly number[];
   /** For services without `x-tepui.role`. */
   readonly role?: string;
   /** When each secret was last set, by its name in the cluster. */

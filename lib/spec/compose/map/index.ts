@@ -17,6 +17,7 @@ import { mapPorts } from './ports.js';
 import { mapProcess } from './process.js';
 import { fitToMemory, mapResources } from './resources.js';
 import { mapSecrets } from './secrets.js';
+import { mapSharedNetworks } from './shared-network.js';
 import { explainTraefikLabels } from './traefik.js';
 import { mapTuning } from './tuning.js';
 import { mapHostData } from './volumes/host-data.js';
@@ -68,6 +69,7 @@ const PASSES: readonly ((frame: Frame) => void)[] = [
   mapPorts,
   mapVolumes,
   mapHostData,
+  mapSharedNetworks,
   explainTraefikLabels,
   each(fitToMemory),
   each(mapDockerWays),

@@ -110,7 +110,7 @@ const SERVICE: readonly Row[] = [
   [
     'network_mode',
     'honoured',
-    'The values `host`, `none` and `bridge` work. `service:` and `container:` are errors',
+    'The values `host`, `none`, `bridge` and `service:NAME` work. `container:` is an error',
   ],
   ['secrets.*.source secrets.*.target', 'honoured', 'Becomes `secretFiles`'],
   ['ports expose', 'honoured', 'Becomes `ports`. See [Ports](../guides/compose.md#ports)'],
@@ -146,10 +146,11 @@ const SERVICE: readonly Row[] = [
     'each agent pulls the image for its own processor. Keep the service on agents of this kind with `deploy.placement.constraints`',
     { except: /^linux$/ },
   ],
+  ['dns_opt dns_search', 'honoured', 'Becomes `dnsOptions` and `dnsSearch`'],
   [
-    'dns dns_opt dns_search',
+    'dns',
     'warning',
-    "is ignored: the agent resolves all names. Set `dns.forwarders` in the agents' configuration, or write full names",
+    "is ignored: the agent resolves all names. Set `dns.forwarders` in the agents' configuration",
   ],
   [
     'mac_address networks.*.mac_address networks.*.link_local_ips networks.*.interface_name networks.*.driver_opts networks.*.priority networks.*.gw_priority',
@@ -315,8 +316,8 @@ const TOP: readonly Row[] = [
   ],
   [
     'networks.*.internal',
-    'warning',
-    "other services are kept out, but these can still connect to hosts outside the cluster. Forbid that in the hosts' firewall",
+    'honoured',
+    'A service with only such networks reaches nothing outside the cluster. Its `ports` are still published',
   ],
   [
     'volumes.*.driver_opts',

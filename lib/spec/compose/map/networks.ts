@@ -5,6 +5,7 @@ import { ALIAS } from '../../names.js';
 import type { Frame, Workload } from './frame.js';
 import { asLabel, referenceTo } from './names.js';
 import { overrideValue } from './overrides.js';
+import { networkOwner } from './shared-network.js';
 
 /** Docker's default network, which belongs to no project. */
 const BRIDGE = 'bridge';
@@ -12,29 +13,58 @@ const BRIDGE = 'bridge';
 export function mapNetworks(frame: Frame): void {
   const workloads = [...frame.workloads.values()];
   for (const one of workloads) mapMode(frame, one);
-  const members = workloads.filter(({ draft }) => draft.get('network') === 'cluster');
+  const members = workloads.filter(hasOwnAddress);
   const servers = members.filter(({ kind }) => kind === 'service');
   const peers = peersByNetwork(frame, members);
   for (const one of servers) mapAccess(frame, one, peers);
   mapAliases(frame, servers);
   for (const one of members) checkAttachments(frame, one);
+  for (const one of workloads) mapOptions(frame, one);
 }
 
-function mapMode(frame: Frame, { service, at, draft, overrides, kind }: Workload): void {
-  const { network_mode: mode = '' } = service;
+function hasOwnAddress({ draft }: Workload): boolean {
+  return draft.get('network') === 'cluster' && draft.get('networkOf') === undefined;
+}
+
+function mapOptions(frame: Frame, workload: Workload): void {
+  const { service, name, at, draft } = workload;
+  const { isUpgrading, deployed } = frame.answers;
+  const applies = (specKey: 'internal' | 'dnsSearch' | 'dnsOptions', key: string): boolean => {
+    if (!hasOwnAddress(workload))
+      frame.warn([...at, key], 'is ignored, since the service has no network of its own; remove it');
+    else if (isUpgrading === true && deployed?.get(name)?.[specKey] === undefined)
+      frame.warn(
+        [...at, key],
+        `${specKey} is ignored until all masters and agents are upgraded; apply again then`,
+      );
+    else return true;
+    return false;
+  };
+  const { dns_search: search = [], dns_opt: options = [], networks = {} } = service;
+  // An unset variable leaves an empty word.
+  const [domains, words] = [search.filter(Boolean), options.flatMap((one) => one.match(/\S+/g) ?? [])];
+  if (domains.length > 0 && applies('dnsSearch', 'dns_search'))
+    draft.set('dnsSearch', domains, [...at, 'dns_search']);
+  if (words.length > 0 && applies('dnsOptions', 'dns_opt'))
+    draft.set('dnsOptions', words, [...at, 'dns_opt']);
+  const keys = Object.keys(networks);
+  const isInternal = keys.length > 0 && keys.every((key) => frame.project.networks[key]!.internal === true);
+  if (isInternal && applies('internal', 'networks')) draft.set('internal', true, [...at, 'networks']);
+}
+
+function mapMode(frame: Frame, workload: Workload): void {
+  const { at, draft, overrides, kind } = workload;
+  const owner = networkOwner(frame, workload);
+  const { network_mode: mode = '' } = owner.service;
   const key = [...at, 'network_mode'];
   const override = overrideValue(overrides, kind, 'network');
   const usual = mode === 'host' || mode === 'none' ? mode : 'cluster';
   draft.set('network', typeof override === 'string' ? override : usual, key);
-  if (mode.startsWith('service:'))
-    frame.error(
-      key,
-      `services cannot share a network namespace. Connect to ${mode.slice('service:'.length)} by its name, or make this container one of its x-tepui.sidecars`,
-    );
+  if (owner !== workload && mode !== 'host') draft.set('networkOf', owner.name, key);
   else if (!['', 'host', 'none', 'default', BRIDGE].includes(mode))
     frame.error(
       key,
-      'must be host, none or bridge. To join another project, list an external network under `networks`',
+      'must be host, none, bridge or service:NAME. To join another project, list an external network under `networks`',
     );
   else if (mode === 'host' && frame.workloads.size > 1)
     frame.warn(

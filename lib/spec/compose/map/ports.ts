@@ -1,7 +1,7 @@
 /** `ports` and `expose`. A TCP port is published through the load balancer, and what that cannot carry as a host port. */
 import { createHash } from 'node:crypto';
 import { isRecord, type KeyPath } from '../../../documents/index.js';
-import { MOST_PORTS } from '../../ports.js';
+import { MOST_PORTS, type PortSpec } from '../../ports.js';
 import type { Port } from '../load/index.js';
 import type { Frame, Workload } from './frame.js';
 import { overrideValue } from './overrides.js';
@@ -10,7 +10,8 @@ import { overrideValue } from './overrides.js';
 const SPARE = { first: 20_000, count: 10_000 };
 
 type Publication =
-  { readonly hostPort: number } | { readonly lb: { mode: 'tcp'; port: number; address?: string } };
+  | { readonly hostPort: number; readonly hostAddress?: string }
+  | { readonly lb: { mode: 'tcp'; port: number; address?: string; clientAddress?: true } };
 
 interface Entry {
   readonly workload: Workload;
@@ -50,13 +51,18 @@ export function mapPorts(frame: Frame): void {
       declare(workload, port.target, port.protocol, published.get(entry), at);
   }
   for (const one of workloads)
-    if (one.kind === 'service' && one.draft.get('network') === 'cluster') mapExposed(one);
+    if (
+      one.kind === 'service' &&
+      one.draft.get('network') === 'cluster' &&
+      one.draft.get('networkOf') === undefined
+    )
+      mapExposed(one);
   for (const [{ workload, at }, publication] of published)
     if (publication !== undefined && 'hostPort' in publication) stopFirst(workload, at);
 }
 
 /** A new instance cannot have a host port until the old one has given it up. */
-function stopFirst({ service, instances, overrides, draft }: Workload, at: KeyPath): void {
+export function stopFirst({ service, instances, overrides, draft }: Workload, at: KeyPath): void {
   const own = isRecord(overrides['update']) ? Object.keys(overrides['update']) : [];
   const isChosen =
     service.deploy?.update_config !== undefined ||
@@ -78,6 +84,8 @@ function checkPublisher(frame: Frame, { service, kind, draft, at }: Workload): b
   if (ports.length === 0) return false;
   if (draft.get('network') !== 'cluster')
     frame.warn(key, `is ignored with network_mode: ${service.network_mode}; remove it`);
+  else if (draft.get('networkOf') !== undefined)
+    frame.error(key, `do not go with network_mode: ${service.network_mode}; publish them in that service`);
   else if (kind === 'job')
     frame.warn(key, 'is ignored, since this service runs as a job, to which nothing connects');
   else if (ports.length > MOST_PORTS)
@@ -91,21 +99,34 @@ function addressOf({ host_ip: written = '' }: Port): string | undefined {
   return /^[0.:]*$/.test(address) ? undefined : address;
 }
 
-/** The load balancer has no UDP, and a host port is open on all addresses. */
+/** The load balancer has no UDP. */
 function isHostPort(port: Port): boolean {
   return port.protocol === 'udp' || (port.mode === 'host' && addressOf(port) === undefined);
 }
 
-function checkPort(frame: Frame, { port, at }: Entry): boolean {
-  const { protocol, target, published = '0' } = port;
+/** During an upgrade, a service keeps a new key that it has, and gains none. */
+function mayUse({ answers }: Frame, { name }: Workload, has: (port: PortSpec) => unknown): boolean {
+  return answers.isUpgrading !== true || answers.deployed?.get(name)?.ports.some(has) === true;
+}
+
+/** Why a UDP port cannot be opened on its one address. */
+function addressFault(frame: Frame, { workload, port }: Entry): string | undefined {
   const address = addressOf(port);
+  if (port.protocol !== 'udp' || address === undefined) return undefined;
+  if (address.includes(':')) return `containers have no IPv6, so a UDP port cannot be opened on ${address}`;
+  if (frame.answers.unofferedPorts?.includes(Number.parseInt(port.published ?? '', 10)) === true)
+    return `no agent offers port ${port.published}; have an admin apply the project`;
+  if (mayUse(frame, workload, (one) => one.hostAddress)) return undefined;
+  return `a UDP port on ${address} alone needs all masters and agents upgraded`;
+}
+
+function checkPort(frame: Frame, entry: Entry): boolean {
+  const { port, at } = entry;
+  const { protocol, target, published = '0' } = port;
+  const fault = addressFault(frame, entry);
   if (protocol !== 'tcp' && protocol !== 'udp')
     frame.error(at, `the protocol ${protocol} cannot be published; use tcp or udp`);
-  else if (protocol === 'udp' && address !== undefined)
-    frame.warn(
-      at,
-      `is not published: a UDP port cannot be opened on ${address} alone. Services still reach it`,
-    );
+  else if (fault !== undefined) frame.warn(at, `is not published: ${fault}. Services still reach it`);
   else if (isHostPort(port) && !Number.parseInt(published, 10))
     frame.warn(at, `is not published: a host port needs a number, such as "${target}:${target}/${protocol}"`);
   else return true;
@@ -133,13 +154,18 @@ function publish(frame: Frame, entry: Entry, { holders, marks }: Taken): Publica
       at,
       `the load balancer has no UDP, so port ${number} is open only on the host that runs ${workload.key}. Write mode: host to accept that`,
     );
-  if (isHostPort(port)) return { hostPort: number };
+  if (isHostPort(port)) return { hostPort: number, ...(address && { hostAddress: address }) };
   if (mode === 'host')
     frame.warn(
       at,
-      `goes through the load balancer despite mode: host, since a host port cannot be opened on ${address} alone`,
+      `goes through the load balancer despite mode: host, since it names the address ${address}`,
     );
-  return { lb: { mode: 'tcp', port: number, ...(address && { address }) } };
+  // Clients on loopback or IPv6 have no address that a container could answer.
+  const clientAddress =
+    !/^127\.|:/.test(address ?? '') && mayUse(frame, workload, (one) => one.lb?.clientAddress);
+  return {
+    lb: { mode: 'tcp', port: number, ...(address && { address }), ...(clientAddress && { clientAddress }) },
+  };
 }
 
 /** Without a written number, the preferred one follows from the name, and so stays the same. */

@@ -1,0 +1,61 @@
+/** `network_mode: service:NAME`. The service stays one of its own, and joins the network namespace of an instance of NAME. */
+import type { Frame, Workload } from './frame.js';
+import { asLabel, referenceTo } from './names.js';
+import { copyOverrides, overrideValue } from './overrides.js';
+import { stopFirst } from './ports.js';
+import { allowsVolumes } from './volumes/keepers.js';
+
+const PREFIX = 'service:';
+
+/** The service at the end of the chain, which may be this one. The loader has refused cycles and unknown names. */
+export function networkOwner(frame: Frame, workload: Workload): Workload {
+  const { network_mode: mode = '' } = workload.service;
+  const next = mode.startsWith(PREFIX) ? frame.workloads.get(mode.slice(PREFIX.length)) : undefined;
+  return next === undefined ? workload : networkOwner(frame, next);
+}
+
+/** After the volumes are drafted. */
+export function mapSharedNetworks(frame: Frame): void {
+  const usersByOwner = new Map<Workload, Workload[]>();
+  for (const user of frame.workloads.values()) {
+    if (user.draft.get('networkOf') === undefined) continue;
+    const [owner, at] = [networkOwner(frame, user), [...user.at, 'network_mode']];
+    const fault = sharingFault(owner, user);
+    if (fault !== undefined) {
+      frame.error(at, fault);
+      continue;
+    }
+    if (usersByOwner.get(owner)?.push(user) === undefined) usersByOwner.set(owner, [user]);
+    owner.draft.add('networkUsers', referenceTo(user), at);
+    for (const host of owner.service.extra_hosts ?? []) user.draft.add('extraHosts', host, at);
+    // Two versions of the user would compete for a port, and a second owner would get traffic that only the user serves.
+    if (user.kind === 'service') for (const one of [owner, user]) stopFirst(one, at);
+  }
+  for (const [owner, users] of usersByOwner) keepWithVolumes(frame, owner, users);
+}
+
+function roleOf({ overrides, kind, draft }: Workload): unknown {
+  return overrideValue(overrides, kind, 'role') ?? draft.get('role');
+}
+
+function sharingFault(owner: Workload, user: Workload): string | undefined {
+  if (owner.kind === 'job')
+    return `${owner.key} runs as a job, whose network ends with it. Name a service that keeps running`;
+  if (owner.draft.get('network') !== 'cluster')
+    return `${owner.key} is not in the cluster network. Remove its network_mode or x-tepui.network`;
+  return roleOf(owner) === roleOf(user) ? undefined : `${owner.key} has another role. Give both one role`;
+}
+
+/** An empty volume that they share puts the owner on the host of its users' volumes, and moves it with them. */
+function keepWithVolumes(frame: Frame, owner: Workload, users: readonly Workload[]): void {
+  const tied = users.filter(({ draft }) => draft.get('sharedVolumes') !== undefined);
+  if (tied.length === 0 || !allowsVolumes(owner)) return;
+  const at = [...tied[0]!.at, 'network_mode'];
+  const name = `${frame.group}/volumes/networks/${asLabel(owner.key)}`;
+  for (const { draft } of [owner, ...tied])
+    draft.add('sharedVolumes', { from: name, path: 'shared-network', readOnly: true }, at);
+  frame.extras.push({
+    at,
+    content: { kind: 'volume', name, role: roleOf(owner), ...copyOverrides(frame.project, {}) },
+  });
+}
