@@ -115,7 +115,7 @@ const unreachableFields = z.strictObject({
     .union([seconds, never])
     .default(DEFAULT_REPLACE_AFTER)
     .describe(
-      'How long an instance may be unreachable before another is started. Stateful instances are never replaced this way.',
+      'How long an instance may be unreachable before another is started. Stateful instances are never replaced this way. The only writer of a network share is replaced only if you set this key.',
     ),
   replaceWhenGone: z
     .union([z.boolean(), z.literal('auto')])
