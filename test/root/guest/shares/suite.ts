@@ -20,11 +20,19 @@ exportfs -i -o rw,fsid=0,root_squash,no_subtree_check '[::1]:/srv/nfs'
 rpc.mountd -N 3
 rpc.nfsd -N 3 --grace-time 10 --lease-time 10 2`;
 
-const CIFS_SERVER = `modprobe -a nls_utf8 cmac gcm ccm ksmbd cifs
-mkdir -p /etc/ksmbd /srv/media; ln -s /run /var/run || true
-printf '[global]\\n[media]\\npath = /srv/media\\nread only = no\\n' > /etc/ksmbd/ksmbd.conf
-ksmbd.adduser -a root -p '${PASSWORD}'
-ksmbd.mountd --nodetach &`;
+const CIFS_SERVER = `mkdir -p /etc/samba /srv/media /var/lib/samba/private /var/log/samba /var/cache/samba /run/samba
+cat > /etc/samba/smb.conf <<END
+[global]
+interfaces = 127.0.0.1/8
+smb ports = 445
+load printers = no
+disable spoolss = yes
+[media]
+path = /srv/media
+read only = no
+END
+printf '%s\\n' '${PASSWORD}' '${PASSWORD}' | smbpasswd -s -a root
+smbd --daemon`;
 
 const sh = (script: string): void => void execFileSync('sh', ['-ec', script], { stdio: 'inherit' });
 const text = (file: string): string => fs.readFileSync(file, 'utf8');
@@ -39,7 +47,7 @@ async function run(script: string, shares: Parameters<typeof startContainer>[2])
 describe('network shares in containers', () => {
   before(() => {
     assert.equal(os.hostname(), 'guest', 'run this suite with `npm test -- shares`');
-    sh('ip link set lo up; modprobe overlay');
+    sh('ip link set lo up; modprobe -a overlay nls_utf8 cmac gcm ccm cifs');
     makeImage(AGENT);
   });
 
@@ -51,7 +59,7 @@ describe('network shares in containers', () => {
       await eventually(
         () => /:01BD /.test(text('/proc/net/tcp') + text('/proc/net/tcp6')),
         WAIT_MS,
-        'ksmbd listens',
+        'Samba listens',
       );
     });
 
