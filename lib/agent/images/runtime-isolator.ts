@@ -235,7 +235,7 @@ export class RuntimeIsolator implements Isolator {
       process,
       capabilities: capabilitiesOf(spec, order, onHost),
       refusesSetId: order.imageOnly === true,
-      hostname,
+      hostname: container.launch.use_agent_hostname === true ? hostName() : hostname,
       binds: [
         // Entrypoints add to /etc/hosts. The disk limit does not count these files.
         ...nameMounts(bundle).map((one) => ({ ...one, readOnly: spec.readOnlyRoot || isRestricted(order) })),
@@ -244,7 +244,7 @@ export class RuntimeIsolator implements Isolator {
           source: path.join(bundle, 'binds', String(i)),
         })),
         ...(process.args[0] === INIT_PATH
-          ? [{ source: findInit(container), target: INIT_PATH, readOnly: true }]
+          ? [{ source: findInit(container.launch.idle), target: INIT_PATH, readOnly: true }]
           : []),
       ].sort(parentsFirst),
       joined,
@@ -261,8 +261,7 @@ function isOnHostNetwork({ namespaces = [] }: SpawnOrder, { network }: Container
   return network.kind === 'host' && !namespaces.some((file) => path.basename(file) === 'net');
 }
 
-function containerHostname({ id, launch }: Container, order: SpawnOrder, spec: ContainerSpec): string {
-  if (launch.use_agent_hostname === true) return hostName();
+function containerHostname({ id }: Container, order: SpawnOrder, spec: ContainerSpec): string {
   return spec.hostname ?? (isOnHostNetwork(order, spec) ? hostName() : ownHostname({ id }));
 }
 

@@ -30,8 +30,8 @@ export function installedInit(names: readonly string[] = INITS): string | undefi
 }
 
 /** Throws if the host has none. */
-export function findInit({ launch }: Container): string {
-  const file = installedInit(launch.idle === true ? [...WAITING_INITS, ...INITS] : INITS);
+export function findInit(isIdle: boolean = false): string {
+  const file = installedInit(isIdle ? [...WAITING_INITS, ...INITS] : INITS);
   if (file === undefined) throw new Error(NO_INIT);
   return file;
 }
