@@ -42,6 +42,11 @@ export const dockerFields = {
     .boolean()
     .default(false)
     .describe('Whether process 1 of the container is an init, which passes signals on and reaps zombies.'),
+  tty: z
+    .boolean()
+    .default(false)
+    .describe('Whether the program has a terminal. All its output then goes to stdout.'),
+  stdinOpen: z.boolean().default(false).describe('Whether reading stdin waits, instead of finding its end.'),
   hostname: z
     .string()
     .regex(CONTAINER_HOSTNAME, 'must be up to 64 letters, digits, dots and hyphens')

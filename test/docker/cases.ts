@@ -73,6 +73,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     spec: { imageUser: 'app', noNewPrivileges: true, readOnlyRoot: true },
     expected: { ...UNPRIVILEGED, 'write./tmp/new': 'no' },
   },
+  terminal: {
+    docker: '--tty --user app',
+    spec: { tty: true, imageUser: 'app' },
+    expected: { 'env.TERM': 'xterm', 'stream.1': 'character special file' },
+  },
+  'open-input': { docker: '--interactive', spec: { stdinOpen: true }, expected: { 'stream.0': 'fifo' } },
   capabilities: {
     docker: '--cap-drop ALL --cap-add NET_RAW',
     spec: { capDrop: ['ALL'], capAdd: ['NET_RAW'] },

@@ -94,7 +94,8 @@ export class RuntimeIsolator implements Isolator {
     makeLayers(bundle, provision.image.lower, record.dockerFiles);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
-    this.writeConfig(container, order, { spec: provision.spec, process: record.process, binds, hooks, cdi });
+    const process = { ...record.process, terminal: record.input === 'terminal' };
+    this.writeConfig(container, order, { spec: provision.spec, process, binds, hooks, cdi });
     const stop = stopOf(
       container,
       provision.spec,
@@ -160,9 +161,10 @@ export class RuntimeIsolator implements Isolator {
     const ofHost = hostVariables(order.env, command);
     const imageEnv = [`HOSTNAME=${containerHostname(container, order, spec)}`, ...config.env, ...cdi.env];
     const isIdle = container.launch.idle === true;
+    const { tty, stdin_open: isInputOpen } = container.launch;
     const program = {
       args: isIdle ? idleArgs() : argsOf(spec.type, command, config),
-      env: environmentOf(imageEnv, order.env, ofHost),
+      env: environmentOf(tty ? ['TERM=xterm', ...imageEnv] : imageEnv, order.env, ofHost),
       cwd: workingDirOf(spec.type, order.workingDir ?? config.workingDir),
     };
     const mountPoints = [
@@ -179,6 +181,7 @@ export class RuntimeIsolator implements Isolator {
       tmpfs: spec.tmpfs.map((one) => tmpfsData(one, limitOf(container, 'mem'))),
       digest,
       ...(spec.type === 'DOCKER' && { dockerFiles: planDockerFiles(rootfs) }),
+      input: tty ? 'terminal' : isInputOpen ? 'pipe' : undefined,
       healthcheck: config.healthcheck,
       unkeptVolumes: unkeptVolumes(config.volumes ?? [], mountPoints),
       replacedVariables: replacedVariables(config.env, program.env, container.launch.port_variables?.names),

@@ -44,6 +44,9 @@ const WORK: readonly (keyof JobSpec)[] = [
   'resources',
 ];
 
+/** The options of `docker run` whose change does not run a one-off job again. */
+const NO_WORK: ReadonlySet<keyof JobSpec> = new Set(['stopSignal', 'tty', 'stdinOpen']);
+
 export function trigger(draft: Draft, records: Records): void {
   if (draft.state.paused === draft.spec.paused) draft.set({ paused: null });
   followSchedule(draft);
@@ -232,7 +235,7 @@ function hashWork(given: JobSpec, createdMs: number): string {
   if (spec.gang !== undefined) work.push({ gang: spec.gang.rankZeroCommand ?? true });
   if (spec.envTemplates ?? spec.lookups)
     work.push({ envTemplates: spec.envTemplates, lookups: spec.lookups });
-  for (const key of dockerKeysInUse(given)) if (key !== 'stopSignal') work.push({ [key]: given[key] });
+  for (const key of dockerKeysInUse(given)) if (!NO_WORK.has(key)) work.push({ [key]: given[key] });
   return createHash('sha256').update(canonicalJson(work)).digest('hex').slice(0, 16);
 }
 

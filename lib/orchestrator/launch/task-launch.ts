@@ -22,6 +22,7 @@ import {
   PROTOCOL_OF_ROOT_IN_IMAGES,
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_SHARING_PODS,
+  PROTOCOL_OF_TERMINALS,
   PROTOCOL_OF_UPLOADED_BUNDLES,
   PROTOCOL_OF_IDLE_CONTAINERS,
   PROTOCOL_OF_WORKING_DIRS,
@@ -90,6 +91,8 @@ export function taskLaunch(
     ...(restarts && { restart: restartPolicy(spec, isMain) }),
     ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
     ...(isService && isMain && spec.idle === true && { idle: true }),
+    ...(container.tty && { tty: true }),
+    ...(container.stdinOpen && { stdin_open: true }),
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
     https_check: container.ready?.type === 'https',
@@ -170,6 +173,8 @@ export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request
   if (tuned !== undefined) return { needs: { protocol: PROTOCOL_OF_TUNING, key: tuned } };
   const [networkKey] = networkKeysInUse(spec);
   if (networkKey !== undefined) return { needs: { protocol: PROTOCOL_OF_NETWORK_OPTIONS, key: networkKey } };
+  for (const key of ['tty', 'stdinOpen'] as const)
+    if (containersOf(spec).some((one) => one[key])) return { needs: { protocol: PROTOCOL_OF_TERMINALS, key } };
   if (spec.kind === 'service' && spec.idle === true)
     return { needs: { protocol: PROTOCOL_OF_IDLE_CONTAINERS, key: 'idle' } };
   if (allowed !== UNRESTRICTED && allowed.imageUsers !== undefined)

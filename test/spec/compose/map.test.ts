@@ -40,6 +40,15 @@ describe('a Compose project as specs', () => {
       });
   });
 
+  it('gets no terminal during an upgrade, and keeps one that it has', () => {
+    const file = 'web: {image: app, tty: true}';
+    const { service, warnings } = map(file, '', { isUpgrading: true });
+    assert.equal(service('web').tty, false);
+    assert.match(JSON.stringify(warnings), /tty.*until all masters and agents are upgraded/);
+    const deployed = new Map([['shop/web', web('tty: true')]]);
+    assert.equal(map(file, '', { isUpgrading: true, deployed }).service('web').tty, true);
+  });
+
   it('keeps text as it is', () => {
     const texts = ['$(var.x)', '{{ host }}', ' a, b ', 'true', '007', ''];
     const list = JSON.stringify(texts).replace('$', '$$$$');
@@ -64,6 +73,7 @@ describe('a Compose project as specs', () => {
     ],
     ['stop_signal: SIGINT, stop_grace_period: 1m30s', { stopSignal: 'SIGINT', stopGrace: 90 }],
     ['security_opt: [no-new-privileges, "label:disable"]', { noNewPrivileges: true }],
+    ['tty: true, stdin_open: true', { tty: true, stdinOpen: true }],
     ['init: true, read_only: true, working_dir: /a', { init: true, readOnlyRoot: true, workingDir: '/a' }],
     [
       'extra_hosts: ["db:10.0.0.1"], ulimits: {nproc: 9}',

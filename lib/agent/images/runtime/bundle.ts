@@ -19,6 +19,7 @@ import type { ShareMount } from './shares.js';
  *     upper, work     the writable layer
  *     rootfs, binds   mount points, used only in the runtime's own mount namespace
  *     start.sh        makes those mounts: see `start.ts`
+ *     stdin           a named pipe, if the input stays open
  *     state, pid      the runtime's
  */
 export interface BundleRecord {
@@ -41,6 +42,8 @@ export interface BundleRecord {
   readonly replacedVariables?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
   readonly process: OciProcess;
+  /** What the container's program reads. Absent: its input ends at once. */
+  readonly input?: 'terminal' | 'pipe' | undefined;
   /** What goes before each further command. */
   readonly entrypoint?: readonly string[];
   readonly imageEnv: readonly string[];

@@ -22,7 +22,7 @@ export interface OciProcess {
 
 export interface OciInput {
   readonly spec: ContainerSpec;
-  readonly process: OciProcess;
+  readonly process: OciProcess & { readonly terminal?: boolean };
   readonly capabilities: Capabilities;
   /** Whether the container is kept from making set-user-id and set-group-id files. */
   readonly refusesSetId: boolean;

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { shellLine, shellWord } from '../../../base/index.js';
 import type { Command } from '../../holder/port.js';
+import { libc } from '../../platform/libc.js';
 import { SYSTEM_PATH, hasSystemTools } from '../../platform/system-tools.js';
 import { OVERLAY_REMEDY, writableOptions } from '../overlay.js';
 import { CANNOT_START, NOT_STARTED, runWords, type BundleRecord } from './bundle.js';
@@ -20,7 +21,17 @@ export function prepareStart(bundle: string, record: BundleRecord): Command {
       ? prepareMountScript(bundle, record)
       : nodeCommand('./start-main.js', bundle);
   // A shell enters cgroups at a fraction of the cost of the supervisor's helper.
-  return { file: '/bin/sh', argv: ['sh', '-c', 'exec "$@"', 'sh', ...argv], env };
+  return { file: '/bin/sh', argv: ['sh', '-c', `exec "$@"${prepareInput(bundle, record)}`, 'sh', ...argv], env };
+}
+
+/** Returns the redirection of the runtime's input. The runtime alone holds it open, so it outlasts the agent and the supervisor. */
+function prepareInput(bundle: string, { input }: BundleRecord): string {
+  if (input === undefined) return '';
+  // runc gives a container a terminal only if it has one itself. The other side of this one stays locked, so nothing arrives.
+  if (input === 'terminal') return ' <>/dev/ptmx';
+  const pipe = path.join(bundle, 'stdin');
+  if (!fs.existsSync(pipe)) libc('mkfifo', pipe, 0o600);
+  return ` <>${shellWord(pipe)}`;
 }
 
 function prepareMountScript(bundle: string, record: BundleRecord): Omit<Command, 'file'> {

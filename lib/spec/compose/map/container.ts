@@ -38,6 +38,7 @@ export function mapContainer(frame: Frame, workload: Workload): void {
         i,
       ]);
   mapHostname(frame, workload);
+  mapStreams(frame, workload);
   for (const [i, option] of (service.security_opt ?? []).entries())
     if (NO_NEW_PRIVILEGES.test(option))
       draft.set('noNewPrivileges', frame.answers.hasOldMasters !== true, [...at, 'security_opt', i]);
@@ -55,6 +56,16 @@ function capabilities(written: readonly string[] | undefined): string[] | undefi
     return typeof name === 'string' ? name : one;
   });
   return names && [...new Set(names)].sort();
+}
+
+function mapStreams(frame: Frame, { name, service, at, draft }: Workload): void {
+  const { isUpgrading, deployed } = frame.answers;
+  for (const [written, key] of [['tty', 'tty'], ['stdin_open', 'stdinOpen']] as const) {
+    if (service[written] !== true) continue;
+    if (isUpgrading === true && deployed?.get(name)?.[key] !== true)
+      frame.warn([...at, written], 'is ignored until all masters and agents are upgraded. Then apply again');
+    else draft.set(key, true, [...at, written]);
+  }
 }
 
 function mapHostname(frame: Frame, { service: { hostname = '' }, at, draft }: Workload): void {

@@ -56,6 +56,7 @@ const SERVICE: readonly Row[] = [
     'honoured',
     'Becomes the spec key of the same name. Agents must allow `privileged`',
   ],
+  ['stdin_open tty', 'honoured', 'Becomes `stdinOpen` and `tty`'],
   ['read_only extra_hosts', 'honoured', 'Becomes `readOnlyRoot` and `extraHosts`'],
   [
     'tmpfs shm_size',
@@ -133,11 +134,6 @@ const SERVICE: readonly Row[] = [
     'warning',
     'Addresses cannot be chosen. It is an error if a variable, command, `extra_hosts` or `dns` has the address',
     IN_PASS,
-  ],
-  [
-    'stdin_open tty',
-    'warning',
-    'is ignored: the program has no input and no terminal. If it exits for that, run `sleep infinity` or its flag for services, and enter with `tepui exec`',
   ],
   ['logging', 'warning', "is ignored: output goes to the agent's rotated files. Read it with `tepui logs`"],
   [
