@@ -84,13 +84,21 @@ export function makeTable(options: AgentOptions, parts: TableParts): TaskTable {
       const container = containers.get(taskProcess(task));
       return container && containers.imageHealthcheck(container);
     },
+    sandboxOf: (task) => sandboxOf(folder, task),
     probeTarget: (task) => ({
       address: networksOf(task)[0]?.ip_addresses?.[0]?.ip_address ?? null,
       hostAddress: () => givenHostAddress(infoOf(task)),
+      holdsPort: (port) => holdsPort(infoOf(task), port),
       inside: (command) =>
         containers.inside(must(containers.get(taskProcess(task)), 'the task runs'), command, 'check'),
     }),
     onTaskRemoved: (task) => sandboxes.retire(sandboxOf(folder, task)),
     onExecutorRemoved: (run) => sandboxes.retire(executorSandboxOf(folder, run)),
   });
+}
+
+function holdsPort(task: mesos.TaskInfo | undefined, port: number): boolean {
+  return (task?.resources ?? [])
+    .flatMap(({ name, ranges }) => (name === 'ports' ? (ranges?.range ?? []) : []))
+    .some(({ begin, end }) => Number(begin) <= port && port <= Number(end));
 }

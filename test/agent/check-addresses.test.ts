@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { checkStatus, healthFault } from '../../lib/agent/checks/results.js';
+import { runCheck, runHealthCheck } from '../../lib/agent/checks/results.js';
 import { givenHostAddress } from '../../lib/agent/host-address.js';
 
 const GIVEN = '127.0.0.2';
@@ -13,6 +13,7 @@ describe("a check of a task that listens only on its agent's address", () => {
   const target = (address: string | null) => ({
     address,
     hostAddress: () => GIVEN,
+    holdsPort: () => true,
     inside: () => assert.fail('no check here has a command'),
   });
   let port: number;
@@ -27,15 +28,17 @@ describe("a check of a task that listens only on its agent's address", () => {
       { type: 'HTTP', http: { port } } as const,
       { type: 'TCP', tcp: { port } } as const,
     ];
-    assert.equal(await healthFault(overHttp, target(null), signal), null);
-    assert.equal(await healthFault(overTcp, target(null), signal), null);
-    assert.deepEqual((await checkStatus(overHttp, target(null), signal, 'http')).http, { status_code: 204 });
-    assert.deepEqual((await checkStatus(overTcp, target(null), signal, 'http')).tcp, { succeeded: true });
+    assert.equal((await runHealthCheck(overHttp, target(null), signal)).failure, null);
+    assert.equal((await runHealthCheck(overTcp, target(null), signal)).failure, null);
+    assert.deepEqual((await runCheck(overHttp, target(null), signal, 'http')).status.http, {
+      status_code: 204,
+    });
+    assert.deepEqual((await runCheck(overTcp, target(null), signal, 'http')).status.tcp, { succeeded: true });
   });
 
   it("does not reach the host's port for a task in a network of its own", async () => {
-    const fault = await healthFault({ type: 'TCP', tcp: { port } }, target('127.0.0.3'), signal);
-    assert.equal(fault, `port ${port} refused the connection`);
+    const fault = (await runHealthCheck({ type: 'TCP', tcp: { port } }, target('127.0.0.3'), signal)).failure;
+    assert.equal(fault?.reason, `port ${port} refused the connection`);
   });
 
   it('takes from the environment only an address of this host', () => {

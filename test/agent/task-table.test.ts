@@ -67,6 +67,7 @@ describe('what an agent does before its disk has answered', () => {
     outbox.connected((update) => sent.push(update.state));
     holder = new MemoryHolder();
     table = new TaskTable({
+      sandboxOf: () => assert.fail('no task here has a check'),
       probeTarget: () => assert.fail('no task here has a check'),
       checkpoint,
       holder,

@@ -305,6 +305,17 @@ services:
     await tab.page.getByRole('button', { name: 'Sign out' }).click();
   });
 
+  it('shows the output of a failing check as text, for the service and its task', async () => {
+    const ready = { command: `echo "$((6 * 7)) ${MARKUP}"; exit 1` };
+    await apply(admin, { name: 'sick', command: 'exec sleep 900', cpus: 0.1, ready });
+    await tab.go('services/sick');
+    await signIn(token);
+    await tab.shows('Output of failing checks', `42 ${MARKUP}`);
+    await tab.main.getByRole('link', { name: /^sick\./ }).click();
+    await tab.shows('Details', `42 ${MARKUP}`);
+    await tab.page.getByRole('button', { name: 'Sign out' }).click();
+  });
+
   it("removes the service; all of it is audited under the user's name, and no URL had the token", async () => {
     await tab.go('services/web');
     await signIn(token);

@@ -62,6 +62,7 @@ const NIGHTLY_ONLY = [
   'agent/fetcher/extract',
   'api/zookeeper/memory',
   'api/zookeeper/read-only',
+  'auth/check-output',
   'auth/compose',
   'auth/credentials',
   'auth/team-changes',

@@ -4,15 +4,24 @@ import { checkPassed, mesosCodecs, readTaskLaunch, type mesos } from '../../wire
 import type { AgentTask, TaskLedger } from '../tasks/ledger.js';
 import type { Status, TaskToRun } from '../types.js';
 import { Checker } from './checker.js';
+import { FailedChecks } from './failures.js';
 import { withImageCheck, type ImageHealthcheck } from './image-check.js';
 import type { ProbeTarget } from './probes.js';
-import { checkStatus, emptyStatus, healthFault } from './results.js';
+import {
+  emptyStatus,
+  runCheck,
+  runHealthCheck,
+  unanswered,
+  type CheckResult,
+  type Failure,
+} from './results.js';
 
 export interface ChecksOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   /** Throws when the task's container is not running. */
   readonly probeTarget: (task: TaskToRun) => ProbeTarget;
+  readonly sandboxOf: (task: TaskToRun) => string;
   readonly imageHealthcheckOf?: (task: TaskToRun) => ImageHealthcheck | undefined;
 }
 
@@ -25,6 +34,7 @@ interface Checked {
   readonly hurried: boolean;
   /** The health checks that have no result yet, or failed last. The task is healthy once there is none. */
   readonly notPassing: Set<mesos.HealthCheck>;
+  readonly failed: FailedChecks;
   /** As last reported. */
   results: NonNullable<Status['results']>;
   /** Set when the task is killed for it. */
@@ -54,9 +64,10 @@ export class Checks {
     const checked: Checked = {
       checkers: [],
       notPassing: new Set(),
+      failed: new FailedChecks(this.options.sandboxOf(task.record.task)),
       hurried: launch.service !== undefined,
       results: {
-        ...(check && { check_status: emptyStatus(check) }),
+        ...(check && { check_status: emptyStatus(check.type) }),
         // The masters may never hear that it was down, and must not go by the last process's health.
         ...(health && task.record.restarts?.down === true && { healthy: false }),
       },
@@ -101,11 +112,15 @@ export class Checks {
 
   forget(task: AgentTask): void {
     this.pause(task);
+    // The checks of a process that exited by itself say only that it is gone.
+    const checked = this.checked.get(task);
+    if (checked?.fatal === null && task.record.killGraceMs === null) checked.failed.clear();
     this.checked.delete(task);
   }
 
   close(): void {
-    for (const task of this.checked.keys()) this.forget(task);
+    for (const task of this.checked.keys()) this.pause(task);
+    this.checked.clear();
   }
 
   private checker(
@@ -113,12 +128,13 @@ export class Checks {
     checked: Checked,
     check: mesos.CheckInfo,
     scheme: 'http' | 'https',
-  ): Checker<mesos.CheckStatusInfo> {
-    const probe = (signal: AbortSignal): Promise<mesos.CheckStatusInfo> =>
-      this.probe(task, (target) => checkStatus(check, target, signal, scheme)).catch(() =>
-        emptyStatus(check),
+  ): Checker<CheckResult> {
+    const probe = (signal: AbortSignal): Promise<CheckResult> =>
+      this.probe(task, (target) => runCheck(check, target, signal, scheme)).catch((error: unknown) =>
+        unanswered(check.type, String(error)),
       );
-    const onResult = (status: mesos.CheckStatusInfo): void => {
+    const onResult = ({ status, failure }: CheckResult): void => {
+      checked.failed.note(check, 'readiness', failure);
       if (isDeepStrictEqual(status, checked.results.check_status)) return;
       this.report(
         task,
@@ -128,8 +144,7 @@ export class Checks {
         'The result of the check changed',
       );
     };
-    const isAwaited = (status: mesos.CheckStatusInfo): boolean =>
-      checked.hurried && checkPassed(status) !== true;
+    const isAwaited = ({ status }: CheckResult): boolean => checked.hurried && checkPassed(status) !== true;
     return new Checker(this.options.timers, check, probe, onResult, isAwaited);
   }
 
@@ -138,7 +153,7 @@ export class Checks {
     checked: Checked,
     own: mesos.HealthCheck,
     source: 'image' | 'command',
-  ): Checker<string | null> {
+  ): Checker<Failure | null> {
     const check = withImageCheck(own, source, this.options.imageHealthcheckOf?.(task.record.task));
     if (check !== null) return this.healthChecker(task, checked, check, 'report');
     const onResult = (): void => {
@@ -148,7 +163,7 @@ export class Checks {
       if (checked.results.healthy === true) checker.stop();
     };
     const periods = { delay_seconds: 0, interval_seconds: 1 };
-    const checker = new Checker<string | null>(
+    const checker = new Checker<Failure | null>(
       this.options.timers,
       periods,
       () => Promise.resolve(null),
@@ -164,14 +179,18 @@ export class Checks {
     checked: Checked,
     check: mesos.HealthCheck,
     atLimit: 'kill' | 'report',
-  ): Checker<string | null> {
+  ): Checker<Failure | null> {
     const { clock, timers } = this.options;
     let graceEndMs = clock.monotonicMs() + (check.grace_period_seconds ?? 10) * 1000;
     let failures = 0;
     checked.notPassing.add(check);
-    const probe = (signal: AbortSignal): Promise<string | null> =>
-      this.probe(task, (target) => healthFault(check, target, signal)).catch(String);
-    const onResult = (fault: string | null): void => {
+    const probe = (signal: AbortSignal): Promise<Failure | null> =>
+      this.probe(task, (target) => runHealthCheck(check, target, signal)).then(
+        ({ failure }) => failure,
+        (error: unknown) => ({ reason: String(error), output: '' }),
+      );
+    const onResult = (fault: Failure | null): void => {
+      checked.failed.note(check, 'health', fault);
       if (fault !== null && clock.monotonicMs() < graceEndMs) return;
       // The grace period ends with the first success.
       graceEndMs = -Infinity;
@@ -185,14 +204,14 @@ export class Checks {
       const message =
         fault === null
           ? 'The health check passed'
-          : `The health check failed (${failures} in a row): ${fault}`;
+          : `The health check failed (${failures} in a row): ${fault.reason}`;
       this.report(task, checked, { healthy: fault === null }, 'TASK_HEALTH_CHECK_STATUS_UPDATED', message);
       if (fault === null || failures < limit || atLimit === 'report') return;
       checked.fatal = message;
       this.kill(task, message);
     };
     // Failures that count keep their interval.
-    const isAwaited = (fault: string | null): boolean =>
+    const isAwaited = (fault: Failure | null): boolean =>
       checked.hurried && fault !== null && clock.monotonicMs() < graceEndMs;
     return new Checker(timers, check, probe, onResult, isAwaited);
   }

@@ -8,6 +8,7 @@ import type { Command } from '../holder/port.js';
 import type { InnerCommand } from '../isolation/types.js';
 import { identityOf, thisPlatform, type ProcessIdentity } from '../platform/index.js';
 import { killDescendants } from '../processes/descendants.js';
+import { captureOutput, readBody } from './output.js';
 
 /** From SIGTERM to SIGKILL for a check command that takes too long. */
 const KILL_AFTER_MS = 1000;
@@ -21,15 +22,36 @@ export interface ProbeTarget {
   readonly address: string | null;
   /** The address of the agent's host that the task was given. */
   hostAddress(): string | undefined;
+  /** Whether this port of the host is among the task's resources. */
+  holdsPort(port: number): boolean;
   /** What to spawn so that `command` runs inside the task's container. */
   inside(command: Command): InnerCommand;
 }
 
-/** The exit code, or null if the command was ended by a signal or could not start. */
-export function probeCommand(
+export interface Answer {
+  /** The exit code or the HTTP status. Null if the command was ended by a signal or could not start, or no response came. */
+  readonly code: number | null;
+  readonly output: string;
+}
+
+export async function probeCommand(
   target: ProbeTarget,
   info: mesos.CommandInfo,
   signal: AbortSignal,
+): Promise<Answer> {
+  const capture = captureOutput();
+  const code = await runCommand(target, info, signal, capture.fd).catch((error: unknown) => {
+    capture.close();
+    throw error;
+  });
+  return { code, output: capture.close() };
+}
+
+async function runCommand(
+  target: ProbeTarget,
+  info: mesos.CommandInfo,
+  signal: AbortSignal,
+  outputFd: number,
 ): Promise<number | null> {
   const { shell = true, value = '', arguments: args = [] } = info;
   const runId = randomUUID();
@@ -44,7 +66,7 @@ export function probeCommand(
     const child = spawn(file, argv.slice(1), {
       argv0: argv[0] ?? file,
       env,
-      stdio: 'ignore',
+      stdio: ['ignore', outputFd, outputFd],
       detached: true,
     });
     let timer: NodeJS.Timeout | undefined;
@@ -89,18 +111,22 @@ export function probeTcp(host: string, port: number, signal: AbortSignal): Promi
 }
 
 /**
- * The status code, or null if no response came. Redirects are followed only to the same host and port, since the agent
- * must not call whatever a task names.
+ * The output is the body of an error, if `mayRead`. Redirects are followed only to the same host and port, since
+ * the agent must not call whatever a task names.
  */
-export async function probeHttp(first: URL, signal: AbortSignal): Promise<number | null> {
+export async function probeHttp(first: URL, signal: AbortSignal, mayRead?: () => boolean): Promise<Answer> {
   let url = first;
   for (let left = REDIRECTS; ; left--) {
     const response = await get(url, signal);
     const { statusCode = null, headers: { location } = {} } = response ?? {};
+    if (response !== null && response.statusCode! >= 400 && mayRead?.() === true)
+      return { code: statusCode, output: await readBody(response) };
+    response?.destroy();
+    const answer = { code: statusCode, output: '' };
     const redirects = statusCode !== null && statusCode >= 300 && statusCode < 400 && location !== undefined;
-    if (!redirects || left === 0 || !URL.canParse(location, url.href)) return statusCode;
+    if (!redirects || left === 0 || !URL.canParse(location, url.href)) return answer;
     url = new URL(location, url);
-    if (url.origin !== first.origin) return statusCode;
+    if (url.origin !== first.origin) return answer;
   }
 }
 
@@ -108,10 +134,7 @@ function get(url: URL, signal: AbortSignal): Promise<http.IncomingMessage | null
   return new Promise((resolve) => {
     // As in Mesos: a task's certificate names its service, not the address that the agent calls.
     const options = { agent: false, signal, rejectUnauthorized: false } as const;
-    const request = (url.protocol === 'https:' ? https : http).get(url, options, (response) => {
-      resolve(response);
-      request.destroy();
-    });
+    const request = (url.protocol === 'https:' ? https : http).get(url, options, resolve);
     request.on('error', () => resolve(null));
   });
 }

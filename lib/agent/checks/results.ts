@@ -1,61 +1,91 @@
 // What one run of a check or a health check yields.
 import { isIPv6 } from 'node:net';
 import type { mesos } from '../../wire/index.js';
-import { probeCommand, probeHttp, probeTcp, type ProbeTarget } from './probes.js';
+import { probeCommand, probeHttp, probeTcp, type Answer, type ProbeTarget } from './probes.js';
+
+const TIMED_OUT = 'it timed out';
 
 /** The status of a check that has no result: it has not run yet, timed out, or could not be made. */
-export function emptyStatus({ type }: mesos.CheckInfo): mesos.CheckStatusInfo {
+export function emptyStatus(type: mesos.CheckInfo['type']): mesos.CheckStatusInfo {
   if (type === 'HTTP') return { type, http: {} };
   return type === 'TCP' ? { type, tcp: {} } : { type: 'COMMAND', command: {} };
 }
 
-export async function checkStatus(
-  check: mesos.CheckInfo,
+export interface Failure {
+  /** Goes into status messages, so it has none of the task's text. */
+  readonly reason: string;
+  readonly output: string;
+}
+
+export interface CheckResult {
+  readonly status: mesos.CheckStatusInfo;
+  /** Null if the check passed. */
+  readonly failure: Failure | null;
+}
+
+export function runCheck(
+  { type, command, http, tcp }: mesos.CheckInfo,
   target: ProbeTarget,
   signal: AbortSignal,
   scheme: 'http' | 'https',
-): Promise<mesos.CheckStatusInfo> {
-  const { type, command, http, tcp } = check;
-  if (type === 'COMMAND' && command !== undefined) {
-    const code = await probeCommand(target, command.command, signal);
-    if (code !== null) return { type, command: { exit_code: code } };
-  } else if (type === 'HTTP' && http !== undefined) {
-    const code = await httpStatus(target, { ...http, scheme }, signal);
-    if (code !== null) return { type, http: { status_code: code } };
-  } else if (type === 'TCP' && tcp !== undefined) {
-    const succeeded = await acceptsTcp(target, tcp, signal);
-    if (!signal.aborted) return { type, tcp: { succeeded } };
-  }
-  return emptyStatus(check);
+): Promise<CheckResult> {
+  if (type === 'HTTP' && http !== undefined) return checkHttp({ ...http, scheme }, target, signal);
+  if (type === 'TCP' && tcp !== undefined) return checkTcp(tcp, target, signal);
+  return checkCommand(command?.command ?? {}, target, signal);
 }
 
-/** Why the task is not healthy, or null if it is. */
-export async function healthFault(
-  check: mesos.HealthCheck,
-  target: ProbeTarget,
-  signal: AbortSignal,
-): Promise<string | null> {
-  const fault = await probeHealth(check, target, signal);
-  return fault !== null && signal.aborted ? 'it timed out' : fault;
-}
-
-async function probeHealth(
+export function runHealthCheck(
   { type, command, http, tcp }: mesos.HealthCheck,
   target: ProbeTarget,
   signal: AbortSignal,
-): Promise<string | null> {
-  if (type === 'HTTP' && http !== undefined) {
-    const code = await httpStatus(target, http, signal);
-    if (code === null) return `port ${http.port} gave no HTTP response`;
-    return code >= 200 && code < 400 ? null : `the response has status ${code}`;
-  }
-  if (type === 'TCP' && tcp !== undefined)
-    return (await acceptsTcp(target, tcp, signal)) ? null : `port ${tcp.port} refused the connection`;
-  const code = await probeCommand(target, command ?? {}, signal);
-  if (code === null) return 'its command was killed or could not start';
-  return code === 0 ? null : `its command exited with status ${code}`;
+): Promise<CheckResult> {
+  if (type === 'HTTP' && http !== undefined) return checkHttp(http, target, signal);
+  if (type === 'TCP' && tcp !== undefined) return checkTcp(tcp, target, signal);
+  return checkCommand(command ?? {}, target, signal);
 }
 
+async function checkCommand(
+  command: mesos.CommandInfo,
+  target: ProbeTarget,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  const { code, output } = await probeCommand(target, command, signal);
+  if (code === null)
+    return unanswered(
+      'COMMAND',
+      signal.aborted ? TIMED_OUT : 'its command was killed or could not start',
+      output,
+    );
+  return {
+    status: { type: 'COMMAND', command: { exit_code: code } },
+    failure: code === 0 ? null : { reason: `its command exited with status ${code}`, output },
+  };
+}
+
+async function checkHttp(check: HttpCheck, target: ProbeTarget, signal: AbortSignal): Promise<CheckResult> {
+  const { code, output } = await askHttp(target, check, signal);
+  if (code === null)
+    return unanswered('HTTP', signal.aborted ? TIMED_OUT : `port ${check.port} gave no HTTP response`);
+  return {
+    status: { type: 'HTTP', http: { status_code: code } },
+    failure: code >= 200 && code < 400 ? null : { reason: `the response has status ${code}`, output },
+  };
+}
+
+async function checkTcp(check: TcpCheck, target: ProbeTarget, signal: AbortSignal): Promise<CheckResult> {
+  const succeeded = await acceptsTcp(target, check, signal);
+  if (!succeeded && signal.aborted) return unanswered('TCP', TIMED_OUT);
+  return {
+    status: { type: 'TCP', tcp: { succeeded } },
+    failure: succeeded ? null : { reason: `port ${check.port} refused the connection`, output: '' },
+  };
+}
+
+export function unanswered(type: mesos.CheckInfo['type'], reason: string, output = ''): CheckResult {
+  return { status: emptyStatus(type), failure: { reason, output } };
+}
+
+type TcpCheck = NonNullable<mesos.HealthCheck['tcp']>;
 type HttpCheck = NonNullable<mesos.HealthCheck['http']>;
 
 /** In the host's network, a task may listen on loopback, or only on the address that it was given. */
@@ -68,7 +98,7 @@ function* hostsOf(target: ProbeTarget, protocol: string = 'IPv4'): Generator<str
 
 async function acceptsTcp(
   target: ProbeTarget,
-  { port, protocol }: NonNullable<mesos.HealthCheck['tcp']>,
+  { port, protocol }: TcpCheck,
   signal: AbortSignal,
 ): Promise<boolean> {
   for (const host of hostsOf(target, protocol)) {
@@ -78,16 +108,14 @@ async function acceptsTcp(
   return false;
 }
 
-async function httpStatus(
-  target: ProbeTarget,
-  check: HttpCheck,
-  signal: AbortSignal,
-): Promise<number | null> {
+async function askHttp(target: ProbeTarget, check: HttpCheck, signal: AbortSignal): Promise<Answer> {
+  // A check can name any port of the host, and must not show the task what another program answers there.
+  const isOwn = (): boolean => target.address !== null || target.holdsPort(check.port);
   for (const host of hostsOf(target, check.protocol)) {
-    const code = await probeHttp(urlOf(host, check), signal);
-    if (code !== null || signal.aborted) return code;
+    const answer = await probeHttp(urlOf(host, check), signal, isOwn);
+    if (answer.code !== null || signal.aborted) return answer;
   }
-  return null;
+  return { code: null, output: '' };
 }
 
 function urlOf(host: string, { scheme, port, path = '' }: HttpCheck): URL {

@@ -34,7 +34,7 @@ const RETRY_MS = 20;
 
 /** Real pipes that belong to the task's user. Node's own are sockets, which `> /dev/stderr` cannot open. */
 export function openPipes(owner: Owner): Stdio {
-  const [stdin, stdout, stderr] = [pipe(owner), pipe(owner), pipe(owner)];
+  const [stdin, stdout, stderr] = [openPipe(owner), openPipe(owner), openPipe(owner)];
   const childFds = [stdin.read, stdout.write, stderr.write];
   const input = new net.Socket({ fd: stdin.write, readable: false, writable: true });
   const output = (type: Output['type'], fd: number): Output => ({
@@ -94,11 +94,11 @@ export function openTerminal(owner: Owner): Stdio {
   };
 }
 
-function pipe(owner: Owner): { read: number; write: number } {
+export function openPipe(owner?: Owner): { read: number; write: number } {
   const ends = new Int32Array(2);
   libc('pipe', ends);
   for (const fd of ends) closeOnExec(fd, true);
-  if (process.platform === 'linux') giveTo(owner, ends[0]!);
+  if (process.platform === 'linux' && owner !== undefined) giveTo(owner, ends[0]!);
   return { read: ends[0]!, write: ends[1]! };
 }
 

@@ -40,6 +40,7 @@ const REASONS: readonly Reason[] = [
     "clientAddress shows the service its clients' addresses, as under Docker, and restarts nothing",
   ),
   onceIgnored('tty', 'tty'),
+  onceIgnored('stdin_open', 'stdinOpen'),
 ];
 
 export function withUpgradeReasons(changes: readonly SpecChange[]): ExplainedChange[] {

@@ -13,7 +13,8 @@ export async function showRunFailure(io: CliIo, jobs: Jobs, name: string, number
     const task = run.tasks.findLast(({ state }) => state === 'failed');
     if (task === undefined) return;
     io.err(heading(task, TAIL_LINES));
-    for (const line of await stderrTail(jobs.taskFiles(task))) io.err(`${line}\n`);
+    const hasTty = async (): Promise<boolean> => (await jobs.get(name)).spec?.tty === true;
+    for (const line of await stderrTail(jobs.taskFiles(task), hasTty)) io.err(`${line}\n`);
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     io.err(`tepui: cannot read the stderr of ${printable(`${name}: ${error.message}`)}\n`);

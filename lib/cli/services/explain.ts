@@ -1,6 +1,7 @@
 import { TepuiError, shownServiceState } from '../../base/index.js';
 import type { Operator, Service, Spec, WaitingTasks } from '../../client/index.js';
 import { printable } from '../table.js';
+import { failingInstance, readFailedChecks } from './failed-checks.js';
 import { startHint } from './progress.js';
 import { failureLines, troubleLines, waitingLines } from './views.js';
 
@@ -11,6 +12,8 @@ export interface Workload {
   /** A job's own account, which includes its schedule and its parents. */
   readonly explanation?: readonly string[];
   readonly service?: Service;
+  /** See `Progress`. */
+  readonly failedChecks?: readonly string[];
 }
 
 /** Empty if there is none of that name. Unless the kind was asked for, also if the cluster or the caller has no such things. */
@@ -29,7 +32,7 @@ export async function explainWorkload(
         waiting,
         ...(kind === 'job'
           ? { explanation: (await operator.jobs.get(id)).explanation }
-          : { service: await operator.services.get(id) }),
+          : await readService(operator, id)),
       },
     ];
   } catch (error) {
@@ -37,6 +40,17 @@ export async function explainWorkload(
     if (error instanceof TepuiError && absent.includes(error.code)) return [];
     throw error;
   }
+}
+
+async function readService(
+  operator: Operator,
+  name: string,
+): Promise<Pick<Workload, 'service' | 'failedChecks'>> {
+  const service = await operator.services.get(name);
+  if (isFine(service)) return { service };
+  const taskIds = [...(failingInstance(service.instances)?.taskIds ?? []), service.lastFailure?.taskId];
+  const failedChecks = await readFailedChecks(operator, taskIds);
+  return { service, ...(failedChecks.length > 0 && { failedChecks }) };
 }
 
 /** A failure is worth mentioning for this long after the service has recovered. */
@@ -47,7 +61,7 @@ function isFine({ state, problems, waiting, stop, lastFailure }: Service): boole
   return (state === 'healthy' || state === 'stopped') && problems.length + waiting.length === 0;
 }
 
-function explainService(service: Service, nowMs: number): string {
+function explainService(service: Service, failedChecks: readonly string[], nowMs: number): string {
   const { name, state, ready, desired, deployment, lastFailure, version } = service;
   const lines = troubleLines(service, nowMs);
   if (deployment?.state === 'awaiting-promotion')
@@ -57,11 +71,19 @@ function explainService(service: Service, nowMs: number): string {
   if (service.stop !== undefined) lines.push(printable(`It was stopped; ${startHint(service)}`));
   lines.push(`State: ${shownServiceState(service)}, ${ready} of ${desired} ready`);
   if (lastFailure !== undefined && state !== 'deleting') lines.push(...failureLines(service, nowMs));
+  lines.push(...failedChecks);
   return `service ${printable(name)}:\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }
 
-export function describeWaiting({ kind, id, waiting, explanation, service }: Workload): string {
-  if (service !== undefined && !isFine(service)) return explainService(service, Date.now());
+export function describeWaiting({
+  kind,
+  id,
+  waiting,
+  explanation,
+  service,
+  failedChecks = [],
+}: Workload): string {
+  if (service !== undefined && !isFine(service)) return explainService(service, failedChecks, Date.now());
   const subject = printable(`${kind} ${id}`);
   const lines = explanation?.map(printable) ?? waitingLines(waiting, Date.now());
   if (lines.length === 0)

@@ -24,7 +24,8 @@ export async function showDeploymentFailures(
 
 async function failureText(operator: Operator, name: string, taskId: string): Promise<string> {
   try {
-    const lines = await stderrTail(operator.taskFiles(ORCHESTRATOR_ID, taskId, READ_MS));
+    const hasTty = async (): Promise<boolean> => (await operator.services.get(name)).spec?.tty === true;
+    const lines = await stderrTail(operator.taskFiles(ORCHESTRATOR_ID, taskId, READ_MS), hasTty);
     if (lines.length === 0) return '';
     return `tepui: the last lines of the stderr of ${printable(name)}:\n${lines.map((line) => `  ${line}\n`).join('')}`;
   } catch (error) {

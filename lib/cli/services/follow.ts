@@ -6,6 +6,7 @@ import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { showRunFailure } from '../jobs/failure.js';
 import { printable } from '../table.js';
+import { CheckWatcher } from './failed-checks.js';
 import { showDeploymentFailures } from './failure.js';
 import { RunTracker, type AwaitedJob } from './job-progress.js';
 import { PATIENCE_SECONDS } from './patience.js';
@@ -40,14 +41,19 @@ interface Display {
   close(): void;
 }
 
+function checkLines({ failedChecks = [] }: Progress): string {
+  return failedChecks.map((line) => `\n  ${line}`).join('');
+}
+
 /** A line for each change. */
 function plainDisplay(context: Context): Display {
   const last = new Map<string, string>();
   return {
     show(all) {
-      for (const one of all.filter((each) => last.get(titleOf(each)) !== each.message)) {
-        last.set(titleOf(one), one.message);
-        context.print(one, () => `${printable(`${titleOf(one)}: ${one.message}`)}\n`);
+      for (const one of all) {
+        const text = `${printable(`${titleOf(one)}: ${one.message}`)}${checkLines(one)}\n`;
+        if (last.get(titleOf(one)) !== text) context.print(one, () => text);
+        last.set(titleOf(one), text);
       }
     },
     close: () => undefined,
@@ -65,7 +71,7 @@ async function terminalDisplay({ io }: Context): Promise<Display> {
         const { ready, desired, outcome, message } = one;
         const part = desired === 0 ? Number(outcome !== 'pending') : Math.min(1, ready / desired);
         const bar = '#'.repeat(Math.floor(part * BAR_COLUMNS)).padEnd(BAR_COLUMNS, '-');
-        return printable(`${titleOf(one).padEnd(width)}  [${bar}]  ${message}`);
+        return printable(`${titleOf(one).padEnd(width)}  [${bar}]  ${message}`) + checkLines(one);
       });
       update(lines.join('\n'));
     },
@@ -80,13 +86,20 @@ function prefixFor(all: readonly { readonly name: string }[]): string {
   return all.length === 1 ? all[0]!.name : '';
 }
 
-function deploymentPoll({ services }: Operator, awaited: readonly Awaited[]): Poll {
+function deploymentPoll(operator: Operator, awaited: readonly Awaited[]): Poll {
   const names = new Set(awaited.map(({ name }) => name));
   const trackers = awaited.map((one) => new DeploymentTracker(one, names));
-  const watcher = new ServiceWatcher(services, [...names]);
+  const watcher = new ServiceWatcher(operator.services, [...names]);
+  const checks = new CheckWatcher(operator);
   return async () => {
     const byName = await watcher.next();
-    return trackers.map((one) => one.next(byName.get(one.name), performance.now()));
+    const nowMs = performance.now();
+    return Promise.all(
+      trackers.map((one) => {
+        const service = byName.get(one.name);
+        return checks.annotate(one.next(service, nowMs), service, nowMs);
+      }),
+    );
   };
 }
 

@@ -35,6 +35,8 @@ export interface Progress {
   readonly message: string;
   /** The last task that failed, if the deployment did. */
   readonly failedTaskId?: string;
+  /** Lines that say why an instance fails its checks, for a caller who may read its logs. */
+  readonly failedChecks?: readonly string[];
   /** The number of a job's run. */
   readonly run?: number;
 }

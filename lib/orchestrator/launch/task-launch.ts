@@ -174,7 +174,8 @@ export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request
   const [networkKey] = networkKeysInUse(spec);
   if (networkKey !== undefined) return { needs: { protocol: PROTOCOL_OF_NETWORK_OPTIONS, key: networkKey } };
   for (const key of ['tty', 'stdinOpen'] as const)
-    if (containersOf(spec).some((one) => one[key])) return { needs: { protocol: PROTOCOL_OF_TERMINALS, key } };
+    if (containersOf(spec).some((one) => one[key]))
+      return { needs: { protocol: PROTOCOL_OF_TERMINALS, key } };
   if (spec.kind === 'service' && spec.idle === true)
     return { needs: { protocol: PROTOCOL_OF_IDLE_CONTAINERS, key: 'idle' } };
   if (allowed !== UNRESTRICTED && allowed.imageUsers !== undefined)

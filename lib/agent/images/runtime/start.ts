@@ -21,7 +21,11 @@ export function prepareStart(bundle: string, record: BundleRecord): Command {
       ? prepareMountScript(bundle, record)
       : nodeCommand('./start-main.js', bundle);
   // A shell enters cgroups at a fraction of the cost of the supervisor's helper.
-  return { file: '/bin/sh', argv: ['sh', '-c', `exec "$@"${prepareInput(bundle, record)}`, 'sh', ...argv], env };
+  return {
+    file: '/bin/sh',
+    argv: ['sh', '-c', `exec "$@"${prepareInput(bundle, record)}`, 'sh', ...argv],
+    env,
+  };
 }
 
 /** Returns the redirection of the runtime's input. The runtime alone holds it open, so it outlasts the agent and the supervisor. */

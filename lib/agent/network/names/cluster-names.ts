@@ -72,7 +72,11 @@ export class ClusterNames implements NetworkUser {
       { onChange: () => this.changed(), onLost: (subnet) => this.reset(subnet) },
       this.logger,
     );
-    const subsets = new SubsetChecks(SYSTEM.timers, probeHttp, () => this.changed());
+    const subsets = new SubsetChecks(
+      SYSTEM.timers,
+      async (url, signal) => (await probeHttp(url, signal)).code,
+      () => this.changed(),
+    );
     // The rules of the agent's last run stay until the checks have results.
     await subsets.follow(this.viewFor(router).services);
     this.view = null;

@@ -60,7 +60,10 @@ function capabilities(written: readonly string[] | undefined): string[] | undefi
 
 function mapStreams(frame: Frame, { name, service, at, draft }: Workload): void {
   const { isUpgrading, deployed } = frame.answers;
-  for (const [written, key] of [['tty', 'tty'], ['stdin_open', 'stdinOpen']] as const) {
+  for (const [written, key] of [
+    ['tty', 'tty'],
+    ['stdin_open', 'stdinOpen'],
+  ] as const) {
     if (service[written] !== true) continue;
     if (isUpgrading === true && deployed?.get(name)?.[key] !== true)
       frame.warn([...at, written], 'is ignored until all masters and agents are upgraded. Then apply again');

@@ -12,6 +12,7 @@ import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { ORCHESTRATOR, links } from '../../shell/links.js';
+import { FailedChecks } from '../tasks/failed-checks.js';
 import { Terminal } from '../tasks/terminal.js';
 import { ServiceLogs } from './logs.js';
 import { Rollout } from './rollout.js';
@@ -21,6 +22,12 @@ const MAX_INSTANCES = 100_000;
 
 function stateOf({ state, ready, healthy }: api.InstanceStatus): string {
   return state !== 'running' ? state : healthy === false ? 'unhealthy' : ready ? 'ready' : 'not-ready';
+}
+
+/** The tasks of the instance whose checks are most likely to explain the service's trouble. */
+function failingTasks({ instances, last_failure: failure }: api.ServiceStatus): readonly string[] {
+  const inState = (state: string) => instances.find((one) => stateOf(one) === state)?.task_ids;
+  return inState('unhealthy') ?? inState('not-ready') ?? (failure ? [failure.task_id] : []);
 }
 
 function taskOf({ id, task_ids: ids }: api.InstanceStatus, ...rest: string[]): string {
@@ -142,6 +149,9 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
               Overview: () => (
                 <>
                   <Rollout service={service!} />
+                  {failingTasks(service!).map((id) => (
+                    <FailedChecks key={id} task={{ framework_id: ORCHESTRATOR, task_id: id }} />
+                  ))}
                   {service!.network && <Network of={service!.network} />}
                   <Card flush title="Instances">
                     <Table

@@ -11,6 +11,7 @@ import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
+import { FailedChecks } from './failed-checks.js';
 import { Files } from './files.js';
 import { Logs } from './logs.js';
 import { ACTIVE_PHASES } from './tasks.js';
@@ -86,6 +87,9 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
       )}
       {active && details.kill_requested && (
         <Notice tone="warn">A kill was requested. The task has not exited yet.</Notice>
+      )}
+      {(service !== '' || healthy === false) && (
+        <FailedChecks key={task.id} task={{ framework_id: task.framework_id, task_id: task.id }} />
       )}
       {task.phase === 'running' && (
         <Usage

@@ -1,0 +1,69 @@
+// Collects a bounded part of what a check prints or answers.
+import fs from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import net from 'node:net';
+import { drain, openPipe } from '../nested/stdio.js';
+
+/** As much as Docker keeps. */
+const KEPT_BYTES = 4096;
+/** A command that prints without end must not keep the agent busy, so it waits after each such amount. */
+const BURST_BYTES = 2 ** 20;
+const PAUSE_MS = 20;
+/** The status has decided the check, so a slow body is not awaited. */
+const BODY_MS = 500;
+
+export interface Capture {
+  /** For the command's stdout and stderr. */
+  readonly fd: number;
+  /** Returns the end of the output. Call it once. */
+  close(): string;
+}
+
+export function captureOutput(): Capture {
+  const { read, write } = openPipe();
+  // The task's user may open it again, as /dev/stderr.
+  if (process.platform === 'linux') fs.fchmodSync(write, 0o622);
+  const stream = new net.Socket({ fd: read, readable: true, writable: false });
+  let kept = Buffer.alloc(0);
+  let burstBytes = 0;
+  const keep = (chunk: Buffer): void => {
+    kept = Buffer.concat([kept, chunk.subarray(-KEPT_BYTES)]).subarray(-KEPT_BYTES);
+  };
+  stream
+    .on('error', () => {})
+    .on('data', (chunk: Buffer) => {
+      keep(chunk);
+      burstBytes += chunk.length;
+      if (burstBytes < BURST_BYTES) return;
+      burstBytes = 0;
+      stream.pause();
+      setTimeout(() => stream.resume(), PAUSE_MS).unref();
+    });
+  return {
+    fd: write,
+    close() {
+      fs.closeSync(write);
+      for (const chunk of drain({ type: 'STDOUT', stream, fd: read })) keep(chunk);
+      stream.destroy();
+      return kept.toString();
+    },
+  };
+}
+
+/** Resolves with the beginning of the body, and closes the response. */
+export function readBody(response: IncomingMessage): Promise<string> {
+  return new Promise((resolve) => {
+    let kept = Buffer.alloc(0);
+    const timer = setTimeout(() => response.destroy(), BODY_MS);
+    response
+      .on('error', () => {})
+      .on('data', (chunk: Buffer) => {
+        kept = Buffer.concat([kept, chunk.subarray(0, KEPT_BYTES - kept.length)]);
+        if (kept.length === KEPT_BYTES) response.destroy();
+      });
+    response.once('close', () => {
+      clearTimeout(timer);
+      resolve(kept.toString());
+    });
+  });
+}
