@@ -21,6 +21,7 @@ const TIERS = [
   'production',
   'compose',
   'docker',
+  'applications',
   'marathon',
 ];
 const BENCH = path.join(__dirname, '..', 'bench');

@@ -7,6 +7,7 @@ const under = (directory) => built(`${directory}/**/*`);
 
 /** Tests that need root, third-party software or the git history. Each has a tier of its own. */
 const SEPARATE = [
+  under('applications'),
   under('backups'),
   under('copies'),
   under('browser'),

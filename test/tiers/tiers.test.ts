@@ -44,6 +44,7 @@ describe('the test tiers', () => {
       'deploy',
       'production',
       'docker',
+      'applications',
       'entry',
       'backups',
       'copies',

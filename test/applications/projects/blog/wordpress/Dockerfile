@@ -1,0 +1,3 @@
+ARG REGISTRY
+FROM ${REGISTRY}/wordpress
+COPY plugins /usr/src/plugins

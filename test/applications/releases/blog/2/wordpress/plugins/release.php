@@ -1,0 +1,3 @@
+<?php
+// Plugin Name: Release
+add_action('send_headers', fn() => header('X-Release: 2'));
