@@ -74,11 +74,15 @@ export const CASES: Readonly<Record<string, Case>> = {
     expected: { ...UNPRIVILEGED, 'write./tmp/new': 'no' },
   },
   terminal: {
-    docker: '--tty --user app',
-    spec: { tty: true, imageUser: 'app' },
+    docker: '--tty --user app --env OPEN_INPUT=1',
+    spec: { tty: true, imageUser: 'app', env: { OPEN_INPUT: '1' } },
     expected: { 'env.TERM': 'xterm', 'stream.1': 'character special file' },
   },
-  'open-input': { docker: '--interactive', spec: { stdinOpen: true }, expected: { 'stream.0': 'fifo' } },
+  'open-input': {
+    docker: '--interactive --env OPEN_INPUT=1',
+    spec: { stdinOpen: true, env: { OPEN_INPUT: '1' } },
+    expected: { input: 'waits' },
+  },
   capabilities: {
     docker: '--cap-drop ALL --cap-add NET_RAW',
     spec: { capDrop: ['ALL'], capAdd: ['NET_RAW'] },

@@ -58,7 +58,7 @@ files() {
     can "write.$file" append "$file"
   done
   for fd in 0 1 2; do echo "stream.$fd $(stat -Lc %F /proc/$$/fd/$fd)"; done
-  fact input cat
+  if [ -z "${OPEN_INPUT:-}" ]; then fact input cat; elif ! timeout 1 cat 2>/dev/null; then echo "input waits"; fi
   /probe/calls streams
 }
 

@@ -70,7 +70,6 @@ describe('a Compose service', () => {
       app,
       direct: { ...app, healthcheck: { ...healthcheck, test: ['CMD', 'curl'] } },
     });
-    console.log(stdout, await tepui('explain', 'sick/app')); // DEBUG
     assert.match(stdout, /curl: not found[^]*sick\/app: version 1 failed/);
     await shows('curl: not found', 'explain', 'sick/app');
     await shows('executable file not found', 'explain', 'sick/direct');
