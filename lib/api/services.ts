@@ -115,6 +115,9 @@ export const SERVICES: readonly ServiceRow[] = [
     trustRegistry: 'registry.trust',
     getRegistryLogin: 'registry.push',
     removeRegistry: 'registry.trust',
+    findRegistryServer: 'registry.push',
+    addPullLogin: 'registry.trust',
+    removePullLogins: 'registry.trust',
   }),
   row(notificationsService, {
     listReceivers: 'doctor.read',

@@ -99,7 +99,7 @@ const ROWS = {
   'secret.list': { grant: 'operator', on: 'secret', does: 'See the name and version of a secret' },
   'secret.write': { grant: 'admin', on: 'secret', audited: true, does: 'Create, change and delete secrets' },
   'secret.use': { grant: 'admin', on: 'secret', does: 'Hand a secret to a task' },
-  'registry.push': { grant: 'operator', on: 'none', audited: true, does: "Read the password of the cluster's registry, which pulls and pushes all its images" },
+  'registry.push': { grant: 'operator', on: 'none', audited: true, does: "Read the password of the cluster's registry, which pulls and pushes all its images, and reach it through the masters" },
   'registry.trust': { grant: 'admin', on: 'none', audited: true, does: 'Make all agents trust a registry and log in to it, or undo that' },
 
   'leader.transfer': { grant: 'operator', on: 'none', audited: true, does: 'Transfer leadership' },

@@ -31,3 +31,14 @@ export function imageReferenceOf(text: string): ImageReference | null {
 export function namesRegistry(part: string): boolean {
   return /[.:]/.test(part) || part === 'localhost';
 }
+
+/** `HOST[:PORT]` from the spellings that `docker login` takes. Docker Hub is `docker.io`. Null if the text is no address. */
+export function registryAddressOf(text: string): string | null {
+  if (text.length > LONGEST) return null;
+  const address = text
+    .toLowerCase()
+    .replace(/^https?:\/\//, '')
+    .replace(/(?:\/v[12])?\/?$/, '')
+    .replace(/^(?:(?:index|registry-1)\.docker\.io|(?:registry\.)?hub\.docker\.com)$/, 'docker.io');
+  return REGISTRY_NAME.test(address) && namesRegistry(address) ? address : null;
+}

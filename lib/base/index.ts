@@ -37,7 +37,13 @@ export {
   type SessionId,
   type TaskId,
 } from './ids.js';
-export { REGISTRY_NAME, imageReferenceOf, namesRegistry, type ImageReference } from './image-reference.js';
+export {
+  REGISTRY_NAME,
+  imageReferenceOf,
+  namesRegistry,
+  registryAddressOf,
+  type ImageReference,
+} from './image-reference.js';
 export {
   COMMON_CAPABILITIES,
   describeAccess,

@@ -24,6 +24,7 @@ import { FolderSize } from './folder-size.js';
 import { generatedServices, type ServiceSource } from './services.js';
 import type { Secrets } from './secrets.js';
 import { unreservedDiskMb } from '../orchestrator/index.js';
+import { RegistryServers } from './registry-servers.js';
 import { every } from './every.js';
 
 export interface ListenerSource extends ServiceSource {
@@ -50,9 +51,10 @@ export function makeGrpcDoor(source: ListenerSource): GrpcDoor {
       unreservedDiskMb(source.orchestrator.view.world(), role),
     ),
     scheduler: schedulerHandlers(master.scheduler),
-    relay: relayHandlers(agents, replica, (access, service) =>
-      findOwnCopy(source.orchestrator.view.world(), access, service),
-    ),
+    relay: relayHandlers(agents, replica, {
+      findOwnCopy: (access, service) => findOwnCopy(source.orchestrator.view.world(), access, service),
+      registries: new RegistryServers(source.protection.registries, source.orchestrator.view),
+    }),
     agents: agentHandlers(agents, source.secrets.tls === null ? null : new AgentGate(replica)),
     statusRelay: (ownStatus) => source.observer.statusRelay(ownStatus),
     more: generatedServices(source),

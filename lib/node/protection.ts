@@ -5,7 +5,7 @@ import { certificateWarnings, type ServiceDirectory } from '../discovery/index.j
 import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext, Authority } from '../master/index.js';
-import { RegistryStore, SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
+import { PullLoginStore, RegistryStore, SecretStore, checkSecretIsFor } from '../master/secrets/index.js';
 import { Throttle } from '../master/throttle/index.js';
 import { UploadStore } from '../master/uploads/index.js';
 import { notificationsHandlers } from '../notify/index.js';
@@ -29,12 +29,14 @@ import {
   type Question,
 } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
+import { RegistryServers } from './registry-servers.js';
 
 /** A master's secrets, uploads, audit log and limits per principal, and its checks for znodes and for the clients of agents. */
 export class Protection {
   readonly tree: TreeGuard;
   readonly secrets: SecretStore;
   readonly registries: RegistryStore;
+  private readonly pullLogins: PullLoginStore;
   private readonly uploads: UploadStore;
   private readonly context: MasterContext;
   private readonly config: MasterConfig;
@@ -51,6 +53,7 @@ export class Protection {
     this.audit = new AuditLog(context, { ...config.audit, enabled: this.audits });
     this.secrets = new SecretStore(context.replica, ring, context.clock);
     this.registries = new RegistryStore(this.secrets, context.replica);
+    this.pullLogins = new PullLoginStore(this.secrets, context.replica, context.clock);
     this.uploads = new UploadStore(context);
   }
 
@@ -82,10 +85,17 @@ export class Protection {
         ),
       ),
       serve(registriesService, {
-        listRegistries: async () => ({ registries: await this.registries.list() }),
+        listRegistries: async () => ({
+          registries: await this.registries.list(),
+          pull_logins: await this.pullLogins.list(),
+        }),
         trustRegistry: (login, { access }) => this.registries.trust(login, access.principal.name),
         getRegistryLogin: ({ address }) => this.registries.login(address),
         removeRegistry: ({ address }) => this.registries.remove(address).then(() => ({})),
+        findRegistryServer: ({ address }) => new RegistryServers(this.registries, view).find(address),
+        addPullLogin: (request, { access }) => this.pullLogins.add(request, access.principal.name),
+        removePullLogins: (request, { access }) =>
+          this.pullLogins.remove(request, access.principal.name).then(() => ({})),
       }),
       serve(notificationsService, notificationsHandlers(this.context, this.secrets)),
       serve(uploadsService, {
@@ -118,8 +128,11 @@ export class Protection {
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;
     if (question.kind === 'access') return judgeAgentClient(this.authority, replica, agentId, question);
-    if (question.kind === 'registry')
-      return { secret: await this.registries.encodedLoginForPull(question.address) };
+    if (question.kind === 'registry') {
+      const { address, role = '' } = question;
+      const trusted = role === '' ? await this.registries.encodedLoginForPull(address) : null;
+      return { secret: trusted?.length ? trusted : await this.pullLogins.encodedLogin(address, role) };
+    }
     if (question.kind === 'upload') return { upload: this.uploads.read(question.id, question.offset) };
     if (question.latest === true) await currentState(replica);
     checkSecretIsFor(replica.machine, agentId, question);

@@ -47,7 +47,7 @@ class Rig {
   }
 
   want(...names: string[]): Promise<string[]> {
-    const images = STANDBY_IMAGES.encode({ digest: names.join(), images: names });
+    const images = STANDBY_IMAGES.encode({ digest: names.join(), images: names, roles: [] });
     this.questions.answered({ id: this.lastQuestion, refused: null, secret: EMPTY, visible: EMPTY, images });
     return this.pullsAfter(0);
   }

@@ -68,6 +68,56 @@ describe("the agents' trust in a registry", () => {
     );
   });
 
+  describe('with logins for pulls', () => {
+    const hub = { address: 'docker.io', username: 'all', password: 'hub-token' };
+    const add = (change: object) => cluster.admin.invoke(methods.addPullLogin, { ...hub, ...change });
+    const listed = async (): Promise<string[]> =>
+      (await cluster.admin.invoke(methods.listRegistries, {})).pull_logins
+        .map((one) => [one.address, one.username, ...one.roles].join(' '))
+        .sort();
+
+    beforeEach(() => add({}));
+    afterEach(() => cluster.admin.invoke(methods.removePullLogins, { address: 'index.docker.io' }));
+
+    it("takes Docker Hub's spellings for one registry", async () => {
+      for (const spelling of ['https://index.docker.io/v1/', 'registry-1.docker.io', 'Hub.Docker.com'])
+        await add({ address: spelling });
+      assert.deepEqual(await listed(), ['docker.io all']);
+    });
+
+    it('has one login for each role, and loses none that are added at once', async () => {
+      await Promise.all([add({ username: 'a', roles: ['x', 'y'] }), add({ username: 'b', roles: ['z'] })]);
+      await add({ username: 'c', roles: ['y'] });
+      await cluster.admin.invoke(methods.removePullLogins, { address: hub.address, username: 'all' });
+      assert.deepEqual(await listed(), ['docker.io a x', 'docker.io b z', 'docker.io c y']);
+    });
+
+    it('gives their passwords to nobody, and does not offer them for builds', async () => {
+      await assert.rejects(
+        cluster.admin.invoke(methods.getRegistryLogin, { address: hub.address }),
+        /has no login/,
+      );
+      const list = await cluster.admin.invoke(methods.listRegistries, {});
+      assert.equal(list.registries.length, 1);
+      const audit = await cluster.admin.invoke(auditService.methods.listEntries, {});
+      assert.ok(!JSON.stringify([list, audit]).includes(hub.password));
+    });
+
+    it('refuses bad input, and an operator', async () => {
+      for (const change of [
+        { address },
+        { address: 'ghcr.io/acme' },
+        { address: 'acme' },
+        { roles: [''] },
+        { username: 'a:b' },
+      ])
+        await assert.rejects(add(change), { code: 'INVALID_ARGUMENT' });
+      const operator = cluster.operator(await cluster.token('op', ['operator']));
+      await assert.rejects(operator.invoke(methods.addPullLogin, hub), DENIED);
+      assert.deepEqual(await listed(), ['docker.io all']);
+    });
+  });
+
   it('is refused for a pattern, a path, or a CA that is none', async () => {
     for (const change of [{ address: '*.test' }, { address: 'a.test/b' }, { ca: 'text' }, { password: '' }])
       await assert.rejects(cluster.admin.invoke(methods.trustRegistry, { ...login, ...change }), {

@@ -89,7 +89,7 @@ async function serveVolumes(
   signal: AbortSignal,
 ): Promise<Given<api.VolumeAnswer>> {
   if (call.verb === 'LIST_IMAGE_VOLUMES')
-    return { image_volumes: await context.declaredVolumes.list(call.image, signal) };
+    return { image_volumes: await context.declaredVolumes.list(call.image, call.image_role, signal) };
   if (call.verb === 'BACK_UP' || call.verb === 'PROBE_REPOSITORY')
     return { backup: await context.backups.serve(call, signal) };
   if (call.verb === 'COPY') return { copy: await context.copies.serve(call.copy, signal) };

@@ -22,25 +22,26 @@ export class DeclaredVolumes {
   }
 
   /** The answer is not `done` if the signal aborts first. */
-  async list(image: string, signal: AbortSignal): Promise<Answer> {
-    if (!this.lookups.has(image)) {
+  async list(image: string, role: string | undefined, signal: AbortSignal): Promise<Answer> {
+    const key = `${image} ${role ?? ''}`;
+    if (!this.lookups.has(key)) {
       if (this.lookups.size >= LIMITS.lookups)
         return { done: true, failure: `the agent is inspecting ${LIMITS.lookups} other images` };
       this.lookups.set(
-        image,
-        this.lookUp(image).finally(() => this.lookups.delete(image)),
+        key,
+        this.lookUp(image, role).finally(() => this.lookups.delete(key)),
       );
     }
-    return (await unlessAborted(this.lookups.get(image)!, signal)) ?? {};
+    return (await unlessAborted(this.lookups.get(key)!, signal)) ?? {};
   }
 
-  private async lookUp(image: string): Promise<Answer> {
+  private async lookUp(image: string, role: string | undefined): Promise<Answer> {
     const obstacle = imageObstacle(this.settings);
     if (obstacle !== undefined) return { done: true, failure: obstacle };
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), LIMITS.lookupMs);
     try {
-      const source = sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), this.settings);
+      const source = sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), this.settings, role);
       const { volumes = [], healthcheck } = await this.store.describe(source, late.signal);
       const paths = [...new Set(volumes.map((one) => path.posix.resolve('/', one)))];
       const usable = paths.filter((one) => one !== '/' && one.length <= LIMITS.characters);

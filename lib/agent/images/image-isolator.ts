@@ -81,7 +81,7 @@ export class ImageIsolator implements Isolator {
     const auths = config === undefined ? spec.auths : registryAuthsOf(config, 'the secret of docker.config');
     const image = await this.store.acquire(
       container.id,
-      sourceOf({ ...spec, auths }, this.settings),
+      sourceOf({ ...spec, auths }, this.settings, container.role),
       spec.forcePull,
       signal,
     );

@@ -22,14 +22,17 @@ import {
 
 const TASK_ACTIONS: ReadonlySet<Action> = new Set(['sandbox.read', 'task.exec', 'task.forward']);
 
-/** The service as a target, if it is a copy that the caller has applied with `tepui run --like`. */
-export type OwnCopyFinder = (access: Access, service: string) => Target | null;
+export interface ServiceLookups {
+  /** The service as a target, if it is a copy that the caller has applied with `tepui run --like`. */
+  readonly findOwnCopy: (access: Access, service: string) => Target | null;
+  readonly registries: { isServer(service: string, port: string | undefined): Promise<boolean> };
+}
 
 export async function checkAgentRequest(
   replica: Replica,
   access: Access,
   request: api.AgentRequest,
-  findOwnCopy: OwnCopyFinder,
+  { findOwnCopy, registries }: ServiceLookups,
 ): Promise<void> {
   const { agent_id: agentId, task, call, tunnel } = request;
   if (request.diagnose !== undefined)
@@ -62,6 +65,11 @@ export async function checkAgentRequest(
       const copy = service && access.allows('task.launch', target) ? findOwnCopy(access, service) : null;
       if (copy !== null)
         return launches ? access.check('service.write', { ...copy, id: ids.taskId }) : undefined;
+    }
+    if (found !== null && !isAllowed && action === 'task.forward' && access.allowsAll('registry.push')) {
+      const { service } = readTaskLaunch(ids.frameworkId, decodeTaskSpec(found.spec) ?? undefined);
+      if (service && (await registries.isServer(service, tunnel?.open)))
+        return launches ? access.check('registry.push', { id: ids.taskId }) : undefined;
     }
     return checkTask(replica, access, action, ids);
   }

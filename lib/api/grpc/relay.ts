@@ -3,17 +3,17 @@ import type { AgentService } from '../../master/agents/index.js';
 import type { Replica } from '../../replica/index.js';
 import { EncodedMessage, type Handlers } from '../../net/index.js';
 import { required, type RelayMethods } from '../../wire/index.js';
-import { checkAgentRequest, filteredReply, withCallersLimits, type OwnCopyFinder } from './relay-access.js';
+import { checkAgentRequest, filteredReply, withCallersLimits, type ServiceLookups } from './relay-access.js';
 
 export function relayHandlers(
   { relay }: AgentService,
   replica: Replica,
-  findOwnCopy: OwnCopyFinder,
+  lookups: ServiceLookups,
 ): Handlers<RelayMethods> {
   return {
     callAgent: async (request, { access }) => {
       if (request.write_session) required(request.write_session.input, 'input');
-      await checkAgentRequest(replica, access, request, findOwnCopy);
+      await checkAgentRequest(replica, access, request, lookups);
       const relayed = withCallersLimits(replica.machine, access, request);
       const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(relayed, resolve));
       if (answer instanceof TepuiError) throw answer;

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/index.js';
-import { registriesService } from '../../wire/index.js';
+import { TepuiError, registryAddressOf } from '../../base/index.js';
+import { registriesService, type api } from '../../wire/index.js';
 import { checkRegistryName } from '../build/registry-name.js';
-import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { addClientFlags, read, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList, addShow } from '../nouns.js';
 import { table } from '../table.js';
@@ -10,46 +10,116 @@ import { withOperator } from './with-operator.js';
 
 const { methods } = registriesService;
 
+interface LoginFlags extends ClientFlags {
+  readonly username?: string;
+  readonly password?: string;
+  readonly role?: readonly string[];
+  readonly registryCa?: string;
+}
+
 export function addRegistries(program: Command, run: Run): void {
   const command = program
     .command('registries')
     .description(
-      'List the image registries that all agents trust and log in to; `tepui install registry` adds one',
+      'List the image registries that agents log in to; `tepui install registry` starts one in the cluster',
     );
   addList(command, run, list);
   addShow(command, run, { thing: 'registry', list, by: [['<address>', 'its address', ['address']]] });
-  const verb = (name: string, description: string, help: string, action: typeof use): void => {
+  const verb = (name: string, description: string, help: string, action: typeof add): Command => {
     const one = addClientFlags(command.command(name).description(description).argument('<address>', help));
-    one.action((address: string) =>
-      run(one.optsWithGlobals<ClientFlags>(), (context) => action(context, address)),
+    return one.action((address: string) =>
+      run(one.optsWithGlobals<LoginFlags>(), (context) => action(context, address)),
     );
   };
+  verb(
+    'add',
+    'Store a login with which all agents pull from a registry, or replace its password and roles',
+    'such as docker.io, ghcr.io or registry.example.com:5000',
+    add,
+  )
+    .requiredOption('--username <name>', 'the user at the registry')
+    .requiredOption('--password <@file>', 'the file with the password or access token')
+    .option(
+      '--role <role,…>',
+      'only for these roles and those below them; default: all roles',
+      (text: string, before: readonly string[] = []) => [...before, ...text.split(',')],
+    )
+    .option('--registry-ca <file>', "the certificate of the registry's CA, if that is not a public one");
   verb(
     'use',
     'Name in your context the registry that `tepui apply --build` pushes to',
     'one of the list, or any other, such as ghcr.io/acme',
     use,
   );
-  verb('remove', "End the agents' trust in a registry, and forget its password", 'its address', remove);
+  verb(
+    'remove',
+    "End the agents' trust in a registry, and forget its passwords",
+    'its address',
+    remove,
+  ).option('--username <name>', "remove only this user's login");
+}
+
+function describeRoles(roles: readonly string[]): string {
+  return roles.length === 0 ? 'all roles' : `the role${roles.length > 1 ? 's' : ''} ${roles.join(', ')}`;
 }
 
 function list(context: Context): Promise<number> {
   return withOperator(context, async (operator) => {
-    const { registries } = await operator.invoke(methods.listRegistries, {});
-    const items = registries.map(({ address, manager, updated_ms: updatedMs, updated_by: updatedBy }) => ({
-      address,
-      manager,
-      updatedMs,
-      updatedBy,
+    const { registries, pull_logins: logins } = await operator.invoke(methods.listRegistries, {});
+    // The last login of an address is its newest.
+    const latest = new Map([...logins, ...registries].map((one) => [one.address, one]));
+    const items = [...new Set([...registries, ...latest.values()])].map((one) => ({
+      address: one.address,
+      manager: 'manager' in one ? one.manager : '',
+      updatedMs: one.updated_ms,
+      updatedBy: one.updated_by,
+      logins: logins
+        .filter(({ address }) => address === one.address)
+        .map(({ username, roles }) => ({ username, roles })),
     }));
-    const rows = items.map((one) => [one.address, one.manager, one.updatedBy]);
+    const rows = [
+      ...registries.map((one) => [one.address, one.manager, one.updated_by, '', '(all)']),
+      ...logins.map((one) => [one.address, '', one.updated_by, one.username, one.roles.join() || '(all)']),
+    ];
     context.print({ items }, () =>
       items.length === 0
-        ? 'the cluster has no registry; `tepui install registry` provides one\n'
+        ? 'the cluster has no registry; `tepui install registry` provides one, and `tepui registries add` logs in to another\n'
         : table(
-            ['ADDRESS', 'MANAGER', 'TRUSTED BY'].map((title) => ({ title })),
+            ['ADDRESS', 'MANAGER', 'TRUSTED BY', 'USER', 'ROLES'].map((title) => ({ title })),
             rows,
           ),
+    );
+    return EXIT.done;
+  });
+}
+
+function loginRequest(address: string, flags: LoginFlags): api.AddPullLoginRequest {
+  const { username = '', password: file = '', role = [], registryCa } = flags;
+  if (!file.startsWith('@'))
+    throw new TepuiError(
+      'USAGE',
+      '--password: write @FILE, since other users of this host can see arguments',
+    );
+  const password = read('--password', file.slice(1)).replace(/[\r\n]+$/, '');
+  if (password === '') throw new TepuiError('USAGE', '--password: the file is empty');
+  const ca = registryCa === undefined ? '' : read('--registry-ca', registryCa);
+  return { address, username, password, roles: [...role], ca };
+}
+
+async function add(context: Context<LoginFlags>, written: string): Promise<number> {
+  const request = loginRequest(written, context.flags);
+  return withOperator(context, async (operator) => {
+    const { login, replaced } = await operator.invoke(methods.addPullLogin, request);
+    const { address, username, roles } = login!;
+    for (const old of replaced.filter(
+      (one) => one.username !== username || one.roles.join() !== roles.join(),
+    ))
+      context.io.err(
+        `tepui: warning: until now, the login of ${old.username} was for ${describeRoles(old.roles)}\n`,
+      );
+    context.print(
+      { address, username, roles },
+      () => `agents pull from ${address} as ${username} for ${describeRoles(roles)}\n`,
     );
     return EXIT.done;
   });
@@ -67,10 +137,23 @@ async function use(context: Context, registry: string): Promise<number> {
   return EXIT.done;
 }
 
-function remove(context: Context, address: string): Promise<number> {
+async function remove(context: Context<LoginFlags>, address: string): Promise<number> {
+  const { username } = context.flags;
+  if (username === '')
+    throw new TepuiError('USAGE', '--username is empty; leave it out to remove all logins');
   return withOperator(context, async (operator) => {
-    await operator.invoke(methods.removeRegistry, { address });
-    context.print({ address }, () => `agents no longer trust the registry ${address}\n`);
+    const { pull_logins: logins } = await operator.invoke(methods.listRegistries, {});
+    if (username !== undefined || logins.some((one) => one.address === registryAddressOf(address))) {
+      await operator.invoke(methods.removePullLogins, { address, username: username ?? '' });
+      const user = username === undefined ? '' : ` as ${username}`;
+      context.print(
+        { address },
+        () => `agents no longer log in to ${address}${user}; running tasks continue\n`,
+      );
+    } else {
+      await operator.invoke(methods.removeRegistry, { address });
+      context.print({ address }, () => `agents no longer trust the registry ${address}\n`);
+    }
     return EXIT.done;
   });
 }

@@ -100,6 +100,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui notifications remove ops',
   'tepui registries list',
   'tepui registries show 10.0.0.7:31000',
+  'tepui registries add ghcr.io --username deploy --password @token.txt',
   'tepui registries use ghcr.io/acme',
   'tepui registries remove 10.0.0.7:31000',
   'tepui lb --listen 0.0.0.0:80',

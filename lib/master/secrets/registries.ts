@@ -8,8 +8,8 @@ import { openSecret } from './offline.js';
 import { NAMESPACE, type SecretStore } from './store.js';
 
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches these. */
-const REGISTRY_PREFIX = '@registries/';
-const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
+export const REGISTRY_PREFIX = '@registries/';
+export const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
 const ADDRESS = /^(?:[a-z\d][a-z\d.-]{0,252}|\[[\da-f:]{2,39}\])(?::\d{1,5})?$/;
 const MOST_REGISTRIES = 64;
 /** From an address that a registry had before a rebuild or a move to its manager. The names of images still have that address. */
@@ -117,7 +117,7 @@ function retirementWrites(address: string, manager: string): RecordWrite[] {
   ];
 }
 
-function loginFault({ address, manager, ca, username, password }: api.RegistryLogin): string | null {
+export function loginFault({ address, manager, ca, username, password }: api.RegistryLogin): string | null {
   if (!ADDRESS.test(address)) return 'the address must be HOST or HOST:PORT in lower case, without a path';
   if (manager.length > 256) return 'the manager may have 256 characters';
   if (!/^[^:]+$/.test(username) || password === '')

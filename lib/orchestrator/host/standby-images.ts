@@ -14,6 +14,7 @@ import type { OrchestratorView } from './view.js';
 interface Entry {
   readonly standbys: readonly string[];
   readonly images: readonly string[];
+  readonly role: string;
   readonly priority: number;
 }
 
@@ -51,19 +52,22 @@ export class StandbyImageFeed {
   async listAfter(agentId: string, known: string): Promise<Uint8Array> {
     if (!this.isFollowing) this.follow();
     for (;;) {
-      const images = this.imagesFor(agentId);
-      const digest = images.length === 0 ? '' : createHash('sha256').update(images.join()).digest('hex');
-      if (digest !== known) return STANDBY_IMAGES.encode({ digest, images });
+      const wanted = this.imagesFor(agentId);
+      const [images, roles] = [wanted.map(([image]) => image), wanted.map(([, role]) => role)];
+      const digest = images.length === 0 ? '' : createHash('sha256').update(wanted.join()).digest('hex');
+      if (digest !== known) return STANDBY_IMAGES.encode({ digest, images, roles });
       this.waiting.get(agentId)?.(false);
       if (!(await new Promise<boolean>((resolve) => this.waiting.set(agentId, resolve))))
         throw new TepuiError('INVALID_ARGUMENT', 'the agent has asked for its images again');
     }
   }
 
-  private imagesFor(agentId: string): string[] {
+  private imagesFor(agentId: string): [image: string, role: string][] {
     const entries = [...(this.byAgent.get(agentId) ?? [])].sort().map((owner) => this.byService.get(owner)!);
-    const images = entries.sort((a, b) => b.priority - a.priority).flatMap((one) => one.images);
-    return [...new Set(images)].slice(0, MOST_STANDBY_IMAGES);
+    const roles = new Map<string, string>();
+    for (const { images, role } of entries.sort((a, b) => b.priority - a.priority))
+      for (const image of images) if (!roles.has(image)) roles.set(image, role);
+    return [...roles].slice(0, MOST_STANDBY_IMAGES);
   }
 
   private follow(): void {
@@ -99,6 +103,7 @@ function readEntry(world: World, owner: Owner): Entry | undefined {
   return {
     standbys: status.standbys,
     images: pinnedImages(version, status),
+    role: version.spec.role,
     priority: version.spec.priority,
   };
 }

@@ -7,7 +7,7 @@ import { callVolumes, type VolumeParts } from './agent-calls.js';
 const PROTOCOL_OF_IMAGE_VOLUMES = 3;
 const LONGEST_IMAGE = 1000;
 
-/** The agent contacts the registry with its own login, so this needs the right to run the image. */
+/** The agent contacts the registry with the role's login, so this needs the right to run the image. */
 export async function listImageVolumes(
   parts: VolumeParts,
   access: Access,
@@ -29,7 +29,7 @@ export async function listImageVolumes(
   });
   const agent = agents[attempt];
   if (agent === undefined) return failed('no agent of this release is connected');
-  return callVolumes(parts, agent, { verb: 'LIST_IMAGE_VOLUMES', image }).then(
+  return callVolumes(parts, agent, { verb: 'LIST_IMAGE_VOLUMES', image, image_role: role }).then(
     (answer) => ({ ...answer.image_volumes!, has_more_agents }),
     (error: Error) => failed(error.message),
   );

@@ -19,7 +19,7 @@ export function checkPullConfig(
     notes.refuse([...at, 'pullConfig', 'secret'], 'is not defined under secrets');
   notes.warn(
     [...at, 'pullConfig'],
-    'has no effect: agents pull images with the passwords in their containers.registries',
+    'has no effect: agents pull images with the logins of `tepui registries add`',
   );
 }
 

@@ -46,7 +46,7 @@ export type Question =
   | { readonly kind: 'copies'; readonly digest: string }
   | { readonly kind: 'leases'; readonly requests: Uint8Array }
   | { readonly kind: 'shutdown'; readonly stopping: boolean }
-  | { readonly kind: 'registry'; readonly address: string }
+  | { readonly kind: 'registry'; readonly address: string; readonly role?: string }
   | { readonly kind: 'upload'; readonly id: string; readonly offset: number }
   | ({ readonly kind: 'secret' } & SecretQuestion)
   | ({ readonly kind: 'access' } & AccessQuestion);
@@ -96,7 +96,9 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     copies: nested(struct<{ readonly digest: string }>({ digest: text })),
     leases: nested(struct<{ readonly requests: Uint8Array }>({ requests: bytes })),
     shutdown: nested(struct<{ readonly stopping: boolean }>({ stopping: bool })),
-    registry: nested(struct<{ readonly address: string }>({ address: text })),
+    registry: nested(
+      struct<{ readonly address: string; readonly role?: string }>({ address: text, role: text }),
+    ),
     upload: nested(struct<{ readonly id: string; readonly offset: number }>({ id: text, offset: uint64 })),
     name: nested(struct<{ readonly name: string }>({ name: text })),
   }),

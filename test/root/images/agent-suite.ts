@@ -782,7 +782,7 @@ describe('an agent with images', () => {
       await written(rig, launched.task.taskId);
       await rig.signal('SIGKILL');
       await rig.start();
-      assert.match(await refusal(unified(plain)), /check username and password/);
+      assert.match(await refusal(unified(plain)), /a login with `tepui registries add/);
       assert.equal(cached(), 1);
       rig.master.kill(launched.task, 0);
       await ending(rig, launched);

@@ -6,7 +6,7 @@ import { CONTAINER_SETTINGS } from '../../../lib/agent/images/settings.js';
 import { sourceOf } from '../../../lib/agent/images/store/source.js';
 import { ImageStore } from '../../../lib/agent/images/store/store.js';
 import { foldersIn } from '../../../lib/agent/names.js';
-import { containerSpecOf } from '../../../lib/wire/index.js';
+import { containerSpecOf, registriesService } from '../../../lib/wire/index.js';
 import { ServiceClient } from '../../orchestrator/support/service-client.js';
 import { eventually } from '../../support/eventually.js';
 import { LoneMaster } from '../../support/lone-master.js';
@@ -35,7 +35,7 @@ describe('images that are fetched beforehand', function () {
       dataDir: at(id),
       masters: [master.address],
       listen: { http: 'off' },
-      containers,
+      containers: { registries: [{ host: REGISTRY, insecure: true }] },
     };
     fs.writeFileSync(at(`${id}.yaml`), stringify({ ...config, ...more }));
     agents.push(new TepuiProcess(['agent', '--config', at(`${id}.yaml`)]));
@@ -46,6 +46,11 @@ describe('images that are fetched beforehand', function () {
     master = await LoneMaster.in(scratch.path);
     await master.start();
     client = new ServiceClient([master.address]);
+    await client.operator.invoke(registriesService.methods.addPullLogin, {
+      address: REGISTRY,
+      ...ACCOUNT,
+      roles: ['*'],
+    });
     startAgent('first');
   });
 

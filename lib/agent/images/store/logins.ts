@@ -5,7 +5,7 @@ const LOGIN = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin');
 /** Long enough for an election. Other registries must not depend on the masters. */
 const PATIENCE_MS = 15_000;
 
-/** The cluster's logins for registries. Each pull asks anew, so a change needs no restart and nothing is kept. */
+/** The cluster's logins for registries. Each use asks anew, so a change needs no restart. */
 export class RegistryLogins {
   private readonly questions: Questions;
   private isServed = false;
@@ -18,13 +18,33 @@ export class RegistryLogins {
     this.isServed = servesRegistries;
   }
 
-  /** Undefined if the cluster has none, or no master says. */
+  /** The login for the cluster's own registry. */
   async find(address: string, signal: AbortSignal): Promise<api.RegistryLogin | undefined> {
+    const login = await this.ask(address, '', signal);
+    return login?.cache_id === undefined ? login : undefined;
+  }
+
+  /** The login of `tepui registries add`. It has no user name if only other roles have one. */
+  async findForRole(
+    address: string,
+    role: string,
+    signal: AbortSignal,
+  ): Promise<api.RegistryLogin | undefined> {
+    const login = await this.ask(address, role, signal);
+    return login?.cache_id === undefined ? undefined : login;
+  }
+
+  /** Undefined if the cluster has none, or no master says. */
+  private async ask(
+    address: string,
+    role: string,
+    signal: AbortSignal,
+  ): Promise<api.RegistryLogin | undefined> {
     if (!this.isServed) return undefined;
     const deadline = AbortSignal.timeout(PATIENCE_MS);
     try {
       const { secret } = await this.questions.ask(
-        { kind: 'registry', address },
+        { kind: 'registry', address, role },
         AbortSignal.any([signal, deadline]),
       );
       return secret.length === 0 ? undefined : LOGIN.decode(secret);

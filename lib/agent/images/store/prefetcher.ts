@@ -55,7 +55,7 @@ export class Prefetcher {
 
   close(): void {
     this.disconnected();
-    this.want([]);
+    this.want([], []);
   }
 
   private async follow(signal: AbortSignal): Promise<void> {
@@ -63,8 +63,8 @@ export class Prefetcher {
       try {
         const answer = await this.options.questions.ask({ kind: 'images', digest: this.digest }, signal);
         signal.throwIfAborted();
-        const { digest, images } = STANDBY_IMAGES.decode(answer.images ?? new Uint8Array(0));
-        this.want(images);
+        const { digest, images, roles } = STANDBY_IMAGES.decode(answer.images ?? new Uint8Array(0));
+        this.want(images, roles);
         this.digest = digest;
       } catch {
         await pause(ASK_AGAIN_MS, undefined, { ref: false });
@@ -72,9 +72,9 @@ export class Prefetcher {
     }
   }
 
-  private want(images: readonly string[]): void {
+  private want(images: readonly string[], roles: readonly string[]): void {
     const { store, settings, clock } = this.options;
-    this.wanted = new Map(images.flatMap((image) => sourceEntry(image, settings)));
+    this.wanted = new Map(images.flatMap((image, i) => sourceEntry(image, settings, roles[i])));
     store.keep([...this.wanted.values()]);
     for (const [image, { dueMs }] of this.retries)
       if (!this.wanted.has(image) && dueMs <= clock.monotonicMs()) this.retries.delete(image);
@@ -133,9 +133,13 @@ export class Prefetcher {
 }
 
 /** None for a name that a launch would refuse too, so that it does not hold up the others. */
-function sourceEntry(image: string, settings: ContainerSettings): [string, ImageSource][] {
+function sourceEntry(
+  image: string,
+  settings: ContainerSettings,
+  role: string | undefined,
+): [string, ImageSource][] {
   try {
-    return [[image, sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), settings)]];
+    return [[image, sourceOf(containerSpecOf({ type: 'DOCKER', docker: { image } }), settings, role)]];
   } catch {
     return [];
   }

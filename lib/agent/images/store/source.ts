@@ -11,6 +11,10 @@ export interface ImageSource {
   readonly name: string;
   /** `user:password` as base64. */
   readonly auth: string | undefined;
+  /** The role that wants the image. Without one, it gets no login of `tepui registries add`. */
+  readonly role?: string | undefined;
+  /** The user of that login, if it is used. */
+  readonly loginUser?: string;
   readonly insecure: boolean;
   /** Trusted for this pull besides the host's CAs, as PEM. */
   readonly ca?: string;
@@ -29,7 +33,11 @@ export interface ImageSource {
 
 const DOCKER_HUB = 'docker.io';
 
-export function sourceOf({ image, auths }: ContainerSpec, settings: ContainerSettings): ImageSource {
+export function sourceOf(
+  { image, auths }: ContainerSpec,
+  settings: ContainerSettings,
+  role?: string,
+): ImageSource {
   const registry = canonical(image.registry ?? settings.defaultRegistry);
   const prefix = registry === DOCKER_HUB && !image.path.includes('/') ? 'library/' : '';
   const repository = `${registry}/${prefix}${image.path}`;
@@ -49,6 +57,7 @@ export function sourceOf({ image, auths }: ContainerSpec, settings: ContainerSet
     repository,
     name,
     auth: own ?? configured,
+    role,
     insecure,
     key: keyOfName(name),
     scope: own === undefined ? 'shared' : sha256(repository),
@@ -75,6 +84,24 @@ export function withLogin(source: ImageSource, login: api.RegistryLogin | undefi
     name: atAddress(source.name),
     auth,
     ...(ca !== '' && { ca }),
+  };
+}
+
+/**
+ * Each login of `tepui registries add` has its own names and layers in the cache. Roles without a login have their own
+ * names too, since the cache may have images from a time when the host itself had a login.
+ */
+export function withRoleLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
+  if (login === undefined) return source;
+  const separate = (key: string): string => sha256(`${key}\0${login.cache_id}`);
+  const { pinned } = source;
+  return {
+    ...(login.username === ''
+      ? source
+      : { ...withLogin(source, login), scope: separate('layers'), loginUser: login.username }),
+    key: separate(source.key),
+    keyOf: (digest) => separate(source.keyOf(digest)),
+    ...(pinned !== undefined && { pinned: { ...pinned, tagKey: separate(pinned.tagKey) } }),
   };
 }
 

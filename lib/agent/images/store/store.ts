@@ -12,7 +12,7 @@ import { PullQueue } from './pull-queue.js';
 import { PullProgress, type PullReport } from './progress.js';
 import { Pull, type ImageConfig, type ImageFacts } from './pull.js';
 import { SharedWork } from './shared-work.js';
-import { isConfigured, withLogin, type ImageSource } from './source.js';
+import { isConfigured, withLogin, withRoleLogin, type ImageSource } from './source.js';
 
 export interface Image extends ImageFacts {
   /** Its merged files, which only this process can read. */
@@ -46,6 +46,8 @@ export class ImageStore {
   private readonly unsynced: Set<string> = new Set();
   /** The images of the services that this agent could take over. */
   private kept: readonly ImageSource[] = [];
+  /** For the key of each kept image, the directory that its role's login led to. */
+  private readonly prefetched: Map<string, string> = new Map();
   private recovered = false;
 
   constructor(
@@ -73,11 +75,12 @@ export class ImageStore {
   /** The image is not pruned until the container is released. */
   async acquire(
     containerId: string,
-    source: ImageSource,
+    wanted: ImageSource,
     force: boolean,
     signal: AbortSignal,
   ): Promise<Image> {
-    let directory = force ? undefined : this.directories.find(source);
+    const source = await this.forRole(wanted, signal);
+    let directory = force ? undefined : this.findAllowed(source, wanted);
     if (directory === undefined) directory = await this.awaitPull(containerId, source, signal);
     else if (factsOf(directory).digest === undefined && !this.askedAbout.has(directory)) {
       // Only the registry knows its digest and stop signal. If that does not answer, the image runs without them.
@@ -97,8 +100,9 @@ export class ImageStore {
   }
 
   /** Downloads no layer, and stores nothing. */
-  async describe(source: ImageSource, signal: AbortSignal): Promise<ImageConfig> {
-    const directory = this.directories.find(source);
+  async describe(wanted: ImageSource, signal: AbortSignal): Promise<ImageConfig> {
+    const source = await this.forRole(wanted, signal);
+    const directory = this.findAllowed(source, wanted);
     const facts = directory === undefined ? undefined : factsOf(directory);
     if (facts?.digest !== undefined) return facts.config;
     const scratch = this.directories.makeScratch();
@@ -128,10 +132,12 @@ export class ImageStore {
   /** Only a low disk removes these images, and only after all others. */
   keep(sources: readonly ImageSource[]): void {
     this.kept = sources;
+    for (const key of this.prefetched.keys())
+      if (!sources.some((one) => one.key === key)) this.prefetched.delete(key);
   }
 
   has(source: ImageSource): boolean {
-    return this.directories.find(source) !== undefined;
+    return this.findKept(source) !== undefined;
   }
 
   /** Whether the used and the kept images leave some of the cache's size. False if the cache cannot be read. */
@@ -145,9 +151,13 @@ export class ImageStore {
   }
 
   /** A container that needs the image meanwhile shares the pull. */
-  async prefetch(source: ImageSource, signal: AbortSignal): Promise<void> {
+  async prefetch(wanted: ImageSource, signal: AbortSignal): Promise<void> {
+    const source = await this.forRole(wanted, signal);
     try {
-      await this.pulls.run(source.key, signal, (own) => this.pullInTurn(source, own));
+      const directory =
+        this.directories.find(source) ??
+        (await this.pulls.run(source.key, signal, (own) => this.pullInTurn(source, own)));
+      this.prefetched.set(wanted.key, directory);
     } finally {
       // The image is no longer wanted, or it fills the disk.
       if (signal.aborted) void this.directories.storage(source.scope).collect('delete');
@@ -191,8 +201,28 @@ export class ImageStore {
     }
   }
 
+  /** A password of the task, or in the agent's configuration, goes before the role's. */
+  private async forRole(source: ImageSource, signal: AbortSignal): Promise<ImageSource> {
+    if (source.auth !== undefined || !source.role) return source;
+    return withRoleLogin(source, await this.logins?.findForRole(source.registry, source.role, signal));
+  }
+
+  /** A role with a login may also use what was pulled before the login was added. */
+  private findAllowed(source: ImageSource, withoutLogin: ImageSource): string | undefined {
+    const { directories } = this;
+    return (
+      directories.find(source) ??
+      (source.loginUser === undefined ? undefined : directories.find(withoutLogin))
+    );
+  }
+
+  private findKept(source: ImageSource): string | undefined {
+    const directory = this.prefetched.get(source.key);
+    return directory !== undefined && fs.existsSync(directory) ? directory : this.directories.find(source);
+  }
+
   private async loggedIn(source: ImageSource, signal: AbortSignal): Promise<ImageSource> {
-    if (isConfigured(source, this.settings)) return source;
+    if (source.loginUser !== undefined || isConfigured(source, this.settings)) return source;
     return withLogin(source, await this.logins?.find(source.registry, signal));
   }
 
@@ -266,7 +296,7 @@ export class ImageStore {
 
   /** The kept images come last. */
   private byLastUse(): CachedImage[] {
-    const kept = new Set(this.kept.map((source) => this.directories.find(source)));
+    const kept = new Set(this.kept.map((source) => this.findKept(source)));
     return this.directories
       .all()
       .map((directory) => ({
@@ -284,11 +314,19 @@ function markUse(directory: string): void {
   fs.utimesSync(factsFile(directory), new Date(), new Date());
 }
 
-function explained(message: string, { registry }: ImageSource): string {
+function explained(message: string, { registry, auth, role, loginUser }: ImageSource): string {
   const entry = `the entry for ${registry} in containers.registries`;
   if (message.includes('HTTP response to HTTPS client')) return `${message}; set insecure in ${entry}`;
-  if (/unauthorized|authentication required/i.test(message))
-    return `${message}; check username and password in ${entry}`;
+  if (
+    /unauthorized|authentication required|resource is denied|invalid username|403 \(?Forbidden/i.test(message)
+  ) {
+    const add = `\`tepui registries add ${registry}\``;
+    if (loginUser !== undefined)
+      return `${message}; check the image's name, or renew the login of ${loginUser} with ${add}`;
+    return auth === undefined
+      ? `${message}; if the image is private, give the role ${role ?? '*'} a login with ${add}`
+      : `${message}; check username and password in ${entry}`;
+  }
   if (/graph driver|driver not supported/.test(message))
     return `${message.replace(/Invalid destination name \S+ /, '')}; ${OVERLAY_REMEDY}`;
   return message;
