@@ -1,5 +1,5 @@
 name: registry
-version: 1.0.0
+version: 1.1.0
 description: A registry for the images of `tepui apply --build`, with TLS and a password. Agents trust it
 
 parameters:
@@ -18,6 +18,8 @@ parameters:
     min: 0
     max: 65535
     description: Among the agents' `ports`, or 0 for any free one.
+  keepTags:
+    { type: integer, default: 10, min: 1, description: How many tags of each built service `prune` keeps. }
   mem: { type: size, default: 256M, min: 64, description: The memory of the server. }
 
 programs:
@@ -58,11 +60,14 @@ commands:
     steps:
       - { exec: server, command: du -sh "$MESOS_SANDBOX/data/" }
   prune:
-    description: Deletes all but the last push of each image. Push nothing meanwhile
+    description: Deletes older tags of built services, and images without a tag. Push nothing meanwhile
     steps:
       - exec: server
         command: >-
           cd "$MESOS_SANDBOX" &&
+          find data/docker/ -type d -name _manifests -prune | while read -r repository; do
+          ls -t "$repository"/tags/*-tepui-????????/current/link 2>/dev/null | sed '1,${{ params.keepTags }}d; s,/current/link$,,' |
+          xargs rm -rf; done &&
           "$(command -v docker-registry || echo registry)" garbage-collect --delete-untagged config.yml
 
 client: tepui apply --build -f compose.yaml

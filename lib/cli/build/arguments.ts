@@ -1,4 +1,5 @@
 /** The command line for a service's `build`. The three builders share these flags. */
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import type { BuildNeed, ComposeSpecs } from '../../spec/read/index.js';
@@ -15,13 +16,15 @@ export interface BuildCall {
   readonly tag: string;
   /** The file that holds `dockerfile_inline`. */
   readonly inlineFile: string;
+  /** That file holds a changed copy of the Dockerfile instead. */
+  readonly isRewritten?: boolean;
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 /** Values of `args` and `secrets` go through the environment, since every user of a host can read arguments. */
 export function buildArguments(call: BuildCall): { args: string[]; env: Record<string, string> } {
   const { builder, need, tag, environment } = call;
-  const { build, platform, image } = need;
+  const { build, platform, image, names } = need;
   // An attestation has the time of the build, so each build would have another digest.
   const env: Record<string, string> = { BUILDX_NO_DEFAULT_ATTESTATIONS: '1' };
   const each = (flag: string, values: readonly (string | number | undefined)[] = []): string[] =>
@@ -39,8 +42,13 @@ export function buildArguments(call: BuildCall): { args: string[]; env: Record<s
     'build',
     // Without its cache Buildah makes a new image each time, and OCI's format has no SHELL.
     ...(builder === 'docker' ? [] : ['--layers', '--format=docker']),
-    ...each('tag', [tag, image?.includes('@') === true ? undefined : image, ...(build.tags ?? [])]),
-    ...each('file', [dockerfileOf(call)]),
+    ...each('tag', [
+      tag,
+      image?.includes('@') === true ? undefined : (image ?? names[0]),
+      ...(build.tags ?? []),
+    ]),
+    ...each('file', [call.isRewritten ? call.inlineFile : dockerfileOf(call)]),
+    ...each('ignorefile', call.isRewritten ? [ownIgnoreFile(call)] : []),
     ...each('target', [build.target]),
     ...each('platform', [platform]),
     ...each('network', [build.network]),
@@ -66,6 +74,13 @@ function dockerfileOf({ need: { build }, inlineFile }: BuildCall): string | unde
   const { context, dockerfile = 'Dockerfile', dockerfile_inline: inline } = build;
   if (inline !== undefined) return inlineFile;
   return path.isAbsolute(context) ? path.resolve(context, dockerfile) : dockerfile;
+}
+
+/** The builder looks for it beside the Dockerfile, and so would not find it for a copy. */
+function ownIgnoreFile(call: BuildCall): string | undefined {
+  return ['dockerignore', 'containerignore']
+    .map((suffix) => `${dockerfileOf(call)}.${suffix}`)
+    .find((file) => existsSync(file));
 }
 
 /** Adds to `env`. Throws BAD_SPEC. */

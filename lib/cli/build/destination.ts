@@ -2,23 +2,30 @@
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
-import { registriesService, type api } from '../../wire/index.js';
+import { registriesService } from '../../wire/index.js';
 import type { ClientFlags, Context } from '../context.js';
 import type { CliIo } from '../io.js';
 import { runTool, type Builder } from './builder.js';
 import { pushArchive } from './push-archive.js';
-import { RegistryClient, digestOf } from './registry-client.js';
+import { digestOf, type RegistryClient } from './registry-client.js';
 import { checkRegistryName } from './registry-name.js';
-
-export const TAG = 'latest';
+import { RegistryRoute } from './registry-route.js';
+import { LATEST } from './tags.js';
 
 export interface Destination {
   /** `HOST[:PORT][/PATH]` */
   readonly name: string;
-  /** The digest of the last push to a repository; null if there was none. */
-  lastPushed(repository: string): Promise<string | null>;
-  /** Pushes the builder's image `NAME/REPOSITORY:TAG`, and resolves with its digest. */
-  push(builder: Builder, repository: string, scratch: string): Promise<string>;
+  /** Whether it is one of the cluster's registries. */
+  readonly isOwn: boolean;
+  use<T>(repository: string, work: (repository: Repository) => Promise<T>): Promise<T>;
+}
+
+export interface Repository {
+  /** The tag's digest; null if there is no such tag. */
+  find(tag: string): Promise<string | null>;
+  setTag(tag: string, digest: string): Promise<void>;
+  /** Pushes the builder's image `NAME/REPOSITORY:latest` with these further tags, and resolves with its digest. */
+  push(builder: Builder, tags: readonly string[], scratch: string): Promise<string>;
 }
 
 /** That of the flag, or of the context, or the only one that the cluster has. Null if there is none. Throws USAGE. */
@@ -47,23 +54,41 @@ export async function findDestination(
     registries.find((one) => one.former_addresses.includes(address));
   if (own === undefined) return otherRegistry(name, context.io);
   const login = await operator.invoke(methods.getRegistryLogin, { address: own.address });
-  return ownRegistry(own.address + name.slice(address.length), login);
+  return ownRegistry(own.address, name.slice(address.length), new RegistryRoute(operator, login));
 }
 
 /** Its password stays in this process. */
-function ownRegistry(name: string, login: api.RegistryLogin): Destination {
-  const client = (repository: string): RegistryClient =>
-    new RegistryClient(login, `${name}/${repository}`.slice(login.address.length + 1));
+function ownRegistry(address: string, prefix: string, route: RegistryRoute): Destination {
+  const name = address + prefix;
   return {
     name,
-    async lastPushed(repository) {
-      const manifest = await client(repository).manifest(TAG);
+    isOwn: true,
+    use: (repository, work) =>
+      route.use(`${prefix}/${repository}`.slice(1), (client) =>
+        work(ownRepository(`${name}/${repository}`, client)),
+      ),
+  };
+}
+
+function ownRepository(name: string, client: RegistryClient): Repository {
+  const setTag = async (tag: string, digest: string): Promise<void> => {
+    const manifest = await client.manifest(digest);
+    if (manifest === null)
+      throw new TepuiError('BUILD_FAILED', `${name}@${digest} was pruned meanwhile; try again`);
+    await client.putManifest(tag, manifest);
+  };
+  return {
+    async find(tag) {
+      const manifest = await client.manifest(tag);
       return manifest && digestOf(manifest);
     },
-    async push(builder, repository, scratch) {
+    setTag,
+    async push(builder, tags, scratch) {
       const archive = path.join(scratch, 'image.tar');
-      await builder.save(`${name}/${repository}:${TAG}`, archive);
-      return pushArchive(client(repository), TAG, archive, scratch);
+      await builder.save(`${name}:${LATEST}`, archive);
+      const digest = await pushArchive(client, LATEST, archive, scratch);
+      for (const tag of tags) await setTag(tag, digest);
+      return digest;
     },
   };
 }
@@ -72,21 +97,48 @@ function ownRegistry(name: string, login: api.RegistryLogin): Destination {
 function otherRegistry(name: string, io: CliIo): Destination {
   return {
     name,
-    async lastPushed(repository) {
-      const image = `${name}/${repository}:${TAG}`;
-      const faults: string[] = [];
-      for (const [program, ...args] of [
-        ['skopeo', 'inspect', '--raw', `docker://${image}`],
-        ['docker', 'buildx', 'imagetools', 'inspect', '--raw', image],
-      ] as const) {
-        const { stdout, fault } = await runTool(io, program, args, { timeoutMs: 60_000 });
-        if (fault === null) return digestOf(Buffer.from(stdout));
-        if (/manifest unknown|name unknown|: not found$/i.test(fault)) return null;
-        faults.push(`${program}: ${fault}`);
-      }
-      const advice = `cannot look up the last push of ${image}; that needs skopeo or Docker's buildx, and a login. --build does without it`;
-      throw new TepuiError('BUILD_FAILED', [advice, ...faults].join('\n       '));
+    isOwn: false,
+    use: (repository, work) => work(otherRepository(`${name}/${repository}`, io)),
+  };
+}
+
+function otherRepository(name: string, io: CliIo): Repository {
+  /** The output of the first tool that works; null if the image does not exist. */
+  const run = async (skopeo: readonly string[], imagetools: readonly string[]): Promise<string | null> => {
+    const faults: string[] = [];
+    for (const [program, ...args] of [
+      ['skopeo', ...skopeo],
+      ['docker', 'buildx', 'imagetools', ...imagetools],
+    ] as const) {
+      const { stdout, fault } = await runTool(io, program, args, { timeoutMs: 60_000 });
+      if (fault === null) return stdout;
+      if (/manifest unknown|name unknown|\bnot found"?$/i.test(fault)) return null;
+      faults.push(`${program}: ${fault}`);
+    }
+    const advice = `cannot look up the pushes of ${name}; that needs skopeo or Docker's buildx, and a login. --build does without it`;
+    throw new TepuiError('BUILD_FAILED', [advice, ...faults].join('\n       '));
+  };
+  return {
+    async find(tag) {
+      const image = `${name}:${tag}`;
+      const manifest = await run(['inspect', '--raw', `docker://${image}`], ['inspect', '--raw', image]);
+      return manifest === null ? null : digestOf(Buffer.from(manifest));
     },
-    push: (builder, repository, scratch) => builder.push(`${name}/${repository}:${TAG}`, scratch),
+    async setTag(tag, digest) {
+      const [from, to] = [`${name}@${digest}`, `${name}:${tag}`];
+      await run(
+        ['copy', '--all', '--preserve-digests', `docker://${from}`, `docker://${to}`],
+        ['create', '--prefer-index=false', '--tag', to, from],
+      );
+    },
+    async push(builder, tags, scratch) {
+      const latest = `${name}:${LATEST}`;
+      const digest = await builder.push(latest, scratch);
+      for (const tag of tags) {
+        await builder.run(['tag', latest, `${name}:${tag}`]);
+        await builder.push(`${name}:${tag}`, scratch);
+      }
+      return digest;
+    },
   };
 }

@@ -5,6 +5,7 @@ import { createReadStream } from 'node:fs';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { buffer } from 'node:stream/consumers';
+import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { TepuiError } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 
@@ -36,8 +37,11 @@ export function digestOf(bytes: Uint8Array): string {
 export class RegistryClient {
   private readonly login: api.RegistryLogin;
   private readonly base: URL;
+  private readonly tunnelPort: number | undefined;
 
-  constructor(login: api.RegistryLogin, repository: string) {
+  /** `tunnelPort` is a port on loopback that leads to the registry. */
+  constructor(login: api.RegistryLogin, repository: string, tunnelPort?: number) {
+    this.tunnelPort = tunnelPort;
     this.login = login;
     this.base = new URL(`https://${login.address}/v2/${repository}/`);
   }
@@ -63,7 +67,8 @@ export class RegistryClient {
   }
 
   async putManifest(tag: string, manifest: Buffer): Promise<void> {
-    await this.call('PUT', `manifests/${tag}`, [201], { 'content-type': MANIFEST_TYPE }, manifest);
+    const { mediaType = MANIFEST_TYPE } = JSON.parse(manifest.toString()) as { mediaType?: string };
+    await this.call('PUT', `manifests/${tag}`, [201], { 'content-type': mediaType }, manifest);
   }
 
   /** `body` is bytes, or the name of a file. */
@@ -94,11 +99,17 @@ export class RegistryClient {
     const { ca, username, password } = this.login;
     const sent = request(url, {
       method,
-      headers: { ...headers },
+      headers: { ...headers, host: url.host },
       auth: `${username}:${password}`,
       agent: false,
       timeout: SILENCE_LIMIT_MS,
       ...(ca !== '' && { ca }),
+      ...(this.tunnelPort !== undefined && {
+        hostname: '127.0.0.1',
+        port: this.tunnelPort,
+        checkServerIdentity: (_: string, certificate: PeerCertificate) =>
+          checkServerIdentity(url.hostname.replaceAll(/[[\]]/g, ''), certificate),
+      }),
     });
     sent.on('timeout', () => sent.destroy(new Error(`it was silent for ${SILENCE_LIMIT_MS / 1000} s`)));
     // A server that refuses an upload may close while it is still sent.

@@ -2,7 +2,7 @@
 import { TepuiError, isPathWithin } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { writesSharedVolume, type Spec } from '../../spec/index.js';
-import { imageVolumePrefix } from '../../spec/read/index.js';
+import { imageVolumePrefix, localImageName } from '../../spec/read/index.js';
 import { volumesService } from '../../wire/index.js';
 import { volumeAt } from './mount-changes.js';
 import type { Findings, Step, StepRun } from './steps.js';
@@ -17,9 +17,17 @@ export const imageVolumeStep: Step = (run) => {
   const { context, project } = run;
   const builds = context.flags.build === true ? project.needs.builds : [];
   const unbuilt = builds.filter(({ key }) => project.answers.images?.[key] === undefined);
+  const specs = project.loaded.map(({ spec }) => spec);
+  const placeholders = specs
+    .filter((spec) => unbuilt.some(({ name }) => name === spec.name))
+    .map(({ image }) => image);
+  const names = unbuilt.flatMap((need) => need.names);
+  const waiting = specs.filter(
+    ({ image = '' }) => placeholders.includes(image) || names.includes(localImageName(image)),
+  );
   return findImageVolumes(
     run,
-    unbuilt.map(({ name }) => name),
+    waiting.map(({ name }) => name),
   );
 };
 
@@ -33,8 +41,10 @@ export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] 
   const inspections = new Map<string, Promise<Inspection>>();
   const find = async (spec: Spec): Promise<void> => {
     const { name, image = '' } = spec;
-    if (!inspections.has(image) && !unbuilt.includes(name)) inspections.set(image, inspect(operator, spec));
-    const found = await inspections.get(image);
+    // Roles may have different logins.
+    const key = `${image} ${spec.role}`;
+    if (!inspections.has(key) && !unbuilt.includes(name)) inspections.set(key, inspect(operator, spec));
+    const found = await inspections.get(key);
     if (found !== undefined && 'failure' in found) await refuseMissingImage(run, spec, found.failure);
     if (found !== undefined && 'failure' in found)
       notes.push(

@@ -7,8 +7,21 @@ import { TepuiError } from '../../base/index.js';
 import { composeLines, type BuildNeed } from '../../spec/read/index.js';
 import { buildArguments } from '../build/arguments.js';
 import { Builder } from '../build/builder.js';
-import { TAG, findDestination, type Destination } from '../build/destination.js';
+import { findDestination, type Destination } from '../build/destination.js';
+import { withArgumentsInCacheKeys } from '../build/dockerfile.js';
+import { buildOrder } from '../build/order.js';
+import { findPush, findTag, ifPossible, pushBuild, type Push } from '../build/pushes.js';
+import { LATEST, registryTag } from '../build/tags.js';
+import { printable } from '../table.js';
 import type { Findings, StepRun } from './steps.js';
+
+interface FoundImage extends Push {
+  readonly need: BuildNeed;
+  /** The name in the file of the service that runs it. */
+  readonly key: string;
+  /** By digest. */
+  readonly image: string;
+}
 
 const NO_REGISTRY = 'Run `tepui install registry`, or name another with `tepui registries use` or --registry';
 
@@ -24,32 +37,54 @@ export async function imageStep(run: StepRun): Promise<Findings> {
   if (missing.length > 0)
     throw new TepuiError('BAD_SPEC', composeLines(project.source, missing).join('\n       '));
   const builder = await Builder.find(context.io, context.flags.builder);
-  const images = run.performs ? {} : await pushedImages(builds, destination);
-  const actions = builds.map((need) => ({
+  const images = imagesByKey(await findImages(run, destination));
+  const actions = buildOrder(builds).map((need) => ({
     description: `image ${destination.name}/${need.repository}: build with ${builder.name}, and push`,
-    perform: async () => ({
-      images: { ...Object.assign(images, { [need.key]: await build(run, need, builder, destination) }) },
-    }),
+    perform: async () => {
+      const image = await build(run, need, builder, destination);
+      const users = [need, ...need.borrowers.filter(({ name }) => need.names.includes(name))];
+      return { images: { ...Object.assign(images, imagesByKey(users.map(({ key }) => ({ key, image })))) } };
+    },
   }));
   return { answers: { images: { ...images } }, actions };
 }
 
-async function pushedImages(
-  builds: readonly BuildNeed[],
+function imagesByKey(found: readonly Pick<FoundImage, 'key' | 'image'>[]): Record<string, string> {
+  return Object.fromEntries(found.map(({ key, image }) => [key, image]));
+}
+
+/** The pushed images that the services name, except those that this run is about to build. */
+async function findImages(
+  { project, performs, context }: StepRun,
   destination: Destination,
-): Promise<Record<string, string>> {
-  const images: [string, string][] = [];
-  for (const { key, repository } of builds) {
-    const digest = await destination.lastPushed(repository);
-    if (digest !== null) images.push([key, `${destination.name}/${repository}@${digest}`]);
+): Promise<FoundImage[]> {
+  const willBuild = performs && context.flags.build === true;
+  const found: FoundImage[] = [];
+  for (const need of project.needs.builds) {
+    const borrowers = need.borrowers.filter(({ name }) => !willBuild || !need.names.includes(name));
+    if (willBuild && borrowers.length === 0) continue;
+    const lookUp = destination.use(need.repository, async (repository) => {
+      const pushes = new Map([[need.key, willBuild ? null : await findPush(repository, need)]]);
+      for (const { key, name } of borrowers) pushes.set(key, await findTag(repository, registryTag(name)));
+      for (const [key, push] of pushes) {
+        if (push === null) continue;
+        found.push({ ...push, need, key, image: `${destination.name}/${need.repository}@${push.digest}` });
+        // `prune` keeps the tags that were written last, which must include one that the project goes back to.
+        if (performs && destination.isOwn && push.tag !== LATEST)
+          await ifPossible(repository.setTag(push.tag, push.digest));
+      }
+    });
+    await (willBuild && !destination.isOwn ? ifPossible(lookUp) : lookUp);
   }
-  return Object.fromEntries(images);
+  return found;
 }
 
 /** As in Compose, a service that also has `image` can do without a build. */
-async function lastImages({ project }: StepRun, destination: Destination | null): Promise<Findings> {
+async function lastImages(run: StepRun, destination: Destination | null): Promise<Findings> {
+  const { project, context } = run;
   const { builds } = project.needs;
-  const pushed = destination === null ? {} : await pushedImages(builds, destination);
+  const found = destination === null ? [] : await findImages(run, destination);
+  const pushed = imagesByKey(found);
   const unbuilt = builds.filter(({ key }) => !Object.hasOwn(pushed, key));
   const lacking = unbuilt.filter(({ image }) => image === undefined);
   if (lacking.length > 0) {
@@ -64,6 +99,13 @@ async function lastImages({ project }: StepRun, destination: Destination | null)
     path: at,
     text: `was never built, so ${image} is pulled; --build builds it`,
   }));
+  for (const { need, image, doubt } of found) {
+    if (doubt === undefined) continue;
+    const note = { path: need.at, text: doubt };
+    // --strict does not count it while the image stays, so an upgrade fails no pipeline.
+    if (project.answers.deployed?.get(need.name)?.image !== image) notes.push(note);
+    else context.io.err(`tepui: warning: ${printable(composeLines(project.source, [note])[0]!)}\n`);
+  }
   return {
     answers: { images: { ...pushed, ...Object.fromEntries(unbuilt.map(({ key, image }) => [key, image!])) } },
     warnings: composeLines(project.source, notes),
@@ -93,11 +135,17 @@ async function build(
   const scratch = await mkdtemp(path.join(tmpdir(), 'tepui-build-'));
   try {
     const inlineFile = path.join(scratch, 'Dockerfile');
-    await writeFile(inlineFile, need.build.dockerfile_inline ?? '');
-    const call = { builder: builder.name, need, source, tag: `${repository}:${TAG}`, inlineFile };
-    const { args, env } = buildArguments({ ...call, environment: context.io.env });
+    const rewritten = builder.name === 'docker' ? null : withArgumentsInCacheKeys(need.build);
+    await writeFile(inlineFile, rewritten ?? need.build.dockerfile_inline ?? '');
+    const call = { builder: builder.name, need, source, tag: `${repository}:${LATEST}`, inlineFile };
+    const { args, env } = buildArguments({
+      ...call,
+      isRewritten: rewritten !== null,
+      environment: context.io.env,
+    });
     await builder.run(args, { env, shown: !context.json });
-    return `${repository}@${await destination.push(builder, need.repository, scratch)}`;
+    const digest = await destination.use(need.repository, (one) => pushBuild(one, need, builder, scratch));
+    return `${repository}@${digest}`;
   } catch (cause) {
     if (!(cause instanceof TepuiError)) throw cause;
     const [line] = composeLines(source, [{ path: need.at, text: cause.message }]);

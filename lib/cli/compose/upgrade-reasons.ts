@@ -22,8 +22,19 @@ function newInPorts(has: (port: Spec['ports'][number]) => unknown, text: string)
   return { applies: (before, after) => !before.ports.some(has) && after.ports.some(has), text };
 }
 
+/** A build is named REGISTRY/PROJECT/SERVICE@DIGEST. */
+function isBuiltInsteadOfPulled({ image: before = '@' }: Spec, { name, image = '' }: Spec): boolean {
+  const [repository = '', digest] = image.split('@');
+  const isBuilt = digest !== undefined && repository.split('/').at(-2) === name.split('/')[0];
+  return isBuilt && !before.includes('@') && !before.startsWith(repository);
+}
+
 /** Each change of the mapper that alters the spec of an unchanged file needs an entry. */
 const REASONS: readonly Reason[] = [
+  {
+    applies: isBuiltInsteadOfPulled,
+    text: 'the project builds this image; release 0.3.0 pulled it unless the name was the `image` of a service with `build`',
+  },
   onceIgnored('pids_limit', 'maxPids'),
   onceIgnored('oom_score_adj', 'oomScoreAdj'),
   onceIgnored('uts', 'useAgentHostname'),

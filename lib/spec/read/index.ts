@@ -314,3 +314,4 @@ export { plain } from './formats.js';
 export { readNative } from './native.js';
 export type { VariableSources } from './variable-sources.js';
 export { asWritten, escapeVariables } from './variables.js';
+export { localImageName } from '../compose/map/build.js';

@@ -3,6 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { buildArguments } from '../../../lib/cli/build/arguments.js';
+import { withArgumentsInCacheKeys } from '../../../lib/cli/build/dockerfile.js';
+import { buildOrder } from '../../../lib/cli/build/order.js';
 import { LOCAL_FILES, loadProject } from '../../../lib/spec/compose/load/index.js';
 import { instanceHash, type ServiceSpec } from '../../../lib/spec/index.js';
 import { composeSpecs, type Answers } from '../../../lib/spec/read/index.js';
@@ -120,6 +122,39 @@ describe("a Compose file's", () => {
       };
       const { specs, needs } = read(services, { images: { web: built } });
       assert.deepEqual([specs.map((one) => one.image), needs.builds.length], [[image, built, built], 1]);
+    });
+
+    it('gives its image to the services that name it as Compose does, and to no other tag', () => {
+      const built = `registry.test/shop/web@sha256:${'0'.repeat(64)}`;
+      for (const name of ['shop-web', 'shop_web:latest', 'docker.io/library/shop-web', 'shop-web:2']) {
+        const { specs } = read({ web: { build: '.' }, worker: { image: name } }, { images: { web: built } });
+        assert.equal(specs[1]!.image, name.endsWith(':2') ? name : built);
+      }
+    });
+
+    it('comes after the builds whose images it uses', () => {
+      const { needs } = read({
+        a: { build: { dockerfile_inline: 'FROM scratch\nCOPY --from=shop-b / /' } },
+        b: {
+          build: { dockerfile_inline: 'ARG N=base V=1\nFROM --platform=linux $$N:$${V}', args: { V: '2' } },
+        },
+        c: { image: 'base:2', build: { additional_contexts: { other: 'service:d' } } },
+        d: { build: '.' },
+      });
+      assert.deepEqual(
+        buildOrder(needs.builds).map(({ key }) => key),
+        ['d', 'c', 'b', 'a'],
+      );
+    });
+
+    it("makes Buildah's cache depend on an argument only where it would ignore the value", () => {
+      const run = 'FROM a\nARG V\nRUN true && \\\n# why\n  env A=$V make\n';
+      const marked = (text: string, V: string) =>
+        withArgumentsInCacheKeys({ context: '.', dockerfile_inline: text, args: { V } });
+      const env = `${run}ENV A=1 \\\n B=\${V}`;
+      assert.equal(marked(run, '1'), null);
+      assert.match(marked(env, '1')!, /make\nARG \w+=1\nENV A=1/);
+      assert.notEqual(marked(env, '1'), marked(env, '2'));
     });
 
     it('names each key that is not honoured', () => {

@@ -13,7 +13,7 @@ export interface Answers {
   readonly isUpgrading?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
-  /** The image of each service with `build`, by its name in the file. */
+  /** The image of each service with `build`, and of its `borrowers`, by its name in the file. */
   readonly images?: Readonly<Record<string, string>>;
   /** The names in the cluster of the services and jobs that already use absolute paths without an anchor. */
   readonly unanchored?: readonly string[];
@@ -65,6 +65,12 @@ export interface BuildNeed {
   readonly platform: string | undefined;
   /** The service's own name for it. */
   readonly image: string | undefined;
+  /** What Docker would tag the build as, spelled by `localImageName`: `image` or PROJECT-SERVICE, and then `build.tags`. */
+  readonly names: readonly string[];
+  /** The services without `build` that name one of `build.tags`, or another tag of these names. */
+  readonly borrowers: readonly { readonly key: string; readonly name: string }[];
+  /** The names in the file of the services that it depends on. */
+  readonly dependsOn: readonly string[];
 }
 
 export interface SecretNeed {

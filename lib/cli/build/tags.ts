@@ -1,0 +1,19 @@
+/** The tags under which a service's repository keeps its builds. */
+import { createHash } from 'node:crypto';
+import { imageReferenceOf } from '../../base/index.js';
+
+/** The last push of any release. Release 0.3.0 writes and reads only this tag. */
+export const LATEST = 'latest';
+/** The last push that also got the tags of its names. If `LATEST` differs, release 0.3.0 pushed that. */
+export const LATEST_NAMED = 'tepui-latest';
+/** The last push of release 0.3.0, once a later build has taken `LATEST`. */
+export const UNNAMED = 'unnamed-tepui-00000000';
+
+/**
+ * For a name as `localImageName` spells it. The hash keeps `app-blue:1` and `app-green:1` apart. The registry package's
+ * `prune` deletes only tags of this form.
+ */
+export function registryTag(name: string): string {
+  const hash = createHash('sha256').update(name).digest('hex').slice(0, 8);
+  return `${(imageReferenceOf(name)?.tag ?? LATEST).slice(0, 100)}-tepui-${hash}`;
+}

@@ -1,0 +1,123 @@
+// Run by ../registries.test.ts.
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { volumesService } from '../../../lib/wire/index.js';
+import { SecuredCluster } from '../../auth/support/secured-cluster.js';
+import { TeamFramework } from '../../auth/support/team.js';
+import { runTool } from '../../frameworks/install.js';
+import { ACCOUNT, REGISTRY, Registry } from '../images/registry.js';
+
+const NO_LOGIN = /give the role \S+ a login with `tepui registries add 127.0.0.1:5000`/;
+
+describe('a login of tepui registries add', () => {
+  let cluster: SecuredCluster;
+  let registry: Registry;
+  let image: string;
+  let byDigest: string;
+  let tasks = 0;
+
+  async function tepui(line: string): Promise<string> {
+    const { code, stdout, stderr } = await cluster.cli(cluster.bootstrap.token, ...line.split(' '));
+    assert.equal(code, 0, stdout + stderr);
+    return stdout + stderr;
+  }
+
+  function add(password: string, flags = ''): Promise<string> {
+    const file = cluster.write('password', `${password}\n`);
+    return tepui(`registries add ${REGISTRY} --username ${ACCOUNT.username} --password @${file}${flags}`);
+  }
+
+  async function run(role: string, name: string): Promise<void> {
+    const team = new TeamFramework({
+      ...cluster.connection(cluster.bootstrap.token),
+      name: 'team',
+      roles: [role],
+    });
+    await team.framework.start();
+    await team.run(`task-${++tasks}`, { image: name }).finally(() => team.framework.teardown());
+  }
+
+  async function volumesFor(role: string): Promise<readonly string[]> {
+    for (;;) {
+      const { done, paths } = await cluster.admin.invoke(volumesService.methods.listImageVolumes, {
+        image,
+        role,
+      });
+      if (done) return paths;
+    }
+  }
+
+  function startAgent(login: object): Promise<void> {
+    return cluster.startAgent(
+      {},
+      { containers: { registries: [{ host: REGISTRY, insecure: true, ...login }] } },
+    );
+  }
+
+  before(async () => {
+    cluster = await SecuredCluster.create(1);
+    registry = new Registry(path.join(cluster.dir, 'registry'));
+    await registry.start();
+    image = registry.push('private', '--config.volume=/data');
+    const access = ['--tls-verify=false', `--creds=${ACCOUNT.username}:${ACCOUNT.password}`];
+    const digest = runTool('skopeo', ['inspect', ...access, '--format={{.Digest}}', `docker://${image}`]);
+    byDigest = image.replace(/:1$/, `@${digest.trim()}`);
+    await cluster.startMasters();
+    await startAgent(ACCOUNT);
+    await run('blue', registry.push('earlier'));
+    await startAgent({});
+  });
+
+  after(async () => {
+    registry.stop();
+    await cluster.remove();
+  });
+
+  it('is named when a pull fails without it, or with a wrong password', async () => {
+    await assert.rejects(run('red', image), NO_LOGIN);
+    await add('wrong');
+    await assert.rejects(run('red', image), /renew the login of tester/);
+  });
+
+  it("serves all roles, for an image's volumes too", async () => {
+    await add(ACCOUNT.password);
+    assert.deepEqual(await volumesFor('blue'), ['/data']);
+    for (const role of ['blue', '*']) await run(role, image);
+  });
+
+  it('keeps other roles from the cached image once it is limited, by tag and by digest', async () => {
+    assert.match(await add(ACCOUNT.password, ' --role red'), /was for all roles/);
+    await run('red/web', byDigest);
+    for (const name of [image, byDigest]) await assert.rejects(run('blue', name), NO_LOGIN);
+    assert.deepEqual([await volumesFor('red'), await volumesFor('blue')], [['/data'], []]);
+    assert.match(await tepui('registries'), /127.0.0.1:5000 .* tester +red/);
+  });
+
+  it("keeps other roles from what the host's former login pulled", async () => {
+    await assert.rejects(run('blue', `${REGISTRY}/earlier:1`), NO_LOGIN);
+  });
+
+  it('keeps its cached images through a new password, for a service too', async () => {
+    await add('not yet valid', ' --role red');
+    const spec = {
+      name: 'web',
+      role: 'red',
+      image,
+      command: 'sleep 999',
+      cpus: 0.1,
+      mem: 32,
+      update: { stableFor: 0.1 },
+    };
+    await tepui(`apply -f ${cluster.write('web.json', JSON.stringify(spec))}`);
+  });
+
+  it('takes its cached images with it when it is removed', async () => {
+    await tepui(`registries remove ${REGISTRY}`);
+    await assert.rejects(run('red', image), NO_LOGIN);
+  });
+
+  it('leaves its password in no file of a master or an agent', () => {
+    for (const text of [ACCOUNT.password, btoa(`${ACCOUNT.username}:${ACCOUNT.password}`)])
+      for (const id of ['m1', 'a1']) assert.deepEqual(cluster.filesContaining(text, id), []);
+  });
+});
