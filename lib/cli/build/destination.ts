@@ -103,6 +103,11 @@ function otherRegistry(name: string, io: CliIo): Destination {
 }
 
 function otherRepository(name: string, io: CliIo): Repository {
+  // Docker pushes to loopback without TLS, and skopeo must be told to do the same.
+  const withoutTls = (...sides: string[]): string[] =>
+    /^(?:localhost|127(?:\.\d+){3}|\[::1\])[:/]/.test(name)
+      ? sides.map((side) => `--${side}tls-verify=false`)
+      : [];
   /** The output of the first tool that works; null if the image does not exist. */
   const run = async (skopeo: readonly string[], imagetools: readonly string[]): Promise<string | null> => {
     const faults: string[] = [];
@@ -121,13 +126,23 @@ function otherRepository(name: string, io: CliIo): Repository {
   return {
     async find(tag) {
       const image = `${name}:${tag}`;
-      const manifest = await run(['inspect', '--raw', `docker://${image}`], ['inspect', '--raw', image]);
+      const manifest = await run(
+        ['inspect', '--raw', ...withoutTls(''), `docker://${image}`],
+        ['inspect', '--raw', image],
+      );
       return manifest === null ? null : digestOf(Buffer.from(manifest));
     },
     async setTag(tag, digest) {
       const [from, to] = [`${name}@${digest}`, `${name}:${tag}`];
       await run(
-        ['copy', '--all', '--preserve-digests', `docker://${from}`, `docker://${to}`],
+        [
+          'copy',
+          '--all',
+          '--preserve-digests',
+          ...withoutTls('src-', 'dest-'),
+          `docker://${from}`,
+          `docker://${to}`,
+        ],
         ['create', '--prefer-index=false', '--tag', to, from],
       );
     },

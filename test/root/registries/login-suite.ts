@@ -1,6 +1,7 @@
 // Run by ../registries.test.ts.
 import assert from 'node:assert/strict';
 import path from 'node:path';
+import { weighBox } from '../../../chaos/hosts/box.js';
 import { volumesService } from '../../../lib/wire/index.js';
 import { SecuredCluster } from '../../auth/support/secured-cluster.js';
 import { TeamFramework } from '../../auth/support/team.js';
@@ -55,6 +56,7 @@ describe('a login of tepui registries add', () => {
   }
 
   before(async () => {
+    weighBox();
     cluster = await SecuredCluster.create(1);
     registry = new Registry(path.join(cluster.dir, 'registry'));
     await registry.start();
