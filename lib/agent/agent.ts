@@ -99,10 +99,15 @@ export class Agent {
     if (state.kind !== 'running' && state.kind !== 'starting') return;
     this.state = { kind: 'stopping' };
     const { parts, session } = state;
-    if (mode === 'end-tasks') await this.endTasks(parts, session);
+    // The supervisor, the resolver and the lease guard would keep the data directory's disk from being unmounted.
+    const isHostDone = this.handedOver !== undefined && parts.table.haveAllEnded;
+    if (mode === 'end-tasks' || isHostDone) await this.endTasks(parts, session);
     letGo(parts, session);
     if (mode === 'end-tasks') await Promise.all([parts.dns.stop(), parts.copySets.unmount()]);
-    else parts.dns.leave();
+    else if (isHostDone) {
+      parts.leases.stopGuard();
+      await parts.dns.stop();
+    } else parts.dns.leave();
     await Promise.all([parts.checkpoint.close(), parts.catalogue.close(), parts.network.stop(mode)]);
     parts.lock.release();
     this.options.connector.close();

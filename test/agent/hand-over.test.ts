@@ -6,7 +6,9 @@ import { VirtualTime } from '../support/virtual-time.js';
 interface Scene {
   readonly announce?: HandOverPorts['masters']['announce'];
   /** In seconds. A task without `needs` outlasts SIGKILL. */
-  readonly tasks?: Readonly<Record<string, { rank: number; grace: number; needs?: number }>>;
+  readonly tasks?: Readonly<
+    Record<string, { rank: number; grace: number; needs?: number; keepsData?: boolean }>
+  >;
   readonly copies?: () => Promise<void>;
 }
 
@@ -30,7 +32,8 @@ async function handOver({
     masters: { announce, reported: async () => {} },
     copies: { announce: copies, seal: () => (note('seal'), copies()), stay: copies },
     closeTasks: () =>
-      Object.entries(tasks).map(([name, { rank, grace, needs }]) => ({
+      Object.entries(tasks).map(([name, { rank, grace, needs, keepsData = false }]) => ({
+        keepsData,
         rank,
         graceMs: grace * 1000,
         stop(graceMs) {
@@ -65,6 +68,19 @@ describe('the hand-over of an agent', () => {
   it('cuts a long grace short, so that later tasks and the snapshots keep their time', async () => {
     const tasks = { web: { rank: 0, grace: 600, needs: 600 }, db: { rank: 1, grace: 10, needs: 10 } };
     assert.deepEqual(await handOver({ tasks }), ['0 web gets 36', '36 db gets 10', '46 seal', '46 done']);
+  });
+
+  it("gives a task with data its grace before another's long grace and the balancer's drain", async () => {
+    const tasks = {
+      stubborn: { rank: 0, grace: 600, needs: 600 },
+      db: { rank: 1, grace: 33, needs: 30, keepsData: true },
+      lb: { rank: 2, grace: 40, needs: 40 },
+    };
+    assert.deepEqual((await handOver({ tasks })).slice(0, 3), [
+      '0 stubborn gets 10',
+      '10 db gets 33',
+      '40 lb gets 8',
+    ]);
   });
 
   it('waits for moves until they are over, or for a quarter of its time', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { awaitLateMounts } from '../../lib/agent/images/host-paths.js';
 import { absentMounts } from '../../lib/agent/platform/mounts.js';
 import { awaitedMounts } from '../../lib/node/config/late-disks.js';
 import { tempFolder } from '../support/temp-folder.js';
@@ -92,6 +93,26 @@ describe('the disks that a master or an agent waits for', () => {
     assert.equal(existsSync(source), false);
     prepareAfter('mount --bind disk disk');
     assert.equal(existsSync(source), true);
+  });
+
+  it("hold a container with a host path above or below them, for the agent's first minutes", async () => {
+    const waits = (source: string, agentAgeMs = 0): Promise<boolean> =>
+      awaitLateMounts(
+        [at(source)],
+        AbortSignal.abort(),
+        () => absentMounts(at('etc')),
+        () => agentAgeMs,
+      ).then(
+        () => false,
+        ({ name }: Error) => name === 'AbortError',
+      );
+    declare(at('mnt/big'));
+    assert.deepEqual(
+      await Promise.all([waits('mnt'), waits('mnt/big/photos'), waits('mnt/other'), waits('mnt', 180_000)]),
+      [true, true, false, false],
+    );
+    declare(at('mnt/big'), 'noauto');
+    assert.equal(await waits('mnt'), false);
   });
 
   it('leave out one that the process has run without, until the next boot', () => {

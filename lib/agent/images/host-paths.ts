@@ -1,14 +1,19 @@
 /** Which paths of the host a container may mount. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { isCommonHostPath, isPathWithin, type HostAccess } from '../../base/index.js';
 import { makeDirectories } from '../confined/index.js';
 import type { Mount } from '../holder/port.js';
-import { absentMounts, isOnMount } from '../platform/mounts.js';
+import { absentMounts, followLinks, isOnMount, type ExpectedMount } from '../platform/mounts.js';
 import { CONTAINER_SETTINGS, type ContainerSettings } from './settings.js';
 import { mountableShareTypes } from './runtime/shares.js';
 
 type Source = Omit<Mount, 'target'>;
+
+/** From the agent's start. It is twice what systemd gives a disk, and a disk with `nofail` may never come. */
+const LATE_MOUNTS_MS = 180_000;
+const POLL_MS = 500;
 
 /** A configured path that is a link allows its target too. */
 export function allowedHostAccess(settings: Partial<ContainerSettings> | undefined): HostAccess {
@@ -27,6 +32,22 @@ export function allowedHostAccess(settings: Partial<ContainerSettings> | undefin
     devices,
     shareTypes: mountableShareTypes(),
   };
+}
+
+/** Waits for the mounts above and below the host paths among `sources`. A container never sees a mount that comes after its start. */
+export async function awaitLateMounts(
+  sources: readonly string[],
+  signal: AbortSignal,
+  findAbsent: () => readonly ExpectedMount[] = absentMounts,
+  agentAgeMs: () => number = () => performance.now(),
+): Promise<void> {
+  const isLate = (source: string): boolean =>
+    path.isAbsolute(source) &&
+    findAbsent().some(
+      (mount) =>
+        !mount.isManual && (isOnMount(source, mount) || isPathWithin(followLinks(source), mount.point)),
+    );
+  while (agentAgeMs() < LATE_MOUNTS_MS && sources.some(isLate)) await pause(POLL_MS, undefined, { signal });
 }
 
 /** Throws if the path is not allowed, or its disk is not mounted. Returns null for a common path that this host lacks, as many lack /etc/timezone. */

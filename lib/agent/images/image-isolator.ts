@@ -12,6 +12,7 @@ import { protectsHardLinks } from '../confined/read.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from '../isolation/types.js';
 import type { SecretIsolator } from '../secrets/isolator.js';
+import { awaitLateMounts } from './host-paths.js';
 import { networkFor } from './network/networks.js';
 import { imageOfBundle, readRecord } from './runtime/bundle.js';
 import { checkPrivileges } from './runtime/capabilities.js';
@@ -36,6 +37,7 @@ export class ImageIsolator implements Isolator {
   private readonly bundleOf: (container: Container) => string;
   private readonly secrets: SecretIsolator;
   private readonly provisions: WeakMap<Container, Provision> = new WeakMap();
+  private readonly awaitingMounts: Set<string> = new Set();
 
   constructor(
     settings: ContainerSettings,
@@ -77,6 +79,9 @@ export class ImageIsolator implements Isolator {
     // The masters have authorized that user, with the groups that it has on the host.
     if (command.user !== undefined && (spec.imageUser ?? spec.extraGroups) !== undefined)
       throw new Error('the parameters user and group-add do not go with command.user');
+    this.awaitingMounts.add(container.id);
+    const sources = spec.volumes.map(({ source }) => source);
+    await awaitLateMounts(sources, signal).finally(() => this.awaitingMounts.delete(container.id));
     const config = await this.secrets.pullConfigOf(container, signal);
     const auths = config === undefined ? spec.auths : registryAuthsOf(config, 'the secret of docker.config');
     const image = await this.store.acquire(
@@ -115,7 +120,7 @@ export class ImageIsolator implements Isolator {
   }
 
   isProgressing({ id }: Container): boolean {
-    return this.store.isPulling(id);
+    return this.store.isPulling(id) || this.awaitingMounts.has(id);
   }
 
   reclaim(): Promise<boolean> {

@@ -31,6 +31,15 @@ export class GuardProcess {
   private readonly files: LeaseFiles;
   private readonly host: GuardHost;
   private child: ChildProcess | undefined;
+  stop(): void {
+    const pid = this.findPid();
+    if (pid !== undefined) killProcess(pid, 'SIGKILL');
+  }
+
+  private findPid(): number | undefined {
+    return lockOwner(this.files.guardLock, this.host.platform)?.pid ?? this.child?.pid;
+  }
+
   private startedMs: number = -Infinity;
 
   constructor(files: LeaseFiles, host: GuardHost) {
@@ -39,12 +48,12 @@ export class GuardProcess {
   }
 
   ensure(): void {
-    const { platform, release, logger } = this.host;
+    const { release, logger } = this.host;
     const state = this.files.readGuard();
     const nowMs = hostClockMs();
     const isStarting = this.child !== undefined && (state?.aliveMs ?? 0) < this.startedMs;
     if (nowMs - this.startedMs < (isStarting ? START_MS : RENEW_MS)) return;
-    const pid = lockOwner(this.files.guardLock, platform)?.pid ?? this.child?.pid;
+    const pid = this.findPid();
     if (pid === undefined) return this.start();
     if (state?.release === release && nowMs - state.aliveMs < HUNG_MS) return;
     logger.info({ guardPid: pid }, 'replacing a lease guard that hangs or is of another release');

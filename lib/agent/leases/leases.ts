@@ -60,6 +60,11 @@ export class AgentLeases implements Isolator {
     this.stream = undefined;
   }
 
+  /** Only when no task runs. */
+  stopGuard(): void {
+    this.guard.stop();
+  }
+
   /** To be called at least every `ENFORCE_MS` while the agent has a set, once the users of all volumes are known. */
   tick(): void {
     try {

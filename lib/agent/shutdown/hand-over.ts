@@ -5,6 +5,8 @@ export interface StoppableTask {
   /** Lower ranks stop first. */
   readonly rank: number;
   readonly graceMs: number;
+  /** It may save to a volume or a host path while it stops. */
+  readonly keepsData?: boolean;
   /** Resolves when the task has ended. */
   stop(graceMs: number): Promise<void>;
 }
@@ -37,6 +39,8 @@ const POLL_MS = 200;
 const REPORT_MS = 1_000;
 /** From SIGKILL until the task's container is gone. */
 const KILL_MS = 2_000;
+/** What a task without data keeps of its grace, if it stops before or after those with data. */
+const LEAST_GRACE_MS = { before: 10_000, after: 1_000 } as const;
 /** The shares of the whole time after which the moves and the tasks must be over. The rest is for the last snapshots. */
 const SHARES = { moves: 1 / 4, tasks: 5 / 6 } as const;
 
@@ -100,11 +104,15 @@ export class HandOver {
     const tasks = this.ports.closeTasks();
     const ranks = [...new Set(tasks.map(({ rank }) => rank))].sort((a, b) => a - b);
     const waves = ranks.map((rank) => tasks.filter((task) => task.rank === rank));
-    const needsMs = waves.map((wave) => KILL_MS + Math.max(...wave.map(({ graceMs }) => graceMs)));
     this.ports.logger.info({ tasks: tasks.length }, 'stopping the remaining tasks');
     for (const [i, wave] of waves.entries()) {
-      const limitMs = firstShare(Math.max(0, endMs - this.nowMs), needsMs.slice(i));
+      const limitMs = firstWaveLimit(Math.max(0, endMs - this.nowMs), waves.slice(i));
       const longestGraceMs = Math.floor(Math.max(limitMs - KILL_MS, limitMs / 2));
+      if (wave.some(({ graceMs }) => graceMs > longestGraceMs))
+        this.ports.logger.warn(
+          { longestGraceMs },
+          'shutdownTimeoutMs shortens the grace period of some tasks',
+        );
       await this.attempt('stop some tasks', this.nowMs + limitMs, () =>
         Promise.all(wave.map((task) => task.stop(Math.min(task.graceMs, longestGraceMs)))),
       );
@@ -132,6 +140,24 @@ export class HandOver {
       timer.cancel();
     }
   }
+}
+
+/** The graces of tasks with data come first. Later waves also get whatever the earlier ones leave unused. */
+function firstWaveLimit(totalMs: number, waves: readonly (readonly StoppableTask[])[]): number {
+  const needMs = (wave: readonly StoppableTask[], capMs: number): number =>
+    KILL_MS +
+    Math.max(...wave.map(({ graceMs, keepsData }) => (keepsData ? graceMs : Math.min(graceMs, capMs))));
+  const lastWithData = waves.findLastIndex((wave) => wave.some(({ keepsData }) => keepsData));
+  const leastMs = waves.map((wave, i) => needMs(wave, LEAST_GRACE_MS[i > lastWithData ? 'after' : 'before']));
+  const spareMs = totalMs - leastMs.reduce((sum, ms) => sum + ms);
+  if (spareMs <= 0) return firstShare(totalMs, leastMs);
+  return (
+    leastMs[0]! +
+    firstShare(
+      spareMs,
+      waves.map((wave, i) => needMs(wave, Infinity) - leastMs[i]!),
+    )
+  );
 }
 
 /** What the first of `needsMs` may take. Each later one keeps its need, or an equal share if the time is too short for that. */

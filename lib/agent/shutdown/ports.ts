@@ -35,6 +35,7 @@ export function handOverPorts(
     closeTasks: () => [
       ...table.closeForShutdown().map((task) => ({
         rank: stopRank(parts, task),
+        keepsData: keepsData(parts, task),
         graceMs: task.killGraceMs,
         stop: (graceMs: number) => table.stopForShutdown(task, graceMs),
       })),
@@ -49,6 +50,17 @@ export function handOverPorts(
       },
     ],
   };
+}
+
+function keepsData({ containers }: AgentParts, task: TaskToRun): boolean {
+  const container = containers.get(taskProcess(task));
+  if (container?.isBalancer === true) return false;
+  const mounts = container?.task?.container?.volumes ?? [];
+  return (
+    task.volumes !== undefined ||
+    (task.pod?.volumes.length ?? 0) > 0 ||
+    mounts.some(({ mode }) => mode === 'RW')
+  );
 }
 
 /** A task that the masters have not ranked stops after the others if it has volumes. */

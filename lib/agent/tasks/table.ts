@@ -124,6 +124,10 @@ export class TaskTable {
     this.ledger.allEnded(() => this.executors.allExited(onEnded));
   }
 
+  get haveAllEnded(): boolean {
+    return [...this.ledger.all()].every(({ phase }) => phase === 'ended');
+  }
+
   /** The host shuts down, so nothing more starts. Returns the tasks that have not ended. */
   closeForShutdown(): TaskToRun[] {
     this.ending = true;
