@@ -44,4 +44,4 @@ export {
   type LaunchGrant,
 } from './launch.js';
 export { countsAsRoot, userFault, writtenUid } from './unix-users.js';
-export { REBOOT_HOLDER_PREFIX, describeLockHolder } from './host-lock.js';
+export { REBOOT_HOLDER_PREFIX, describeLockHolder, namesLockHolder } from './host-lock.js';

@@ -63,7 +63,7 @@ const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
 /** A stop that takes longer than this hangs. */
 const STOP_LIMIT_MS = 3_000;
-const HAND_OVER_MS = 2_000;
+const HAND_OVER_MS = 3_000;
 const PEERS_INTERVAL_MS = 1_000;
 
 /** The composition of one master: what is built first is stopped last. */
@@ -265,9 +265,9 @@ export class MasterProcess {
 
   /** The host shuts down. The master keeps voting until it is stopped. */
   handOver(): void {
-    const announced = this.passLeadership().then(() => this.observer?.shutdown.announce());
+    const done = this.observer?.shutdown.announce().then(() => this.passLeadership());
     // On a host without an agent, SIGTERM follows at once.
-    this.handedOver = Promise.race([announced, delay(HAND_OVER_MS)]);
+    this.handedOver = Promise.race([done, delay(HAND_OVER_MS)]);
   }
 
   private async passLeadership(): Promise<void> {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { AgentId, ClusterId, TaskId } from '../../lib/base/index.js';
+import { shutdownWrites } from '../../lib/master/health/index.js';
 import { quantityOf, reserve, scalars, toMesos } from '../../lib/resources/index.js';
 import { REVISION_RAISE, TASK_STATE } from '../../lib/state/index.js';
 import { AgentWorld, CLUSTER, agentInfo, report } from './agent-world.js';
@@ -215,6 +216,20 @@ describe('another machine with the id of an agent', () => {
     world.advance(9_500);
     assert.equal(world.join({ agentId, ...copy }, 2).code, 'AGENT_IN_USE');
     world.advance(1_000);
+    assert.equal(world.join({ agentId, ...copy }, 2).code, 'open');
+  });
+
+  it('is let in sooner after an announced shutdown, but not during the hand-over', () => {
+    const world = new AgentWorld(2);
+    const { id: agentId } = world.join();
+    world.commit({
+      kind: 'records-write',
+      term: 0,
+      writes: shutdownWrites(world.machine, agentId, true, [], 0),
+    });
+    world.advance(1_000);
+    assert.equal(world.join({ agentId, ...copy }, 2).code, 'AGENT_IN_USE');
+    world.advance(2_000);
     assert.equal(world.join({ agentId, ...copy }, 2).code, 'open');
   });
 

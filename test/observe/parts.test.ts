@@ -134,6 +134,7 @@ describe('the doctor', () => {
       ['warning master-down m5'],
     );
     assert.deepEqual(brief(quorumFindings([master(1, 0)], status)), ['warning thin-quorum']);
+    assert.equal(quorumFindings([master(1, 0)], status)[0]!.command, 'tepui join-tokens create host');
   });
 
   it('blames the master that it runs on if all others seem skewed or far', () => {

@@ -3,6 +3,7 @@ import { hostLockFindings } from '../../lib/observe/doctor/host-lock.js';
 import { rebootFindings } from '../../lib/observe/doctor/hosts.js';
 import {
   describeDowntime,
+  describeLongGraces,
   rebootBlockers,
   recoveryGaps,
   takeBaseline,
@@ -52,6 +53,7 @@ function service(
         state: 'degraded',
         stateful: false,
         hasVolumes: false,
+        stopGraceMs: 60_000,
         desired: instances.length,
         ready,
         instances,
@@ -85,6 +87,11 @@ describe('a host that wants to reboot', () => {
   const waits: [string, Change, RegExp][] = [
     ['a master that the quorum needs', masters(true, false, true), /needs master m1/],
     ['a host that is shutting down', agents({}, { isShuttingDown: true }), /a1 is shutting down/],
+    [
+      'its own agent, which must hand over',
+      { ...volume('a0', 'a1'), ...agents({ isHeard: false }, {}) },
+      /cannot hand over/,
+    ],
     ['a copy that fills', volume('a0', 'a1', 'filling'), /on a1 is filling/],
     ['a copy that lags', volume('a0', 'a1', 'lagging'), /on a1 is lagging/],
     ['a failover to its own copy', { ...volume('a1', 'a0'), ...SECOND_IS_AWAY }, /may need its copy/],
@@ -112,6 +119,7 @@ describe('a host that wants to reboot', () => {
     ['a quorum that one master cannot keep', masters(true)],
     ['a quorum that two masters cannot keep', masters(true, true)],
     ['one of five masters', masters(true, false, true, true, true)],
+    ['its own agent, if that has no work', agents({ isHeard: false })],
     ['its own master', masters(false, true, true)],
     ['a host that stays off', agents({}, { isShuttingDown: true, isHeard: false })],
     ['a copy that has no place', volume('a0', null)],
@@ -125,6 +133,15 @@ describe('a host that wants to reboot', () => {
   for (const [what, change] of goes)
     it(`does not wait for ${what}`, () => assert.deepEqual(rebootBlockers(cluster(change), HOST), []));
 
+  it('names a grace period that its hand-over may shorten', () => {
+    const withVolumes = cluster(service([{}], { hasVolumes: true }));
+    assert.match(
+      describeLongGraces(withVolumes, HOST, 90_000).join(),
+      /app may be killed.*shutdownTimeoutMs/,
+    );
+    assert.deepEqual(describeLongGraces(withVolumes, HOST, 180_000), []);
+  });
+
   it('names the downtime, but not that of an instance that starts elsewhere first', () => {
     const downtime = (severity: string, change: Change): string =>
       describeDowntime(cluster(change), HOST, [
@@ -137,7 +154,8 @@ describe('a host that wants to reboot', () => {
           remedy: '',
         },
       ]).join();
-    assert.match(downtime('critical', masters(true)), /no quorum.*app is down/);
+    assert.match(downtime('critical', masters(true)), /only master is down.*app is down/);
+    assert.match(downtime('critical', masters(true, true)), /no quorum/);
     assert.match(downtime('warning', service([{}], { hasVolumes: true })), /^service app pauses/);
     assert.equal(downtime('warning', service([{}])), '');
   });

@@ -43,7 +43,7 @@ describe('`tepui reboot-host` in a cluster of one host with late disks', () => {
   it('reports a reboot that has been due for a week once, and names the downtime', async () => {
     await host.sh("touch -d '8 days ago' /run/reboot-required");
     assert.equal(await until("tepui doctor | grep -c 'has needed a reboot'"), '1');
-    assert.match(await tepui('reboot-host --dry-run'), /no quorum[^]*service db is down/);
+    assert.match(await tepui('reboot-host --dry-run'), /only master is down[^]*service db is down/);
   });
 
   it("reboots by the timer's service, waits for its disks, and ends its turn", async () => {

@@ -63,6 +63,18 @@ describe('`tepui reboot-host` on hosts with only a master or only an agent', fun
     assertEnding(await ask('m2', '--dry-run'), 0, /could reboot now\.\n$/);
   });
 
+  it('gives up the turn of a reboot that did not happen', async () => {
+    assertEnding(await ask('a2'), 0, /This host is rebooting/);
+    assertEnding(await on('a1', 'reboot-host', '--cancel'), 0, /Nothing changed/);
+    assertEnding(await on('a2', 'reboot-host', '--cancel'), 0, /no longer wait/);
+  });
+
+  it('refuses while a deactivated agent would keep a service down afterwards', async () => {
+    await cluster.json('agents', 'deactivate', 'a1');
+    assertEnding(await ask('a1'), 1, /db would not start again.*agents reactivate a1/);
+    await cluster.json('agents', 'reactivate', 'a1');
+  });
+
   it("lets an agent's certificate ask only for its own host, and a reader for none", async () => {
     const { items } = await cluster.asAdmin((operator) => operator.agents());
     const idOf = (name: string): string => items.find((one) => one.name === name)!.id;
@@ -96,24 +108,29 @@ describe('`tepui reboot-host` on hosts with only a master or only an agent', fun
     assertEnding(
       await on('m2', 'upgrade-host', '--run', 'true', '--wait', '6s'),
       1,
-      /gave up.*agent:a1 is rebooting/,
+      /gave up.*a1 has not finished its reboot/,
     );
     await cluster.stop('a1', 'SIGINT');
     writeFileSync(at('recovering'), '');
     boot('a1');
     await cluster.agentState('a1', 'registered');
-    assertEnding(await ask('m2', '--wait', '10s'), 1, /gave up.*agent:a1 is rebooting/);
+    assertEnding(await ask('m2', '--wait', '10s'), 1, /gave up.*a1 has not finished.*service db has 0 of 1/);
     rmSync(at('recovering'));
     assertEnding(await ask('m2'), 0, /This host is rebooting/);
   });
 
+  it('audits a turn once, however long the host has waited', async () => {
+    const rows = (await cluster.cli('audit')).stdout
+      .split('\n')
+      .filter((row) => /host:m2.*agent\.drain/.test(row));
+    assert.equal(rows.length, 1);
+    assert.match(rows[0]!, /reboot:master:m2/);
+  });
+
   it('does not risk the quorum, even after a take-over', async () => {
     await cluster.stop('m2');
-    assertEnding(
-      await ask('m3', '--take-over-from', 'reboot:master:m2', '--dry-run'),
-      1,
-      /the quorum needs master m2/,
-    );
+    assertEnding(await ask('m3', '--take-over-from', 'm2', '--dry-run'), 1, /the quorum needs master m2/);
+    assertEnding(await ask('m2', '--dry-run'), 1, /name another with --masters/);
     boot('m2');
   });
 

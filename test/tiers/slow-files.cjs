@@ -26,6 +26,7 @@ const SAMPLE = [
   'processes/apply',
   'processes/bad-input',
   'processes/disk-quota',
+  'processes/cluster-shutdown',
   'processes/host-shutdown',
   'processes/endless-credentials',
   'processes/executors',

@@ -135,7 +135,7 @@ function invite(context: Context, id: string | undefined, replaces: string | und
         'Add the --listen-… and --advertise-… flags that its host needs.\n' +
         (context.tls === null
           ? ''
-          : 'It needs a certificate too. In a cluster of `tepui init`, use `tepui join-tokens create master` instead.\n')
+          : 'It needs a certificate too. In a cluster of `tepui init`, use `tepui join-tokens create host` or `create master` instead.\n')
       );
     });
     return EXIT.done;

@@ -1,6 +1,7 @@
 import { utf8Decode, utf8Encode, type AgentId } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
 import { isOfFormerHistory, type Refusal } from '../../state/index.js';
+import { announcedShutdown } from '../health/index.js';
 import { CALL_METHODS } from '../numbers.js';
 
 /**
@@ -21,7 +22,9 @@ export function findRival(
     // Asked again: this member has caught up with the leader meanwhile.
     const hostname = otherMachine(replica, agentId, bootId);
     const silentMs = Number(utf8Decode(reply.body));
-    if (hostname === null || silentMs >= silenceMs) return found(null);
+    // After an announced shutdown, a missed heartbeat shows that the hand-over has ended.
+    const neededMs = announcedShutdown(replica.machine, agentId) === null ? silenceMs : silenceMs / 4;
+    if (hostname === null || silentMs >= neededMs) return found(null);
     const heard = `agent ${agentId} was active ${Math.round(silentMs)} ms ago on ${hostname}`;
     found({
       code: 'AGENT_IN_USE',

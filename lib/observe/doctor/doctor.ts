@@ -32,7 +32,7 @@ import {
 } from './masters.js';
 import { encryptionFindings } from './encryption.js';
 import { examineNetwork } from './network.js';
-import { rebootExcuse } from './reboots.js';
+import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
@@ -51,8 +51,12 @@ export async function examine(
   timeline: Timeline,
   access: Access,
 ): Promise<api.DoctorReply> {
-  const { findings, measurements } = await examineFully(source, peers, timeline, access);
-  const shown = ranked(findings).map(({ identity: _identity, options: _options, ...finding }) => finding);
+  const examined = await examineFully(source, peers, timeline, access);
+  const { findings, measurements } = examined;
+  const isExcused = rebootExplains(source.replica.machine, examined, source.clock.wallMs());
+  const shown = ranked(findings)
+    .map((one) => (isExcused(one) ? adviseWaiting(one) : one))
+    .map(({ identity: _identity, options: _options, ...finding }) => finding);
   return { findings: shown, measurements, master: source.replica.memberId };
 }
 
@@ -79,8 +83,6 @@ export async function observe(
   const sight: Sight = {
     ...examined,
     away: new Set(agentIds),
-    volume: (name) =>
-      volumesUnder(orchestrator.world(), parseVolumeName(name).name).find((one) => one.name === name),
     restores: (name) => listRestores(orchestrator.world(), FULL_ACCESS, name),
     isUnrevoked: (id) => master.authority.isUnrevoked(id),
   };
@@ -98,7 +100,7 @@ export async function observe(
   };
 }
 
-interface Examined extends Omit<Sight, 'away' | 'volume' | 'restores' | 'isUnrevoked'> {
+interface Examined extends Omit<Sight, 'away' | 'restores' | 'isUnrevoked'> {
   readonly measurements: api.DoctorMeasurement[];
 }
 
@@ -179,6 +181,8 @@ async function examineFully(
     masters,
     lastRuns,
     acmeHosts,
+    volume: (name) =>
+      volumesUnder(source.orchestrator.world(), parseVolumeName(name).name).find((one) => one.name === name),
     unprobed: network.unprobed,
   };
 }

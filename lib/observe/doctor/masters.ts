@@ -55,7 +55,11 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
             remedy: `A master does not answer. ${restart}`,
             command: replaceCommand(down.find(({ voter }) => voter) ?? down[0]!),
           }
-        : { remedy: 'Run three or five masters.', command: 'tepui members add' };
+        : {
+            remedy:
+              'Run three or five masters. Without `tepui init`, use `tepui members add`. Otherwise this prints the command for a new host:',
+            command: 'tepui join-tokens create host',
+          };
     return [
       {
         ...common,

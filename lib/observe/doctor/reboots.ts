@@ -4,29 +4,40 @@ import type { Headline } from '../../notify/index.js';
 import { prerequisitesOf } from '../../spec/index.js';
 import type { Machine } from '../../state/index.js';
 import { masterShutdownMs } from '../reboots/master-shutdown.js';
+import type { Finding } from './finding.js';
 import type { Sight } from './hidden.js';
 import { isUp } from './masters.js';
 
 /** From the announcement. A host that takes longer is reported as usual. */
 const REBOOT_MS = 5 * 60_000;
 
-/** Tests whether reboots explain a problem. They explain none while an agent or a master is also away unannounced. */
-export function rebootExcuse(
-  machine: Machine,
-  sight: Sight,
-  nowMs: number,
-): (problem: Pick<Headline, 'code' | 'subject'>) => boolean {
-  const isRecent = (sinceMs?: number | null): boolean => Math.abs(nowMs - (sinceMs ?? -Infinity)) < REBOOT_MS;
+type ProblemTest = (problem: Pick<Headline, 'code' | 'subject'>) => boolean;
+type RebootSight = Pick<Sight, 'masters' | 'services' | 'copied' | 'volume'>;
+
+/** The usual remedies, such as a restore, would do harm to a host that is about to return. */
+export function adviseWaiting(finding: Finding): Finding {
+  return {
+    ...finding,
+    remedy: `A host has just shut down. If it is rebooting, wait for it. If it stays off: ${finding.remedy}`,
+  };
+}
+
+/** Reboots hold no notification while an agent or a master is also away unannounced. */
+export function rebootExcuse(machine: Machine, sight: Sight, nowMs: number): ProblemTest {
+  const isOrdinary =
+    sight.masters.every((one) => isUp(one) || isRecent(masterShutdownMs(machine, one.id), nowMs)) &&
+    [...sight.away].every((id) => isRecent(announcedShutdown(machine, id)?.sinceMs, nowMs));
+  return isOrdinary ? rebootExplains(machine, sight, nowMs) : () => false;
+}
+
+export function rebootExplains(machine: Machine, sight: RebootSight, nowMs: number): ProblemTest {
   const agentIds = new Set<string>(
     machine.agents
       .list()
-      .flatMap(({ agentId }) => (isRecent(announcedShutdown(machine, agentId)?.sinceMs) ? agentId : [])),
+      .flatMap(({ agentId: id }) => (isRecent(announcedShutdown(machine, id)?.sinceMs, nowMs) ? id : [])),
   );
   const masters = sight.masters.filter((one) => !isUp(one));
-  const isOrdinary =
-    masters.every(({ id }) => isRecent(masterShutdownMs(machine, id))) &&
-    [...sight.away].every((id) => agentIds.has(id));
-  if (!isOrdinary || agentIds.size + masters.length === 0) return () => false;
+  if (agentIds.size + masters.length === 0) return () => false;
   const services = new Set([...agentIds].flatMap((id) => servicesAtShutdown(machine, id)));
   const isVolumeAway = (name: string): boolean => agentIds.has(sight.volume(name)?.place?.agentId ?? '');
   const isCopyAway = (name: string): boolean =>
@@ -37,9 +48,13 @@ export function rebootExcuse(
         return agentIds.has(subject);
       case 'master-down':
       case 'thin-quorum':
-        return masters.length > 0;
+        return (
+          masters.length > 0 && masters.every(({ id }) => isRecent(masterShutdownMs(machine, id), nowMs))
+        );
       case 'service-degraded':
         return withPrerequisites(sight, subject).some((name) => services.has(name) || isVolumeAway(name));
+      case 'failover-needed':
+        return isVolumeAway(subject);
       case 'volume-unavailable':
       case 'copy-lagging':
       case 'copy-missing':
@@ -50,8 +65,12 @@ export function rebootExcuse(
   };
 }
 
+function isRecent(sinceMs: number | null | undefined, nowMs: number): boolean {
+  return Math.abs(nowMs - (sinceMs ?? -Infinity)) < REBOOT_MS;
+}
+
 /** A service's checks may fail while a service that it depends on is away. */
-function withPrerequisites({ services }: Sight, service: string): string[] {
+function withPrerequisites({ services }: RebootSight, service: string): string[] {
   const names = new Set([service]);
   for (const name of names) {
     const spec = services.find((one) => one.spec.name === name)?.spec;

@@ -47,6 +47,7 @@ export async function readCondition(
       .filter(({ spec }) => !spec.shared)
       .map(({ spec, status }) => ({
         ...status,
+        stopGraceMs: spec.stopGrace * 1000,
         stateful: spec.stateful,
         hasVolumes: spec.volumes.length + spec.sharedVolumes.length > 0,
       })),

@@ -47,8 +47,13 @@ export class MasterShutdown {
       const value = this.sinceMs === null ? null : utf8Encode(String(this.sinceMs));
       const expectedVersion = machine.store.get(NAMESPACE, key)?.version ?? 0;
       return essentialWrite(replica, [{ namespace: NAMESPACE, key, value, expectedVersion }]);
-    }).catch((error: unknown) =>
-      logger.info({ err: error }, 'cannot record whether the host is shutting down'),
+    }).then(
+      () =>
+        logger.info(
+          {},
+          this.sinceMs === null ? 'the host is back from its shutdown' : 'announced the shutdown of the host',
+        ),
+      (error: unknown) => logger.info({ err: error }, 'cannot record whether the host is shutting down'),
     );
   }
 }

@@ -1,4 +1,5 @@
 // When a host may reboot, and when it has recovered: pure functions of what the masters know.
+import { formatDuration } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 
 export interface RebootMaster {
@@ -26,6 +27,7 @@ type Instance = Pick<
 
 export interface RebootService extends Pick<api.ServiceStatus, 'name' | 'state' | 'desired' | 'ready'> {
   readonly stateful: boolean;
+  readonly stopGraceMs: number;
   readonly hasVolumes: boolean;
   readonly instances: readonly Instance[];
 }
@@ -58,6 +60,7 @@ const CRASH_LOOP_FAILURES = 3;
 export function rebootBlockers(cluster: ClusterCondition, host: api.RebootingHost): string[] {
   return [
     ...quorumBlockers(cluster.masters, host.master),
+    ...handOverBlockers(cluster, host.agent_id),
     ...cluster.agents
       .filter(({ id, isHeard, isShuttingDown }) => id !== host.agent_id && isHeard && isShuttingDown)
       .map(({ name }) => `the host of agent ${name} is shutting down`),
@@ -93,7 +96,7 @@ export function recoveryGaps(cluster: ClusterCondition, host: api.RebootingHost,
   ];
   if (absent.length > 0) return absent;
   if (master?.bootId === host.boot_id || agent?.bootId === host.boot_id)
-    return ['the host has not rebooted yet'];
+    return ['that host has not rebooted yet; if it will not, run `tepui reboot-host --cancel` there'];
   if (agent?.isShuttingDown) return [`agent ${agent.name} is not back in service`];
   if (before.wasAgentFit && agent?.fault !== undefined)
     return [`agent ${agent.name} starts no tasks: ${agent.fault}`];
@@ -133,7 +136,48 @@ export function describeDowntime(
   });
   const voters = cluster.masters.filter(({ voter }) => voter);
   const losesQuorum = voters.length < 3 && voters.some(({ id }) => id === host.master);
-  return losesQuorum ? ['the masters have no quorum until this host is back', ...lines] : lines;
+  return losesQuorum
+    ? [
+        `${voters.length === 1 ? 'the only master is down' : 'the masters have no quorum'}, so nothing can be changed until this host is back`,
+        ...lines,
+      ]
+    : lines;
+}
+
+/** The moves, the earlier tasks and the last snapshots can take two thirds of a hand-over's time. */
+export function describeLongGraces(
+  cluster: ClusterCondition,
+  host: api.RebootingHost,
+  timeoutMs: number,
+): string[] {
+  return servicesOn(cluster, host)
+    .filter(({ hasVolumes, stopGraceMs }) => hasVolumes && timeoutMs > 0 && stopGraceMs > timeoutMs / 3)
+    .map(
+      ({ name, stopGraceMs }) =>
+        `service ${name} may be killed before its \`stopGrace\` of ${formatDuration(stopGraceMs)} is over; if it needs that long, raise this agent's \`shutdownTimeoutMs\``,
+    );
+}
+
+/** The services with instances that only this host can run again. */
+export function servicesAwaitingHost(effects: readonly api.HostLossEffect[]): string[] {
+  const awaiting = effects.filter(
+    ({ subject_kind: kind, code, severity }) =>
+      kind === 'service' && (severity === 'critical' || code === 'not-replaced' || code === 'no-fit'),
+  );
+  return [...new Set(awaiting.map(({ subject }) => subject))];
+}
+
+/** Tasks outlive their agent, but only the agent sends their last writes. */
+function handOverBlockers({ agents, services, volumes }: ClusterCondition, agentId: string): string[] {
+  const agent = agents.find(({ id }) => id === agentId);
+  const hasWork = [...volumes, ...services.flatMap(({ instances }) => instances)].some(
+    (one) => one.agent_id === agentId,
+  );
+  return agent?.isHeard === false && !agent.isShuttingDown && hasWork
+    ? [
+        `agent ${agent.name} of this host does not answer, so it cannot hand over, and writes could be lost: start it`,
+      ]
+    : [];
 }
 
 function quorumBlockers(masters: readonly RebootMaster[], own: string): string[] {

@@ -1,5 +1,11 @@
-import { FULL_ACCESS, REBOOT_HOLDER_PREFIX, describeLockHolder, type Access } from '../../auth/index.js';
-import { TepuiError, repeat, type AgentId } from '../../base/index.js';
+import {
+  FULL_ACCESS,
+  REBOOT_HOLDER_PREFIX,
+  describeLockHolder,
+  namesLockHolder,
+  type Access,
+} from '../../auth/index.js';
+import { TepuiError, repeat, shellWord, type AgentId } from '../../base/index.js';
 import type { Caller, Handlers } from '../../net/index.js';
 import { isJobWithoutRetries } from '../../orchestrator/forecast/index.js';
 import { currentState } from '../../replica/index.js';
@@ -8,12 +14,15 @@ import { required, type RebootsMethods, type api } from '../../wire/index.js';
 import type { Surveyed } from '../doctor/survey.js';
 import type { ObservedMaster } from '../source.js';
 import { answerWhatIf } from '../what-if/answer.js';
+import { listed } from '../words.js';
 import { readCondition } from './condition.js';
 import { LEVEL_OF_REBOOTS, readLock, releaseLock, writeLock, writeReboot, type HostLock } from './lock.js';
 import {
   describeDowntime,
+  describeLongGraces,
   rebootBlockers,
   recoveryGaps,
+  servicesAwaitingHost,
   takeBaseline,
   type ClusterCondition,
 } from './rules.js';
@@ -22,6 +31,7 @@ import {
 export type CertifyAgent = (certificate: NonNullable<Caller['certificate']>) => string | null;
 
 const CHECK_MS = 2000;
+const GAPS_SHOWN = 5;
 const LONGEST_ID = 255;
 const RACES: readonly string[] = ['NODE_EXISTS', 'NO_NODE', 'BAD_VERSION'];
 const OVERTAKEN: api.BeginRebootReply = { blockers: ['another host was first'], downtime: [] };
@@ -50,22 +60,22 @@ export class RebootTurns {
       beginReboot: async (request, caller) => {
         const host = required(request.host, 'host');
         const access = await this.authorize(host, caller, certify);
-        if (request.take_over_from !== '') caller.access.check('agent.drain');
-        return this.begin(host, request, { ...caller, access }).catch((error: unknown) => {
+        if (request.take_over_from !== '') checkMayDrain(caller.access);
+        return this.begin(host, request, caller, access).catch((error: unknown) => {
           if (error instanceof TepuiError && RACES.includes(error.code)) return OVERTAKEN;
           throw error;
         });
       },
       cancelReboot: async (host, caller) => {
-        await this.authorize(host, caller, certify);
+        const access = await this.authorize(host, caller, certify);
+        access.check('agent.drain', { id: `cancel ${this.holderName(host)}` });
         const lock = readLock(replica.machine);
-        if (
+        const cancelled =
           lock?.holder === this.holderName(host) &&
           lock.reboot?.host.boot_id === host.boot_id &&
-          !lock.reboot.isRepeated
-        )
-          await releaseLock(replica, lock);
-        return {};
+          !lock.reboot.isRepeated;
+        if (cancelled) await releaseLock(replica, lock);
+        return { cancelled };
       },
     };
   }
@@ -95,7 +105,7 @@ export class RebootTurns {
       const name = certify(certificate);
       if (name === null || name === this.findAgentName(host)) return FULL_ACCESS;
     }
-    access.check('agent.drain');
+    checkMayDrain(access);
     if (!access.allowsAll('service.read'))
       throw new TepuiError(
         'PERMISSION_DENIED',
@@ -108,14 +118,17 @@ export class RebootTurns {
     host: api.RebootingHost,
     request: api.BeginRebootRequest,
     caller: Caller,
+    access: Access,
   ): Promise<api.BeginRebootReply> {
     const { replica } = this.source;
     const holder = this.holderName(host);
     if (!replica.allKnow(LEVEL_OF_REBOOTS))
       throw new TepuiError('UNSUPPORTED', 'hosts reboot in turn only once every master is upgraded');
     const seen = readLock(replica.machine);
-    if (seen !== null && seen.holder !== holder && seen.holder !== request.take_over_from)
-      return { blockers: [describeLockHolder(seen.holder)], downtime: [] };
+    if (seen !== null && seen.holder !== holder && !namesLockHolder(request.take_over_from, seen.holder)) {
+      const gaps = caller.access.allowsAll('service.read') ? await this.findGaps(seen) : [];
+      return { blockers: [describeLockHolder(seen.holder), ...gaps.slice(0, GAPS_SHOWN)], downtime: [] };
+    }
     // A host that waits must not hold the lock, since the host that it waits for may need it.
     const cluster = await this.condition();
     const blockers = rebootBlockers(cluster, host);
@@ -123,8 +136,13 @@ export class RebootTurns {
     const forecast =
       this.findAgentName(host) === null
         ? null
-        : await answerWhatIf(this.source, { host: host.agent_id, offset: 0, isShutdown: true }, caller);
+        : await answerWhatIf(
+            this.source,
+            { host: host.agent_id, offset: 0, isShutdown: true },
+            { ...caller, access },
+          );
     const effects = forecast?.hosts[0]?.effects ?? [];
+    this.checkReturnsToService(host, servicesAwaitingHost(effects));
     const failingJobs = effects.flatMap(({ code, subject }) =>
       code === 'job' && isJobWithoutRetries(this.source.orchestrator.world(), subject) ? subject : [],
     );
@@ -132,10 +150,14 @@ export class RebootTurns {
       blockers: request.awaits_jobs
         ? failingJobs.map((name) => `job ${name} runs on this host, and has no \`retries\``)
         : [],
-      downtime: describeDowntime(cluster, host, effects, failingJobs),
+      downtime: [
+        ...describeDowntime(cluster, host, effects, failingJobs),
+        ...describeLongGraces(cluster, host, request.shutdown_timeout_ms),
+      ],
     };
     if (request.dry_run || reply.blockers.length > 0) return reply;
     if (readLock(replica.machine)?.zxid !== seen?.zxid) return OVERTAKEN;
+    access.check('agent.drain', { id: holder });
     await writeLock(replica, seen, holder);
     await currentState(replica);
     const lock = readLock(replica.machine);
@@ -149,6 +171,15 @@ export class RebootTurns {
     });
     this.source.logger.info({ holder, downtime: reply.downtime }, 'a host has its turn to reboot');
     return reply;
+  }
+
+  private checkReturnsToService(host: api.RebootingHost, services: readonly string[]): void {
+    const agent = this.source.replica.machine.agents.get(host.agent_id as AgentId);
+    if (agent === null || agent.mode.kind === 'active' || services.length === 0) return;
+    throw new TepuiError(
+      'HOST_BLOCKED',
+      `this host's agent is ${agent.mode.kind}, so its instances of ${listed(services)} would not start again after a reboot: run \`tepui agents reactivate ${shellWord(agentName(agent))}\` first`,
+    );
   }
 
   /** Throws unless the cluster has the host's master or agent. */
@@ -191,7 +222,16 @@ export class RebootTurns {
     }
   }
 
-  private async hasRecovered({ reboot }: HostLock): Promise<boolean> {
-    return reboot !== null && recoveryGaps(await this.condition(), reboot.host, reboot.before).length === 0;
+  private async hasRecovered(lock: HostLock): Promise<boolean> {
+    return lock.reboot !== null && (await this.findGaps(lock)).length === 0;
   }
+
+  private async findGaps({ reboot }: HostLock): Promise<string[]> {
+    return reboot === null ? [] : recoveryGaps(await this.condition(), reboot.host, reboot.before);
+  }
+}
+
+/** A waiting host asks every second. Only a refusal and the turn itself belong in the audit log. */
+function checkMayDrain(access: Access): void {
+  if (!access.allows('agent.drain')) access.check('agent.drain');
 }

@@ -64,7 +64,7 @@ export function quorumEffects(masters: readonly HostMaster[], host: Host): Effec
       remedy:
         elsewhere.length >= majority
           ? `Start the masters that are down (${listed(down)}), or replace them with \`tepui members replace\`.`
-          : 'Run three or five masters, each on a host of its own. `tepui members add` prints the command for a new one.',
+          : 'Run three or five masters, each on a host of its own. `tepui join-tokens create host`, or without `tepui init`, `tepui members add` prints the command for a new one.',
     },
   ];
 }

@@ -27,6 +27,7 @@ export const addLifecycleCommands: AddCommands = (program, run) => {
       '--dry-run',
       'only print what the reboot would wait for or interrupt; exit with 1 if it would wait',
     )
+    .option('--cancel', "give up this host's turn, after a reboot that did not happen")
     .option('--run <command>', 'a shell command that reboots the host (default: systemctl reboot)');
   withHostFlags(reboot).action((flags: RebootFlags) =>
     run(flags, async ({ io }) => (await import('./reboot.js')).rebootHost(flags, io)),

@@ -21,6 +21,7 @@ import { dnfAsksForReboot } from './needs-restarting.js';
 
 export interface RebootFlags extends HostFlags {
   readonly ifRequired?: boolean;
+  readonly cancel?: boolean;
   readonly dryRun?: boolean;
   readonly run?: string;
 }
@@ -31,6 +32,11 @@ export async function rebootHost(flags: RebootFlags, io: CliIo): Promise<number>
   const processes = findProcesses(flags, io);
   if (processes[0] === undefined) throw notConfiguredError(flags, io);
   if (flags.run?.trim() === '') throw new TepuiError('USAGE', '--run needs a command that reboots this host');
+  if (flags.cancel) {
+    if (flags.dryRun || flags.ifRequired || flags.run !== undefined)
+      throw new TepuiError('USAGE', '--cancel does not go with --dry-run, --if-required or --run');
+    return connectUnattended(processes, flags, io, cancelTurn);
+  }
   if (flags.ifRequired && !(await isRebootRequired(io))) {
     new Context(io, flags).print(
       { rebooting: false, blockers: [], downtime: [] },
@@ -40,6 +46,8 @@ export async function rebootHost(flags: RebootFlags, io: CliIo): Promise<number>
   }
   if (flags.dryRun) return connectUnattended(processes, flags, io, preview);
   if (flags.run === undefined) for (const one of processes) await checkStartsAtBoot(one);
+  // An operator may have stopped it, and only an active unit acts at the shutdown.
+  if (await hasUnit(processes[0])) await systemctl('start', 'tepui-handover.service');
   return exclusively(processes[0], () =>
     connectUnattended(processes, flags, io, (context, operator) =>
       rebootInTurn(context, operator, flags.run ?? 'systemctl reboot'),
@@ -81,9 +89,25 @@ function askForTurn(
   host: api.RebootingHost,
   how: Pick<api.BeginRebootRequest, 'dry_run' | 'awaits_jobs'>,
 ): Promise<api.BeginRebootReply> {
-  const request = { host, take_over_from: context.flags.takeOverFrom ?? '', ...how };
+  const [timeoutMs = 0] = context.processes.flatMap((one) =>
+    one.role === 'agent' ? one.config.shutdownTimeoutMs : [],
+  );
+  const request = {
+    host,
+    shutdown_timeout_ms: timeoutMs,
+    take_over_from: context.flags.takeOverFrom ?? '',
+    ...how,
+  };
   // The survey of the masters waits for those that do not answer, so an attempt needs more time than a read.
-  return operator.invoke(beginReboot, request, context.timeoutMs, context.timeoutMs / 2);
+  return operator
+    .invoke(beginReboot, request, context.timeoutMs, context.timeoutMs / 2)
+    .catch((error: unknown) => {
+      if (!(error instanceof TepuiError && error.code === 'UNREACHABLE')) throw error;
+      return {
+        blockers: [`${error.message}; start a master there, or name another with --masters`],
+        downtime: [],
+      };
+    });
 }
 
 async function preview(context: HostContext, operator: Operator): Promise<number> {
@@ -100,6 +124,16 @@ async function preview(context: HostContext, operator: Operator): Promise<number
     lines.map((line) => `${printable(line)}\n`).join(''),
   );
   return blockers.length === 0 ? EXIT.done : EXIT.endedBadly;
+}
+
+async function cancelTurn(context: HostContext, operator: Operator): Promise<number> {
+  const { cancelled } = await operator.invoke(cancelReboot, identifyHost(context));
+  context.print({ cancelled }, () =>
+    cancelled
+      ? 'Other hosts no longer wait for this one.\n'
+      : 'Nothing changed: this host has no turn, or has rebooted already.\n',
+  );
+  return EXIT.done;
 }
 
 async function rebootInTurn(context: HostContext, operator: Operator, command: string): Promise<number> {

@@ -1,4 +1,4 @@
-import { HOST_LOCK, describeLockHolder } from '../../auth/index.js';
+import { HOST_LOCK, describeLockHolder, namesLockHolder } from '../../auth/index.js';
 import { TepuiError, utf8Encode } from '../../base/index.js';
 import { upgradePlan, type UpgradePlan } from '../../cli/index.js';
 import { Tree, type Operator } from '../../client/index.js';
@@ -44,7 +44,7 @@ export class Turn {
     const holder = await this.holder();
     this.isResumed = holder?.name === this.name;
     if (this.isResumed) return findBlockers();
-    if (holder !== null && holder.name !== this.context.flags.takeOverFrom)
+    if (holder !== null && !namesLockHolder(this.context.flags.takeOverFrom, holder.name))
       return [describeLockHolder(holder.name)];
     // A host that waits must not hold the lock, since the host that it waits for may need it.
     const before = await findBlockers();

@@ -87,7 +87,7 @@ export class GangAttempt {
     if (sights.every(hasSucceeded) || (until === 'rankZero' && hasSucceeded(sights[0]!)))
       return { kind: 'completion', message: 'rank 0 has succeeded' };
     if (run.stop !== null) return { kind: 'request', message: run.stop };
-    const loss = firstLoss(world, sights, phase === 'running') ?? timeLimitCause(sights);
+    const loss = firstLoss(world, sights, phase === 'running', spec.retries > 0) ?? timeLimitCause(sights);
     if (loss !== null) return loss;
     if (version !== desired.version && sights.some(isStarting))
       return { kind: 'interruption', message: 'the job was changed while its ranks were starting' };

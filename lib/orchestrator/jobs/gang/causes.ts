@@ -33,7 +33,12 @@ export function isPrepared(sight: Sight): boolean {
 }
 
 /** Before the release nothing has run, so only a task's own failure then uses a retry. */
-export function firstLoss(world: World, sights: readonly Sight[], isReleased: boolean): GangCause | null {
+export function firstLoss(
+  world: World,
+  sights: readonly Sight[],
+  isReleased: boolean,
+  mayRepeat: boolean,
+): GangCause | null {
   const losses = sights.flatMap((sight) => lossOf(world, sight, isReleased) ?? []);
   // Ranks fail when a peer is taken away, and may be reported before it. Before the release they cannot notice.
   const order = ({ isOwn }: Loss): number => Number(isOwn === isReleased);
@@ -44,6 +49,17 @@ export function firstLoss(world: World, sights: readonly Sight[], isReleased: bo
   const isShutDown = verdict?.kind === 'ended' && verdict.attempt.outcome === 'stopped';
   if (isShutDown || (!isReleased && !isOwn))
     return { kind: 'interruption', message: `${title(member)}: ${why}` };
+  // The masters learn that an agent stops a rank for a shutdown only when that rank has ended.
+  const leaving = sights.find(
+    (one) => one.verdict?.kind === 'live' && world.agent(one.member.agentId)?.shutdown,
+  );
+  if (isReleased && isOwn && leaving !== undefined) {
+    const reason = `its host ${leaving.member.hostname} shut down`;
+    const message = `${title(leaving.member)}: ${reason}`;
+    return mayRepeat
+      ? { kind: 'interruption', message }
+      : { kind: 'failure', rank: leaving.member.index, why: reason, message };
+  }
   const lost = isOwn ? sights.find(({ task }) => task?.state === 'TASK_UNREACHABLE') : undefined;
   const context = lost && isReleased ? `, while ${title(lost.member)} was unreachable` : '';
   const agentId = isOwn && lost === undefined && member.fault === undefined ? member.agentId : undefined;
