@@ -17,7 +17,7 @@ import {
   visibleVolumes,
 } from '../orchestrator/index.js';
 import { RebuildLoop, rebuildWarnings } from '../orchestrator/rebuild/index.js';
-import { DEFAULT_LIMITS, LONGEST_PATH_BYTES } from '../state/index.js';
+import { DEFAULT_LIMITS, LONGEST_PATH_BYTES, type Refusal } from '../state/index.js';
 import { NetworkTransport, type TransportHandlers } from '../transport/index.js';
 import { NetworkFeed } from '../master/network/index.js';
 import { authSettingsOf } from './auth-settings.js';
@@ -273,7 +273,7 @@ export class MasterProcess {
   private async passLeadership(): Promise<void> {
     const { replica, logger } = this;
     if (replica?.leadership().kind !== 'leading') return;
-    const refusal = await new Promise<Error | null>((resolve) => replica.transferLeadership(null, resolve));
+    const refusal = await new Promise<Refusal | null>((resolve) => replica.transferLeadership(null, resolve));
     if (refusal === null) logger.info({}, 'the host is shutting down: passed the leadership on');
     else logger.info({ why: refusal.message }, 'the host is shutting down, and the leadership stays');
   }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { agentFindings } from '../../lib/observe/doctor/agents.js';
 import { hostLockFindings } from '../../lib/observe/doctor/host-lock.js';
 import { rebootFindings } from '../../lib/observe/doctor/hosts.js';
 import {
@@ -11,6 +12,8 @@ import {
   type RebootAgent,
   type RebootService,
 } from '../../lib/observe/reboots/rules.js';
+import { eventOf } from '../../lib/observe/timeline/event.js';
+import { DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';
 
 type Change = Partial<ClusterCondition>;
 
@@ -207,5 +210,20 @@ describe('a reboot that is due', () => {
       rebootFindings({ kind: 'agent', id: 'a', name: 'a' }, { reboot_due_since_ms: 0 }, hours * HOUR_MS)
         .length;
     assert.deepEqual([after(167), after(168)], [0, 1]);
+  });
+});
+
+describe('an agent that loses its master three times', () => {
+  it('is not flapping if hosts have shut down each time', () => {
+    const event = (id: string, name: string) => eventOf({ kind: 'agent', id, name: id }, [name, ''], 1, 1);
+    const codesAfter = (cause: string): string[] => {
+      const events = ['a1', 'a2', 'a3'].flatMap((id) => [
+        event(id, cause),
+        event('a4', 'disconnected'),
+        event('a4', 'reconnected'),
+      ]);
+      return agentFindings(new Machine(DEFAULT_LIMITS), events, 1).map(({ code }) => code);
+    };
+    assert.deepEqual([codesAfter('shutting-down'), codesAfter('healthy')], [[], ['agent-flapping']]);
   });
 });

@@ -7,6 +7,8 @@ import { processesMentioning } from '../support/processes.js';
 import { WebhookReceiver } from '../support/webhook-receiver.js';
 
 const MASTERS = ['m1', 'm2', 'm3'];
+/** A busy machine must cause no election. */
+const TIMING = ['--set', 'timing.electionMs=1000'];
 const SMALL = { cpus: 0.01, mem: 32 };
 
 describe('the shutdown of one of several hosts', function () {
@@ -29,12 +31,12 @@ describe('the shutdown of one of several hosts', function () {
   before(async () => {
     cluster = new InitCluster();
     receiver = await WebhookReceiver.start();
-    await cluster.init();
+    await cluster.init(...TIMING);
     cluster.start('master', 'm1');
     await cluster.voters(1);
     for (const id of ['m2', 'm3', 'a1', 'a2']) {
       const role = MASTERS.includes(id) ? 'master' : 'agent';
-      await cluster.join(role, id);
+      await cluster.join(role, id, ...(role === 'master' ? TIMING : []));
       cluster.start(role, id);
     }
     await cluster.voters(3);

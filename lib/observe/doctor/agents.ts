@@ -16,6 +16,8 @@ import { argument, counted } from '../words.js';
 import type { Finding } from './finding.js';
 
 export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
+/** For this long after a host's announcement, its master may stop and send its agents to another. */
+const SHUTDOWN_MS = 2 * 60_000;
 
 /** `events`: the recent ones, oldest first. */
 export function agentFindings(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
@@ -63,8 +65,11 @@ function unreachable(machine: Machine, nowMs: number): Finding[] {
 function flapping(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
   const losses = new Map<string, number[]>();
   const away = new Set<string>();
+  let shutdownMs = -Infinity;
   for (const { kind, id, event, timeMs } of events) {
     if (kind !== 'agent' || timeMs < nowMs - FLAPPING.withinMs) continue;
+    if (event === 'shutting-down') shutdownMs = timeMs;
+    if (event === 'disconnected' && timeMs - shutdownMs < SHUTDOWN_MS) continue;
     if (event === 'reconnected' || event === 'returned') away.delete(id);
     else if (event === 'shutting-down') away.add(id);
     else if (event === 'removed') losses.delete(id);

@@ -1,7 +1,6 @@
 // An announced reboot takes a master, copies and instances away for some minutes. The doctor shows that, but nobody is notified.
 import { announcedShutdown, servicesAtShutdown } from '../../master/health/index.js';
 import type { Headline } from '../../notify/index.js';
-import { prerequisitesOf } from '../../spec/index.js';
 import type { Machine } from '../../state/index.js';
 import { masterShutdownMs } from '../reboots/master-shutdown.js';
 import type { Finding } from './finding.js';
@@ -74,7 +73,7 @@ function withPrerequisites({ services }: RebootSight, service: string): string[]
   const names = new Set([service]);
   for (const name of names) {
     const spec = services.find((one) => one.spec.name === name)?.spec;
-    for (const other of spec === undefined ? [] : prerequisitesOf(spec)) names.add(other);
+    for (const other of spec?.dependsOn ?? []) names.add(other);
   }
   return [...names];
 }

@@ -41,7 +41,7 @@ export interface RoomDemand {
   readonly primary: string;
   readonly sites: readonly {
     readonly agentId: string;
-    readonly hasCopy: boolean;
+    readonly hasCopy?: boolean;
     readonly lacking: Resources;
   }[];
 }

@@ -47,7 +47,8 @@ export async function rebootHost(flags: RebootFlags, io: CliIo): Promise<number>
   if (flags.dryRun) return connectUnattended(processes, flags, io, preview);
   if (flags.run === undefined) for (const one of processes) await checkStartsAtBoot(one);
   // An operator may have stopped it, and only an active unit acts at the shutdown.
-  if (await hasUnit(processes[0])) await systemctl('start', 'tepui-handover.service');
+  if (await hasUnit(processes[0]))
+    await systemctl('start', '--job-mode=ignore-dependencies', 'tepui-handover.service');
   return exclusively(processes[0], () =>
     connectUnattended(processes, flags, io, (context, operator) =>
       rebootInTurn(context, operator, flags.run ?? 'systemctl reboot'),
