@@ -57,6 +57,14 @@ describe("a Compose file's volumes and local files", () => {
     return path.join(sandbox, mounts.find((one) => one.path === target)!.source);
   }
 
+  it('say when a volume hides the code of later builds', () => {
+    put('src/main.py');
+    const notesWith = (build: string): string =>
+      read({ services: { web: { image, build, volumes: ['./src:/app'] } } }).notes;
+    assert.match(notesWith('./src'), /hides the code of later builds/);
+    assert.doesNotMatch(notesWith('.'), /hides the code/);
+  });
+
   it('take the settings of backups from x-tepui, where a service has its name in the file', () => {
     const applied = (backup: unknown): unknown =>
       read({

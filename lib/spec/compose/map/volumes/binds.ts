@@ -61,6 +61,10 @@ export function judgeBind(frame: Frame, keepers: Keepers, use: Use, data: DataBi
     const { instances } = use.owner;
     const replicas = typeof instances === 'number' && instances > 1 ? ', whose agent runs all replicas' : '';
     frame.notes.push(`${subject} is data, and is kept in the volume ${name}${replicas}`);
+    if (use.owner.service.build?.context === source && chosenKind(use) === undefined)
+      frame.notes.push(
+        `${subject} is also the build's context, so the volume hides the code of later builds. To deploy your edits, remove the bind or give it \`x-tepui: {kind: config}\``,
+      );
     const top = root.content === 'file' ? posix.dirname(source) : root.source;
     return { kind: 'volume', root, subpath: posix.relative(top, source) };
   }
