@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import packets from 'dns-packet';
 import { ResolverNames } from '../../lib/agent/dns/resolver/names.js';
+import { ownHostname } from '../../lib/agent/images/network/name-files.js';
 import type { Container } from '../../lib/agent/isolation/types.js';
 import { localTask } from '../../lib/agent/network/names/local-task.js';
 import { ShortNames } from '../../lib/agent/network/names/short-names.js';
@@ -82,6 +83,13 @@ describe('names in the cluster network', () => {
     assert.equal(resolve('aaa', { role: 'shop', name: 'shop/apart' }), 'upstream');
     assert.equal(resolve('aaa', { ...WEB, role: 'blog' }), 'upstream');
     assert.equal(resolver([...catalogue, inNetwork('aaa', 3)])('aaa'), '10.209.0.3');
+  });
+
+  it('are never only digits for a container that is named after its id', () => {
+    assert.deepEqual(
+      ['123456789012f', '12345678901ff'].map((id) => ownHostname({ id })),
+      ['a23456789012', '12345678901f'],
+    );
   });
 
   it('never give localhost to a service', () => {

@@ -139,6 +139,12 @@ export const CASES: Readonly<Record<string, Case>> = {
       'sysctl.kernel.msgmni': '55',
     },
   },
+  tuned: {
+    docker: '--pids-limit 99 --oom-score-adj 100 --uts host --device /dev/zero:/dev/given',
+    spec: { maxPids: 99, oomScoreAdj: 100, useAgentHostname: true, devices: ['/dev/zero:/dev/given'] },
+    exec: true,
+    expected: { 'limit.pids': '99', 'oom-score': '100', 'file./dev/given': 'crw-rw-rw- 0:0 1,5' },
+  },
   tmpfs: {
     docker: '--tmpfs /tmp --tmpfs /data:size=2m,mode=750,uid=101,exec --shm-size 8m',
     spec: { tmpfs: ['/tmp', '/data:size=2m,mode=750,uid=101,exec'], shmSize: 8 },

@@ -105,7 +105,8 @@ describe('an image under Docker and under Tepui', () => {
     const used = new Set(Object.values(CASES).flatMap(({ spec }) => Object.keys(spec)));
     assert.deepEqual(
       Object.keys(dockerFields).filter((key) => !used.has(key)),
-      [],
+      // `docker run` has no secrets, and shares need a server and a kernel that can mount them.
+      ['networkShares', 'secretPermissions'],
     );
   });
 

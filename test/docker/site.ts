@@ -67,7 +67,13 @@ async function startCluster(cluster: SecuredCluster): Promise<void> {
   cluster.write('cni/own.conf', JSON.stringify(CNI_NETWORK));
   await cluster.startMasters({ network: { range: '10.208.0.0/16', virtualRange: '10.209.0.0/16' } });
   const registries = [{ host: REGISTRY, insecure: true, ...ACCOUNT }];
-  const containers = { registries, cniConfigDir, allowPrivileged: true, hostPaths: [HOST_DIRECTORY] };
+  const containers = {
+    registries,
+    cniConfigDir,
+    allowPrivileged: true,
+    hostPaths: [HOST_DIRECTORY],
+    devices: ['/dev/zero'],
+  };
   await cluster.startAgent({}, { containers, isolation: { enforce: true } });
   await succeed(cluster, 'policies', 'apply', '-f', cluster.write('policy.yaml', POLICY));
 }

@@ -1,10 +1,11 @@
 /** Explains the changes that an unchanged Compose file makes to what release 0.3.0 deployed. */
 import type { SpecChange } from '../../client/index.js';
 import { withoutDefaults, type Spec } from '../../spec/index.js';
+import type { LoadedSpec } from '../../spec/read/index.js';
 import type { ExplainedChange } from '../services/diff.js';
 
 interface Reason {
-  readonly applies: (before: Spec, after: Spec) => boolean;
+  readonly applies: (before: Spec, after: Spec, source: LoadedSpec | undefined) => boolean;
   /** A spec does not say which release made it, so the text must also be true if the user has just edited the file. */
   readonly text: string;
 }
@@ -36,6 +37,11 @@ const REASONS: readonly Reason[] = [
     text: 'the project builds this image; release 0.3.0 pulled it unless the name was the `image` of a service with `build`',
   },
   onceIgnored('pids_limit', 'maxPids'),
+  {
+    applies: (before, after, source) =>
+      before.cpus !== after.cpus && source?.originOf?.(['cpus']).at(-1) === 'cpu_shares',
+    text: "cpus comes from the file's `cpu_shares`, which release 0.3.0 ignored",
+  },
   onceIgnored('oom_score_adj', 'oomScoreAdj'),
   onceIgnored('uts', 'useAgentHostname'),
   onceIgnored('secrets.*.{uid,gid,mode}', 'secretPermissions'),
@@ -44,7 +50,7 @@ const REASONS: readonly Reason[] = [
   onceIgnored('networks.*.internal', 'internal'),
   newInPorts(
     (port) => port.hostAddress,
-    'hostAddress publishes a UDP port on one address, which release 0.3.0 left out. An update now stops the old container first',
+    'ports gains a UDP port with a hostAddress, which release 0.3.0 did not publish. An update now stops the old container first',
   ),
   newInPorts(
     (port) => port.lb?.clientAddress,
@@ -54,11 +60,15 @@ const REASONS: readonly Reason[] = [
   onceIgnored('stdin_open', 'stdinOpen'),
 ];
 
-export function withUpgradeReasons(changes: readonly SpecChange[]): ExplainedChange[] {
+export function withUpgradeReasons(
+  changes: readonly SpecChange[],
+  loaded: readonly LoadedSpec[],
+): ExplainedChange[] {
   return changes.map((change) => {
     const { before, after, action } = change;
     if (before === null || after === null || action === 'none') return change;
-    const reasons = REASONS.filter(({ applies }) => applies(before, after)).map(({ text }) => text);
+    const source = loaded.find(({ spec }) => spec.name === after.name);
+    const reasons = REASONS.filter(({ applies }) => applies(before, after, source)).map(({ text }) => text);
     return reasons.length === 0 ? change : { ...change, reasons };
   });
 }

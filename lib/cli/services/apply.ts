@@ -194,7 +194,12 @@ async function submitFiles(
     checkStrict(context, warnings.all);
     if (dryRun) {
       warn(context, warnings.addGeneral(imageVolumeWarnings(preview.changes)));
-      return { ...preview, changes: withUpgradeReasons(preview.changes), steps, notes };
+      return {
+        ...preview,
+        changes: withUpgradeReasons(preview.changes, prepared.project.loaded),
+        steps,
+        notes,
+      };
     }
   }
   const performed = await perform(prepared, ({ description }) => showStep(context, description));
@@ -213,7 +218,14 @@ async function submitFiles(
   warn(context, warnings.addGeneral(imageVolumeWarnings(result.changes)));
   await retryFailedJobs(operator, project.group, result.changes);
   const hintsAfterFailure = prepared.actions.flatMap(({ hintAfterFailure }) => hintAfterFailure ?? []);
-  return { ...result, changes: withUpgradeReasons(result.changes), steps, notes, imports, hintsAfterFailure };
+  return {
+    ...result,
+    changes: withUpgradeReasons(result.changes, project.loaded),
+    steps,
+    notes,
+    imports,
+    hintsAfterFailure,
+  };
 }
 
 async function sendSpecs(

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import {
   canonicalJson,
+  TUNING_KEYS,
   dockerKeysInUse,
   isIsoSchedule,
   isOneOff,
@@ -45,7 +46,7 @@ const WORK: readonly (keyof JobSpec)[] = [
 ];
 
 /** The options of `docker run` whose change does not run a one-off job again. */
-const NO_WORK: ReadonlySet<keyof JobSpec> = new Set(['stopSignal', 'tty', 'stdinOpen']);
+const NO_WORK: ReadonlySet<keyof JobSpec> = new Set(['stopSignal', 'tty', 'stdinOpen', ...TUNING_KEYS]);
 
 export function trigger(draft: Draft, records: Records): void {
   if (draft.state.paused === draft.spec.paused) draft.set({ paused: null });

@@ -88,6 +88,7 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
       {
         spec,
         locate: (key) => placeIn(source, originOf(key)),
+        originOf,
         warnings: [],
         isExempt: (key) =>
           // Projects that share a named volume take it from each other, and none prunes it.

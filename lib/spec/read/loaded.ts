@@ -3,6 +3,8 @@ import type { Spec } from '../parse.js';
 
 export interface LoadedSpec {
   readonly spec: Spec;
+  /** In a Compose project, the key that a key of the spec comes from. */
+  readonly originOf?: (key: KeyPath) => KeyPath;
   /** `web.yaml: line 7`, for a key of the spec. */
   readonly locate: (key: KeyPath) => string;
   /** What only the file shows, each as `web.yaml: line 7: key: text`. `specWarnings` finds the rest. */

@@ -51,7 +51,8 @@ export function addHostsOfHost(bundle: string): void {
 
 /** Of a container with a network of its own, unless its spec has one. */
 export function ownHostname({ id }: { readonly id: string }): string {
-  return id.slice(0, 12);
+  // glibc takes a name of only digits for an address, and does not look it up.
+  return id.slice(0, 12).replace(/^\d(?=\d*$)/, 'a');
 }
 
 export function nameMounts(bundle: string): Mount[] {

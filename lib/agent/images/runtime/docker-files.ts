@@ -2,14 +2,18 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+type Permissions = Readonly<Record<'mode' | 'uid' | 'gid', number>>;
+
+const USUAL: Permissions = { mode: 0o755, uid: 0, gid: 0 };
+
 export interface DockerFiles {
   /** Of the image's /etc, since the writable layer's directory hides them. Null if /etc is no directory. */
-  readonly etc: { readonly mode: number; readonly uid: number; readonly gid: number } | null;
+  readonly etc: Permissions | null;
 }
 
 export function planDockerFiles(rootfs: string): DockerFiles {
   const etc = fs.lstatSync(path.join(rootfs, 'etc'), { throwIfNoEntry: false });
-  if (etc === undefined) return { etc: { mode: 0o755, uid: 0, gid: 0 } };
+  if (etc === undefined) return { etc: USUAL };
   return { etc: etc.isDirectory() ? { mode: etc.mode & 0o7777, uid: etc.uid, gid: etc.gid } : null };
 }
 
@@ -17,11 +21,20 @@ export function planDockerFiles(rootfs: string): DockerFiles {
 export function addDockerFiles(layer: string, { etc }: DockerFiles): void {
   const marker = path.join(layer, '.dockerenv');
   fs.writeFileSync(marker, '');
-  fs.chmodSync(marker, 0o755);
+  setPermissions(marker, USUAL);
   if (etc === null) return;
   const directory = path.join(layer, 'etc');
   fs.mkdirSync(directory);
   fs.symlinkSync('/proc/mounts', path.join(directory, 'mtab'));
-  fs.chownSync(directory, etc.uid, etc.gid);
-  fs.chmodSync(directory, etc.mode);
+  setPermissions(directory, etc);
+}
+
+function setPermissions(file: string, { mode, uid, gid }: Permissions): void {
+  const fd = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW);
+  try {
+    fs.fchownSync(fd, uid, gid);
+    fs.fchmodSync(fd, mode);
+  } finally {
+    fs.closeSync(fd);
+  }
 }

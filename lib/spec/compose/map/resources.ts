@@ -49,7 +49,10 @@ export function mapResources(frame: Frame, workload: Workload): void {
   const usual = { ...USUAL, cpus: sharedCpus(frame, workload, amounts.cpus[0] !== undefined) };
   for (const key of ['cpus', 'mem'] as const) {
     const [reserved, limit] = amounts[key];
-    const [aside, from] = reserved ?? [Math.min(usual[key], limit?.[0] ?? Infinity), at];
+    const [aside, from] = reserved ?? [
+      Math.min(usual[key], limit?.[0] ?? Infinity),
+      usual[key] === USUAL[key] ? at : [...at, 'cpu_shares'],
+    ];
     draft.set(key, aside, from);
     draft.put('limits', key, limit?.[0] ?? 'unlimited', limit?.[1] ?? at);
   }
@@ -85,10 +88,12 @@ function sharedCpus(frame: Frame, { service, at, name }: Workload, hasReservatio
   else if (stored?.kind === 'job' && stored.cpus === USUAL.cpus && shares !== CPU_SHARES.usual) {
     frame.warn(key, `is ignored, since the job is deployed without it and would run again. ${remedy}`);
     return USUAL.cpus;
+  } else if (frame.answers.isUpgrading === true && stored?.cpus === USUAL.cpus) {
+    // The upgrade's changes replace the instances once, and not one by one.
+    frame.warn(key, 'is ignored until all masters and agents are upgraded. Apply the file again then');
+    return USUAL.cpus;
   } else if (shares > CPU_SHARES.most)
     frame.warn(key, `is reduced to ${CPU_SHARES.most}, which sets aside one CPU. ${remedy}`);
-  if (!hasReservation && stored?.cpus === USUAL.cpus && shares !== CPU_SHARES.usual)
-    frame.notes.push(`${name}: cpus comes from the file's \`cpu_shares\`, which release 0.3.0 ignored`);
   const cpus = (USUAL.cpus * Math.min(shares, CPU_SHARES.most)) / CPU_SHARES.usual;
   return Math.max(1, Math.round(cpus * 1000)) / 1000;
 }

@@ -73,6 +73,7 @@ services:
     secrets: [{ source: filed, uid: '5', gid: '5', mode: 0400 }]
     mac_address: 02:00:00:00:00:07
     networks: { back: { ipv4_address: 172.30.0.7, priority: 1 } }
+    devices: [/dev/zero:/dev/given]
     cpu_shares: 300
     cpuset: '0'
     memswap_limit: 150m
