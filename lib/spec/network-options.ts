@@ -13,7 +13,9 @@ export const networkFields = {
   internal: z
     .boolean()
     .optional()
-    .describe('With `true`, tasks reach and resolve nothing outside the cluster. Needs `network: cluster`.'),
+    .describe(
+      'With `true`, tasks reach only other tasks, and resolve no outside names. Needs `network: cluster`.',
+    ),
   dnsSearch: z
     .array(z.string().regex(/^[\w.-]{1,253}$/, 'must be a domain such as example.com'))
     .max(32)

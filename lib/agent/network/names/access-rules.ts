@@ -41,6 +41,8 @@ export function addAccessRules(
     'type filter hook forward priority filter',
     ...ALREADY_JUDGED,
     `ip saddr @internal ip daddr != ${range} reject with icmp type net-unreachable`,
+    // Of the hosts, it reaches only the resolver, to which the router translates.
+    `ip saddr @internal ip daddr ${isRouterOrHost(subnetPrefix)} ct status & dnat == 0 reject with icmp type net-unreachable`,
     ...['saddr', 'daddr'].flatMap((end) => [
       `ip ${end} != ${range} accept`,
       `ip ${end} ${isRouterOrHost(subnetPrefix)} accept`,
