@@ -54,7 +54,10 @@ export class Locator {
   sandbox(target: api.TaskTarget): Sandbox | null {
     const container = this.container(target);
     if (container !== undefined) return this.at(container.sandbox);
-    if (!target.terminal && this.record(target)?.terminal !== true) return null;
+    const record = this.record(target);
+    // A service's container is removed before its task ends, which is just when `apply` reads why it failed.
+    const hasRun = record?.lastState === 'RUNNING' || record?.lastState === 'KILLING';
+    if (!target.terminal && record?.terminal !== true && !hasRun) return null;
     const own = this.at(sandboxOf(this.folder, refOf(target)));
     return (
       own ??

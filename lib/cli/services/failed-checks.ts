@@ -47,7 +47,7 @@ interface Watched {
   /** When that instance was found. */
   sinceMs: number;
   nextLookMs: number;
-  /** Each stage reads once, so that output with a time in it is not printed again and again. */
+  /** Each stage shows one output, so that output with a time in it is not printed again and again. */
   readAt?: 'slow' | 'unhealthy' | 'end';
   lines: readonly string[];
 }
@@ -73,9 +73,12 @@ export class CheckWatcher {
     if (one === undefined) return progress;
     const isSlow = isFailing && nowMs - one.sinceMs >= USUAL_START_MS;
     const stage = isOver ? 'end' : has('unhealthy') ? 'unhealthy' : isSlow ? 'slow' : undefined;
-    const isNew = stage !== undefined && stage !== one.readAt;
+    const isDue = nowMs >= one.nextLookMs;
+    const isNew =
+      stage !== undefined && (stage !== one.readAt || (isDue && !isOver && one.lines.length === 0));
+    if (isDue) one.nextLookMs = nowMs + LOOK_EVERY_MS;
     const isUndone = one.taskIds.length > 0 && (service?.deployment?.rollbackOf ?? 0) > 0;
-    if (isFailing && !isUndone && (isNew || nowMs >= one.nextLookMs)) await this.findTasks(name, one, nowMs);
+    if (isFailing && !isUndone && (isNew || isDue)) await this.findTasks(name, one, nowMs);
     if (isNew) {
       one.readAt = stage;
       one.lines = await readFailedChecks(this.operator, [...one.taskIds, failedTaskId]);
@@ -85,9 +88,8 @@ export class CheckWatcher {
       : { ...progress, failedChecks: one.lines };
   }
 
-  /** The statuses that a deployment is followed by have no instances. */
+  /** `ServiceWatcher` lists services without their instances. */
   private async findTasks(name: string, one: Watched, nowMs: number): Promise<void> {
-    one.nextLookMs = nowMs + LOOK_EVERY_MS;
     try {
       const { instances } = await this.operator.services.get(name);
       const taskIds = failingInstance(instances.filter(({ current }) => current))?.taskIds ?? one.taskIds;

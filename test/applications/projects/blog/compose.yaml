@@ -7,8 +7,7 @@ services:
       - ./nginx.conf:/etc/nginx/conf.d/default.conf:ro
       - html:/var/www/html:ro
     networks: [front]
-    depends_on:
-      wordpress: { condition: service_started, restart: true }
+    depends_on: [wordpress]
 
   wordpress:
     image: blog:${TAG:-1}
