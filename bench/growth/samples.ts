@@ -53,6 +53,8 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   capDrop: CAPABILITY,
   extraHosts: { value: (place) => `${word(place)}=192.0.2.1` },
   tmpfs: { value: (place) => `/${word(place)}` },
+  networkShares: { value: (place) => ({ type: 'nfs', source: 'nas:/', path: `/${word(place)}` }) },
+  devices: { value: (place) => `/dev/${word(place)}` },
   ulimits: { key: (place) => ULIMITS[place.item] ?? word(place), value: () => 1 },
   sysctls: { key: (place) => `net.ipv4.${word(place)}` },
   sharedVolumes: {

@@ -28,7 +28,6 @@ import { importFields } from './volume.js';
 import { checkStoredForm } from './stored/volume-form.js';
 import { checkCopyFields, copyFields } from './copies.js';
 import { defaultRole } from './default-roles.js';
-import { writtenShares } from './sole-users.js';
 
 const MOST_INSTANCES = 100_000;
 export const MOST_DEPENDENCIES = 256;
@@ -327,7 +326,7 @@ function checkSharing(spec: Fields, refuse: Refuse): void {
   if (
     (spec.autoscale?.max ?? spec.instances) === 1 &&
     spec.update.strategy !== 'rolling' &&
-    writtenShares(spec).length > 0
+    [spec, ...spec.sidecars].some((one) => one.networkShares.some(({ readOnly }) => !readOnly))
   )
     refuse(
       ['update', 'strategy'],

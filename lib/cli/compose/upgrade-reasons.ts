@@ -36,6 +36,14 @@ const REASONS: readonly Reason[] = [
     applies: isBuiltInsteadOfPulled,
     text: 'the project builds this image; release 0.3.0 pulled it unless the name was the `image` of a service with `build`',
   },
+  ...(['command', 'args'] as const).map((key): Reason => ({
+    applies: ({ [key]: was }, { [key]: now }) =>
+      Array.isArray(was) &&
+      Array.isArray(now) &&
+      was.length > now.length &&
+      String(was.slice(-now.length)) === String(now),
+    text: `if two files set ${key} under x-tepui, the later one now replaces the earlier; release 0.3.0 joined them`,
+  })),
   onceIgnored('pids_limit', 'maxPids'),
   {
     applies: (before, after, source) =>

@@ -79,7 +79,11 @@ describe("a Compose project's shares and devices", () => {
     );
     await new TepuiProcess(['config', 'allow', '--config', config, '--device', '/run/devices']).whenEnded;
     agent = new TepuiProcess(['agent', '--config', config]);
-    await eventually(async () => (await tepui(0, 'agents', '--json')).includes('"a1"'), 90_000, 'the agent joins');
+    await eventually(
+      async () => (await tepui(0, 'agents', '--json')).includes('"a1"'),
+      90_000,
+      'the agent joins',
+    );
   });
 
   after(async () => {

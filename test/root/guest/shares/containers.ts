@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import fs from 'node:fs';
 import path from 'node:path';
 import { pino } from 'pino';
 import type { SpawnOrder } from '../../../../lib/agent/holder/port.js';
@@ -69,7 +68,7 @@ export async function startContainer(
   const child = spawn(file, argv.slice(1), { env });
   let output = '';
   for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    stream.on('data', (chunk: Buffer) => (output += chunk.toString())).pipe(process.stderr, { end: false });
   return {
     output: () => output,
     ended: once(child, 'close').then(() => child.exitCode),

@@ -1,7 +1,7 @@
 /** Binds whose source is on the agent: absolute paths, and Docker's own files. */
 import { isCommonHostPath } from '../../../../base/index.js';
 import type { Frame } from '../frame.js';
-import type { Use } from './mounts.js';
+import type { Use } from './use.js';
 
 const ENGINE_SOCKET = /(?:^|\/)(?:docker|podman|containerd)\.sock$|^\/var\/lib\/docker(?:\/|$)/;
 

@@ -5,7 +5,7 @@ import type { KeyPath } from '../../../../documents/index.js';
 import type { Frame } from '../frame.js';
 import { OVERRIDES } from '../overrides.js';
 import { boundDirectory } from './driver-options.js';
-import type { Use } from './mounts.js';
+import type { Use } from './use.js';
 
 export function withBindSource(frame: Frame, use: Use): Use {
   const { mount, at, readOnly } = use;

@@ -5,7 +5,7 @@ import { OVERRIDES, overridesIn } from '../overrides.js';
 import { describeAgentPath, refuseEngineBind } from './agent-paths.js';
 import { chosenKind, contentOf, writtenSource, type DataBinds, type DataRoot } from './data-binds.js';
 import type { Keepers } from './keepers.js';
-import type { Use } from './mounts.js';
+import type { Use } from './use.js';
 
 export type Bind =
   | { readonly kind: 'agent' | 'local' }

@@ -8,7 +8,7 @@ import { asLabel } from '../names.js';
 import { overrideValue, overridesIn } from '../overrides.js';
 import { looksLikeData } from './data-paths.js';
 import { allowsVolumes, type Keepers } from './keepers.js';
-import type { Use } from './mounts.js';
+import type { Use } from './use.js';
 
 /** A local directory or file that has a volume of its own. */
 export interface DataRoot {

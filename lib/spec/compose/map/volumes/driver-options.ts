@@ -4,7 +4,7 @@ import type { Mount } from '../../load/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
 import { OVERRIDES } from '../overrides.js';
-import type { Use } from './mounts.js';
+import type { Use } from './use.js';
 
 const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
   ['nfs', 'nfs'],

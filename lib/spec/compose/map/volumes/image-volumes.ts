@@ -6,7 +6,8 @@ import type { Frame, Workload } from '../frame.js';
 import { asLabel, imageVolumePrefix } from '../names.js';
 import { overrideValue } from '../overrides.js';
 import type { Keepers } from './keepers.js';
-import { lenderOf, type Use } from './mounts.js';
+import { lenderOf } from './mounts.js';
+import type { Use } from './use.js';
 
 /** With these keys of `x-tepui`, the user decides where the service keeps files, or that its instances may move. */
 const OWN_CHOICES = ['stateful', 'volumes', 'sharedVolumes', 'mounts', 'tmpfs', 'autoscale'];

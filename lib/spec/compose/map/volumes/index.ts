@@ -7,7 +7,8 @@ import { DataBinds, type DataRoot } from './data-binds.js';
 import { imageVolumes, type ImageVolume } from './image-volumes.js';
 import { Keepers } from './keepers.js';
 import { isShare, mapShare } from './driver-options.js';
-import { lenderOf, usesByWorkload, type Use } from './mounts.js';
+import { lenderOf, usesByWorkload } from './mounts.js';
+import type { Use } from './use.js';
 
 export function mapVolumes(frame: Frame): void {
   const keepers = new Keepers(frame);

@@ -1,19 +1,7 @@
 import { posix } from 'node:path';
-import type { KeyPath } from '../../../../documents/index.js';
-import type { Mount } from '../../load/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { withBindSource } from './bind-sources.js';
-
-export interface Use {
-  readonly mount: Mount;
-  readonly at: KeyPath;
-  /** The service that lists it. With `volumes_from`, that is another one. */
-  readonly owner: Workload;
-  readonly target: string;
-  readonly readOnly: boolean;
-  /** The source of a bind for messages and names, if its key does not have it in that form. */
-  readonly written?: string;
-}
+import type { Use } from './use.js';
 
 /** Above what a spec can hold. More are refused before they multiply through `volumes_from`. */
 const MOST_USES = 256;
