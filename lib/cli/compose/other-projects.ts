@@ -2,6 +2,7 @@
 import type { Problem } from '../../documents/index.js';
 import { kindOf, usesSecret, writtenShares, type Spec } from '../../spec/index.js';
 import { composeLines, isHostDataPath, refusal, type ComposeSpecs } from '../../spec/read/index.js';
+import { volumeAt } from './mount-changes.js';
 import type { Findings, StepRun } from './steps.js';
 
 interface Sharable {
@@ -52,13 +53,20 @@ export function checkSharing(project: ComposeSpecs, stored: readonly Spec[]): Fi
   return { warnings: composeLines(source, warnings), notes: composeLines(source, notes) };
 }
 
-/** Unrelated projects both have an `app` or a `web`, but a copy has all services of its original, or the same image. */
+/** Unrelated projects both have an `app` or a `web`, but a copy mounts a volume at the same path, and has the same image or services. */
 function isCopy({ loaded }: ComposeSpecs, twin: Spec, foreign: readonly Spec[]): boolean {
   const repository = ({ image }: Spec): string | undefined => image?.replace(/(?::[^/@]*)?(?:@.*)?$/, '');
   const own = new Map(loaded.map(({ spec }) => [withoutProject(spec), spec]));
+  const mine = own.get(withoutProject(twin))!;
+  const mountsAlike = mine.mounts.some(
+    ({ source, path }) =>
+      volumeAt(mine, source) !== undefined &&
+      twin.mounts.some((one) => one.source === source && one.path === path),
+  );
+  if (!mountsAlike) return false;
   const prefix = `${twin.name.split('/')[0]!}/`;
   return (
-    repository(own.get(withoutProject(twin))!) === repository(twin) ||
+    repository(mine) === repository(twin) ||
     foreign.every(
       (one) => !one.name.startsWith(prefix) || kindOf(one) === 'volume' || own.has(withoutProject(one)),
     )

@@ -12,4 +12,3 @@ export interface Use {
   /** The source of a bind for messages and names, if its key does not have it in that form. */
   readonly written?: string;
 }
-
