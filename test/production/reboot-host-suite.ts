@@ -57,4 +57,16 @@ describe('`tepui reboot-host` in a cluster of one host with late disks', () => {
     await until("grep 'has finished its reboot' /var/lib/tepui/master/log.jsonl");
     assert.equal(await tepui('exec db -- cat data/starts'), 'start\nstart');
   });
+
+  it('hands over although the agent was stopped, and is ready to while the master waits for its disk', async () => {
+    await host.sh('systemctl stop tepui-agent');
+    await host.shutDown('reboot');
+    const booted = host.boot();
+    await until('systemctl is-active basic.target');
+    await host.sh('mount --bind /srv/agent /var/lib/tepui/agent');
+    await until('systemctl is-active tepui-handover');
+    await host.sh('mount /var/lib/tepui/master');
+    await booted;
+    assert.equal(await host.sh("grep -c 'the hand-over is complete' /var/lib/tepui/agent/log.jsonl"), '2');
+  });
 });
