@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import type { AuthorGrant } from '../../lib/auth/index.js';
 import { locateNetwork } from '../../lib/orchestrator/services/shared-network.js';
 import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
@@ -43,7 +42,7 @@ describe('a service with networkOf', () => {
   });
 
   it("needs the other service's consent if its author is limited", async () => {
-    const limited = { spec: parseSpec(side), grant: { principal: 'team' } as AuthorGrant };
+    const limited = { spec: parseSpec(side), grant: { root: false, privileged: false } };
     assert.ok('obstacle' in locateNetwork((await running()).truth, limited)!);
     assert.ok('agentId' in locateNetwork((await running({ networkUsers: ['side'] })).truth, limited)!);
   });

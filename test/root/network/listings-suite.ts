@@ -20,6 +20,7 @@ import { SS_FLAGS, listeningInodes } from '../../../lib/agent/network/firewall/l
 import { RESOLVER_PORT, TUNNEL, type Layout } from '../../../lib/agent/network/layout.js';
 import type { ListingTool } from '../../../lib/agent/network/listings.js';
 import { probeResolver } from '../../../lib/agent/network/probe.js';
+import { keepReturnPath, removeReturnPath } from '../../../lib/agent/network/return-path.js';
 import { SYSTEM } from '../../../lib/client/system/index.js';
 import { toolCounts } from '../../../lib/tools/index.js';
 import { sh } from './neighbour.js';
@@ -101,6 +102,26 @@ describe("the agent's view of the network", () => {
 
 describe('what the agent keeps in force', () => {
   before(() => sh('cp -a /etc /run/etc; mount --bind /run/etc /etc; mkdir -p /etc/tepui'));
+
+  it("takes no tool for the load balancer's return path, which is back one review after its deletion", async () => {
+    const driver = new NetworkDriver('tepui-0000001');
+    const { name } = driver;
+    const layout = { name, own: { subnet: '10.4.0.0/24' }, settings: { range: '10.4.0.0/16' } } as Layout;
+    const state = (): string => sh('ip rule; nft list tables');
+    sh(`mkdir -p ${driver.directory}; ip link add ${name} up type veth`);
+    const without = state();
+    await keepReturnPath(driver, layout);
+    const whole = state();
+    sh(`ip rule del iif ${name}; nft delete table ip ${name}-replies`);
+    await keepReturnPath(driver, layout);
+    assert.equal(state(), whole);
+    await keepReturnPath(driver, layout);
+    const counts = structuredClone(toolCounts());
+    await keepReturnPath(driver, layout);
+    assert.deepEqual(toolCounts(), counts);
+    await removeReturnPath(driver);
+    assert.equal(state(), without);
+  });
 
   it('takes no tool for the rules of `tepui firewall`, which are back one review after a flush', async () => {
     const table = `table ${RULES_TABLE} { set ${LISTENING_SET} { type inet_proto . inet_service; }; }\n`;
