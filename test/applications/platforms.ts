@@ -42,6 +42,7 @@ export function underTepui({ cluster, engine, registry }: Site, { name, director
   const tepui = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await cluster.cliWith(engine.env, cluster.bootstrap.token, ...args);
     assert.equal(code, 0, stdout + stderr);
+    assert.doesNotMatch(stderr, /^warning:/m);
     return stdout;
   };
   return {

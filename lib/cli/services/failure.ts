@@ -1,6 +1,7 @@
 import { ORCHESTRATOR_ID, TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import type { CliIo } from '../io.js';
+import { showRunFailure } from '../jobs/failure.js';
 import { stderrTail } from '../logs/stderr-tail.js';
 import { printable } from '../table.js';
 import type { Progress } from './progress.js';
@@ -20,6 +21,32 @@ export async function showDeploymentFailures(
     failed.map(({ name, failedTaskId }) => failureText(operator, name, failedTaskId!)),
   );
   for (const text of texts) io.err(text);
+}
+
+/** The same for a job, such as a migration, whose failure has ended a deployment before any instance started. */
+export async function showRequiredJobFailures(
+  io: CliIo,
+  operator: Operator,
+  all: readonly Progress[],
+): Promise<void> {
+  const failed = all.filter(
+    ({ kind, outcome, failedTaskId }) => kind !== 'job' && outcome === 'failed' && failedTaskId === undefined,
+  );
+  const runs = new Map<string, number>();
+  try {
+    for (const { name } of failed.slice(0, MOST_SERVICES)) {
+      const { requiredJobs } = await import('../../spec/index.js');
+      const { spec, deployment } = await operator.services.get(name);
+      for (const job of spec === null ? [] : requiredJobs(spec)) {
+        const [run] = await operator.jobs.history(job, 1);
+        if (run?.state === 'failed' && run.endedMs >= (deployment?.startedMs ?? 0)) runs.set(job, run.number);
+      }
+    }
+  } catch (error) {
+    // The deployment's message names the command that prints the job's output.
+    if (!(error instanceof TepuiError)) throw error;
+  }
+  for (const [job, number] of runs) await showRunFailure(io, operator.jobs, job, number);
 }
 
 async function failureText(operator: Operator, name: string, taskId: string): Promise<string> {

@@ -7,7 +7,7 @@ import { EXIT } from '../exit.js';
 import { showRunFailure } from '../jobs/failure.js';
 import { printable } from '../table.js';
 import { CheckWatcher } from './failed-checks.js';
-import { showDeploymentFailures } from './failure.js';
+import { showDeploymentFailures, showRequiredJobFailures } from './failure.js';
 import { RunTracker, type AwaitedJob } from './job-progress.js';
 import { PATIENCE_SECONDS } from './patience.js';
 import {
@@ -222,6 +222,7 @@ export async function follow(
   );
   if (failed !== undefined && !context.json)
     await showRunFailure(io, operator.jobs, failed.name, failed.run!);
+  else if (!context.json) await showRequiredJobFailures(io, operator, all);
   if (!context.json) await showDeploymentFailures(io, operator, all);
   for (const hint of context.json ? [] : [...all.map(hintFor), summarizeFailures(all)])
     if (hint !== null) io.err(`tepui: ${printable(hint)}\n`);

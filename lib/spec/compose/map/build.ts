@@ -28,6 +28,11 @@ export function mapBuilds(frame: Frame): void {
     const source = service.build === undefined ? built.find((one) => isImageOf(frame, one, name)) : workload;
     const lender = source === undefined ? findLender(frame, built, name) : undefined;
     if (lender !== undefined) borrowers.get(lender)!.push({ key, name });
+    if (service.pull_policy === 'never' && (source ?? lender) === undefined)
+      frame.warn(
+        [...at, 'pull_policy'],
+        'agents have only the images that they pull, so this one is pulled. Push it to a registry',
+      );
     const answerKey = source?.key ?? key;
     const image = Object.hasOwn(images, answerKey)
       ? images[answerKey]

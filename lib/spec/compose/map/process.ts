@@ -5,7 +5,7 @@ import type { Frame, Workload } from './frame.js';
 export function mapProcess(frame: Frame, workload: Workload): void {
   const { service, at, draft } = workload;
   draft.set('image', service.image, [...at, 'image']);
-  mapPull(frame, workload);
+  mapPull(workload);
   mapCommand(frame, workload);
   for (const [name, value] of Object.entries(service.environment ?? {}))
     draft.put('env', name, value ?? undefined, [...at, 'environment', name]);
@@ -24,15 +24,10 @@ export function mapProcess(frame: Frame, workload: Workload): void {
     draft.put('annotations', name, value, [...at, 'annotations', name]);
 }
 
-function mapPull(frame: Frame, { service, at, draft }: Workload): void {
-  const { pull_policy: policy = '', build } = service;
+function mapPull({ service, at, draft }: Workload): void {
+  const { pull_policy: policy = '' } = service;
   const key = [...at, 'pull_policy'];
   if (/^(?:always|refresh|daily|weekly|every_.*)$/.test(policy)) draft.set('pull', 'always', key);
-  if (policy === 'never' && build === undefined)
-    frame.warn(
-      key,
-      'agents have only the images that they pull, so this one is pulled. Push it to a registry',
-    );
 }
 
 /** As with Docker, an entrypoint also puts the image's command aside. */
