@@ -43,7 +43,7 @@ describe('the output of a failing check', () => {
   it('is hidden from a caller who may not read logs, and the masters store none of it', async () => {
     const viewer = await cluster.token('eve', ['read-only']);
     for (const words of [['explain'], ['rollout', 'status']]) {
-      const { stdout, stderr } = await cluster.cli(viewer, ...words, 'killed', '--json');
+      const { stdout, stderr } = await cluster.cli(viewer, ...words, 'killed');
       assert.match(stdout, /status 3/);
       assert.ok(!(stdout + stderr).includes(SAID));
     }

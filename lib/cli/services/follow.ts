@@ -86,7 +86,7 @@ function prefixFor(all: readonly { readonly name: string }[]): string {
   return all.length === 1 ? all[0]!.name : '';
 }
 
-function deploymentPoll(operator: Operator, awaited: readonly Awaited[]): Poll {
+function deploymentPoll(operator: Operator, awaited: readonly Awaited[], showsChecks: boolean): Poll {
   const names = new Set(awaited.map(({ name }) => name));
   const trackers = awaited.map((one) => new DeploymentTracker(one, names));
   const watcher = new ServiceWatcher(operator.services, [...names]);
@@ -94,12 +94,10 @@ function deploymentPoll(operator: Operator, awaited: readonly Awaited[]): Poll {
   return async () => {
     const byName = await watcher.next();
     const nowMs = performance.now();
-    return Promise.all(
-      trackers.map((one) => {
-        const service = byName.get(one.name);
-        return checks.annotate(one.next(service, nowMs), service, nowMs);
-      }),
-    );
+    const all = trackers.map((one) => one.next(byName.get(one.name), nowMs));
+    return showsChecks
+      ? Promise.all(all.map((one) => checks.annotate(one, byName.get(one.name), nowMs)))
+      : all;
   };
 }
 
@@ -187,7 +185,7 @@ export async function follow(
   const polls = [
     ...(jobs.length === 0 ? [] : [runPoll(operator, jobs)]),
     ...(removedJobs.length === 0 ? [] : [jobRemovalPoll(operator, removedJobs)]),
-    ...(awaited.length === 0 ? [] : [deploymentPoll(operator, awaited)]),
+    ...(awaited.length === 0 ? [] : [deploymentPoll(operator, awaited, !context.json)]),
   ];
   if (polls.length === 0) return EXIT.done;
   const { io } = context;
