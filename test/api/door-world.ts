@@ -37,7 +37,10 @@ export class DoorWorld extends AgentWorld {
       coordination: new CoordinationService(this.replica, new SeededRandom(7), master.liveness),
       mesosOperator: mesosOperatorHandlers(master),
       scheduler: schedulerHandlers(master.scheduler),
-      relay: relayHandlers(this.services[0]!, this.replica, () => null),
+      relay: relayHandlers(this.services[0]!, this.replica, {
+        findOwnCopy: () => null,
+        registries: { isServer: async () => false },
+      }),
       agents: agentHandlers(this.services[0]!, null),
       backups: { begin: (options) => this.beginBackup(options) },
       warnings: () => this.warnings,

@@ -42,7 +42,7 @@ export function addRegistries(program: Command, run: Run): void {
     .option(
       '--role <role,…>',
       'only for these roles and those below them; default: all roles',
-      (text: string, before: readonly string[] = []) => [...before, ...text.split(',')],
+      (text: string, before: string[] | undefined) => [...(before ?? []), ...text.split(',')],
     )
     .option('--registry-ca <file>', "the certificate of the registry's CA, if that is not a public one");
   verb(

@@ -35,7 +35,11 @@ describe('a login of tepui registries add', () => {
       roles: [role],
     });
     await team.framework.start();
-    await team.run(`task-${++tasks}`, { image: name }).finally(() => team.framework.teardown());
+    try {
+      await team.run(`task-${++tasks}`, { image: name });
+    } finally {
+      await team.framework.teardown();
+    }
   }
 
   async function volumesFor(role: string): Promise<readonly string[]> {
