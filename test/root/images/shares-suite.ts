@@ -33,7 +33,9 @@ describe("a Compose project's shares and devices", () => {
   let image: string;
 
   async function tepui(status: number, command: string, ...args: string[]): Promise<string> {
-    const process = new TepuiProcess([command, '--masters', master.address, ...args]);
+    const process = new TepuiProcess([command, '--masters', master.address, ...args], {
+      env: { TEPUI_TIMEOUT: '60' },
+    });
     assert.equal(
       (await process.whenEnded).code,
       status,
