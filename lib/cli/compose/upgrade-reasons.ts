@@ -58,7 +58,7 @@ const REASONS: readonly Reason[] = [
   onceIgnored('networks.*.internal', 'internal'),
   newInPorts(
     (port) => port.hostAddress,
-    'ports gains a UDP port with a hostAddress, which release 0.3.0 did not publish. An update now stops the old container first',
+    'ports gains a UDP port with a hostAddress, which release 0.3.0 did not publish. An update now stops the old container first, which holds the hostPort (maxSurgeCount, minHealthyCount)',
   ),
   newInPorts(
     (port) => port.lb?.clientAddress,
