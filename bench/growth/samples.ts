@@ -13,6 +13,8 @@ export interface Sample {
   readonly key?: (place: Place) => string;
   /** Other keys that the spec then needs. */
   readonly beside?: object;
+  /** A map next to this one that must have the same keys. */
+  readonly twin?: string;
   /** A spec that must exist for the item, as its differences from a plain one. */
   readonly target?: (place: Place) => object;
 }
@@ -57,6 +59,9 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   devices: { value: (place) => `/dev/${word(place)}` },
   ulimits: { key: (place) => ULIMITS[place.item] ?? word(place), value: () => 1 },
   sysctls: { key: (place) => `net.ipv4.${word(place)}` },
+  secretPermissions: { value: () => '1:1:0400', twin: 'secretFiles' },
+  'job:dnsSearch': { beside: { network: 'cluster' } },
+  'job:dnsOptions': { beside: { network: 'cluster' } },
   sharedVolumes: {
     value: (place) => ({ from: word(place), path: unique(place) }),
     target: (place) => ({

@@ -12,18 +12,22 @@ const PLAIN = {
 /** With `count` items. A list inside another list continues in that one's next item when it is full. */
 export function filledSpec(collection: Collection, count: number, spec: number): object {
   const { kind, path, shape } = collection;
-  const { key = word, value = word, beside } = sampleFor(collectionName(collection));
+  const { key = word, value = word, beside, twin } = sampleFor(collectionName(collection));
   const filled = (some: readonly Place[]): unknown =>
     shape.type === 'array' ? some.map(value) : Object.fromEntries(some.map((one) => [key(one), value(one)]));
+  const placed = (at: string, some: readonly Place[]): object => ({
+    ...nested(at, filled(some)),
+    ...(twin !== undefined && { [twin]: Object.fromEntries(some.map((one) => [key(one), word(one)])) }),
+  });
   const plain = { ...PLAIN[kind], name: specName(spec), ...beside };
   const all = places(count, spec);
   const [outerPath = '', innerPath] = path.split('.*.');
-  if (innerPath === undefined) return { ...plain, ...nested(path, filled(all)) };
+  if (innerPath === undefined) return { ...plain, ...placed(path, all) };
   const outer = sampleFor(outerPath);
   const length = shape.maxItems ?? count;
   const items = places(Math.ceil(count / length), spec).map((place, i) => ({
     ...(outer.value?.(place) as object),
-    ...nested(innerPath, filled(all.slice(i * length, (i + 1) * length))),
+    ...placed(innerPath, all.slice(i * length, (i + 1) * length)),
   }));
   return { ...plain, ...outer.beside, ...nested(outerPath, items) };
 }
