@@ -11,11 +11,15 @@ import { Certificates } from '../../lib/discovery/balancer/certificates.js';
 import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
 import type { Plan } from '../../lib/discovery/balancer/plan.js';
 import { instance, onAddress, routed, withManyHosts } from '../discovery/samples.js';
-import { debianPackages } from '../support/debian-packages.js';
 import { eventually } from '../support/eventually.js';
+import { HAPROXY_VERSIONS, haproxyProgram } from '../support/haproxy-versions.js';
 import { httpGet } from '../support/http-get.js';
 
-describe('the load balancer with a real HAProxy', () => {
+for (const version of HAPROXY_VERSIONS)
+  describe(`the load balancer with HAProxy ${version}`, () => balancerSuite(version));
+
+function balancerSuite(version: (typeof HAPROXY_VERSIONS)[number]): void {
+  let program: string;
   const servers: Server[] = [];
   let directory: string;
   let haproxy: Haproxy;
@@ -23,14 +27,14 @@ describe('the load balancer with a real HAProxy', () => {
   let plan: Plan;
   let port: number;
 
-  before(() => debianPackages('haproxy'));
+  before(() => void (program = haproxyProgram(version)));
 
   beforeEach(async () => {
     directory = mkdtempSync(path.join(tmpdir(), 'tepui-test-'));
     port = await freePort(11);
     const extra = path.join(directory, 'extra.cfg');
     writeFileSync(extra, '# Nothing yet.\n');
-    haproxy = new Haproxy({ program: '/usr/sbin/haproxy', directory, includes: [extra], onOutput: () => {} });
+    haproxy = new Haproxy({ program, directory, includes: [extra], onOutput: () => {} });
     balancer = new Balancer({
       haproxy,
       listen: `127.0.0.1:${port}`,
@@ -347,4 +351,4 @@ describe('the load balancer with a real HAProxy', () => {
     await balancer.apply([web]);
     assert.equal(await get(), 'web');
   });
-});
+}
