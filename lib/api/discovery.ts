@@ -1,6 +1,12 @@
 import type { Access } from '../auth/index.js';
 import { ACME_CERTIFICATES, TepuiError } from '../base/index.js';
-import { acmeHosts, clusterHosts, normalizedPem, type ServiceDirectory } from '../discovery/index.js';
+import {
+  acmeHosts,
+  clusterHosts,
+  declaredRoutes,
+  normalizedPem,
+  type ServiceDirectory,
+} from '../discovery/index.js';
 import { hasSecret, type SecretStore } from '../master/secrets/index.js';
 import { currentState, type Replica } from '../replica/index.js';
 import { asTepuiError, type Handlers, type ServerStream } from '../net/index.js';
@@ -69,9 +75,7 @@ export function discoveryHandlers(
 function isServedWith(service: Service, secret: string): boolean {
   if (secret.startsWith(ACME_CERTIFICATES))
     return acmeHosts(service).has(secret.slice(ACME_CERTIFICATES.length));
-  return [service, ...service.earlier].some(({ ports }) =>
-    ports.some(({ lb }) => lb?.tls?.secret === secret),
-  );
+  return declaredRoutes(service).some(({ tls }) => tls?.secret === secret);
 }
 
 async function watch(

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { TepuiError } from '../base/index.js';
 import type { api } from '../wire/index.js';
 import { certificateFault, normalizedPem } from './balancer/pem.js';
+import { portRoutes } from './balancer/routes.js';
 
 /** Or the last tenth of its life, if that is shorter. */
 const NOTICE_MS = 14 * 86_400_000;
@@ -16,11 +17,14 @@ export async function certificateWarnings(
 ): Promise<api.SpecWarning[]> {
   const warnings: api.SpecWarning[] = [];
   for (const { name, ports } of services)
-    for (const [i, { lb }] of ports.entries()) {
+    for (const [i, port] of ports.entries()) {
+      const routes = portRoutes(port);
+      const [lb] = routes;
       if (!lb?.tls?.version) continue;
       const { secret } = lb.tls;
       const value = await readSecret(secret).catch(() => null);
-      const fault = value && faultOf(value.toString(), lb.hosts, nowMs);
+      const fault =
+        value && faultOf(value.toString(), [...new Set(routes.flatMap(({ hosts }) => hosts))], nowMs);
       const message = `the secret ${secret} needs to be set again: ${fault}`;
       if (fault !== null) warnings.push({ kind: 'service', name, key: `ports.${i}.lb.certificate`, message });
       await nextTurn();

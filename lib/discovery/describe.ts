@@ -1,6 +1,5 @@
 // A service's entry in the catalogue.
 import { isDeepStrictEqual } from 'node:util';
-import { ACME_CERTIFICATES, acmeSecret } from '../base/index.js';
 import {
   ServiceRecords,
   instancesInTraffic,
@@ -10,8 +9,15 @@ import {
   type ServiceView,
   type World,
 } from '../orchestrator/index.js';
-import { keyed, labelRoutes, type ServiceSpec } from '../spec/index.js';
+import { firstRuleKey, keyed, labelRoutes, type ServiceSpec } from '../spec/index.js';
 import { CLUSTER_NETWORK, type api } from '../wire/index.js';
+import { describeRoutes } from './describe-routes.js';
+
+/** An earlier version, and the instances that still run it. */
+interface RunningVersion {
+  readonly spec: ServiceSpec;
+  readonly ids: readonly string[];
+}
 
 /** `thumbprint` is that of the ACME account. */
 export function describeService(world: World, name: string, thumbprint = ''): api.DiscoveredService | null {
@@ -19,8 +25,12 @@ export function describeService(world: World, name: string, thumbprint = ''): ap
   if (view === null) return null;
   const { spec, status } = view;
   const records = new ServiceRecords(world, name);
-  const current = declaredIn(world, records, spec, thumbprint);
-  const { earlier, indexes } = earlierVersions(world, records, view, current, thumbprint);
+  const running = runningVersions(records, view);
+  const hasRules = [view, ...running].some((one) => firstRuleKey(one.spec.ports) !== undefined);
+  const declare = (one: ServiceSpec): api.DiscoveredServiceEarlier =>
+    declaredIn(world, records, one, hasRules, thumbprint);
+  const current = declare(spec);
+  const { earlier, indexes } = earlierVersions(running, current, declare);
   const network = networkOf(records, view);
   const order = records.desired()?.claimOrder;
   const inTraffic = new Set(instancesInTraffic(world, records).map(({ id }) => id));
@@ -108,6 +118,7 @@ function declaredIn(
   world: World,
   records: ServiceRecords,
   spec: ServiceSpec,
+  hasRules: boolean,
   thumbprint: string,
 ): api.DiscoveredServiceEarlier {
   const { labels, ports } = spec;
@@ -127,58 +138,33 @@ function declaredIn(
       labels,
       ...(labelled[i] && { labelled: labelled[i] }),
       ...(lb?.clientAddress === true && { client_address: true }),
-      ...(lb?.address === undefined
-        ? lb && { lb: { ...routeOf(world, lb, thumbprint), ...(lb.http2 === true && { http2: true }) } }
-        : { address_lb: { address: lb.address, port: lb.port! } }),
+      ...describeRoutes(world, lb, hasRules, thumbprint),
     })),
   };
 }
 
-function routeOf(
-  world: World,
-  lb: NonNullable<ServiceSpec['ports'][number]['lb']>,
-  thumbprint: string,
-): api.DiscoveredServiceRoute {
-  const { mode, port = 0, hosts, path = '', allowHttp = false } = lb;
-  if (lb.acme === true) {
-    const acme = { thumbprint, versions: hosts.map((host) => world.secretVersion(acmeSecret(host)) ?? 0) };
-    return {
-      mode,
-      port,
-      hosts,
-      path,
-      tls: { secret: ACME_CERTIFICATES, version: 0, allow_http: allowHttp, acme },
-    };
-  }
-  const secret = lb.certificate?.replace(/^\//, '');
-  if (secret === undefined) return { mode, port, hosts, path };
-  return {
-    mode,
-    port,
-    hosts,
-    path,
-    tls: { secret, version: world.secretVersion(secret) ?? 0, allow_http: allowHttp },
-  };
+/** `lb` changes without a restart, so an instance runs the newest version with its hash, whichever it was launched with. */
+function runningVersions(records: ServiceRecords, { status }: ServiceView): RunningVersion[] {
+  const old = new Set(status.instances.flatMap((one) => (one.current ? [] : one.id)));
+  if (old.size === 0) return [];
+  const instances = records.instances();
+  return records.versions().flatMap(({ hash, spec }) => {
+    const ids = instances.filter((one) => one.hash === hash && old.delete(one.id)).map(({ id }) => id);
+    return ids.length === 0 ? [] : { spec, ids };
+  });
 }
 
-/** `lb` changes without a restart, so an instance runs the newest version with its hash, whichever it was launched with. */
 function earlierVersions(
-  world: World,
-  records: ServiceRecords,
-  { status }: ServiceView,
+  running: readonly RunningVersion[],
   current: api.DiscoveredServiceEarlier,
-  thumbprint: string,
+  declare: (spec: ServiceSpec) => api.DiscoveredServiceEarlier,
 ): { earlier: api.DiscoveredServiceEarlier[]; indexes: Map<string, number> } {
   const earlier: api.DiscoveredServiceEarlier[] = [];
   const indexes = new Map<string, number>();
-  const old = new Set(status.instances.flatMap((one) => (one.current ? [] : one.id)));
-  if (old.size === 0) return { earlier, indexes };
-  const instances = records.instances();
-  for (const { hash, spec } of records.versions()) {
-    const own = instances.filter((one) => one.hash === hash && old.delete(one.id));
-    const declared = declaredIn(world, records, spec, thumbprint);
-    if (own.length === 0 || isDeepStrictEqual(declared, current)) continue;
-    for (const { id } of own) indexes.set(id, earlier.length);
+  for (const { spec, ids } of running) {
+    const declared = declare(spec);
+    if (isDeepStrictEqual(declared, current)) continue;
+    for (const id of ids) indexes.set(id, earlier.length);
     earlier.push(declared);
   }
   return { earlier, indexes };

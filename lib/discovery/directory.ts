@@ -88,7 +88,7 @@ export class ServiceDirectory {
     const isRouted = (owner: Owner): boolean =>
       this.services
         .get(splitOwner(owner).name)
-        ?.ports.some((one) => one.lb ?? one.address_lb ?? one.labelled) === true;
+        ?.ports.some((one) => one.lb ?? one.address_lb ?? one.ruled ?? one.labelled) === true;
     if (changed.some(isRouted)) for (const watcher of this.routedWatchers) watcher();
   }
 

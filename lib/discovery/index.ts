@@ -5,3 +5,4 @@ export { normalizedPem } from './balancer/pem.js';
 export { certificateWarnings } from './certificate-warnings.js';
 export { clusterHosts } from './cluster-hosts.js';
 export { acmeHosts } from './balancer/challenges.js';
+export { declaredRoutes } from './balancer/routes.js';

@@ -25,7 +25,7 @@ export { describeSchedule, type ScheduleDescription } from './schedules/describe
 export { pastScheduleWarnings, specWarnings } from './warnings.js';
 export {
   acmeSecrets,
-  certificateSecrets,
+  balancerSecrets,
   describeSecretUsers,
   secretReferences,
   usesSecret,
@@ -45,6 +45,8 @@ export {
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { TUNING_KEYS, dockerKeysInUse, ulimitRange } from './docker-options.js';
+export { HEADER_NAME, HEADER_VALUE, isSubnet, parseRate } from './route-rules.js';
+export { expandRoutes, firstRuleKey, type LbSpec, type RouteSpec } from './routes.js';
 export { canMapAnyPort } from './host-ports.js';
 export {
   adminOnlyKey,

@@ -1,5 +1,7 @@
 import { z } from 'zod';
 import { label, labels, line, portNumber, withShortForm } from './fields.js';
+import { ruleFields } from './route-rules.js';
+import { expandRoutes } from './routes.js';
 
 export const MOST_PORTS = 256;
 /** Each has a record, and a share of the CA's rate limits. */
@@ -14,6 +16,24 @@ function acmeFault(host: string): string | null {
   if (/^[\d.]+$/.test(host)) return 'it is an IP address. Use a DNS name';
   return host.includes('.') ? null : 'it has no domain. Use a full name such as shop.example.com';
 }
+
+const hostNames = z
+  .array(
+    z
+      .string()
+      .max(253)
+      .toLowerCase()
+      .regex(HOST_NAME, { error: 'must be a host name such as shop.example.com or *.example.com' }),
+  )
+  .max(100);
+const urlPath = z.string().max(1024).regex(URL_PATH, 'must be a URL path such as /api');
+
+const furtherRoute = z.strictObject({
+  path: urlPath.optional().describe('The whole path, such as `/admin`. Default: `lb.path`.'),
+  hosts: hostNames.min(1).optional().describe('Default: `lb.hosts`.'),
+  inherit: z.boolean().optional().describe('With `false`, it takes no rule from `lb` except `stripPath`.'),
+  ...ruleFields,
+});
 
 const loadBalancer = z
   .strictObject({
@@ -33,23 +53,10 @@ const loadBalancer = z
       .describe(
         "With `true`, instances on the load balancer's host see their clients' IPv4 addresses. Needs mode `tcp` and `network: cluster`.",
       ),
-    hosts: z
-      .array(
-        z
-          .string()
-          .max(253)
-          .toLowerCase()
-          .regex(HOST_NAME, { error: 'must be a host name such as shop.example.com or *.example.com' }),
-      )
-      .max(100)
+    hosts: hostNames
       .default([])
       .describe('Only requests for these host names are routed here. Default: any host.'),
-    path: z
-      .string()
-      .max(1024)
-      .regex(URL_PATH, 'must be a URL path such as /api')
-      .optional()
-      .describe('Only requests whose path begins with this are routed here.'),
+    path: urlPath.optional().describe('Only requests whose path begins with this are routed here.'),
     http2: z
       .boolean()
       .optional()
@@ -69,6 +76,15 @@ const loadBalancer = z
       .boolean()
       .optional()
       .describe('With `true`, plain HTTP is served too. Default: it is redirected to HTTPS.'),
+    redirectFrom: hostNames
+      .optional()
+      .describe('Host names that are redirected with 308 to the first of `hosts`.'),
+    ...ruleFields,
+    routes: z
+      .array(furtherRoute)
+      .max(32)
+      .optional()
+      .describe('More routes to this port. Each takes the keys that it does not set from `lb`.'),
   })
   .superRefine(({ mode, port, address, hosts, path, http2, certificate, acme, allowHttp }, context) => {
     const refuse = (key: string, message: string): void =>
@@ -129,5 +145,6 @@ export const port = withShortForm(
 export type PortSpec = z.output<typeof port>;
 
 export function acmeHostNames(ports: readonly PortSpec[]): string[] {
-  return [...new Set(ports.flatMap(({ lb }) => (lb?.acme === true ? lb.hosts : [])))];
+  const routes = ports.flatMap(({ lb }) => (lb?.acme === true ? expandRoutes(lb) : []));
+  return [...new Set(routes.flatMap(({ hosts }) => hosts))];
 }

@@ -1,6 +1,7 @@
 import { ACME_ACCOUNT_SECRET, acmeSecret } from '../base/index.js';
 import type { KeyPath } from '../documents/index.js';
 import type { Spec } from './parse.js';
+import { acmeHostNames } from './ports.js';
 
 export interface SecretReference {
   /** Without a leading slash. */
@@ -10,23 +11,26 @@ export interface SecretReference {
 
 /** Every place where a spec names a secret. */
 export function secretReferences(spec: Spec): SecretReference[] {
-  return [...taskSecrets(spec), ...certificateSecrets(spec)];
+  return [...taskSecrets(spec), ...balancerSecrets(spec)];
 }
 
 /** Those that the load balancer is given. */
-export function certificateSecrets({ ports }: Spec): SecretReference[] {
-  return ports.flatMap(({ lb }, i) =>
-    lb?.certificate === undefined
-      ? []
-      : { secret: lb.certificate.replace(/^\//, ''), path: ['ports', i, 'lb', 'certificate'] },
-  );
+export function balancerSecrets({ ports }: Spec): SecretReference[] {
+  return ports.flatMap(({ lb }, i) => {
+    const named = (name: string | undefined, ...at: KeyPath): SecretReference[] =>
+      name === undefined ? [] : [{ secret: name.replace(/^\//, ''), path: ['ports', i, 'lb', ...at] }];
+    return [
+      ...named(lb?.certificate, 'certificate'),
+      ...named(lb?.basicAuth, 'basicAuth'),
+      ...(lb?.routes ?? []).flatMap(({ basicAuth }, k) => named(basicAuth, 'routes', k, 'basicAuth')),
+    ];
+  });
 }
 
 /** The cluster's own secrets on which the routes with `lb.acme` depend. */
 export function acmeSecrets({ ports }: Spec): string[] {
-  return ports.flatMap(({ lb }) =>
-    lb?.acme === true ? [ACME_ACCOUNT_SECRET, ...lb.hosts.map(acmeSecret)] : [],
-  );
+  const hosts = acmeHostNames(ports);
+  return hosts.length === 0 ? [] : [ACME_ACCOUNT_SECRET, ...hosts.map(acmeSecret)];
 }
 
 function taskSecrets(spec: Spec): SecretReference[] {
@@ -62,8 +66,13 @@ export function describeSecretUsers(name: string, users: readonly Spec[], hidden
     parts.push(`${hidden} ${hidden === 1 ? 'service or job' : 'services or jobs'} that you may not see`);
   const isForTasks =
     users.length === 0 || users.some((spec) => taskSecrets(spec).some(({ secret }) => secret === name));
+  const hasPasswords = users
+    .flatMap(balancerSecrets)
+    .some(({ secret, path }) => secret === name && path.at(-1) === 'basicAuth');
   const harm = isForTasks
     ? 'no task of theirs can start'
-    : 'a new load balancer cannot serve them over HTTPS';
+    : hasPasswords
+      ? 'their routes with lb.basicAuth answer 503'
+      : 'a new load balancer cannot serve them over HTTPS';
   return `secret ${name} is used by ${parts.join(', ')}; without it ${harm}`;
 }

@@ -1,6 +1,6 @@
 // The load balancer's part in ACME: it answers HTTP-01 challenges, and announces that to the masters.
 import type { api } from '../../wire/index.js';
-import type { Route } from './routes.js';
+import { declaredRoutes, type Route } from './routes.js';
 
 export const CHALLENGE_PATH = '/.well-known/acme-challenge/';
 export const CHALLENGE_BACKEND = 'tepui-acme';
@@ -19,8 +19,7 @@ export interface Challenges {
 
 /** The hosts with `lb.acme`, in every version that the service runs. */
 export function acmeHosts(service: api.DiscoveredService): Set<string> {
-  const ports = [service, ...service.earlier].flatMap((version) => version.ports);
-  return new Set(ports.flatMap(({ lb }) => (lb?.tls?.acme === undefined ? [] : lb.hosts)));
+  return new Set(declaredRoutes(service).flatMap(({ tls, hosts }) => (tls?.acme === undefined ? [] : hosts)));
 }
 
 /** A route that is left out counts too, so that its challenges never fall to another team's route for any host. */

@@ -16,7 +16,7 @@ export function inGroups(
     ports: version.ports.flatMap(({ labelled, ...port }): api.DiscoveredServicePort[] => {
       if (labelled === undefined) return [port];
       if (!groups.some((one) => one === '*' || labelled.groups.includes(one))) return [];
-      const { lb: _, ...closed } = port;
+      const { lb: _, ruled: __, ...closed } = port;
       // A service port takes requests for any host. On a shared port, those would be other apps' requests.
       const hasHosts = labelled.routes.some(({ hosts }) => hosts.length > 0);
       const routes = labelled.routes.filter((lb) => !hasHosts || !sharedPorts.includes(lb.port));

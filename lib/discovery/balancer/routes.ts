@@ -26,6 +26,9 @@ export interface Route extends Match {
   readonly tls: api.DiscoveredServiceTls | undefined;
   /** To HTTPS, where that is served. */
   readonly redirects: boolean;
+  readonly rules: api.DiscoveredServiceRules | undefined;
+  /** Of the hosts that the spec lists together with this one. */
+  readonly firstHost: string;
   readonly isSafe: boolean;
   /** It comes from `HAPROXY_` labels, not from `lb`. */
   readonly isLabelled: boolean;
@@ -33,6 +36,22 @@ export interface Route extends Match {
 
 /** Masters validate these too. They are checked again because they go into HAProxy's configuration. */
 const SAFE = { name: /^[a-z\d./-]+$/, host: /^(?:\*\.)?[a-z\d.-]+$/, path: /^[\w.~%/@:+=-]*$/ };
+
+/** From whichever field of the catalogue has them. */
+export function portRoutes({
+  lb,
+  address_lb,
+  ruled,
+}: api.DiscoveredServicePort): readonly api.DiscoveredServiceRoute[] {
+  if (ruled !== undefined) return ruled.routes;
+  if (address_lb !== undefined) return [{ mode: 'tcp', port: address_lb.port, hosts: [], path: '' }];
+  return lb === undefined ? [] : [lb];
+}
+
+/** Of every port, in every version that the service runs. */
+export function declaredRoutes(service: api.DiscoveredService): api.DiscoveredServiceRoute[] {
+  return [service, ...service.earlier].flatMap(({ ports }) => ports.flatMap(portRoutes));
+}
 
 /**
  * In the order in which they may claim a port. A port has one mode, so where versions disagree about it, the one with the most
@@ -42,36 +61,39 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
   // The newest version with a port says where it is open, so that a rollout cannot expose new instances on an old address.
   const addresses = new Map<number, string | undefined>();
   const routes = [service, ...service.earlier].flatMap(({ ports }, version) =>
-    ports.flatMap(({ name: portName, lb: plain, address_lb: narrow, labelled, client_address }): Route[] => {
-      const lb = narrow === undefined ? plain : { mode: 'tcp', port: narrow.port, hosts: [], path: '' };
-      if (lb === undefined) return [];
-      const isSafe =
-        SAFE.name.test(service.name + portName) &&
-        (narrow === undefined || (isIP(narrow.address) !== 0 && !narrow.address.includes('%'))) &&
-        SAFE.path.test(lb.path) &&
-        lb.hosts.every((host) => SAFE.host.test(host));
-      const mode = lb.mode === 'tcp' ? 'tcp' : 'http';
-      const [port, path] = [lb.port || sharedPort, lb.path.replace(/\/+$/, '')];
-      if (!addresses.has(port)) addresses.set(port, narrow?.address);
-      const hosts = lb.hosts.length === 0 ? [''] : lb.hosts;
-      return hosts.map((host, i) => ({
-        service,
-        version,
-        portName,
-        port,
-        isShared: lb.port === 0,
-        address: addresses.get(port),
-        mode,
-        http2: lb.http2 === true,
-        keepsClient: mode === 'tcp' && client_address === true,
-        host,
-        path,
-        tls: lb.tls && hostTls(lb.tls, host, i),
-        redirects: lb.redirect === true || lb.tls?.allow_http === false,
-        isSafe,
-        isLabelled: labelled?.routes.includes(lb) === true,
-      }));
-    }),
+    ports
+      .flatMap((one) => portRoutes(one).map((lb) => ({ ...one, lb })))
+      .flatMap(({ name: portName, lb, address_lb, ruled, labelled, client_address }): Route[] => {
+        const address = (ruled ?? address_lb)?.address;
+        const isSafe =
+          SAFE.name.test(service.name + portName) &&
+          (address === undefined || (isIP(address) !== 0 && !address.includes('%'))) &&
+          SAFE.path.test(lb.path) &&
+          lb.hosts.every((host) => SAFE.host.test(host));
+        const mode = lb.mode === 'tcp' ? 'tcp' : 'http';
+        const [port, path] = [lb.port || sharedPort, lb.path.replace(/\/+$/, '')];
+        if (!addresses.has(port)) addresses.set(port, address);
+        const hosts = lb.hosts.length === 0 ? [''] : lb.hosts;
+        return hosts.map((host, i) => ({
+          service,
+          version,
+          portName,
+          port,
+          isShared: lb.port === 0,
+          address: addresses.get(port),
+          mode,
+          http2: lb.http2 === true,
+          keepsClient: mode === 'tcp' && client_address === true,
+          host,
+          path,
+          tls: lb.tls && hostTls(lb.tls, host, i),
+          redirects: lb.redirect === true || lb.tls?.allow_http === false,
+          rules: lb.rules,
+          firstHost: hosts[0]!,
+          isSafe,
+          isLabelled: labelled?.routes.includes(lb) === true,
+        }));
+      }),
   );
   if (service.earlier.length === 0) return routes;
   const modes = new Map(routes.map(({ port, mode }) => [port, mode]));

@@ -130,11 +130,11 @@ function neededByAgents(service: Service): Service {
   const order = Object.entries(service.claims?.order ?? {}).filter(([id]) => isDnsClaim(id));
   const bare = (all: Service['ports']): api.DiscoveredServiceEarlier => ({
     labels: {},
-    ports: all.map(({ name, protocol, lb, address_lb }) => ({
+    ports: all.map(({ name, protocol, lb, address_lb, ruled }) => ({
       name,
       protocol,
       labels: {},
-      ...(network && (lb ?? address_lb) && { lb: { mode: '', port: 0, hosts: [], path: '' } }),
+      ...(network && (lb ?? address_lb ?? ruled) && { lb: { mode: '', port: 0, hosts: [], path: '' } }),
     })),
   });
   return {

@@ -15,7 +15,7 @@ import { containerRights } from '../launch/index.js';
 import { ServiceRecords, type DesiredService } from '../services/records.js';
 import {
   adminOnlyKey,
-  certificateSecrets,
+  balancerSecrets,
   containersOf,
   kindOf,
   type ContainerSpec,
@@ -40,8 +40,7 @@ export function checkRun(access: Access, spec: Spec): SpecGrant {
       `${spec.kind} ${spec.name}: ${key}: need an admin, who may launch privileged containers as root. Ask one to apply this spec`,
     );
   if (spec.preempt) access.check('task.preempt');
-  for (const { secret } of certificateSecrets(spec))
-    access.check('secret.use', { secret: secretName(secret) });
+  for (const { secret } of balancerSecrets(spec)) access.check('secret.use', { secret: secretName(secret) });
   const grants = containersOf(spec).map((container) => checkContainer(access, spec, container));
   const grant = combinedGrant(grants);
   const isFull = grant.root && grant.privileged && grant.imageUsers === undefined;

@@ -1,6 +1,7 @@
 // What a spec claims of the things that teams share: ports, routes and certificates of the load balancer, and names.
 import { ACME_CERTIFICATES } from '../../base/index.js';
 import {
+  expandRoutes,
   groupOf,
   inGroup,
   labelRoutes,
@@ -8,6 +9,7 @@ import {
   type AssignedPorts,
   type LabelRoute,
   type Problem,
+  type RouteSpec,
   type ServiceSpec,
 } from '../../spec/index.js';
 import { CLAIM_IDS, CLUSTER_NETWORK, shortPath } from '../../wire/index.js';
@@ -43,8 +45,12 @@ export function* claimsOf(spec: ServiceSpec, assigned: AssignedPorts | undefined
   yield* nameClaims(spec);
   const labelled = labelRoutes(spec, assigned);
   for (const [i, { lb }] of spec.ports.entries()) {
-    if (lb !== undefined)
-      yield* routeClaims(lb, ['ports', i, 'lb'], lb.acme === true ? ACME_CERTIFICATES : lb.certificate);
+    for (const route of expandRoutes(lb))
+      yield* routeClaims(
+        route,
+        ['ports', i, 'lb', ...route.at],
+        route.acme === true ? ACME_CERTIFICATES : route.certificate,
+      );
     for (const route of labelled[i]?.routes ?? []) yield* routeClaims(route, ['ports', i]);
   }
 }
@@ -77,7 +83,7 @@ function* nameClaims(spec: ServiceSpec): Generator<Claim> {
 }
 
 function* routeClaims(
-  route: LabelRoute | NonNullable<ServiceSpec['ports'][number]['lb']>,
+  route: LabelRoute | RouteSpec,
   at: Problem['path'],
   certificate?: string,
 ): Generator<Claim> {

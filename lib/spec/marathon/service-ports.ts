@@ -56,7 +56,7 @@ export function servicePortsOf(spec: ServiceSpec, assigned: AssignedPorts | unde
 
 /** Whether `lb` is no more than what a service port in Marathon's JSON becomes. */
 export function isBareRoute({ lb }: PortSpec): boolean {
-  return lb?.mode === 'tcp' && lb.address === undefined;
+  return lb?.mode === 'tcp' && lb.address === undefined && lb.allow === undefined;
 }
 
 /** The JSON that `toApp` made of the spec, with the assigned ports in place of 0. */

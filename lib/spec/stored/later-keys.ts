@@ -18,6 +18,17 @@ function ofContainers(path: readonly string[], rest: Omit<LaterKey, 'kind' | 'pa
   ];
 }
 
+const ROUTE_RULES = [
+  'allow',
+  'basicAuth',
+  'rateLimit',
+  'sticky',
+  'headers',
+  'stripPath',
+  'compress',
+  'timeout',
+];
+
 /** Append only. A section comes before its keys. */
 export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['update', 'minHealthyCount'], default: 'auto', level: 13 },
@@ -169,4 +180,16 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['networkUsers'], level: 15 },
   ...ofContainers(['tty'], { default: false, level: 15 }),
   ...ofContainers(['stdinOpen'], { default: false, level: 15 }),
+  ...(['service', 'job'] as const).flatMap((kind) => [
+    ...['redirectFrom', ...ROUTE_RULES, 'routes'].map((key) => ({
+      kind,
+      path: ['ports', '*', 'lb', key],
+      level: 15,
+    })),
+    ...['path', 'hosts', 'inherit', ...ROUTE_RULES].map((key) => ({
+      kind,
+      path: ['ports', '*', 'lb', 'routes', '*', key],
+      level: 15,
+    })),
+  ]),
 ];
