@@ -5,6 +5,7 @@ import {
   clusterHosts,
   declaredRoutes,
   normalizedPem,
+  passwordDigests,
   type ServiceDirectory,
 } from '../discovery/index.js';
 import { hasSecret, type SecretStore } from '../master/secrets/index.js';
@@ -62,6 +63,16 @@ export function discoveryHandlers(
       if (isAcme && !hasSecret(replica.machine, name))
         throw new TepuiError('UNKNOWN_SECRET', 'the CA has not issued it yet; see `tepui acme status`');
       return { pem: normalizedPem((await secrets.valueOf(name)).toString()) };
+    },
+    getPasswordDigests: async (request, { access }) => {
+      const name = secretName(request.name);
+      access.check('certificate.serve', { secret: name });
+      await currentState(replica);
+      await directory.refreshFully();
+      const routes = [...directory.services.values()].flatMap(declaredRoutes);
+      if (!routes.some(({ rules }) => rules?.basic_auth?.secret === name))
+        throw new TepuiError('PERMISSION_DENIED', `no service names the secret ${name} in lb.basicAuth`);
+      return passwordDigests((await secrets.valueOf(name)).toString());
     },
     confirmRoutes: (request, { access }) => confirmRoutes(replica, request, access),
     watch: ({ service, confirms = false }, stream) => {

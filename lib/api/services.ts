@@ -230,6 +230,7 @@ export const SERVICES: readonly ServiceRow[] = [
     watch: 'service.read',
     listHosts: 'state.read',
     getCertificate: 'certificate.serve',
+    getPasswordDigests: 'certificate.serve',
     confirmRoutes: 'service.read',
   }),
 ];

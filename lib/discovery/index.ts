@@ -6,3 +6,4 @@ export { certificateWarnings } from './certificate-warnings.js';
 export { clusterHosts } from './cluster-hosts.js';
 export { acmeHosts } from './balancer/challenges.js';
 export { declaredRoutes } from './balancer/routes.js';
+export { passwordDigests, passwordWarnings } from './password-digests.js';

@@ -175,7 +175,7 @@ export class MasterProcess {
       missingKeys: () => this.keys.ring.findMissing(protection.secrets.keyIdsInUse()),
       specWarnings: async (access) => [
         ...(await storedWarnings(orchestrator.view, replica.machine, access)),
-        ...(await protection.certificateWarnings(orchestrator.directory, access)),
+        ...(await protection.routeSecretWarnings(orchestrator.directory, access)),
       ],
       acmeHosts: (access) => hostStatuses(acme, access),
       claimConflicts: (access) => storedConflicts(replica, orchestrator.view.claims, access),

@@ -1,7 +1,7 @@
 import { secretsHandlers, serve, ZooKeeperGate, type ServedService } from '../api/index.js';
 import type { Access } from '../auth/index.js';
 import type { AgentId } from '../base/index.js';
-import { certificateWarnings, type ServiceDirectory } from '../discovery/index.js';
+import { certificateWarnings, passwordWarnings, type ServiceDirectory } from '../discovery/index.js';
 import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
 import type { MasterContext, Authority } from '../master/index.js';
@@ -107,12 +107,16 @@ export class Protection {
   }
 
   /** Of the services that the caller may read. */
-  async certificateWarnings(directory: ServiceDirectory, access: Access): Promise<api.SpecWarning[]> {
+  async routeSecretWarnings(directory: ServiceDirectory, access: Access): Promise<api.SpecWarning[]> {
     await directory.refreshFully();
     const services = [...directory.services.values()].filter(({ role, name }) =>
       access.allows('service.read', { role, name }),
     );
-    return certificateWarnings(services, (name) => this.secrets.valueOf(name), this.context.clock.wallMs());
+    const read = (name: string): Promise<Buffer> => this.secrets.valueOf(name);
+    return [
+      ...(await certificateWarnings(services, read, this.context.clock.wallMs())),
+      ...(await passwordWarnings(services, read)),
+    ];
   }
 
   get authMode(): string {

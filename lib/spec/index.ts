@@ -45,7 +45,7 @@ export {
 export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { TUNING_KEYS, dockerKeysInUse, ulimitRange } from './docker-options.js';
-export { HEADER_NAME, HEADER_VALUE, isSubnet, parseRate } from './route-rules.js';
+export { parseRate } from './route-rules.js';
 export { expandRoutes, firstRuleKey, type LbSpec, type RouteSpec } from './routes.js';
 export { canMapAnyPort } from './host-ports.js';
 export {

@@ -86,31 +86,49 @@ const loadBalancer = z
       .optional()
       .describe('More routes to this port. Each takes the keys that it does not set from `lb`.'),
   })
-  .superRefine(({ mode, port, address, hosts, path, http2, certificate, acme, allowHttp }, context) => {
-    const refuse = (key: string, message: string): void =>
-      context.addIssue({ code: 'custom', path: [key], message });
-    const tlsKey = acme === true ? 'acme' : 'certificate';
-    if (certificate === undefined && acme !== true) {
-      if (allowHttp !== undefined) refuse('allowHttp', 'needs a certificate');
-    } else if (mode === 'tcp') refuse(tlsKey, 'needs mode http');
-    else if (port !== undefined)
-      refuse(tlsKey, "does not go with port: HTTPS is served on the load balancer's --https-port");
-    else if (hosts.length === 0) refuse(tlsKey, 'needs hosts, the names that it is served for');
-    if (acme === true && certificate !== undefined)
-      refuse('acme', 'does not go with certificate; remove one of them');
-    for (const host of acme === true ? hosts : []) {
-      const fault = acmeFault(host);
-      if (fault !== null) refuse('acme', `cannot get a certificate for ${host}: ${fault}`);
-    }
-    if (address !== undefined && mode !== 'tcp') refuse('address', 'needs mode tcp');
-    if (address !== undefined && /^[0.:]+$/.test(address))
-      refuse('address', 'must be one address; leave it out for all');
-    if (mode !== 'tcp') return;
-    if (port === undefined) refuse('port', 'is required with mode tcp');
-    if (hosts.length > 0) refuse('hosts', 'needs mode http');
-    if (path !== undefined) refuse('path', 'needs mode http');
-    if (http2 === true) refuse('http2', 'needs mode http');
-  });
+  .superRefine(
+    (
+      {
+        mode,
+        port,
+        address,
+        hosts,
+        path,
+        http2,
+        certificate,
+        acme,
+        allowHttp,
+        redirectFrom = [],
+        routes = [],
+      },
+      context,
+    ) => {
+      const refuse = (key: string, message: string): void =>
+        context.addIssue({ code: 'custom', path: [key], message });
+      const tlsKey = acme === true ? 'acme' : 'certificate';
+      if (certificate === undefined && acme !== true) {
+        if (allowHttp !== undefined) refuse('allowHttp', 'needs a certificate');
+      } else if (mode === 'tcp') refuse(tlsKey, 'needs mode http');
+      else if (port !== undefined)
+        refuse(tlsKey, "does not go with port: HTTPS is served on the load balancer's --https-port");
+      else if (hosts.length === 0) refuse(tlsKey, 'needs hosts, the names that it is served for');
+      if (acme === true && certificate !== undefined)
+        refuse('acme', 'does not go with certificate; remove one of them');
+      const allHosts = new Set([...hosts, ...redirectFrom, ...routes.flatMap((one) => one.hosts ?? [])]);
+      for (const host of acme === true ? allHosts : []) {
+        const fault = acmeFault(host);
+        if (fault !== null) refuse('acme', `cannot get a certificate for ${host}: ${fault}`);
+      }
+      if (address !== undefined && mode !== 'tcp') refuse('address', 'needs mode tcp');
+      if (address !== undefined && /^[0.:]+$/.test(address))
+        refuse('address', 'must be one address; leave it out for all');
+      if (mode !== 'tcp') return;
+      if (port === undefined) refuse('port', 'is required with mode tcp');
+      if (hosts.length > 0) refuse('hosts', 'needs mode http');
+      if (path !== undefined) refuse('path', 'needs mode http');
+      if (http2 === true) refuse('http2', 'needs mode http');
+    },
+  );
 
 export const port = withShortForm(
   z.strictObject({

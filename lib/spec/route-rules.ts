@@ -4,17 +4,17 @@ import { line } from './fields.js';
 
 const MOST_HEADERS = 32;
 /** HAProxy has one buffer of 16 KiB for these and the application's own. */
-const MOST_HEADER_BYTES = 4096;
+export const MOST_HEADER_BYTES = 4096;
 const FRAMING_HEADERS = /^(?:content-length|transfer-encoding|connection|keep-alive|upgrade|te|trailer)$/i;
 const RATE = /^([1-9]\d{0,6})\/([smh])$/;
 const PERIOD_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
 
-export const HEADER_NAME = /^[A-Za-z][\w-]{0,99}$/;
-export const HEADER_VALUE = /^[ -~]*$/;
+const HEADER_NAME = /^[A-Za-z][\w-]{0,99}$/;
+const HEADER_VALUE = /^[ -~]*$/;
 
 const subnet = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()]);
 
-export function isSubnet(text: string): boolean {
+function isSubnet(text: string): boolean {
   return /^[\da-f:.]+(?:\/\d+)?$/i.test(text) && subnet.safeParse(text).success;
 }
 
@@ -24,8 +24,7 @@ const headers = z
     const refuse = (path: string[], message: string): void =>
       context.addIssue({ code: 'custom', path, message });
     const entries = Object.entries(all);
-    if (entries.length > MOST_HEADERS || entries.flat().join('').length > MOST_HEADER_BYTES)
-      return refuse([], `may have at most ${MOST_HEADERS} headers, of ${MOST_HEADER_BYTES} bytes together`);
+    if (entries.length > MOST_HEADERS) return refuse([], `may have at most ${MOST_HEADERS} headers`);
     const seen = new Set<string>();
     for (const [name] of entries) {
       if (!HEADER_NAME.test(name)) refuse([name], 'must be the name of a header, such as X-Frame-Options');
@@ -64,7 +63,7 @@ export const ruleFields = {
     .describe('How long an instance may be silent during a request, which then gets 504. Default: 5m.'),
 };
 
-export type RuleKey = keyof typeof ruleFields;
+type RuleKey = keyof typeof ruleFields;
 export const RULE_KEYS = Object.keys(ruleFields) as RuleKey[];
 /** The rules that keep requests from the instances. */
 export const GUARD_KEYS = ['allow', 'basicAuth', 'rateLimit'] as const;

@@ -6,6 +6,7 @@ import { mountWarnings } from './mounts.js';
 import { nameWarnings } from './host-names.js';
 import type { Spec } from './parse.js';
 import { specRefusals } from './refusals.js';
+import { routeWarnings } from './route-checks.js';
 import { sandboxWarnings } from './sandbox.js';
 import { cronDoubts } from './schedules/cron-doubts.js';
 import { parseSchedule } from './schedules/schedule.js';
@@ -20,6 +21,7 @@ export function specWarnings(spec: Spec): Problem[] {
     ...commandWarnings(spec),
     ...variableWarnings(spec),
     ...shellWarnings(spec),
+    ...routeWarnings(spec),
     ...mountWarnings(spec),
     ...nameWarnings(spec),
     ...sandboxWarnings(spec),

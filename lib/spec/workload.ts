@@ -11,6 +11,7 @@ import { checkNetworkOptions, networkFields } from './network-options.js';
 import { placement } from './placement.js';
 import { sharedVolumes } from './shared-volumes.js';
 import { MOST_ACME_HOSTS, MOST_PORTS, acmeHostNames, port } from './ports.js';
+import { checkRoutes } from './route-checks.js';
 import { templateFault } from './templates.js';
 
 export const workloadFields = {
@@ -171,6 +172,7 @@ export function checkWorkload(
       refuse(['ports', i, 'lb', 'clientAddress'], 'needs mode tcp and `network: cluster`');
     if (one.protocol === 'udp' && one.lb !== undefined) refuse(['ports', i, 'lb'], 'needs protocol tcp');
   }
+  checkRoutes(ports, refuse);
   checkNetworkOptions(spec, network, refuse);
   checkDockerOptions(spec, network, [], refuse);
   for (const [i, one] of (spec.sidecars ?? []).entries())

@@ -10,6 +10,7 @@ import {
   Confirmations,
   ServerHosts,
   newHaproxy,
+  Passwords,
   Readiness,
   type Haproxy,
 } from '../../discovery/balancer/index.js';
@@ -60,6 +61,14 @@ export async function serve(
   });
   if (port !== undefined) await certificates.load();
   const https = port === undefined ? undefined : { port, certificates };
+  const passwords = new Passwords({
+    directory: haproxy.directory,
+    file: flags.savedKeys ? `${savedRoutesFile(context)}.digests` : null,
+    fetch: (name) => operator.invoke(discoveryService.methods.getPasswordDigests, { name }),
+    warn,
+    onFetched: () => wake({ due: true }),
+  });
+  await passwords.load();
   const hosts = new ServerHosts(SYSTEM.timers, (warning) => {
     if (warning !== null) warn(warning);
     wake({ due: true });
@@ -70,6 +79,7 @@ export async function serve(
     hosts,
     listen: flags.listen,
     https,
+    passwords,
     onDemand: flags.onDemand,
     proxies: flags.proxyFrom,
     readyPort,

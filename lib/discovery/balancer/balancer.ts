@@ -9,8 +9,9 @@ import { withReturnPaths } from './client-address.js';
 import { renderConfig, serverName, serverOptions, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
 import { listenerKey, mayListenOn } from './ownership.js';
-import { planOf, type Plan } from './plan.js';
+import { planOf, type Backend, type Plan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
+import type { Passwords } from './rules/passwords.js';
 import type { ServerHosts } from './server-hosts.js';
 
 export interface BalancerOptions {
@@ -27,6 +28,8 @@ export interface BalancerOptions {
   readonly onDemand?: boolean | undefined;
   /** Without it, only HAProxy's own checks find a silent host. */
   readonly hosts?: ServerHosts | undefined;
+  /** Without it, routes with `lb.basicAuth` answer 503. */
+  readonly passwords?: Passwords | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: Plan) => void;
 }
@@ -72,6 +75,7 @@ export class Balancer {
       sharedPort: parseAddress(listen).port,
       httpsPort: https?.port,
       onDemand,
+      passwords: await this.options.passwords?.select(services),
       obstacles: await this.obstacles(services),
     });
     const plan = withReturnPaths(this.options.hosts?.steer(whole, services) ?? whole);
@@ -100,8 +104,7 @@ export class Balancer {
     } catch (error) {
       const before = this.applied;
       if (before === null) throw error;
-      const wanted = new Map(plan.backends.map((one) => [one.name, one]));
-      const partial = { ...before, backends: before.backends.map((one) => wanted.get(one.name) ?? one) };
+      const partial = { ...before, backends: backendsAfterRefusal(before, plan) };
       if (await this.changeServers(before, partial)) this.applied = partial;
       throw error;
     } finally {
@@ -156,6 +159,8 @@ export class Balancer {
         this.leaving.delete(id);
         additions.push(
           `add server ${id} ${server} ${serverOptions(backend, server)}`,
+          // HAProxy computes no cookie for a server that is added at run time.
+          ...(backend.policy?.cookie === undefined ? [] : [`enable dynamic-cookie backend ${name}`]),
           `enable health ${id}`,
           `set server ${id} state ready`,
         );
@@ -179,6 +184,31 @@ export class Balancer {
         this.leaving.delete(id);
     }
   }
+}
+
+/** A service whose new access rules are not in force loses its servers. */
+function backendsAfterRefusal(before: Plan, refused: Plan): Backend[] {
+  const serviceOf = ({ name }: Backend): string => name.split(':')[0]!;
+  const guardedRules = ({ frontends, backends }: Plan): [rule: string, backend: Backend][] => {
+    const guarded = new Map(
+      backends
+        .filter(({ policy }) => policy?.closed ?? policy?.allow ?? policy?.passwords)
+        .map((one) => [one.name, one]),
+    );
+    return frontends.flatMap(({ port, rules }) =>
+      rules
+        .filter(({ backend }) => guarded.has(backend))
+        .map((rule): [string, Backend] => [JSON.stringify([port, rule]), guarded.get(rule.backend)!]),
+    );
+  };
+  const inForce = new Map(guardedRules(before));
+  const exposed = new Set(
+    guardedRules(refused).flatMap(([rule, backend]) => (inForce.has(rule) ? [] : serviceOf(backend))),
+  );
+  const wanted = new Map(refused.backends.map((one) => [one.name, one]));
+  return before.backends.map((one) =>
+    exposed.has(serviceOf(one)) ? { ...one, servers: [] } : (wanted.get(one.name) ?? one),
+  );
 }
 
 function routesOf({ frontends, backends, https, challenges }: Plan): string {

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import path from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { TepuiError, index } from '../../base/index.js';
 import { certificateFault } from './pem.js';
 import type { CertificateClaim } from './plan.js';
+import { writePrivateFile } from './private-file.js';
 
 /** After a refusal, which the audit log records, and after any other failure. */
 const RETRY_MS = { denied: 60_000, failed: 2_000 } as const;
@@ -142,11 +142,7 @@ export class Certificates {
     );
     if (text === this.savedText) return null;
     try {
-      await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-      // A file that is there might be one that others can read.
-      await rm(`${file}.new`, { force: true });
-      await writeFile(`${file}.new`, text, { mode: 0o600, flag: 'wx', flush: true });
-      await rename(`${file}.new`, file);
+      await writePrivateFile(file, text);
       this.savedText = text;
       return null;
     } catch (error) {

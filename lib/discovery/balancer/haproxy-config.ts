@@ -2,6 +2,10 @@
 import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
 import { sourceOption, sourceRules } from './client-address.js';
 import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
+import { bySpecificity } from './routes.js';
+import { admissionLines, handlingLines, sharedSections } from './rules/lines.js';
+import { SET_PLAIN_PATH, plainPathCondition } from './rules/spellings.js';
+import { HOSTS_PER_LINE, quoted } from './syntax.js';
 
 export type Listener = Pick<Frontend, 'port' | 'address'>;
 
@@ -40,9 +44,6 @@ defaults
 /** In HAProxy's private directory. Each line has a file of that directory, and hosts that it is served for. */
 export const CERTIFICATE_LIST = 'certificates.list';
 
-/** A line of HAProxy's configuration has at most 64 words. */
-export const HOSTS_PER_LINE = 40;
-
 /** In HAProxy's private directory. `tepui lb` answers the requests for `READINESS_PATH` there. */
 export const READINESS_SOCKET = 'ready';
 const READINESS_PATH = '/.well-known/tepui/ready';
@@ -50,10 +51,6 @@ const READINESS_PATH = '/.well-known/tepui/ready';
 const REDIRECT = 'tepui-https';
 /** Without its port, and without the dot that ends an absolute name. */
 const HOST = 'req.hdr(host),field(1,:),lower,rtrim(.)';
-
-export function quoted(text: string): string {
-  return `'${text.replaceAll("'", `'"'"'`)}'`;
-}
 
 export function serverName(server: string): string {
   return server.replaceAll(/[[\]]/g, '');
@@ -78,6 +75,7 @@ export function renderConfig(
 ): string {
   const listening = { bind, proxies, acmeHosts: challenges?.hosts ?? [] };
   const sections = [
+    ...sharedSections(backends, sockets),
     ...(https === undefined || sockets === null ? [] : httpsSections(https, listening, sockets)),
     ...frontends.flatMap((one) => frontendSections(one, listening, sockets, isEdge ? 'http' : undefined)),
     ...backends.map(backendLines),
@@ -134,9 +132,8 @@ function frontendSections(
       'http-request del-header X-Forwarded-For',
       'http-request del-header Forwarded',
     );
-  const routes = joinHosts(rules).map(
-    ({ rule, hosts }) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule, hosts)}`,
-  );
+  head.push(...plainPathLines(rules));
+  const routes = routingLines(rules);
   if (mode === 'http') routes.unshift(...challengeRules(acmeHosts));
   if (sockets === null) return [[...head, ...routes]];
   const socket = quoted(`unix@${sockets}/${port}`);
@@ -156,6 +153,22 @@ function frontendSections(
       `server worker ${socket} send-proxy-v2`,
     ],
   ];
+}
+
+/** Only the requests for hosts with a guarded path pay for it. */
+function plainPathLines(rules: readonly Rule[]): string[] {
+  const hosts = new Set(rules.flatMap(({ host, anySpelling }) => (anySpelling ? host : [])));
+  if (hosts.has('')) return [SET_PLAIN_PATH];
+  const joined = joinHosts([...hosts].map((host) => ({ host, path: '', backend: '' })));
+  return joined.map((one) => SET_PLAIN_PATH + conditionOf(one.rule, one.hosts));
+}
+
+/** Other spellings of a path come after the equally specific rules, so that a guard on `/API` takes nothing from a route for `/api`. */
+function routingLines(rules: readonly Rule[]): string[] {
+  const exact = rules.map(({ anySpelling: _, ...rule }): Rule => rule);
+  return joinHosts([...exact, ...rules.filter((one) => one.anySpelling)].sort(bySpecificity)).map(
+    ({ rule, hosts }) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule, hosts)}`,
+  );
 }
 
 /** They go before every route and redirect. */
@@ -190,7 +203,12 @@ function joinHosts(rules: readonly Rule[]): { rule: Rule; hosts: string[] }[] {
 
 function canShareLine(a: Rule, b: Rule): boolean {
   const isSameAction = a.backend === b.backend && a.redirects === b.redirects;
-  return isSameAction && a.path === b.path && matchMethod(a.host) === matchMethod(b.host);
+  return (
+    isSameAction &&
+    a.path === b.path &&
+    a.anySpelling === b.anySpelling &&
+    matchMethod(a.host) === matchMethod(b.host)
+  );
 }
 
 /** Null for any host. */
@@ -200,10 +218,11 @@ function matchMethod(host: string): 'str' | 'end' | null {
 }
 
 /** A path matches whole segments: `/api` matches `/api/users`, but not `/apiary`. */
-function conditionOf({ host, path }: Rule, hosts: readonly string[]): string {
+function conditionOf({ host, path, anySpelling }: Rule, hosts: readonly string[]): string {
   const method = matchMethod(host);
   const byHost = method === null ? '' : ` { ${HOST} -m ${method} ${hosts.join(' ').replaceAll('*', '')} }`;
-  const byPath = path === '' ? '' : ` { path,concat(/) -m beg ${path}/ }`;
+  const test = anySpelling ? plainPathCondition(path) : `{ path,concat(/) -m beg ${path}/ }`;
+  const byPath = path === '' ? '' : ` ${test}`;
   return byHost + byPath === '' ? '' : ` if${byHost}${byPath}`;
 }
 
@@ -215,6 +234,8 @@ function backendLines(backend: Backend): string[] {
     `backend ${name}`,
     `mode ${mode}`,
     ...(mode === 'http' ? ['option forwardfor', ...retries] : sourceRules(backend)),
+    ...admissionLines(backend),
+    ...handlingLines(backend),
     ...servers.map((server) => `server ${serverName(server)} ${server} ${serverOptions(backend, server)}`),
   ];
 }

@@ -11,15 +11,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, index } from '../../base/index.js';
 import { ToolError, raiseSession, runTool } from '../../tools/index.js';
 import { lockAgainstAgeing } from './ageing.js';
-import {
-  CERTIFICATE_LIST,
-  HOSTS_PER_LINE,
-  listenersIn,
-  quoted,
-  REPLACED,
-  type Listener,
-} from './haproxy-config.js';
+import { CERTIFICATE_LIST, listenersIn, REPLACED, type Listener } from './haproxy-config.js';
 import { argumentsOf, identityOf, lives, type ProcessIdentity } from './process-identity.js';
+import { HOSTS_PER_LINE, quoted } from './syntax.js';
 
 export interface HaproxyOptions {
   readonly program: string;

@@ -11,3 +11,4 @@ export { planOf, type Outcome, type Plan } from './plan.js';
 export { newHaproxy, takeOver, type HaproxySettings } from './takeover.js';
 export { ServerHosts } from './server-hosts.js';
 export { FloatingAddress, type FloatingStatus } from './floating/floating-address.js';
+export { Passwords } from './rules/passwords.js';

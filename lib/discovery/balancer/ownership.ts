@@ -2,6 +2,7 @@
 import { index } from '../../base/index.js';
 import { CLAIM_IDS, type api } from '../../wire/index.js';
 import { backendName, matchKey, routesOf, type Route } from './routes.js';
+import type { PolicyOptions } from './rules/policy.js';
 
 export interface PlanOptions {
   /** The load balancer's own address. Default: all. */
@@ -12,6 +13,7 @@ export interface PlanOptions {
   readonly onDemand?: boolean | undefined;
   /** Why the load balancer cannot listen there, by `listenerKey`. */
   readonly obstacles?: ReadonlyMap<string, string>;
+  readonly passwords?: PolicyOptions['passwords'];
 }
 
 /** A route may narrow where the load balancer listens, and never widen it. */

@@ -6,6 +6,15 @@ import { planChallenges, type Challenges } from './challenges.js';
 import { decideOwnership, inClaimOrder, listenerKey, type PlanOptions } from './ownership.js';
 import { RouteIndex } from './route-index.js';
 import { backendName, bySpecificity, type Route } from './routes.js';
+import {
+  decidePolicy,
+  isGuarded,
+  shortHash,
+  withOnePrefix,
+  type Policy,
+  type PolicyOptions,
+} from './rules/policy.js';
+import { spellingPolicies } from './rules/spellings.js';
 
 /** The ready instances of a service that serve a route, each at the port that its version names for it. */
 export interface Backend {
@@ -20,6 +29,8 @@ export interface Backend {
   readonly keepsClient?: true;
   /** The servers in these subnets get their connections from the clients' own addresses. */
   readonly returnPaths?: readonly ReturnPath[];
+  /** Its hash ends the name, so that a change of rules reloads. */
+  readonly policy?: Policy;
 }
 
 export interface Rule {
@@ -30,6 +41,8 @@ export interface Rule {
   readonly backend: string;
   /** Its requests are redirected to HTTPS. */
   readonly redirects?: true;
+  /** It also takes other spellings of its path, such as `//admin`. */
+  readonly anySpelling?: true;
 }
 
 export interface Frontend {
@@ -101,12 +114,25 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
   const hasHttps = httpsPort !== undefined;
   const claims = claimsOf(claimed.get(options.sharedPort)?.routes ?? [], hasHttps, conflicts);
   const backends = new Map<string, Backend>();
+  const leftOut = [...faults.keys()].filter(
+    (one) => faults.get(one) !== null && one.isSafe && isGuarded(one),
+  );
   const all = [...claimed].map(([port, { mode, address, routes }]) => ({
     port,
     ...(address !== undefined && { address }),
     mode,
-    rules: rulesOf(routes.sort(bySpecificity), backends, hasHttps),
+    rules: rulesOf(
+      routes.sort(bySpecificity),
+      mode === 'http' ? leftOut.filter((one) => one.port === port && one.mode === mode) : [],
+      backends,
+      { httpsPort, passwords: options.passwords },
+    ),
   }));
+  for (const { name, policy } of backends.values())
+    if (policy?.closed !== undefined)
+      conflicts.add(
+        `a route of ${name.split(':')[0]!.replaceAll('_', '/')} is closed, since ${policy.closed}`,
+      );
   const frontends = all.filter((one) => options.obstacles?.has(listenerKey(one)) !== true);
   const challenges = planChallenges(faults, hasHttps);
   const plan = {
@@ -119,7 +145,7 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
   };
   if (!hasHttps) return plan;
   const rules = (all.find(({ port }) => port === options.sharedPort)?.rules ?? []).flatMap(
-    ({ host, path, backend }) => (host === '' ? [] : { host, path, backend }),
+    ({ redirects: _, ...rule }) => (rule.host === '' ? [] : rule),
   );
   return { ...plan, https: { port: httpsPort, rules, claims } };
 }
@@ -155,9 +181,15 @@ function claimsOf(routes: readonly Route[], hasHttps: boolean, conflicts: Set<st
 /**
  * The rules for one frontend's routes, which come with the most specific first. Adds their backends to `backends`.
  * A request goes to every version of the service that has a route for it, so a narrower route in a new version takes nothing
- * from the old instances.
+ * from the old instances. `leftOut` are guarded routes that are not served; their requests must not fall to a wider route.
  */
-function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHttps: boolean): Rule[] {
+function rulesOf(
+  routes: readonly Route[],
+  leftOut: readonly Route[],
+  backends: Map<string, Backend>,
+  options: PolicyOptions,
+): Rule[] {
+  const spellingsOf = spellingPolicies([...routes, ...leftOut]);
   const byService = new Map<api.DiscoveredService, Set<Route>>();
   for (const route of routes) index(byService, route.service, route);
   const indexOf = remembered(
@@ -166,28 +198,51 @@ function rulesOf(routes: readonly Route[], backends: Map<string, Backend>, hasHt
   const rules = new Map<string, Rule>();
   for (const route of routes) {
     const { service, host, mode } = route;
-    const redirects = hasHttps && route.redirects;
+    const redirects =
+      options.httpsPort !== undefined && route.redirects && route.rules?.redirect_to === undefined;
     const versions = service.earlier.length === 0 ? undefined : indexOf(service);
     for (const path of [...(versions?.takeSplits(route) ?? []), route.path]) {
-      const byVersion =
+      if (rules.has(`${host} ${path}`)) continue;
+      const matching =
         versions === undefined
           ? [route]
           : [service, ...service.earlier].map((_, version) => versions.find(version, { host, path }));
-      const name = backendName(service, byVersion);
-      if (rules.has(`${host} ${path}`)) continue;
-      rules.set(`${host} ${path}`, { host, path, backend: name, ...(redirects && { redirects }) });
+      const byVersion = withOnePrefix(matching);
+      const guarded = matching.find((one) => one?.path === path && isGuarded(one));
+      const [own, spellings] = [decidePolicy(matching, byVersion, options), spellingsOf(guarded ?? route)];
+      const policy = (own ?? spellings) && { ...own, ...spellings };
+      const name = backendName(service, byVersion) + (policy === undefined ? '' : `:${shortHash(policy)}`);
+      rules.set(`${host} ${path}`, {
+        host,
+        path,
+        backend: name,
+        ...(redirects && { redirects }),
+        ...(guarded && path !== '' && { anySpelling: true }),
+      });
       if (backends.has(name)) continue;
       const withHttp2 = byVersion.map((one) => (one?.http2 === true ? one : undefined));
       backends.set(name, {
         name,
         mode,
         servers: serversOf(service, byVersion),
+        ...(policy && { policy }),
         ...(route.keepsClient && { keepsClient: true }),
         ...(withHttp2.some(Boolean) && { http2Servers: serversOf(service, withHttp2) }),
       });
     }
   }
-  return [...rules.values()];
+  const roles = new Set(routes.map(({ service }) => service.role));
+  const closed = leftOut
+    .filter(({ service }) => roles.has(service.role))
+    .map((one) => closedRule(one, backends));
+  return [...rules.values(), ...closed].sort(bySpecificity);
+}
+
+function closedRule(route: Route, backends: Map<string, Backend>): Rule {
+  const { service, host, path } = route;
+  const name = `${backendName(service, [route])}:closed`;
+  backends.set(name, { name, mode: 'http', servers: [], policy: { closed: 'it is not routed' } });
+  return { host, path, backend: name, ...(path !== '' && { anySpelling: true }) };
 }
 
 /** `routes`: for the current version, and then for each earlier one. */

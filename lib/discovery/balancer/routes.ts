@@ -35,7 +35,7 @@ export interface Route extends Match {
 }
 
 /** Masters validate these too. They are checked again because they go into HAProxy's configuration. */
-const SAFE = { name: /^[a-z\d./-]+$/, host: /^(?:\*\.)?[a-z\d.-]+$/, path: /^[\w.~%/@:+=-]*$/ };
+export const SAFE = { name: /^[a-z\d./-]+$/, host: /^(?:\*\.)?[a-z\d.-]+$/, path: /^[\w.~%/@:+=-]*$/ };
 
 /** From whichever field of the catalogue has them. */
 export function portRoutes({

@@ -92,8 +92,13 @@ export function secretWarnings(spec: Spec, cluster: Cluster): Problem[] {
     )
     .map(({ secret, path }) => ({
       path,
-      text: `there is no secret ${secret}, and ${path[0] === 'ports' ? 'there is no HTTPS' : 'no task can start'} without it. Store it with \`tepui secrets set ${secret}\``,
+      text: `there is no secret ${secret}, and ${harmWithout(path)} without it. Store it with \`tepui secrets set ${secret}\``,
     }));
+}
+
+function harmWithout(secretAt: Problem['path']): string {
+  if (secretAt[0] !== 'ports') return 'no task can start';
+  return secretAt.at(-1) === 'basicAuth' ? 'the route answers 503' : 'there is no HTTPS';
 }
 
 /** The ports of all agents, by the role that they are reserved for. */

@@ -12,6 +12,7 @@ import { DoorWorld } from '../door-world.js';
 const echo = serve(discoveryService, {
   list: async ({ service }) => ({ index: 2 ** 40, services: [], removed: [], complete: service === '' }),
   confirmRoutes: async () => ({}),
+  getPasswordDigests: async () => ({ salt: '', digests: [] }),
   getCertificate: async ({ name }) => ({ pem: name }),
   listHosts: async () => ({
     hosts: [],

@@ -34,6 +34,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     ...entries('Volumes', 'listImageVolumes startExport readExport'),
     ...entries('Restores', 'findDump readDump'),
     'Discovery getCertificate',
+    'Discovery getPasswordDigests',
     'GET /redirect',
   ],
   'they work on local files or processes': [

@@ -1,0 +1,124 @@
+// HAProxy's lines for the rules of routes.
+import type { Backend } from '../plan.js';
+import { HOSTS_PER_LINE, quoted } from '../syntax.js';
+import type { Policy } from './policy.js';
+import { spellingLines } from './spellings.js';
+
+const TEXT_TYPES = [
+  'text/html text/plain text/css text/csv text/xml text/javascript text/markdown image/svg+xml',
+  'application/json application/javascript application/xml application/xhtml+xml application/wasm',
+  'application/rss+xml application/atom+xml application/ld+json application/manifest+json',
+].join(' ');
+
+/** HAProxy keeps 1 KiB of a buffer free for new headers, and answers 500 if they need more. */
+const FEW_HEADER_BYTES = 512;
+const LARGER_RESERVE = ['global', `tune.bufsize ${16_384 + 5120}`, `tune.maxrewrite ${1024 + 5120}`];
+
+/** Who is served at all. */
+export function admissionLines({ mode, policy }: Backend): string[] {
+  if (policy === undefined) return [];
+  const refuse = (status: number): string =>
+    mode === 'tcp' ? 'tcp-request content reject' : `http-request deny deny_status ${status}`;
+  const { closed, allow = [], rate } = policy;
+  if (closed !== undefined) return [refuse(503)];
+  const lines: string[] = [];
+  for (let at = 0; at < allow.length; at += HOSTS_PER_LINE)
+    lines.push(`acl allowed src ${allow.slice(at, at + HOSTS_PER_LINE).join(' ')}`);
+  if (allow.length > 0) lines.push(`${refuse(403)} unless allowed`);
+  return [...lines, ...(rate === undefined ? [] : rateLines(rate)), ...spellingLines(policy)];
+}
+
+/** Refused requests do not count, so a client that is too fast still gets its rate. An IPv6 client has a whole /64. */
+function rateLines({ id, requests, seconds }: NonNullable<Policy['rate']>): string[] {
+  const answer = String.raw`content-type text/plain string "Too many requests.\n" hdr Retry-After ${seconds}`;
+  return [
+    'http-request set-var(txn.rated) src',
+    'http-request set-var(txn.rated) src,ipmask(32,64) unless { src 0.0.0.0/0 }',
+    `http-request track-sc0 str(${id}),concat(,txn.rated) table tepui-rates-${seconds}`,
+    `http-request deny deny_status 429 ${answer} if { sc0_gpc0_rate ge ${requests} }`,
+    'http-request sc-inc-gpc0(0)',
+  ];
+}
+
+/** What happens to a request that `admissionLines` let in. */
+export function handlingLines({ mode, policy }: Backend): string[] {
+  if (policy === undefined || mode === 'tcp') return [];
+  const { headers = {}, compress, timeout_ms } = policy;
+  return [
+    ...passwordLines(policy),
+    ...redirectLines(policy),
+    ...stripLines(policy),
+    ...cookieLines(policy),
+    ...Object.entries(headers).map(([name, value]) =>
+      value.trim() === ''
+        ? `http-after-response del-header ${name}`
+        : `http-after-response set-header ${name} ${literal(value.trim())}`,
+    ),
+    ...(compress === true ? ['compression algo gzip', `compression type ${TEXT_TYPES}`] : []),
+    ...(timeout_ms === undefined ? [] : [`timeout server ${timeout_ms}ms`]),
+  ];
+}
+
+/** For an argument in HAProxy's log format. */
+function literal(text: string): string {
+  return quoted(text.replaceAll('%', '%%'));
+}
+
+/** HAProxy's own user lists would run crypt(3) for each request, on the threads that serve every team. */
+function passwordLines({ passwords }: Policy): string[] {
+  if (passwords === undefined) return [];
+  const header = 'req.fhdr(authorization)';
+  const digest = `'${header},word(2," "),b64dec,hmac(sha256,${passwords.salt}),hex'`;
+  const isBasic = `{ req.fhdr_cnt(authorization) eq 1 } { ${header} -m beg -i 'basic ' }`;
+  return [
+    `http-request auth realm Restricted unless ${isBasic} { ${digest} -m str -f ${quoted(passwords.file)} }`,
+  ];
+}
+
+function redirectLines({ redirect_to: host, httpsPort }: Policy): string[] {
+  if (host === undefined) return [];
+  const to = (scheme: string, port: string): string =>
+    `http-request redirect location ${scheme}://${host}${port}%[pathq] code 308`;
+  const samePort = '%[var(txn.port)]';
+  return [
+    `http-request set-var-fmt(txn.port) :%[req.hdr(host),field(2,:)] if { req.hdr(host),field(2,:) -m reg '^[0-9]+$' }`,
+    `${to('https', samePort)} if { req.hdr(x-forwarded-proto) -i https }`,
+    httpsPort === undefined ? to('http', samePort) : to('https', httpsPort === 443 ? '' : `:${httpsPort}`),
+  ];
+}
+
+function stripLines({ strip_prefix: prefix }: Policy): string[] {
+  if (prefix === undefined) return [];
+  return [
+    `http-request set-header X-Forwarded-Prefix ${literal(prefix)}`,
+    String.raw`http-request replace-path '^.{${prefix.length}}/*(.*)' '/\1' if { path,concat(/) -m beg ${prefix}/ }`,
+  ];
+}
+
+/** The value is a hash of the instance's address, so all load balancers agree on it. */
+function cookieLines({ cookie }: Policy): string[] {
+  if (cookie === undefined) return [];
+  return [
+    `cookie ${cookie.name} insert indirect nocache dynamic httponly${cookie.isSecure ? ' secure' : ''} attr SameSite=Lax`,
+    `dynamic-cookie-key ${cookie.key}`,
+  ];
+}
+
+/** Routes share the tables of counters, which bounds their memory. A replaced worker hands them over as a peer. */
+export function sharedSections(backends: readonly Backend[], sockets: string | null): string[][] {
+  const periods = new Set(backends.flatMap(({ policy }) => policy?.rate?.seconds ?? []));
+  const hasPeer = periods.size > 0 && sockets !== null;
+  const peer = ['peers tepui-reload', `peer "$HAPROXY_LOCALPEER" ${quoted(`unix@${sockets}/peer`)}`];
+  const hasManyHeaders = backends.some(
+    ({ policy }) =>
+      policy !== undefined && JSON.stringify([policy.headers, policy.strip_prefix]).length > FEW_HEADER_BYTES,
+  );
+  return [
+    ...(hasManyHeaders ? [LARGER_RESERVE] : []),
+    ...(hasPeer ? [peer] : []),
+    ...[...periods].map((seconds) => [
+      `backend tepui-rates-${seconds}`,
+      `stick-table type string len 56 size 200k expire ${2 * seconds}s${hasPeer ? ' peers tepui-reload' : ''} store gpc0,gpc0_rate(${seconds}s)`,
+    ]),
+  ];
+}

@@ -1,0 +1,63 @@
+// Applications differ in which spellings of a path they take for the same. A guard must hold whichever way they read one.
+import { index, remembered } from '../../../base/index.js';
+import type { api } from '../../../wire/index.js';
+import type { Route } from '../routes.js';
+import { isGuarded, limitsAccess, shortHash, type Policy } from './policy.js';
+
+// Clients choose the text, so no expression here may take more than linear time.
+const DECODE = String.raw`regsub("%(25){1,3}([0-9a-f]{2})","%\\2",gi),url_dec,concat(/)`;
+const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]",/,g),regsub(//+,/,g),lower`;
+
+/** Sets `txn.path` to the path without escapes, parameters, repeated slashes and capitals. The request stays as it is. */
+export const SET_PLAIN_PATH = `http-request set-var(txn.path) 'path,regsub(";[^/]*",,g),${DECODE},${TIDY}'`;
+
+export function plainPathCondition(path: string): string {
+  return `{ var(txn.path) -m beg ${path.toLowerCase().replaceAll(/%(?=[\da-f]{2})/g, String.raw`\x`)}/ }`;
+}
+
+/** No single reading of `/a/../b` is safe: some applications resolve the dots, and others serve it below `/a`. */
+export function spellingLines({ isStrict, exactPath }: Policy): string[] {
+  const refuse = 'http-request deny deny_status 400';
+  if (isStrict !== true) return [];
+  return [
+    `http-request set-var(txn.path_decoded) 'path,${DECODE}'`,
+    `${refuse} unless { var(txn.path_decoded) -m found } { url -m beg -i / http:// https:// }`,
+    String.raw`${refuse} if { var(txn.path_decoded) -m reg '[/\\][.][.]?[/\\;?#]' }`,
+    `${refuse} if { path -m reg '%(25){0,3}00' } || { req.fhdr(host) -m sub , @ }`,
+    ...(exactPath === undefined ? [] : [`${refuse} unless { path,concat(/) -m beg ${exactPath}/ }`]),
+  ];
+}
+
+const allowHash = remembered((allow: readonly string[]) => shortHash(allow));
+
+/** For the routes of one frontend: which spellings each must refuse, because of the others. */
+export function spellingPolicies(routes: readonly Route[]): (route: Route) => Policy | undefined {
+  const guarded = routes.filter((one) => one.mode === 'http' && isGuarded(one));
+  const services = new Set(guarded.map(({ service }) => service));
+  // Two services of a team may run the same application.
+  const siteKey = ({ service, host }: Route): string => `${service.role} ${host}`;
+  const sites = new Set(guarded.filter(({ host, path }) => host !== '' && path !== '').map(siteKey));
+  const siblings = new Map<api.DiscoveredService, Set<Route>>();
+  for (const one of routes)
+    if (services.has(one.service) && one.host === one.firstHost) index(siblings, one.service, one);
+  return (route) => {
+    if (!services.has(route.service)) return sites.has(siteKey(route)) ? { isStrict: true } : undefined;
+    const others = [...(siblings.get(route.service) ?? [])].filter(
+      ({ path, firstHost }) => path !== route.path || firstHost !== route.firstHost,
+    );
+    if (others.length === 0 && !sites.has(siteKey(route))) return undefined;
+    const isExact = isGuarded(route) && others.some((wider) => lacksGuardOf(route, wider));
+    return { isStrict: true, ...(isExact && { exactPath: route.path }) };
+  };
+}
+
+/** The application may serve another spelling of the route's path as a part of the wider route. */
+function lacksGuardOf({ path, rules }: Route, wider: Route): boolean {
+  if (!limitsAccess(wider.rules) || !path.toLowerCase().startsWith(`${wider.path.toLowerCase()}/`))
+    return false;
+  const { allow, basic_auth } = wider.rules!;
+  return (
+    (allow.length > 0 && allowHash(allow) !== allowHash(rules!.allow)) ||
+    (basic_auth !== undefined && basic_auth.secret !== rules!.basic_auth?.secret)
+  );
+}
