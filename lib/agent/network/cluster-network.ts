@@ -352,6 +352,7 @@ export class ClusterNetwork implements Isolator {
     await this.usersDown();
     const router: Router = {
       settings,
+      device: driver.name,
       subnet: own.subnet,
       gateway: own.gateway,
       hostAddress: own.hostAddress,

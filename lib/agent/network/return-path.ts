@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { returnPathFile, type ReturnPath } from '../../tools/index.js';
 import { removeTree } from '../confined/index.js';
 import { routeMetric, type Layout } from './layout.js';
+import { REPLY_MARK, replyRules, replyTable } from './reply-table.js';
 import { withoutTable } from './rules.js';
 
 /** The part of `NetworkDriver` that is needed here. */
@@ -14,17 +15,12 @@ interface HostCommands {
   run(place: 'host', tool: 'nft', args: readonly string[], input: string): Promise<string>;
 }
 
-const MARK = '0x800';
 /** Before the rules of encryption, since a client may be another agent's host. */
 const PRIORITY = 5089;
 
-function tableName(device: string): string {
-  return `${device}-replies`;
-}
-
 /** systemd-networkd deletes all rules but its own and the kernel's. */
 function policyRule(device: string): string {
-  return `priority ${PRIORITY} iif ${device} fwmark ${MARK}/${MARK} table ${routeMetric(device)} protocol kernel`;
+  return `priority ${PRIORITY} iif ${device} fwmark ${REPLY_MARK}/${REPLY_MARK} table ${routeMetric(device)} protocol kernel`;
 }
 
 async function hasPolicyRule(driver: HostCommands): Promise<boolean> {
@@ -34,14 +30,7 @@ async function hasPolicyRule(driver: HostCommands): Promise<boolean> {
 
 /** Rejects on a kernel without nft_socket or policy routing. Load balancers then connect from the host's address. */
 export async function keepReturnPath(driver: HostCommands, { name, own, settings }: Layout): Promise<void> {
-  const script = `${withoutTable(tableName(name))}table ip ${tableName(name)} {
-  chain prerouting {
-    type filter hook prerouting priority filter;
-    iifname "${name}" socket transparent 1 socket wildcard 0 meta mark set meta mark | ${MARK}
-  }
-}
-`;
-  await driver.setTable('host', tableName(name), script);
+  await driver.setTable('host', replyTable(name), replyRules(name));
   const table = routeMetric(name);
   // A table exists only from its first route on.
   const routes = await driver.list('host', 'ip', `-4 route show table ${table}`).catch(() => []);
@@ -61,5 +50,5 @@ export async function removeReturnPath(driver: HostCommands): Promise<void> {
   await removeTree(returnPathFile(name));
   if (await hasPolicyRule(driver).catch(() => false))
     await driver.batch('host', 'ip', [`rule del ${policyRule(name)}`]);
-  await driver.run('host', 'nft', ['-f', '-'], withoutTable(tableName(name)));
+  await driver.run('host', 'nft', ['-f', '-'], withoutTable(replyTable(name)));
 }

@@ -4,6 +4,8 @@ import type { Container } from '../isolation/types.js';
 /** This agent's part of the cluster network, while it is up. */
 export interface Router {
   readonly settings: api.NetworkSettings;
+  /** The host's end of the uplink. */
+  readonly device: string;
   readonly subnet: string;
   /** The router's address, which instances have as their gateway and name server. */
   readonly gateway: string;

@@ -14,6 +14,7 @@ const AF_NETLINK = 16;
 const DATAGRAMS = 2 | 0o4000 | 0o2000000;
 const CLONE_NEWNET = 0x40000000;
 const SIOCGIFINDEX = 0x8933;
+const [F_SETFL, F_SETOWN, O_ASYNC] = [4, 8, 0o20000];
 const HEADER_BYTES = 16;
 const DUMP_REQUEST = 0x301;
 const [ERROR, DONE] = [2, 3];
@@ -61,6 +62,28 @@ export function* queuedMessages(fd: number): Generator<NetlinkMessage> {
       at += (length + 3) & ~3;
     }
   }
+}
+
+/** Calls `onMatch` after messages that match, or that the kernel has dropped. Node cannot poll such a socket, so this uses SIGIO. */
+export function watchMessages(
+  fd: number,
+  matches: (message: NetlinkMessage) => boolean,
+  onMatch: () => void,
+): void {
+  const drain = (): void => {
+    let hasMatch = false;
+    try {
+      for (const message of queuedMessages(fd)) hasMatch ||= matches(message);
+    } catch (error) {
+      hasMatch = true;
+      // After an overflow, the kernel sends nothing until the queue is empty.
+      if (['ENOBUFS', 'EINTR'].includes((error as NodeJS.ErrnoException).code ?? '')) setImmediate(drain);
+    }
+    if (hasMatch) onMatch();
+  };
+  process.on('SIGIO', drain);
+  libc('fcntl', fd, F_SETOWN, 'int', process.pid);
+  libc('fcntl', fd, F_SETFL, 'int', fs.constants.O_NONBLOCK | O_ASYNC);
 }
 
 export function dump<T>(protocol: number, request: NetlinkMessage, parse: (body: Buffer) => T): T[] {

@@ -126,6 +126,19 @@ describe("what Compose projects assume of Docker's network", () => {
     assert.equal(await peerSeen(AS_NEIGHBOUR, `${HOST}:8082`), NEIGHBOUR);
   });
 
+  it("serves the first client after a firewall's reload, even without agents", () =>
+    host.restartAgents(async () => {
+      // The events of so many rules overflow a netlink socket.
+      const large = `(echo 'flush ruleset; table ip large { chain c {'; seq -f 'tcp dport %g accept' 5000; echo '}; }') | nft -f -`;
+      for (const reload of ['nft flush ruleset', large, 'nft flush ruleset', 'nft flush ruleset'])
+        assert.equal(
+          await sh(
+            `${reload}; ${AS_NEIGHBOUR} curl -sf --noproxy '*' -m 30 http://${HOST}:8082/cgi-bin/peer`,
+          ),
+          NEIGHBOUR,
+        );
+    }));
+
   it('publishes a UDP port on all addresses, or on loopback alone', async () => {
     const udp = (prefix: string, code: string): Promise<string> =>
       sh(`${prefix} ${process.execPath} -e "const s = dgram.createSocket('udp4'); ${code}"`);

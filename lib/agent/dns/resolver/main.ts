@@ -7,6 +7,7 @@ import { parseAddress } from '../../../net/index.js';
 import { lifelineFd, watchLifeline } from '../../lifeline.js';
 import { acquireLock } from '../../lock.js';
 import { agentFolder } from '../../names.js';
+import { guardReplyTable } from '../../network/reply-table.js';
 import { thisPlatform } from '../../platform/index.js';
 import { protectFromOomKiller } from '../../platform/oom-score.js';
 import { AgentLink } from './agent-link.js';
@@ -47,6 +48,13 @@ async function listen(): Promise<DnsServer> {
   });
   const { host, port } = parseAddress(listener.listen);
   if (!(await takeOver(server))) await server.start(host, port);
+  if (listener.kind === 'cluster' && listener.device !== undefined)
+    guardReplyTable(listener.device, ({ message }) =>
+      log('warn')(
+        { error: message },
+        "cannot restore the load balancer's nftables rule after a firewall's reload",
+      ),
+    );
   return server;
 }
 

@@ -16,6 +16,8 @@ export type Listener =
   | (ResolverSettings & {
       readonly kind: 'cluster';
       readonly listen: string;
+      /** The host's end of the uplink. The process guards its reply table, since it outlives the agent. */
+      readonly device?: string;
       readonly ranges: Ranges & { readonly range: string };
     });
 

@@ -231,10 +231,10 @@ export class ClusterNames implements NetworkUser {
     });
   }
 
-  private serveNames({ resolver, settings, subnet }: Router): Promise<void> {
+  private serveNames({ resolver, settings, subnet, device }: Router): Promise<void> {
     const listen = `${resolver.host}:${resolver.port}`;
     const ranges = { range: settings.range, virtualRange: settings.virtual_range, subnet };
-    return this.resolver.serve({ ...this.settings, kind: 'cluster', listen, ranges }, () => [
+    return this.resolver.serve({ ...this.settings, kind: 'cluster', listen, ranges, device }, () => [
       ...this.tasks.values(),
     ]);
   }

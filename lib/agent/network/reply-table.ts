@@ -1,0 +1,48 @@
+// The nftables part of the load balancer's return path. Without it, ports that keep their clients' addresses stall.
+import fs from 'node:fs';
+import { returnPathFile, runTool } from '../../tools/index.js';
+import { NETLINK, subscribe, watchMessages } from '../platform/netlink.js';
+import { withoutTable } from './rules.js';
+
+export const REPLY_MARK = '0x800';
+
+const NFTABLES_GROUP = 0x40;
+const NFT_MSG_DELTABLE = 0xa02;
+const TOOL_LIMIT_MS = 20_000;
+
+export function replyTable(device: string): string {
+  return `${device}-replies`;
+}
+
+export function replyRules(device: string): string {
+  return `${withoutTable(replyTable(device))}table ip ${replyTable(device)} {
+  chain prerouting {
+    type filter hook prerouting priority filter;
+    iifname "${device}" socket transparent 1 socket wildcard 0 meta mark set meta mark | ${REPLY_MARK}
+  }
+}
+`;
+}
+
+/** Restores the table as soon as a firewall's reload deletes it, for as long as this process runs. */
+export function guardReplyTable(device: string, onError: (error: Error) => void): void {
+  let work = Promise.resolve();
+  try {
+    watchMessages(
+      subscribe(NETLINK.netfilter, NFTABLES_GROUP),
+      ({ type, body }) => type === NFT_MSG_DELTABLE && body.includes(replyTable(device)),
+      () => void (work = work.then(() => restoreTable(device)).catch(onError)),
+    );
+  } catch (error) {
+    onError(error as Error);
+  }
+}
+
+async function restoreTable(device: string): Promise<void> {
+  const nft = (args: readonly string[], input = ''): Promise<unknown> =>
+    runTool('nft', args, { input, timeoutMs: TOOL_LIMIT_MS });
+  // Writing the table reports a deletion too. The agent removes the file before it removes the table.
+  await nft(['list', 'table', 'ip', replyTable(device)]).catch(async () => {
+    if (fs.existsSync(returnPathFile(device))) await nft(['-f', '-'], replyRules(device));
+  });
+}
