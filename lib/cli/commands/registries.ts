@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { TepuiError, registryAddressOf } from '../../base/index.js';
 import { registriesService, type api } from '../../wire/index.js';
+import { checkLogin } from '../build/login-check.js';
 import { checkRegistryName } from '../build/registry-name.js';
 import { addClientFlags, read, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList, addShow } from '../nouns.js';
-import { table } from '../table.js';
+import { printable, table } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 const { methods } = registriesService;
@@ -15,6 +16,7 @@ interface LoginFlags extends ClientFlags {
   readonly password?: string;
   readonly role?: readonly string[];
   readonly registryCa?: string;
+  readonly verify?: boolean;
 }
 
 export function addRegistries(program: Command, run: Run): void {
@@ -44,7 +46,8 @@ export function addRegistries(program: Command, run: Run): void {
       'only for these roles and those below them; default: all roles',
       (text: string, before: string[] | undefined) => [...(before ?? []), ...text.split(',')],
     )
-    .option('--registry-ca <file>', "the certificate of the registry's CA, if that is not a public one");
+    .option('--registry-ca <file>', "the certificate of the registry's CA, if that is not a public one")
+    .option('--no-verify', 'store the login without trying it from this host');
   verb(
     'use',
     'Name in your context the registry that `tepui apply --build` pushes to',
@@ -106,11 +109,29 @@ function loginRequest(address: string, flags: LoginFlags): api.AddPullLoginReque
   return { address, username, password, roles: [...role], ca };
 }
 
+/** Throws USAGE for a refusal. Resolves with a warning if this host cannot try it: the agents may still reach the registry. */
+async function verifyLogin(request: api.AddPullLoginRequest): Promise<string | null> {
+  const address = registryAddressOf(request.address);
+  // The masters explain a bad address.
+  if (address === null) return null;
+  const check = await checkLogin({ ...request, address });
+  if (check.result === 'refused')
+    throw new TepuiError(
+      'USAGE',
+      `${address} refuses the login of ${request.username}, so nothing was changed; correct the user name or the password, or add --no-verify`,
+    );
+  return check.result === 'untested'
+    ? `cannot test the login at ${address} from this host (${check.reason}); a wrong password will show at the first pull`
+    : null;
+}
+
 async function add(context: Context<LoginFlags>, written: string): Promise<number> {
   const request = loginRequest(written, context.flags);
+  const warning = context.flags.verify === false ? null : await verifyLogin(request);
   return withOperator(context, async (operator) => {
     const { login, replaced } = await operator.invoke(methods.addPullLogin, request);
     const { address, username, roles } = login!;
+    if (warning !== null) context.io.err(`tepui: warning: ${printable(warning)}\n`);
     for (const old of replaced.filter(
       (one) => one.username !== username || one.roles.join() !== roles.join(),
     ))

@@ -81,12 +81,13 @@ describe('a login of tepui registries add', () => {
 
   it('is named when a pull fails without it, or with a wrong password', async () => {
     await assert.rejects(run('red', image), NO_LOGIN);
-    await add('wrong');
+    await add('wrong', ' --no-verify');
     await assert.rejects(run('red', image), /renew the login of tester/);
   });
 
   it("serves all roles, for an image's volumes too", async () => {
-    await add(ACCOUNT.password);
+    assert.doesNotMatch(await add(ACCOUNT.password), /warning/);
+    await assert.rejects(add('mistyped'), /refuses the login of tester/);
     assert.deepEqual(await volumesFor('blue'), ['/data']);
     for (const role of ['blue', '*']) await run(role, image);
   });
@@ -104,7 +105,7 @@ describe('a login of tepui registries add', () => {
   });
 
   it('keeps its cached images through a new password, for a service too', async () => {
-    await add('not yet valid', ' --role red');
+    await add('not yet valid', ' --role red --no-verify');
     const spec = {
       name: 'web',
       role: 'red',
@@ -120,6 +121,11 @@ describe('a login of tepui registries add', () => {
   it('takes its cached images with it when it is removed', async () => {
     await tepui(`registries remove ${REGISTRY}`);
     await assert.rejects(run('red', image), NO_LOGIN);
+  });
+
+  it('is stored with a warning if the caller cannot reach the registry', async () => {
+    const line = `registries add 127.0.0.1:5999 --username u --password @${cluster.write('password', 'p')}`;
+    assert.match(await tepui(line), /agents pull from .*cannot test the login/s);
   });
 
   it('leaves its password in no file of a master or an agent', () => {
