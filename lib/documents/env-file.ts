@@ -10,6 +10,8 @@ export interface EnvFile {
   readonly values: ReadonlyMap<string, string>;
   /** Where each value begins. */
   readonly lineOf: ReadonlyMap<string, number>;
+  /** With `inherited`: the variables that each value refers to. */
+  readonly references: ReadonlyMap<string, readonly string[]>;
   readonly problems: readonly LineRemark[];
   readonly warnings: readonly LineRemark[];
   /** With `credentials`: why a value is hardly what its author meant, also if it only refers to such a value. */
@@ -55,13 +57,14 @@ const AS_WRITTEN = 'To keep it as it is written, put the value in single quotes'
 export function parseEnvFile(text: string, options: EnvFileOptions = {}): EnvFile {
   const reader = new EnvReader(text, options);
   reader.readAll();
-  const { values, lineOf, problems, warnings, misread } = reader;
-  return { values, lineOf, problems, warnings, misread };
+  const { values, lineOf, references, problems, warnings, misread } = reader;
+  return { values, lineOf, references, problems, warnings, misread };
 }
 
 class EnvReader {
   readonly values: Map<string, string> = new Map();
   readonly lineOf: Map<string, number> = new Map();
+  readonly references: Map<string, string[]> = new Map();
   readonly problems: LineRemark[] = [];
   readonly warnings: LineRemark[] = [];
   readonly misread: Map<string, LineRemark> = new Map();
@@ -98,6 +101,7 @@ class EnvReader {
       return this.refuse('the name has an invisible character: type it again');
     const rest = written.slice(start.length);
     const isBare = inherited !== undefined && separator === undefined;
+    this.references.set(name, []);
     const value = isBare ? inherited(name) : raw === true ? rest : this.readValue(name, rest);
     if (value === undefined) return;
     if (this.values.has(name)) this.warn(`${name} is set twice, and the last value counts`);
@@ -165,6 +169,7 @@ class EnvReader {
   private interpolate(name: string, value: string): string {
     const { inherited, known, credentials } = this.options;
     const { text, unset, problem } = interpolate(value, (other) => {
+      this.references.get(name)!.push(other);
       const outer = inherited?.(other);
       if (outer === undefined) this.misreading ??= this.misread.get(other);
       return outer ?? this.values.get(other) ?? known?.get(other);

@@ -32,6 +32,10 @@ describe('a Compose project', () => {
   before(() => {
     fs.writeFileSync(path.join(scratch.path, 'site.conf'), 'a = 1\n');
     fs.mkdirSync(path.join(scratch.path, 'data'));
+    fs.writeFileSync(
+      path.join(scratch.path, '.env'),
+      `TOP=$PWD\nBELOW="\${TOP}/data"\nFIXED=${scratch.path}\n`,
+    );
   });
   after(() => scratch.remove());
 
@@ -48,8 +52,9 @@ describe('a Compose project', () => {
             }),
           ]),
         );
-      for (const top of ['${PWD}', '$PWD', '${ROOT:-$PWD}', '${PWD}/data/..'])
+      for (const top of ['${PWD}', '$PWD', '${ROOT:-$PWD}', '${PWD}/data/..', '$TOP', '${BELOW}/..'])
         assert.deepEqual(binds(top), binds('.'));
+      assert.deepEqual(binds('$FIXED'), binds(scratch.path));
     });
 
     it('keeps a path on the agent that is deployed, even if it does not exist here', () => {

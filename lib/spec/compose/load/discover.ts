@@ -6,12 +6,13 @@ import { withEnvFiles } from './env-files.js';
 import type { ProjectOptions } from './loaded.js';
 import type { Loading } from './loading.js';
 import { DEFAULT_NAMES, defaultFiles } from './recognize.js';
+import type { Variables } from './variables.js';
 
 export interface Discovered {
   /** Absolute. */
   readonly files: readonly string[];
   readonly directory: string;
-  readonly variables: Lookup;
+  readonly variables: Variables;
 }
 
 export function splitList(text: string | undefined, separator = ','): string[] {

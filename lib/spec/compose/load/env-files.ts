@@ -13,6 +13,7 @@ import {
   withFields,
   type Tree,
 } from './tree.js';
+import { startsWithPwd, type Variables } from './variables.js';
 
 interface NamedFile {
   readonly file: string;
@@ -25,6 +26,7 @@ interface Variable {
   /** As messages name it. */
   readonly file: string;
   readonly line: number;
+  readonly references: readonly string[];
 }
 
 /** A later file wins, and can refer to an earlier one. */
@@ -32,16 +34,17 @@ function readEnvFiles(
   files: readonly NamedFile[],
   inherited: Lookup,
   loading: Loading,
+  defaults: ReadonlyMap<string, string> = new Map(),
 ): Map<string, Variable> {
   const variables = new Map<string, Variable>();
-  const known = new Map<string, string>();
+  const known = new Map(defaults);
   for (const { file, culprit, raw = false } of files) {
     const name = loading.displayName(file);
     const bytes = loading.read(file, culprit);
     const text = loading.attempt(culprit, () =>
       parsePlainText(name, bytes, { code: 'BAD_SPEC', noun: 'variable' }),
     );
-    const { values, lineOf, problems, warnings } = parseEnvFile(text, {
+    const { values, lineOf, references, problems, warnings } = parseEnvFile(text, {
       raw,
       known,
       inherited,
@@ -51,7 +54,7 @@ function readEnvFiles(
     for (const [key, value] of values) {
       loading.count(culprit, 1, value.length);
       known.set(key, value);
-      variables.set(key, { value, file: name, line: lineOf.get(key)! });
+      variables.set(key, { value, file: name, line: lineOf.get(key)!, references: references.get(key)! });
     }
   }
   return variables;
@@ -59,20 +62,27 @@ function readEnvFiles(
 
 /** `outer`, and what it lacks from the files. A directory stands for its `.env`, if it has one. */
 export function withEnvFiles(
-  outer: Lookup,
+  outer: Variables,
   from: readonly NamedFile[] | string,
   culprit: Culprit,
   loading: Loading,
-): Lookup {
+): Variables {
   const files =
     typeof from === 'string'
       ? [{ file: path.join(from, '.env'), culprit }].filter(
           ({ file }) => (loading.kindOf(file, culprit) ?? 'directory') !== 'directory',
         )
       : from;
-  const variables = readEnvFiles(files, outer, loading);
+  const { workingDirectory } = loading;
+  const defaults = new Map<string, string>(workingDirectory === undefined ? [] : [['PWD', workingDirectory]]);
+  const variables = readEnvFiles(files, outer, loading, defaults);
   loading.throwFaults();
-  return (name) => outer(name) ?? variables.get(name)?.value;
+  const lookUp: Lookup = (name) => outer(name) ?? variables.get(name)?.value;
+  const fromPwd = new Set(outer.fromPwd);
+  const withDefaults = Object.assign((name: string) => lookUp(name) ?? defaults.get(name), { fromPwd });
+  for (const [name, { value, references }] of variables)
+    if (outer(name) === undefined && startsWithPwd(value, references, withDefaults)) fromPwd.add(name);
+  return Object.assign(lookUp, { fromPwd });
 }
 
 /** Moves what the files under `fileKey` hold into the section `key`, whose own entries win. */

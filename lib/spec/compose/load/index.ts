@@ -30,7 +30,8 @@ export function loadProject(options: ProjectOptions, files: ProjectFiles): Loade
   const own = new Map<string, string>();
   // Only shells set it, and sudo removes it.
   if (found.variables('PWD') === undefined) own.set('PWD', options.workingDirectory);
-  const variables: Lookup = (key) => own.get(key) ?? found.variables(key);
+  const { fromPwd } = found.variables;
+  const variables = Object.assign((key: string) => own.get(key) ?? found.variables(key), { fromPwd });
   const assembler = new Assembler(loading);
   const documents = found.files.flatMap((file) => assembler.parse(file, { directory, variables }, ''));
   const label = found.files.map((file) => loading.displayName(file)).join(', ');

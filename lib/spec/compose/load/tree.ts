@@ -1,5 +1,6 @@
 /** The values of Compose files, each with where it was written, so that this survives every merge. */
-import type { KeyPath, Lookup, Unquoted } from '../../../documents/index.js';
+import type { KeyPath, Unquoted } from '../../../documents/index.js';
+import type { Variables } from './variables.js';
 
 /** What the values of one file have in common. */
 export interface Scope {
@@ -7,7 +8,7 @@ export interface Scope {
   readonly file: string;
   /** Where its relative paths start. */
   readonly directory: string;
-  readonly variables: Lookup;
+  readonly variables: Variables;
 }
 
 export interface Origin {

@@ -5,6 +5,7 @@ import { BAD_MERGE, Unquoted, interpolate, parseSyntax } from '../../../document
 import { withContinuedLinesIndented } from './continued-lines.js';
 import type { Loading } from './loading.js';
 import { entriesOf, isList, isSection, mapChildren } from './tree.js';
+import { startsWithPwd } from './variables.js';
 import type { Entries, Origin, Scope, Tree, Value } from './tree.js';
 
 const MAX_DEPTH = 64;
@@ -131,7 +132,11 @@ export function interpolateTree(tree: Tree, loading: Loading): Tree {
   if (tree.tag === 'reset') return tree;
   if (isList(value) || isSection(value)) return mapChildren(tree, (child) => interpolateTree(child, loading));
   if (typeof value !== 'string' || !value.includes('$')) return tree;
-  const { text, unset, problem } = interpolate(value, origin.scope.variables);
+  const used: string[] = [];
+  const { text, unset, problem } = interpolate(value, (name) => {
+    used.push(name);
+    return origin.scope.variables(name);
+  });
   loading.count(tree, 0, text.length);
   if (problem !== undefined) loading.refuse(tree, problem);
   for (const name of unset) {
@@ -146,8 +151,7 @@ export function interpolateTree(tree: Tree, loading: Loading): Tree {
         `${mayBePassword(value, name) ? 'a $NAME in the value' : `the variable ${name}`} is not set, and counts as empty. Set it in .env or in your environment, or write $$ for a $ that is to stay`,
       );
   }
-  const pwd = /\$\{?PWD\b/.test(value) ? origin.scope.variables('PWD') : undefined;
-  if (pwd && text.startsWith(pwd))
+  if (startsWithPwd(text, used, origin.scope.variables))
     return { ...tree, value: text, origin: { ...origin, startsWithPwd: true } };
   return { ...tree, value: text };
 }
