@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { servicesTable } from '../../lib/cli/services/views.js';
+import { failureLines, servicesTable } from '../../lib/cli/services/views.js';
 import { camel } from '../../lib/client/camel.js';
 import { serviceFindings } from '../../lib/observe/doctor/services.js';
 import { deleteWrites, restartWrites } from '../../lib/orchestrator/api/changes.js';
 import { ServiceRecords } from '../../lib/orchestrator/services/records.js';
 import { serviceView, versionVerdicts } from '../../lib/orchestrator/services/view.js';
-import type { ServiceInput } from '../../lib/spec/index.js';
+import { parseSpec, type ServiceInput, type ServiceSpec } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 const WEB = { name: 'web', command: 'serve', ports: ['http'], health: '/' } satisfies ServiceInput;
@@ -45,6 +45,23 @@ describe('what is shown of a service', () => {
     assert.equal(findings()[0]!.command, `tepui logs ${web().last_failure!.task_id} --stderr`);
     await cluster.run(61_000);
     assert.deepEqual([web().state, web().restarts, codes()], ['healthy', 3, []]);
+  });
+
+  it('the errors of a program with a terminal are looked for in stdout', async () => {
+    for (const id of cluster.agents.keys()) cluster.changeAgent(id, { protocol: 4 });
+    const more = { image: `app@sha256:${'0'.repeat(64)}`, tty: true };
+    await deploy(more);
+    for (let restarts = 1; restarts <= 3; restarts++) {
+      cluster.end(cluster.live()[0]!, 'TASK_FAILED');
+      await cluster.until(() => web().restarts === restarts && web().ready === 1);
+    }
+    const command = `tepui logs ${web().last_failure!.task_id}`;
+    assert.equal(findings()[0]!.command, command);
+    const spec = parseSpec({ ...WEB, ...more }) as ServiceSpec;
+    assert.equal(
+      failureLines({ ...camel(web()), spec }, cluster.time.wallMs()).at(-1),
+      `  Its output: ${command}`,
+    );
   });
 
   it('an update that waits for a port of its own old instances says what to lower', async () => {

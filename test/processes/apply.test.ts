@@ -278,6 +278,19 @@ describe('tepui apply, services and rollout on a cluster', () => {
     assert.match(await succeeds('apply', '-f', both('sleep 600')), /d2: version 1 is deployed/);
   });
 
+  it('apply waits for an instance without a check to stay up, and returns when a green side awaits promotion', async () => {
+    const update = '{stableFor: 2, strategy: blue-green, autoPromote: false}';
+    const apply = (seconds: number): Promise<string> =>
+      succeeds(
+        'apply',
+        '-f',
+        file('green.yaml', `{name: green, command: sleep ${seconds}, mem: 32, update: ${update}}`),
+      );
+    const first = await apply(600);
+    assert.match(await apply(601), /version 2 has 1 instance ready. Go on with/);
+    assert.match(first, /waiting for 1 instance to stay up/);
+  });
+
   it('an apply that another one overtakes exits with 1', async () => {
     const spec = 'name: raced\ncommand: sleep 600\nmem: 32\nupdate: {stableFor: 0.1}\n';
     const { harness, finished } = start([

@@ -9,3 +9,4 @@ export { shellLine, shellQuote, shellWord } from './shell.js';
 export { UNITS, formatAge, formatDuration, formatSize, parseQuantity, type Unit } from './units.js';
 export { describeCopy } from './copies.js';
 export { FAILED_CHECKS_BYTES, FAILED_CHECKS_FILE } from './failed-checks.js';
+export { errorStreamFlag } from './error-stream.js';

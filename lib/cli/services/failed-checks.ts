@@ -88,7 +88,7 @@ export class CheckWatcher {
       : { ...progress, failedChecks: one.lines };
   }
 
-  /** `ServiceWatcher` lists services without their instances. */
+  /** `ServiceWatcher` may list services without their instances. */
   private async findTasks(name: string, one: Watched, nowMs: number): Promise<void> {
     try {
       const { instances } = await this.operator.services.get(name);

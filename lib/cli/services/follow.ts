@@ -1,7 +1,7 @@
 /** Shows deployments, and the runs of one-off jobs, until they are over. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { TepuiError, downloadRemedy, type ErrorCode } from '../../base/index.js';
-import type { JobRun, Operator } from '../../client/index.js';
+import { TepuiError, downloadRemedy, errorStreamFlag, type ErrorCode } from '../../base/index.js';
+import type { JobRun, Operator, Service } from '../../client/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { showRunFailure } from '../jobs/failure.js';
@@ -35,6 +35,8 @@ const BAR_COLUMNS = 20;
 /** Jobs cannot be watched, only polled. */
 const FIRST_POLL_MS = 50;
 const LONGEST_POLL_MS = 1_000;
+/** Beyond so many services and instances, listing the instances at each change costs a master too much. */
+const MOST_DETAILED = 100;
 
 interface Display {
   show(all: readonly Progress[]): void;
@@ -86,13 +88,22 @@ function prefixFor(all: readonly { readonly name: string }[]): string {
   return all.length === 1 ? all[0]!.name : '';
 }
 
+/** Instances only refine the message, except that they alone show a blue/green deployment's idle side. */
+function needsInstances(services: readonly Service[]): boolean {
+  return (
+    services.reduce((sum, { desired }) => sum + 1 + desired, 0) <= MOST_DETAILED ||
+    services.some(({ deployment, updated }) => deployment?.state === 'awaiting-promotion' && updated === 0)
+  );
+}
+
 function deploymentPoll(operator: Operator, awaited: readonly Awaited[], showsChecks: boolean): Poll {
   const names = new Set(awaited.map(({ name }) => name));
   const trackers = awaited.map((one) => new DeploymentTracker(one, names));
-  const watcher = new ServiceWatcher(operator.services, [...names]);
+  const watcher = new ServiceWatcher(operator.services, [...names], { details: names.size <= MOST_DETAILED });
   const checks = new CheckWatcher(operator);
   return async () => {
     const byName = await watcher.next();
+    watcher.details = needsInstances([...byName.values()]);
     const nowMs = performance.now();
     const all = trackers.map((one) => one.next(byName.get(one.name), nowMs));
     return showsChecks
@@ -164,14 +175,19 @@ async function untilOver(polls: readonly Poll[], display: Display, signal: Abort
   return latest.flat();
 }
 
-function hintFor({ kind, name, outcome, run, failedTaskId, message }: Progress): string | null {
+async function hintFor(
+  { services, jobs }: Operator,
+  { kind, name, outcome, run, failedTaskId, message }: Progress,
+): Promise<string | null> {
+  const flag = async (): Promise<string> =>
+    errorStreamFlag((await (kind === 'job' ? jobs : services).get(name).catch(() => null))?.spec);
   const again = outcome === 'failed' ? `; \`tepui services restart ${name}\` tries this version again` : '';
   const download = downloadRemedy(message);
   if (download !== null && (outcome === 'failed' || outcome === 'rolled-back'))
     return `${name} could not start. ${download}`;
-  if (failedTaskId !== undefined) return `see why with \`tepui logs ${failedTaskId} --stderr\`${again}`;
+  if (failedTaskId !== undefined) return `see why with \`tepui logs ${failedTaskId}${await flag()}\`${again}`;
   if (kind !== 'job' || outcome !== 'failed' || run === undefined) return null;
-  return `see why with \`tepui jobs logs ${name} ${run} --stderr\`; \`tepui jobs run ${name} --wait\` runs it again`;
+  return `see why with \`tepui jobs logs ${name} ${run}${await flag()}\`; \`tepui jobs run ${name} --wait\` runs it again`;
 }
 
 /** Resolves with the exit code: 1 if a deployment or a run failed, or if its end was not seen. */
@@ -222,7 +238,9 @@ export async function follow(
     await showRunFailure(io, operator.jobs, failed.name, failed.run!);
   else if (!context.json) await showRequiredJobFailures(io, operator, all);
   if (!context.json) await showDeploymentFailures(io, operator, all);
-  for (const hint of context.json ? [] : [...all.map(hintFor), summarizeFailures(all)])
-    if (hint !== null) io.err(`tepui: ${printable(hint)}\n`);
+  const hints = context.json
+    ? []
+    : [...(await Promise.all(all.map((one) => hintFor(operator, one)))), summarizeFailures(all)];
+  for (const hint of hints) if (hint !== null) io.err(`tepui: ${printable(hint)}\n`);
   return all.some(endedBadly) ? EXIT.endedBadly : EXIT.done;
 }

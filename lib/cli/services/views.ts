@@ -1,5 +1,11 @@
 /** Services, their instances and their versions as text. */
-import { downloadRemedy, formatAge, shellWord, shownServiceState } from '../../base/index.js';
+import {
+  downloadRemedy,
+  errorStreamFlag,
+  formatAge,
+  shellWord,
+  shownServiceState,
+} from '../../base/index.js';
 import type { Service, ServiceVersion, WaitingTasks } from '../../client/index.js';
 import { count, printable, table, type Column } from '../table.js';
 import { startHint } from './progress.js';
@@ -78,7 +84,7 @@ function headline(service: Service): string {
 export function troubleLines(service: Service, nowMs: number): string[] {
   const { problems, waiting, lastFailure: failure, backoffUntilMs } = service;
   // The failure's own lines say how to read its output.
-  const logs = failure && logsCommand(failure.taskId);
+  const logs = failure && logsCommand(service.spec, failure.taskId);
   const lines = problems.flatMap(({ message, remedy, command }) => [
     message.charAt(0).toUpperCase() + message.slice(1),
     ...(command === logs
@@ -89,18 +95,18 @@ export function troubleLines(service: Service, nowMs: number): string[] {
   return [...lines.map(printable), ...waitingLines(waiting, nowMs)];
 }
 
-export function failureLines({ lastFailure: failure, restarts }: Service, nowMs: number): string[] {
+export function failureLines({ lastFailure: failure, restarts, spec }: Service, nowMs: number): string[] {
   if (failure === undefined) return [];
   const { timeMs, state, message, version, agentName, agentId, taskId } = failure;
   return [
     ...(restarts === 0 ? [] : [`Restarts: ${count(restarts)}`]),
     `Last failure, ${formatAge(nowMs - timeMs)} ago: ${state}: ${message} (version ${version}, agent ${agentName || agentId})`,
-    ...(downloadRemedy(message) === null ? [`  Its output: ${logsCommand(taskId)}`] : []),
+    ...(downloadRemedy(message) === null ? [`  Its output: ${logsCommand(spec, taskId)}`] : []),
   ].map(printable);
 }
 
-function logsCommand(taskId: string): string {
-  return `tepui logs ${shellWord(taskId)} --stderr`;
+function logsCommand(spec: Service['spec'], taskId: string): string {
+  return `tepui logs ${shellWord(taskId)}${errorStreamFlag(spec)}`;
 }
 
 function statusLines(service: Service, nowMs: number): string[] {

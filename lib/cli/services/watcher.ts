@@ -10,7 +10,8 @@ const LONGEST_PAUSE_MS = 1_000;
 export class ServiceWatcher {
   private readonly services: Operator['services'];
   private readonly names: readonly string[];
-  private readonly details: boolean;
+  /** Whether the next answer has specs and instances. A change of it fetches all services again. */
+  details: boolean;
   private known: ReadonlyMap<string, Service> = new Map();
   private last: ServiceChanges | undefined;
 

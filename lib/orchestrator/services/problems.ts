@@ -1,5 +1,11 @@
 // What is wrong with a service, in the words that the CLI, the UI and the doctor all show.
-import { downloadRemedy, formatDuration, replacedVariablesNote, shellWord } from '../../base/index.js';
+import {
+  downloadRemedy,
+  errorStreamFlag,
+  formatDuration,
+  replacedVariablesNote,
+  shellWord,
+} from '../../base/index.js';
 import type { ServiceSpec } from '../../spec/index.js';
 import type { api } from '../../wire/index.js';
 import type { World } from '../engine/world.js';
@@ -99,8 +105,8 @@ export function agentName(world: World, agentId: string): string {
   return agent?.attributes['name'] ?? agent?.hostname ?? '';
 }
 
-function logsCommand(taskId: string | undefined): string {
-  return taskId === undefined ? '' : `tepui logs ${shellWord(taskId)} --stderr`;
+function logsCommand(spec: ServiceSpec, taskId: string | undefined): string {
+  return taskId === undefined ? '' : `tepui logs ${shellWord(taskId)}${errorStreamFlag(spec)}`;
 }
 
 function failedDeployment({ status }: Evidence): Problem[] {
@@ -145,7 +151,7 @@ function deploymentRemedy({
   return again('Correct the cause, in the spec or in the cluster.');
 }
 
-function crashes({ status, retries }: Evidence, staying: Instances): Problem[] {
+function crashes({ spec, status, retries }: Evidence, staying: Instances): Problem[] {
   const { last_failure: failure } = status;
   const heard = staying.filter(({ state }) => state !== 'unreachable');
   const streaks = [...heard.map((one) => one.failures_in_a_row), ...retries.map(({ streak }) => streak)];
@@ -156,7 +162,7 @@ function crashes({ status, retries }: Evidence, staying: Instances): Problem[] {
   const download = downloadRemedy(failure?.message ?? '');
   const advice: [remedy: string, command: string] =
     download === null
-      ? ['Read the output of the last failure.', logsCommand(failure?.task_id)]
+      ? ['Read the output of the last failure.', logsCommand(spec, failure?.task_id)]
       : [download, ''];
   if (looping.length === 0)
     return [
@@ -229,7 +235,7 @@ function unready(world: World, running: Instances, { spec, status }: Evidence): 
     instances
       .slice(0, 1)
       .map(({ task_ids: [taskId] }) =>
-        problem(kind, counted(instances.length, one, many), [], logsCommand(taskId)),
+        problem(kind, counted(instances.length, one, many), [], logsCommand(spec, taskId)),
       );
   const why = healthFailure(world, sick[0]?.task_ids ?? []);
   return [

@@ -1,5 +1,6 @@
 // Runs the jobs of a service's `dependsOn`, one after another. A run is opened by the commit that notes it in the
 // service's status, so no leader opens it twice.
+import { errorStreamFlag } from '../../base/index.js';
 import { requiredJobs } from '../../spec/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
@@ -106,7 +107,8 @@ function followRun(pass: Pass, { spec }: DesiredService, noted: RequiredRun): [O
   if (run.outcome === 'succeeded') return [null, { ...noted, state: 'succeeded' }];
   if (run.outcome !== null) {
     const ending = run.outcome === 'failed' ? 'failed' : 'was stopped';
-    const logs = run.attempts.length > 0 ? `see \`tepui jobs logs ${job} ${number} --stderr\`, and ` : '';
+    const flag = errorStreamFlag(desiredOf(world, job)?.spec);
+    const logs = run.attempts.length > 0 ? `see \`tepui jobs logs ${job} ${number}${flag}\`, and ` : '';
     return [failure(`${title} ${ending}: ${run.message}; ${logs}${RETRY}`), noted];
   }
   const waiting = world.record<WaitingRecord>(partKey(ownerOf('job', job), WAITING_PART))?.value.reasons[0];
