@@ -52,6 +52,7 @@ export {
   adminOnlyKey,
   awaitsLostWriter,
   exclusiveSources,
+  awaitsLostTask,
   isSoleUser,
   unreachablePolicy,
   writtenShares,

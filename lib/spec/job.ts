@@ -5,6 +5,7 @@ import { checkWorkload, refuseRepeats, refusing, workloadFields } from './worklo
 import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
 import { checkDependsOnStart, dependsOnStart } from './depends-on-start.js';
+import { DEFAULT_LOST_AFTER } from './sole-users.js';
 import { defaultRole } from './default-roles.js';
 
 const fields = z.strictObject({
@@ -66,8 +67,10 @@ const fields = z.strictObject({
     .optional()
     .describe('An attempt that runs longer is killed, and counts as failed.'),
   lostAfter: seconds
-    .default(300)
-    .describe('An attempt whose agent is unreachable for this long counts as failed.'),
+    .default(DEFAULT_LOST_AFTER)
+    .describe(
+      'An attempt whose agent is unreachable for this long counts as failed. With the default, the only writer of a network share waits for its agent.',
+    ),
   overlap: z
     .enum(['skip', 'queue', 'replace', 'allow'])
     .default('skip')

@@ -1,7 +1,10 @@
 /** The rules for a single instance that writes to a network share or has a device. Replicas are meant to run side by side. */
 import type { ContainerSpec } from './container.js';
+import type { JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
 import { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
+
+export const DEFAULT_LOST_AFTER = 300;
 
 type Container = Pick<ContainerSpec, 'networkShares' | 'devices'>;
 type Pod = Container & { readonly sidecars?: readonly Container[] };
@@ -46,6 +49,13 @@ export function awaitsLostWriter(spec: ServiceSpec): boolean {
   const isDefault =
     replaceAfter === DEFAULT_REPLACE_AFTER && (replaceWhenGone === 'auto' || replaceWhenGone === false);
   return isDefault || replaceAfter === 'never' || !hasReplicas(spec);
+}
+
+/** The same for a job that runs one task at a time: neither a retry nor the next run may start beside that task. */
+export function awaitsLostTask(spec: JobSpec): boolean {
+  const { count, parallelism = count, gang, overlap, lostAfter } = spec;
+  const isSerial = Math.min(count, parallelism) === 1 && gang === undefined && overlap !== 'allow';
+  return isSerial && lostAfter === DEFAULT_LOST_AFTER && writtenShares(spec).length > 0;
 }
 
 /** The `unreachable` that is in effect. It is not stored, since scaling changes it. */

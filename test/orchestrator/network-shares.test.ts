@@ -3,7 +3,8 @@ import { FULL_ACCESS, type Access } from '../../lib/auth/index.js';
 import { mergeAccess } from '../../lib/base/index.js';
 import { planApply } from '../../lib/orchestrator/api/apply.js';
 import { deleteWrites } from '../../lib/orchestrator/api/changes.js';
-import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
+import { parseSpec, type JobInput, type ServiceInput } from '../../lib/spec/index.js';
+import { JobRig } from './jobs/rig.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 const SHARE = { type: 'nfs', source: 'nas:/db', path: '/data' } as const;
@@ -129,5 +130,34 @@ describe('network shares and devices', () => {
     assert.throws(parse({ options: 'hard,bg' }), /bg is not supported/);
     assert.throws(parse({ source: '--bind:/' }), /must be HOST:\/PATH/);
     assert.throws(() => parseSpec({ ...DB, update: { strategy: 'canary' } }), /must be rolling/);
+  });
+});
+
+describe('a job whose task is unreachable while it has a network share', () => {
+  function anHourLater(more: Partial<JobInput>): JobRig {
+    const rig = new JobRig();
+    rig.apply({ name: 'sync', image: PLAIN.image, networkShares: [SHARE], retries: 1, ...more });
+    rig.pass(600);
+    rig.report(rig.live()[0]!.id, { state: 'TASK_UNREACHABLE' });
+    rig.settle();
+    rig.pass(3600);
+    return rig;
+  }
+
+  it('starts neither a retry nor another run until that task has exited', () => {
+    const schedule = '10 * * * *';
+    for (const more of [{}, { count: 2, parallelism: 1 }, { schedule, overlap: 'replace' }] as const) {
+      const rig = anHourLater(more);
+      assert.equal(rig.started.length, 1);
+      assert.match(JSON.stringify(rig.status('sync')), /may still write to a network share/);
+      rig.finish(1);
+      rig.pass(10);
+      assert.equal(rig.started.length, 2);
+    }
+  });
+
+  it('retries if it opts in, or only reads', () => {
+    for (const more of [{ lostAfter: 60 }, { networkShares: [{ ...SHARE, readOnly: true }] }])
+      assert.equal(anHourLater(more).started.length, 2);
   });
 });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { forecastReplacements, runningWorkload } from '../../lib/orchestrator/forecast/index.js';
 import { locateNetwork } from '../../lib/orchestrator/services/shared-network.js';
 import { parseSpec, type ServiceInput } from '../../lib/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
@@ -33,6 +34,25 @@ describe('a service with networkOf', () => {
       const second = agentsOf(cluster, 'web')[0]!;
       assert.notEqual(second, first);
       assert.deepEqual(agentsOf(cluster, 'side'), [second]);
+    });
+
+  for (const [replaceAfter, cause] of [
+    [60, undefined],
+    ['never', 'network'],
+  ] as const)
+    it(`does what the forecast of a host's loss says, if the other's replaceAfter is ${replaceAfter}`, async () => {
+      const cluster = await running({ unreachable: { replaceAfter, forgetAfter: 'never' } });
+      const [world, lost] = [cluster.truth, agentsOf(cluster, 'web')[0]!];
+      const { replaced, unplaced } = forecastReplacements({
+        agents: world.agents().map((facts) => ({ facts, unused: cluster.free(facts.id), withheld: null })),
+        workloads: world.owners().flatMap((owner) => runningWorkload(world, owner) ?? []),
+        quotas: [],
+        lostAgentIds: new Set([lost]),
+        withoutRegistry: new Set(),
+      }).find(({ workload }) => workload.name === 'side')!;
+      cluster.setReachable(lost, false);
+      await cluster.run(900_000);
+      assert.deepEqual([replaced, unplaced?.cause], [agentsOf(cluster, 'side').length, cause]);
     });
 
   it("never joins another role's service", async () => {

@@ -100,7 +100,9 @@ export function forecastHosts({ host, offset, isShutdown }: ForecastRequest, pre
 function atShutdown(snapshot: Snapshot): Snapshot {
   return {
     ...snapshot,
-    workloads: snapshot.workloads.map((one) => (one.tie === 'never-replaced' ? { ...one, tie: null } : one)),
+    workloads: snapshot.workloads.map((one) =>
+      one.tie === 'never-replaced' || one.tie === 'lost-writer' ? { ...one, tie: null } : one,
+    ),
     failovers: (snapshot.failovers ?? []).map((one) => ({
       ...one,
       sites: one.sites.filter(({ hasCopy }) => hasCopy),

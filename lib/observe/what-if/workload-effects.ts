@@ -44,6 +44,10 @@ const TIES: Readonly<
     why: '`unreachable.replaceAfter` is `never`, as by default for the only writer of a network share',
     remedy: 'Set `unreachable.replaceAfter` to a duration, if an instance may safely run twice.',
   },
+  'lost-writer': {
+    why: 'its task may still write to a network share',
+    remedy: 'Change `lostAfter`, if a task may safely run twice.',
+  },
   'no-retries': { why: '`retries` is 0', remedy: 'Set `retries`, if a task may safely run twice.' },
 };
 
@@ -129,13 +133,17 @@ function jobLine({ workload: { name, tie }, lost }: Outcome): Line {
 }
 
 function unplacedLines(
-  { workload: { kind, name, request }, replaced, unplaced }: Outcome,
+  { workload: { kind, name, request, networkOf }, replaced, unplaced }: Outcome,
   isDown: boolean,
 ): Line[] {
   if (unplaced === null) return [];
   const { count, cause, reason } = unplaced;
   const what = `${counted(count, kind === 'job' ? 'task' : 'instance')} of ${kind} ${name}`;
   const severity = isDown && replaced === 0 ? 'critical' : 'warning';
+  if (cause === 'network') {
+    const summary = `${what} could not start elsewhere, because it uses the network of ${networkOf}, which would stay down.`;
+    return [{ code: 'no-fit', severity, summary, remedy: `Follow the advice for ${networkOf}.` }];
+  }
   if (cause === 'image') {
     const summary = `${what} could not start elsewhere, because the image's registry is on this host: ${reason}.`;
     const remedy =

@@ -80,7 +80,7 @@ export interface Outcome {
   /** The replacements that no agent would take. */
   readonly unplaced: {
     readonly count: number;
-    readonly cause: 'image' | 'quota' | 'agents';
+    readonly cause: 'image' | 'quota' | 'agents' | 'network';
     readonly reason: string;
   } | null;
 }
@@ -98,13 +98,15 @@ export function forecastReplacements(loss: Loss): Outcome[] {
     .filter(({ instances }) => instances.some(({ agentId }) => loss.lostAgentIds.has(agentId)))
     .sort(
       (a, b) =>
+        Number(a.networkOf !== undefined) - Number(b.networkOf !== undefined) ||
         (b.request.priority ?? 0) - (a.request.priority ?? 0) ||
         Number(a.kind === 'job') - Number(b.kind === 'job') ||
         (a.name < b.name ? -1 : 1),
     );
   const failovers = loss.failovers?.filter(({ primary }) => loss.lostAgentIds.has(primary)) ?? [];
   const early = hit.filter(
-    ({ isReplacedEarly, tie }) => failovers.length > 0 && isReplacedEarly && tie === null,
+    ({ isReplacedEarly, tie, networkOf }) =>
+      failovers.length > 0 && isReplacedEarly && tie === null && networkOf === undefined,
   );
   const outcomes = new Map(early.map((one) => [one, forecast.replace(one)]));
   const seated = new Map<string, string | undefined>();
@@ -147,6 +149,8 @@ class Forecast {
   /** What the replacements so far have taken, less what the lost instances give back, in thousandths. */
   private readonly quotaUsed: Map<QuotaSpace, number>;
   private readonly residents: Set<Resident>;
+  /** By owner: the agent of its newest instance, whose network a task with `networkOf` joins. */
+  private readonly newest: Map<string, string>;
 
   /** With `before`, it goes on from that forecast, which stays as it is. */
   constructor(loss: Loss, before?: Forecast) {
@@ -165,6 +169,9 @@ class Forecast {
     this.quotaUsed = new Map(before?.quotaUsed);
     if (before === undefined) for (const workload of workloads) this.releaseQuota(workload);
     this.residents = new Set(before?.residents ?? workloads.flatMap((workload) => this.survivors(workload)));
+    this.newest = new Map(
+      before?.newest ?? [...this.residents].map(({ workload, agentId }) => [groupOf(workload), agentId]),
+    );
     // For constraints and spreads. They have no size, since the pools have only what is unused.
     const running = [...this.residents].map(({ workload, agentId }): PlacedTask => {
       const { agent } = this.pools.get(agentId)!;
@@ -179,7 +186,7 @@ class Forecast {
   }
 
   replace(workload: Workload): Outcome {
-    const { instances, desired, tie } = workload;
+    const { instances, desired, tie, networkOf } = workload;
     const lost = instances.filter(({ agentId }) => this.loss.lostAgentIds.has(agentId)).length;
     const vacant = Math.max(0, desired - (instances.length - lost));
     const wanted = tie === null ? Math.min(lost, vacant) : 0;
@@ -188,7 +195,8 @@ class Forecast {
       if (choice.bin !== undefined) continue;
       const reasons = choice.reasons.filter(({ reason }) => reason !== LOST);
       const has = (text: string): boolean => reasons.some(({ reason }) => reason === text);
-      const cause = has(OVER_QUOTA) ? 'quota' : has(NO_IMAGE) ? 'image' : 'agents';
+      const lacksNetwork = networkOf !== undefined && !this.newest.has(ownerOf('service', networkOf));
+      const cause = lacksNetwork ? 'network' : has(OVER_QUOTA) ? 'quota' : has(NO_IMAGE) ? 'image' : 'agents';
       const reason = reasons.length === 0 ? 'there is no other agent' : describeWait({ reasons });
       return { workload, lost, replaced, unplaced: { count: wanted - replaced, cause, reason } };
     }
@@ -229,6 +237,7 @@ class Forecast {
     const { taken, missing } = draw();
     if (missing.length > 0 || this.exceedsQuota(demand.role, taken)) return null;
     this.assign(demand.role, pool, taken);
+    for (const name of demand.users) this.newest.set(ownerOf('service', name), pool.facts.id);
     return leaving;
   }
 
@@ -242,6 +251,7 @@ class Forecast {
     const drawn = taker(pool.free(request.role))(add(scalarsOf(request), portResources(choice.ports)));
     this.assign(request.role, pool, drawn);
     this.residents.add({ workload, agentId: pool.facts.id });
+    this.newest.set(group, pool.facts.id);
     return choice;
   }
 
@@ -267,9 +277,11 @@ class Forecast {
   }
 
   private ruledOut(workload: Workload, pool: Pool): string | null {
-    const { request, imageHolders } = workload;
+    const { request, imageHolders, networkOf } = workload;
     const reason = pool.closed ?? unsuitable(request, pool.facts);
     if (reason !== null) return reason;
+    if (networkOf !== undefined && this.newest.get(ownerOf('service', networkOf)) !== pool.facts.id)
+      return `it must run beside ${networkOf}, whose network it uses`;
     const quotas = this.quotasOf(request.role);
     const lacksImage = this.loss.withoutRegistry.has(workload) && !imageHolders.includes(pool.facts.id);
     if (quotas.length === 0 && !lacksImage) return null;

@@ -1,5 +1,6 @@
 // A running service or job as plain data, so that another thread can work out what the loss of a host does to it.
 import {
+  awaitsLostTask,
   containersOf,
   unreachablePolicy,
   wantsRebalancing,
@@ -39,9 +40,12 @@ export interface Workload {
     | 'per-agent'
     | 'never-replaced'
     | 'no-retries'
+    | 'lost-writer'
     | null;
   /** For a service with volumes: its own name, and those of its shared volumes. */
   readonly volumeHolders?: readonly string[];
+  /** The service beside whose instance it must run. */
+  readonly networkOf?: string;
   readonly images: readonly string[];
   /** The ids of the agents that can start it without a registry. */
   readonly imageHolders: readonly string[];
@@ -66,6 +70,7 @@ export function runningWorkload(world: World, owner: Owner): Workload | null {
     images: containersOf(spec).flatMap(({ image }) => image ?? []),
     imageHolders: running.instances.map(({ agentId }) => agentId),
     ...running,
+    ...(spec.networkOf !== undefined && { networkOf: spec.networkOf }),
     ...(spec.kind === 'service' &&
       spec.volumes.length + spec.sharedVolumes.length > 0 && {
         volumeHolders: [name, ...spec.sharedVolumes.map(({ from }) => from)],
@@ -125,6 +130,11 @@ function runningJob(world: World, owner: Owner): Running {
     .flatMap(({ value }) => liveTasks(world, value).slice(0, 1))
     .filter(({ state, killRequested }) => state !== 'TASK_UNREACHABLE' && !killRequested)
     .map(({ agentId }) => ({ agentId, ready: true }));
-  const tie = spec.sharedVolumes.length > 0 ? 'shared-volumes' : spec.retries === 0 ? 'no-retries' : null;
-  return { spec, grant, instances, desired: instances.length, tie };
+  return { spec, grant, instances, desired: instances.length, tie: jobTie(spec) };
+}
+
+function jobTie(spec: JobSpec): Workload['tie'] {
+  if (spec.sharedVolumes.length > 0) return 'shared-volumes';
+  if (spec.retries === 0) return 'no-retries';
+  return awaitsLostTask(spec) ? 'lost-writer' : null;
 }

@@ -1,6 +1,6 @@
 // What has become of the task of one attempt.
 import { endedWithHost, type TaskFacts, type World } from '../engine/world.js';
-import type { JobSpec } from '../../spec/index.js';
+import { awaitsLostTask, type JobSpec } from '../../spec/index.js';
 import type { Attempt, Run, TaskRecord } from './records.js';
 
 const ATTEMPTS_KEPT = 50;
@@ -50,7 +50,8 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
       : { kind: 'never-launched' };
   if (task.state === 'TASK_FINISHED') return ended('succeeded', '', true);
   const isUnreachable = task.state === 'TASK_UNREACHABLE';
-  if (run.stop !== null && (task.terminal || isUnreachable)) return ended('stopped', run.stop);
+  const mayAbandon = isUnreachable && !awaitsLostTask(spec);
+  if (run.stop !== null && (task.terminal || mayAbandon)) return ended('stopped', run.stop);
   if (task.terminal) {
     if (record.timedOut) return ended('failed', TIMED_OUT, false);
     if (world.agent(agentId) === null) return ended('failed', `its agent on ${hostname} was removed`);
@@ -65,7 +66,8 @@ export function verdictOn(world: World, record: TaskRecord, spec: JobSpec, run: 
     return ended('failed', task.message || task.state, false, howItFailed(task));
   }
   const lostMs = isUnreachable ? (record.lostMs ?? nowMs) : undefined;
-  const lostAtMs = lostMs === undefined ? null : endOfDuration(world, lostMs, spec.lostAfter * 1000, nowMs);
+  const lostAtMs =
+    lostMs === undefined || !mayAbandon ? null : endOfDuration(world, lostMs, spec.lostAfter * 1000, nowMs);
   if (lostAtMs !== null && nowMs >= lostAtMs)
     return ended(
       'failed',

@@ -4,7 +4,7 @@ import type { api } from '../../wire/index.js';
 import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { isOneOff, withoutLaterDefaults, type JobSpec } from '../../spec/index.js';
+import { isOneOff, awaitsLostTask, withoutLaterDefaults, type JobSpec } from '../../spec/index.js';
 import { obstacleOf } from './dependencies.js';
 import { explainQueued } from './gang/queue-view.js';
 import { isGangRun, type Member } from './gang/state.js';
@@ -185,9 +185,12 @@ export class JobView {
       const lost = tasks.find(
         ({ taskIds: [id] }) => id !== undefined && this.world.task(id)?.state === 'TASK_UNREACHABLE',
       );
+      const then = awaitsLostTask(this.spec)
+        ? 'Its task may still write to a network share. Power the host off and remove the agent, or change lostAfter.'
+        : `After ${this.spec.lostAfter} s of that (lostAfter), the attempt counts as failed.`;
       if (lost !== undefined)
         lines.push(
-          `Run ${run.number} waits for the agent on ${lost.hostname}, which is unreachable. After ${this.spec.lostAfter} s of that (lostAfter), the attempt counts as failed.`,
+          `Run ${run.number} waits for the agent on ${lost.hostname}, which is unreachable. ${then}`,
         );
       const pulling = tasks
         .flatMap(({ taskIds }) => taskIds.map((id) => this.world.task(id)))
