@@ -3,9 +3,10 @@ import { TepuiError } from '../../base/index.js';
 import type { BuildNeed } from '../../spec/read/index.js';
 import type { Builder } from './builder.js';
 import type { Repository } from './destination.js';
-import { LATEST, LATEST_NAMED, UNNAMED, registryTag } from './tags.js';
+import { LATEST, LATEST_NAMED, UNNAMED, registryTag, unnamedTag } from './tags.js';
 
 export interface Push {
+  /** Where the next apply finds it. */
   readonly tag: string;
   readonly digest: string;
   /** Why it may not be the build that the file means. */
@@ -23,10 +24,11 @@ async function findUnnamedLatest(repository: Repository): Promise<Push | null> {
   return latest === null || latest.digest === (await repository.find(LATEST_NAMED)) ? null : latest;
 }
 
-/** The build that has the name in the service's `image`. */
+/** The build that has the name in the service's `image`. `deployed` is the image that the service has now. */
 export async function findPush(
   repository: Repository,
   { image, names: [name = ''] }: BuildNeed,
+  deployed: string | undefined,
 ): Promise<Push | null> {
   if (image === undefined) return findTag(repository, LATEST);
   const unnamed = await findUnnamedLatest(repository);
@@ -39,9 +41,21 @@ export async function findPush(
           ...named,
           doubt: `uses the build of ${image}, and not the later one that Tepui 0.3.0 pushed as \`latest\`; upgrade the tepui that builds`,
         };
-  const old = unnamed ?? (await findTag(repository, UNNAMED));
+  const old = unnamed ?? (await findSuperseded(repository, name, deployed));
   const doubt = `no build is recorded as ${image}, so the image that Tepui 0.3.0 pushed as \`latest\` is used, which may be another version; --build builds ${image}`;
-  return old && { ...old, doubt };
+  return old && { tag: unnamedTag(name), digest: old.digest, doubt };
+}
+
+/** After a later build, the push of release 0.3.0 serves only the names that it has run under. Any other may be mistyped. */
+async function findSuperseded(
+  repository: Repository,
+  name: string,
+  deployed: string | undefined,
+): Promise<Push | null> {
+  const known = await findTag(repository, unnamedTag(name));
+  if (known !== null) return known;
+  const old = await findTag(repository, UNNAMED);
+  return old !== null && deployed?.endsWith(`@${old.digest}`) === true ? old : null;
 }
 
 /** Resolves with the digest. */

@@ -14,6 +14,14 @@ export const UNNAMED = 'unnamed-tepui-00000000';
  * `prune` deletes only tags of this form.
  */
 export function registryTag(name: string): string {
-  const hash = createHash('sha256').update(name).digest('hex').slice(0, 8);
-  return `${(imageReferenceOf(name)?.tag ?? LATEST).slice(0, 100)}-tepui-${hash}`;
+  return `${(imageReferenceOf(name)?.tag ?? LATEST).slice(0, 100)}-tepui-${shortHash(name)}`;
+}
+
+/** For the push of release 0.3.0 that an apply has taken for this name. */
+export function unnamedTag(name: string): string {
+  return `unnamed-tepui-${shortHash(`unnamed ${name}`)}`;
+}
+
+function shortHash(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 8);
 }

@@ -7,11 +7,11 @@ import { TepuiError } from '../../base/index.js';
 import { composeLines, type BuildNeed } from '../../spec/read/index.js';
 import { buildArguments } from '../build/arguments.js';
 import { Builder } from '../build/builder.js';
-import { findDestination, type Destination } from '../build/destination.js';
+import { findDestination, type Destination, type Repository } from '../build/destination.js';
 import { withArgumentsInCacheKeys } from '../build/dockerfile.js';
 import { buildOrder } from '../build/order.js';
 import { findPush, findTag, ifPossible, pushBuild, type Push } from '../build/pushes.js';
-import { LATEST, registryTag } from '../build/tags.js';
+import { LATEST, UNNAMED, registryTag } from '../build/tags.js';
 import { printable } from '../table.js';
 import type { Findings, StepRun } from './steps.js';
 
@@ -64,19 +64,32 @@ async function findImages(
     const borrowers = need.borrowers.filter(({ name }) => !willBuild || !need.names.includes(name));
     if (willBuild && borrowers.length === 0) continue;
     const lookUp = destination.use(need.repository, async (repository) => {
-      const pushes = new Map([[need.key, willBuild ? null : await findPush(repository, need)]]);
+      const deployed = project.answers.deployed?.get(need.name)?.image;
+      const pushes = new Map([[need.key, willBuild ? null : await findPush(repository, need, deployed)]]);
       for (const { key, name } of borrowers) pushes.set(key, await findTag(repository, registryTag(name)));
       for (const [key, push] of pushes) {
         if (push === null) continue;
         found.push({ ...push, need, key, image: `${destination.name}/${need.repository}@${push.digest}` });
         // `prune` keeps the tags that were written last, which must include one that the project goes back to.
-        if (performs && destination.isOwn && push.tag !== LATEST)
+        if (performs && push.tag !== LATEST && (destination.isOwn || (await isUnrecorded(repository, push))))
           await ifPossible(repository.setTag(push.tag, push.digest));
       }
     });
     await (willBuild && !destination.isOwn ? ifPossible(lookUp) : lookUp);
   }
   return found;
+}
+
+async function isUnrecorded(repository: Repository, { tag, digest, doubt }: Push): Promise<boolean> {
+  return doubt !== undefined && (await repository.find(tag)) !== digest;
+}
+
+/** Release 0.3.0 recorded no name, so only the user knows whether its push is the one that is meant. */
+async function unnamedAdvice(destination: Destination | null, { repository }: BuildNeed): Promise<string> {
+  const digest = await destination?.use(repository, (one) => one.find(UNNAMED));
+  return digest
+    ? `. To go back to the last image that Tepui 0.3.0 pushed, use \`tepui rollout undo\`, or set image to ${destination!.name}/${repository}@${digest}`
+    : '';
 }
 
 /** As in Compose, a service that also has `image` can do without a build. */
@@ -95,10 +108,12 @@ async function lastImages(run: StepRun, destination: Destination | null): Promis
         : `no image of ${which} has been pushed to ${destination.name}; run \`tepui apply --build\``;
     throw new TepuiError('USAGE', composeLines(project.source, [{ path: lacking[0]!.at, text }])[0]!);
   }
-  const notes = unbuilt.map(({ at, image }) => ({
-    path: at,
-    text: `was never built, so ${image} is pulled; --build builds it`,
-  }));
+  const notes = [];
+  for (const need of unbuilt)
+    notes.push({
+      path: need.at,
+      text: `was never built, so ${need.image} is pulled; --build builds it${await unnamedAdvice(destination, need)}`,
+    });
   for (const { need, image, doubt } of found) {
     if (doubt === undefined) continue;
     const note = { path: need.at, text: doubt };

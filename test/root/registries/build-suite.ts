@@ -150,6 +150,12 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
       await apply(name, '2', flag, '--build');
       assert.doesNotMatch(await apply(name, '2', flag), warning);
       assert.equal(await builtOf(`${name}/app`), '2');
+      const mistyped = await apply(name, '22', flag, '--dry-run');
+      assert.match(mistyped, /never built, so app:22 is pulled/);
+      const [, image] = /set image to (\S+)/.exec(mistyped)!;
+      writeProject(name, { app: { ...TAGGED, image } });
+      assert.ok((await apply(name, '2', flag, '--dry-run')).includes(`so ${image} is pulled`));
+      writeProject(name, { app: TAGGED });
       assert.match(await apply(name, '1', flag), warning);
       assert.equal(await builtOf(`${name}/app`), 'old');
     });
