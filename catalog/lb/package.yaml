@@ -1,5 +1,5 @@
 name: lb
-version: 1.3.0
+version: 1.4.0
 description: The load balancer on every agent, with HTTPS. The agents need HAProxy
 
 parameters:
@@ -35,11 +35,27 @@ parameters:
     pattern: '((25[0-5]|(2[0-4]|1\d|[1-9]?)\d)\.){3}(25[0-5]|(2[0-4]|1\d|[1-9]?)\d)(/([1-9]|[12]\d|3[0-2]))?|[\da-fA-F]{0,4}(:[\da-fA-F]{0,4}){2,7}(/([1-9]\d?|1[01]\d|12[0-8]))?'
     expected: the addresses or subnets of the load balancer in front, such as 10.0.0.0/24
     description: The addresses or subnets of a load balancer in front that sends the PROXY protocol.
+  trustedProxies:
+    type: list
+    default: ''
+    pattern: '((25[0-5]|(2[0-4]|1\d|[1-9]?)\d)\.){3}(25[0-5]|(2[0-4]|1\d|[1-9]?)\d)(/([1-9]|[12]\d|3[0-2]))?|[\da-fA-F]{0,4}(:[\da-fA-F]{0,4}){2,7}(/([1-9]\d?|1[01]\d|12[0-8]))?'
+    expected: the addresses or subnets of the proxies in front, such as 10.0.0.0/24
+    description: The addresses or subnets of a CDN or other proxies, whose X-Forwarded-For and X-Forwarded-Proto count.
+  dropClientHeaders:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    description: Removes X-Real-IP and X-Forwarded-Host, unless a trusted proxy sent them. Off in older installations.
+  ipv6:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    description: Also listens on IPv6, on hosts that have it. Off in older installations.
   floatingAddress:
     default: ''
-    pattern: '((?!(0|127|22[4-9]|2[3-5]\d)\.)((25[0-5]|(2[0-4]|1\d|[1-9]?)\d)\.){3}(25[0-5]|(2[0-4]|1\d|[1-9]?)\d))?'
-    expected: an IPv4 address that clients can reach, such as 203.0.113.10
-    description: An unused IPv4 address, which one working load balancer holds. The agents need keepalived.
+    pattern: '(((?!(0|127|22[4-9]|2[3-5]\d)\.)((25[0-5]|(2[0-4]|1\d|[1-9]?)\d)\.){3}(25[0-5]|(2[0-4]|1\d|[1-9]?)\d)|[23fF][\da-fA-F]{3}:[\da-fA-F:]+)(,(?=.)|$)){0,2}'
+    expected: an IPv4 address or an IPv6 address that clients can reach, or one of each, such as 203.0.113.10,2001:db8::10
+    description: An unused IPv4 or IPv6 address, or both with a comma, which one working load balancer holds. The agents need keepalived.
   floatingInterface:
     default: ''
     pattern: '((?!lo$)\w[\w.-]{0,14})?'
@@ -81,6 +97,9 @@ assert:
     else: floatingInterface does not go with moveCommand, which puts the address on loopback
   - that: params.floatingAddress == '' or params.address == '0.0.0.0'
     else: floatingAddress needs address=0.0.0.0
+  - when: params.floatingAddress contains ':'
+    that: params.ipv6
+    else: an IPv6 floatingAddress needs ipv6=true
   - that: params.floatingAddress == '' or params.user == '' or params.user == 'root'
     else: floatingAddress needs user=root
 
@@ -117,7 +136,7 @@ services:
     # Another HOME hides the saved contexts of the host's user, which may hold an admin token.
     # HAProxy reads the keys from files in TMPDIR, which must not reach a disk.
     # `tepui apply` reads status.json, to say where a Compose file's ports are served.
-    # An agent of release 0.2.0 has a `tepui lb` without the flags for stopping.
+    # An agent of release 0.2.0 has a `tepui lb` without the flags for stopping, and one of 0.3.0 lacks those in $edge.
     # Agents recognise the line with `exec`, and give the task precedence over others.
     command: |
       rm -f status.json floating
@@ -126,7 +145,10 @@ services:
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
       stopping='--stop-delay ${{ params.stopDelay }} --stop-grace ${{ params.stopGrace }}${% if params.readyPort > 0 %} --ready-port ${{ params.readyPort }}${% endif %}'
       ${% if params.program == '' %}[ "$LB_HAS_STOP_FLAGS" ] && [ "$TEPUI_PROGRAM" != tepui ] || ${% endif %}"$TEPUI_PROGRAM" lb --help | grep -q -e --stop-delay || stopping=
-      exec "$TEPUI_PROGRAM" lb $stopping --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
+      edge='${% if params.ipv6 %} --ipv6${% endif %}${% if params.dropClientHeaders %} --drop-client-headers${% endif %}${% for source in params.trustedProxies %} --trusted-proxy ${{ source }}${% endfor %}'
+      ${% if params.program == '' %}[ "$LB_HAS_STOP_FLAGS" ] && [ "$TEPUI_PROGRAM" != tepui ] || ${% endif %}[ -z "$edge" ] || "$TEPUI_PROGRAM" lb --help | grep -q -e --ipv6 ||
+        { echo "tepui: warning: upgrade this agent and restart ${{ name }}/proxy, which runs without$edge" >&2; edge=; }
+      exec "$TEPUI_PROGRAM" lb $stopping $edge --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
         ${% if params.masters == empty %}--learn-masters${% endif %} \
         ${% for source in params.proxyFrom %}--proxy-from ${{ source }} ${% endfor %} \

@@ -35,7 +35,8 @@ export function subnetHas(subnet: string, part: string): boolean {
 /** The labels of a load balancer's floating address. `os.networkInterfaces` lists an address under its label. */
 export const FLOATING_LABELS = { link: 'tepui-float', loopback: 'lo:tepui' } as const;
 
-/** VRRP's number for the election of a floating address's holder. */
+/** VRRP's number for the election of a floating address's holder. An IPv6 address must be in its canonical form. */
 export function vrrpRouterId(address: string): number {
-  return 1 + (ipv4ToNumber(address) % 255);
+  const value = address.includes(':') ? parseInt(`0${address.split(':').at(-1)}`, 16) : ipv4ToNumber(address);
+  return 1 + (value % 255);
 }

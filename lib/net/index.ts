@@ -1,5 +1,7 @@
 /** Sockets, TLS, and gRPC's servers and channels. What travels over them is in `lib/wire`. */
 export { formatAddress, isAddressOrSubnet, parseAddress } from './address.js';
+export { FLOATING_ADDRESS_FORM, parseFloatingAddresses } from './floating-addresses.js';
+export { assignedIpv6 } from './ipv6.js';
 export { GrpcChannel, type CallOptions, type GrpcChannelOptions } from './channel.js';
 export { type ClientStream, type ClientStreamListener } from './client-stream.js';
 export { onData, writeData } from './direct-socket.js';

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { FLOATING_LABELS, type Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal/index.js';
+import { assignedIpv6 } from '../net/index.js';
 import {
   Authority,
   DAY_MS,
@@ -37,9 +38,12 @@ function hostsOf(config: MasterConfig): string[] {
     typeof address === 'string' ? [parseAddress(address).host] : [],
   );
   const floating: readonly string[] = Object.values(FLOATING_LABELS);
+  const floatingIpv6 = assignedIpv6().flatMap((one) => (one.isFloating ? one.address : []));
   const local = (): string[] =>
     Object.entries(networkInterfaces()).flatMap(([label, list = []]) =>
-      list.flatMap(({ address, scopeid }) => (scopeid || floating.includes(label) ? [] : [address])),
+      list.flatMap(({ address, scopeid }) =>
+        scopeid || floating.includes(label) || floatingIpv6.includes(address) ? [] : [address],
+      ),
     );
   const named = hosts.flatMap((host) => (host === '0.0.0.0' || host === '::' ? local() : [host]));
   const own = /^[\w.-]+$/.test(hostname()) ? [hostname()] : [];

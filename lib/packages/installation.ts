@@ -6,7 +6,7 @@ import { TepuiError } from '../base/index.js';
 import { Unquoted } from '../documents/index.js';
 import type { FindEndpoints } from './expressions.js';
 import type { Package, Section } from './package.js';
-import type { Settings, Values } from './parameters.js';
+import { valuesOf, type Settings, type Values } from './parameters.js';
 import type { Needs } from './schema.js';
 
 export const ANNOTATION = 'tepui.package';
@@ -69,11 +69,14 @@ export function installationId(clusterId: string, name: string): string {
 }
 
 /** Installing the same again completes an installation that was interrupted. */
-export function isSameInstallation(before: Installation, found: Package, params: Values): boolean {
+export function isSameInstallation(before: Installation, found: Package, settings: Settings): boolean {
+  const kept = Object.entries(before.params).filter(
+    ([key]) => found.parameters[key]?.upgradeDefault !== undefined,
+  );
   return (
     before.package === found.name &&
     before.version === found.version &&
-    isDeepStrictEqual(before.params, params)
+    isDeepStrictEqual(before.params, valuesOf(found, settings, Object.fromEntries(kept)))
   );
 }
 

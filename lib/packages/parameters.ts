@@ -96,14 +96,15 @@ export function pairsOf(flag: string, pairs: readonly string[], known: readonly 
 }
 
 /** A default may use the parameters above it. `before` has the values of the running installation. */
-export function valuesOf(found: Package, settings: Settings, before: Values = {}): Values {
+export function valuesOf(found: Package, settings: Settings, before?: Values): Values {
   const params: Record<string, Value> = {};
   const expressions = new Expressions({ params });
   for (const [key, parameter] of Object.entries(parametersOf(found))) {
-    const { change, default: fallback } = parameter;
-    const [given, old] = [settings[key], before[key]];
+    const { change, upgradeDefault } = parameter;
+    const fallback = (before && upgradeDefault) ?? parameter.default;
+    const [given, old] = [settings[key], before?.[key]];
     if (given !== undefined) params[key] = valueOf(key, parameter, given);
-    else if (old !== undefined && change !== 'any') params[key] = old;
+    else if (old !== undefined && (change !== 'any' || upgradeDefault !== undefined)) params[key] = old;
     else if (fallback === undefined) invalid(key, `is required: add --set ${key}=VALUE`);
     else
       params[key] = located(found, ['parameters', key], () =>

@@ -16,6 +16,7 @@ const parameter = z.strictObject({
   type: z.enum(['string', 'integer', 'number', 'boolean', 'size', 'list']).default('string'),
   description: z.string(),
   default: z.string().optional(),
+  upgradeDefault: z.string().optional(),
   values: z.array(z.string()).optional(),
   expected: z.string().optional(),
   pattern: z.string().refine(isPattern, 'must be a regular expression').optional(),

@@ -6,7 +6,7 @@ import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { freePort } from '../../chaos/cluster/ports.js';
-import { Balancer, listenFault } from '../../lib/discovery/balancer/balancer.js';
+import { Balancer, listenFault } from '../../lib/discovery/balancer/index.js';
 import { Certificates } from '../../lib/discovery/balancer/certificates.js';
 import { Haproxy } from '../../lib/discovery/balancer/haproxy.js';
 import type { Plan } from '../../lib/discovery/balancer/plan.js';

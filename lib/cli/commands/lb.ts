@@ -1,11 +1,18 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import { inGroups, listenFault, renderConfig, planOf, takeOver } from '../../discovery/balancer/index.js';
+import {
+  inGroups,
+  listenFault,
+  renderConfig,
+  planOf,
+  takeOver,
+  withIpv6,
+} from '../../discovery/balancer/index.js';
 import { parseAddress } from '../../net/index.js';
 import { discoveryService, type api } from '../../wire/index.js';
 import { addClientFlags, collect, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import { addEntryFlags, checkEntryFlags } from '../lb/entry.js';
+import { addEntryFlags, checkEntryFlags, forwardingSettings, ipv6ListenAddress } from '../lb/entry.js';
 import { SYSTEM_HAPROXY, httpsPortOf, settingsOf, stopSettings, type LbFlags } from '../lb/settings.js';
 import { labelReporter } from '../lb/reports.js';
 import { serve } from '../lb/serve.js';
@@ -93,11 +100,13 @@ function lb(context: Context<LbFlags>): Promise<number> {
     if (print === true) {
       const services = (await operator.invoke(discoveryService.methods.list, {})).services.flatMap(selected);
       labelReporter(context)(services);
+      const plan = planOf(services, { host, sharedPort: port, onDemand });
+      const ipv6Address = ipv6ListenAddress(context.flags);
       const config = renderConfig(
-        planOf(services, { host, sharedPort: port, onDemand }),
+        ipv6Address === undefined ? plan : withIpv6(plan, ipv6Address),
         listen.replace(/:\d+$/, ''),
         null,
-        context.flags.proxyFrom,
+        forwardingSettings(context.flags),
       );
       context.print({ config }, () => config);
       return EXIT.done;

@@ -1,18 +1,28 @@
 /** The flags of `tepui lb` for how clients reach it: through a floating address, or through a load balancer in front. */
 import { renameSync, writeFileSync } from 'node:fs';
-import { isIPv4 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
-import { FloatingAddress, type FloatingStatus, type Haproxy } from '../../discovery/balancer/index.js';
-import { isAddressOrSubnet } from '../../net/index.js';
+import {
+  FloatingAddress,
+  IPV6_COUNTERPARTS,
+  type FloatingStatus,
+  type Forwarding,
+  type Haproxy,
+} from '../../discovery/balancer/index.js';
+import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import { collect, type ClientFlags, type Context } from '../context.js';
 import { durationFlag } from '../durations.js';
 import { printable } from '../table.js';
+import { checkProxies, floatingAddresses } from './addresses.js';
 
 export interface EntryFlags extends ClientFlags {
   readonly listen: string;
+  readonly ipv6?: boolean;
+  readonly trustedProxy?: readonly string[];
+  readonly dropClientHeaders?: boolean;
   readonly proxyFrom?: readonly string[];
   readonly floatingAddress?: string;
   readonly floatingPeers?: string;
@@ -24,6 +34,16 @@ export interface EntryFlags extends ClientFlags {
 
 export function addEntryFlags(command: Command): Command {
   return command
+    .option('--ipv6', 'also listen on IPv6, if the host has it; needs --listen on 0.0.0.0 or 127.0.0.1')
+    .option(
+      '--trusted-proxy <subnet>',
+      'X-Forwarded-For and X-Forwarded-Proto count from this address or subnet; may be repeated',
+      collect,
+    )
+    .option(
+      '--drop-client-headers',
+      'remove X-Real-IP and X-Forwarded-Host, unless a trusted proxy sent them',
+    )
     .option(
       '--proxy-from <subnet>',
       'connections from this address or subnet begin with a PROXY header; may be repeated',
@@ -31,7 +51,7 @@ export function addEntryFlags(command: Command): Command {
     )
     .option(
       '--floating-address <ip>',
-      'an IPv4 address that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $VRRP_PASSWORD',
+      'an IPv4 or IPv6 address, or both with a comma, that one of the load balancers holds; needs root and keepalived, and takes the VRRP password from $VRRP_PASSWORD',
     )
     .option(
       '--floating-peers <service|ips>',
@@ -56,28 +76,28 @@ function refuse(message: string): never {
   throw new TepuiError('USAGE', message);
 }
 
+export function ipv6ListenAddress({ ipv6, listen }: EntryFlags): string | undefined {
+  return ipv6 === true ? IPV6_COUNTERPARTS.get(parseAddress(listen).host) : undefined;
+}
+
+export function forwardingSettings({ proxyFrom, trustedProxy, dropClientHeaders }: EntryFlags): Forwarding {
+  return { proxies: proxyFrom, trustedProxies: trustedProxy, dropClientHeaders };
+}
+
 /** Throws USAGE. */
 export function checkEntryFlags(flags: EntryFlags): void {
   const { floatingAddress: address, floatingPeers: peers, floatingInterface: device, moveCommand } = flags;
-  for (const source of flags.proxyFrom ?? []) {
-    if (!isAddressOrSubnet(source))
-      refuse(
-        `--proxy-from must be an IP address or a subnet, such as 10.0.0.0/24, not ${JSON.stringify(source)}`,
-      );
-    if (source.endsWith('/0'))
-      refuse(
-        `--proxy-from ${source} would let every client forge its address; name the load balancer in front`,
-      );
-  }
+  checkProxies('--proxy-from', flags.proxyFrom);
+  checkProxies('--trusted-proxy', flags.trustedProxy);
+  if (flags.ipv6 === true && ipv6ListenAddress(flags) === undefined)
+    refuse('--ipv6 needs --listen on 0.0.0.0 or 127.0.0.1, such as 0.0.0.0:80');
   if (address === undefined) {
     if ((peers ?? device ?? moveCommand ?? flags.floatingStatusFile) !== undefined)
       refuse('--move-command and the other --floating flags need --floating-address');
     return;
   }
-  if (!isIPv4(address) || /^(?:0|127|22[4-9]|2[3-5]\d)\./.test(address))
-    refuse(
-      `--floating-address must be an IPv4 address that clients can reach, such as 203.0.113.10, not ${JSON.stringify(address)}`,
-    );
+  if (floatingAddresses('--floating-address', address).some(isIPv6) && flags.ipv6 !== true)
+    refuse('--floating-address with an IPv6 address needs --ipv6');
   if (peers === undefined || !(peers.split(',').every(isIPv4) || /^(?=.*[a-z])[a-z\d./-]+$/.test(peers)))
     refuse(
       '--floating-address needs --floating-peers with a service or with IPv4 addresses, such as 10.0.0.1,10.0.0.2',
@@ -113,7 +133,7 @@ export function newFloatingAddress(
   let members = peers.split(',').filter(isIPv4);
   const isService = members.length === 0;
   return new FloatingAddress({
-    address,
+    addresses: floatingAddresses('--floating-address', address),
     device: floatingInterface,
     password,
     move:

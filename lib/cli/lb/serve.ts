@@ -19,7 +19,7 @@ import { acmeService, discoveryService, type api } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
-import { newFloatingAddress } from './entry.js';
+import { forwardingSettings, ipv6ListenAddress, newFloatingAddress } from './entry.js';
 import { httpsPortOf, savedRoutesFile, settingsOf, stopSettings, type LbFlags } from './settings.js';
 import { labelReporter, reporter, warnOfExpiry, DAY_MS } from './reports.js';
 
@@ -74,6 +74,7 @@ export async function serve(
     wake({ due: true });
   });
   const { delayMs, graceMs, readyPort } = stopSettings(flags);
+  const ipv6Address = ipv6ListenAddress(flags);
   const balancer = new Balancer({
     haproxy,
     hosts,
@@ -81,7 +82,8 @@ export async function serve(
     https,
     passwords,
     onDemand: flags.onDemand,
-    proxies: flags.proxyFrom,
+    ...forwardingSettings(flags),
+    ipv6Address,
     readyPort,
     onApplied: reporter(context, warn),
   });
@@ -157,8 +159,11 @@ export async function serve(
     if (hasSaved && !isWatched && !state.stopped)
       warn('no master answers yet; starting with the last routes');
     if (!state.stopped) await apply();
-    if (!state.stopped && delay === undefined && readyPort !== undefined)
+    if (!state.stopped && delay === undefined && readyPort !== undefined) {
       await readiness.openPort(parseAddress(flags.listen).host, readyPort);
+      const warning = ipv6Address === undefined ? null : await readiness.openIpv6Port(ipv6Address, readyPort);
+      if (warning !== null) warn(warning);
+    }
     floating?.start();
     isInCharge ||= state.failure === null;
     while (!state.stopped) {

@@ -11,6 +11,7 @@ import {
 import { discoveryService, earlyExitStatus } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
+import { checkProxies, floatingAddresses } from '../lb/addresses.js';
 import { report } from './cluster.js';
 
 async function refusal(
@@ -27,13 +28,20 @@ async function refusal(
   );
 }
 
-/** Throws USAGE if a host of the cluster has the load balancer's floating address as its own. */
-export async function checkFloatingAddress(operator: Operator, installation: Installation): Promise<void> {
-  const address = installation.params['floatingAddress'];
-  if (installation.package !== 'lb' || typeof address !== 'string' || address === '') return;
+/** Throws USAGE for addresses that fit the patterns of the package lb, but that its load balancers would refuse. */
+export async function checkBalancerAddresses(operator: Operator, installation: Installation): Promise<void> {
+  if (installation.package !== 'lb') return;
+  for (const key of ['proxyFrom', 'trustedProxies']) {
+    const sources = installation.params[key];
+    if (typeof sources === 'object') checkProxies(`the parameter ${key}`, sources);
+  }
+  const text = installation.params['floatingAddress'];
+  if (typeof text !== 'string' || text === '') return;
+  const addresses = floatingAddresses('the parameter floatingAddress', text);
   // The caller may lack the right to ask. The load balancers refuse such an address too.
   const cluster = await operator.invoke(discoveryService.methods.listHosts, {}).catch(() => null);
-  if (cluster?.hosts.includes(address) === true)
+  const address = addresses.find((one) => cluster?.hosts.includes(one));
+  if (address !== undefined)
     throw new TepuiError(
       'USAGE',
       `the floating address ${address} is a host's own address; choose an unused one`,

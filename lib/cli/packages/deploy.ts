@@ -13,7 +13,7 @@ import { follow } from '../services/follow.js';
 import { warningLines } from '../services/warnings.js';
 import { apiAccessOf, grantApiAccess } from './api-access.js';
 import { withAuthor, type Installed, type TrustFlags } from './author.js';
-import { checkAgents, checkFloatingAddress } from './check-agents.js';
+import { checkAgents, checkBalancerAddresses } from './check-agents.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
 import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
 import { checkDeployment, checkDownload, recordedOrigin, recordedSoftwareDir } from './redeploy-checks.js';
@@ -98,12 +98,12 @@ export function install(context: Context<DeployFlags>, given: string): Promise<n
   const { name = found.name } = context.flags;
   if (!packages.NAME.test(name))
     throw new TepuiError('USAGE', '--name must be lower-case letters, digits and dashes, at most 40');
-  const { params } = choicesOf(context, found);
+  const { given: settings } = choicesOf(context, found);
   return withOperator(context, async (operator) => {
     const services = await allServices(operator);
     const record = packages.findRecord(services, name);
     const before = record && (await withAuthor(context, operator, services, record));
-    if (before !== undefined && !packages.isSameInstallation(before.installation, found, params))
+    if (before !== undefined && !packages.isSameInstallation(before.installation, found, settings))
       throw new TepuiError(
         'USAGE',
         `${name} is already installed. Change it with \`tepui upgrade ${name}\`, or install another with --name`,
@@ -183,7 +183,7 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
   if (author !== null) checkDeployment(author, installation, needs, preview);
   await checkOwnership(operator, services, preview, name);
-  await checkFloatingAddress(operator, installation);
+  await checkBalancerAddresses(operator, installation);
   const { abandonVolumes } = context.flags;
   const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
   const { changes, warnings: doubts } = await operator.services.apply(preview, options);

@@ -1,27 +1,28 @@
-import { once } from 'node:events';
-import { createServer } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { usualOwnerOf } from '../../base/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import type { Certificates } from './certificates.js';
 import { withReturnPaths } from './client-address.js';
+import { withAvailableIpv6 } from './dual-stack.js';
+import type { Forwarding } from './forwarding.js';
 import { renderConfig, serverName, serverOptions, type Listener } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
+import { IN_USE, listenFault } from './listen-fault.js';
 import { listenerKey, mayListenOn } from './ownership.js';
 import { planOf, type Backend, type Plan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
 import type { Passwords } from './rules/passwords.js';
 import type { ServerHosts } from './server-hosts.js';
 
-export interface BalancerOptions {
+export interface BalancerOptions extends Forwarding {
   readonly haproxy: Haproxy;
   /** The shared HTTP port, as `host:port`. Services with a port of their own get the same host. */
   readonly listen: string;
   /** HTTPS, on the host of `listen`. */
   readonly https?: { readonly port: number; readonly certificates: Certificates } | undefined;
-  /** See `renderConfig`. */
-  readonly proxies?: readonly string[] | undefined;
+  /** The ports on the host of `listen` are opened on this address too, if this host can. */
+  readonly ipv6Address?: string | undefined;
   /** No route gets it. It opens only after the first routes, so it looks free until then. */
   readonly readyPort?: number | undefined;
   /** See `PlanOptions`. */
@@ -78,7 +79,7 @@ export class Balancer {
       passwords: await this.options.passwords?.select(services),
       obstacles: await this.obstacles(services),
     });
-    const plan = withReturnPaths(this.options.hosts?.steer(whole, services) ?? whole);
+    const plan = await this.addIpv6(withReturnPaths(this.options.hosts?.steer(whole, services) ?? whole));
     const pems = (await https?.certificates.select(plan.https?.claims ?? [])) ?? this.pems;
     const hasSamePems = isDeepStrictEqual(pems, this.pems);
     const before = this.applied;
@@ -93,12 +94,21 @@ export class Balancer {
     onApplied(plan);
   }
 
+  private async addIpv6(plan: Plan): Promise<Plan> {
+    const { haproxy, ipv6Address } = this.options;
+    if (ipv6Address === undefined) return plan;
+    const inherited = haproxy.inheritedListeners.flatMap(({ port, hasIpv6 }) =>
+      hasIpv6 === true ? port : [],
+    );
+    return withAvailableIpv6(plan, ipv6Address, this.applied?.ipv6?.ports ?? inherited);
+  }
+
   /** If HAProxy refuses the new routes, the old ones still follow their instances. */
   private async reload(plan: Plan, pems: Balancer['pems']): Promise<void> {
-    const { haproxy, listen, proxies } = this.options;
+    const { haproxy, listen } = this.options;
     try {
       if (plan.https !== undefined) await haproxy.setCertificates(pems);
-      await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, ''), haproxy.directory, proxies));
+      await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, ''), haproxy.directory, this.options));
       this.pems = pems;
       this.leaving.clear();
     } catch (error) {
@@ -211,31 +221,11 @@ function backendsAfterRefusal(before: Plan, refused: Plan): Backend[] {
   );
 }
 
-function routesOf({ frontends, backends, https, challenges }: Plan): string {
+function routesOf({ frontends, ipv6, backends, https, challenges }: Plan): string {
   const sources = backends.map(({ returnPaths }) => returnPaths);
-  return JSON.stringify([frontends, sources, https?.rules, challenges?.thumbprint, challenges?.hosts]);
+  return JSON.stringify([frontends, ipv6, sources, https?.rules, challenges?.thumbprint, challenges?.hosts]);
 }
 
 function listenersOf({ frontends, https }: Plan): Listener[] {
   return [...frontends, ...(https === undefined ? [] : [{ port: https.port }])];
-}
-
-const IN_USE = 'another program has it';
-const LISTEN_FAULTS: Readonly<Record<string, string>> = {
-  EADDRINUSE: IN_USE,
-  EACCES: 'that needs root or CAP_NET_BIND_SERVICE',
-  EADDRNOTAVAIL: 'this host does not have that address',
-};
-
-/** Null if the port is free. */
-export async function listenFault(host: string, port: number): Promise<string | null> {
-  const server = createServer();
-  try {
-    await once(server.listen({ host, port, exclusive: true }), 'listening');
-    await once(server.close(), 'close');
-    return null;
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    return LISTEN_FAULTS[code ?? ''] ?? message;
-  }
 }

@@ -1,17 +1,26 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
 import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
 import { sourceOption, sourceRules } from './client-address.js';
+import { ipv6BindLines, ipv6PortsIn, type Ipv6Listeners } from './dual-stack.js';
+import {
+  CLIENT_USED_HTTPS,
+  FROM_WORKER,
+  forwardingRules,
+  proxyProtocolRules,
+  type Forwarding,
+} from './forwarding.js';
 import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 import { bySpecificity } from './routes.js';
 import { admissionLines, handlingLines, sharedSections } from './rules/lines.js';
 import { SET_PLAIN_PATH, plainPathCondition } from './rules/spellings.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
 
-export type Listener = Pick<Frontend, 'port' | 'address'>;
+export type Listener = Pick<Frontend, 'port' | 'address'> & { readonly hasIpv6?: boolean };
 
 interface Listening {
   readonly bind: string;
-  readonly proxies: readonly string[];
+  readonly ipv6: Ipv6Listeners | undefined;
+  readonly forwarding: Forwarding;
   readonly acmeHosts: readonly string[];
 }
 
@@ -64,16 +73,15 @@ export const REPLACED = 'tepui-worker/replaced';
 
 /**
  * `bind`: the host to listen on, an IPv6 address in brackets. `sockets`: a private directory, through which a replaced worker
- * passes requests to the current one; null for a configuration that `tepui lb` does not run. `proxies`: the addresses and subnets
- * whose connections begin with a PROXY header.
+ * passes requests to the current one; null for a configuration that `tepui lb` does not run.
  */
 export function renderConfig(
-  { frontends, backends, https, challenges, isEdge }: Plan,
+  { frontends, backends, https, challenges, isEdge, ipv6 }: Plan,
   bind: string,
   sockets: string | null,
-  proxies: readonly string[] = [],
+  forwarding: Forwarding = {},
 ): string {
-  const listening = { bind, proxies, acmeHosts: challenges?.hosts ?? [] };
+  const listening = { bind, ipv6, forwarding, acmeHosts: challenges?.hosts ?? [] };
   const sections = [
     ...sharedSections(backends, sockets),
     ...(https === undefined || sockets === null ? [] : httpsSections(https, listening, sockets)),
@@ -111,11 +119,11 @@ function httpsSections({ port, rules }: Https, listening: Listening, directory: 
 
 /**
  * A replaced worker keeps its idle connections, but takes no more changes of servers. So it routes no further request by itself.
- * The PROXY protocol keeps the client's address. Without a `scheme`, what ends TLS in front of this one sets X-Forwarded-Proto.
+ * The PROXY protocol keeps the client's address.
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
-  { bind, proxies, acmeHosts }: Listening,
+  { bind, ipv6, forwarding, acmeHosts }: Listening,
   sockets: string | null,
   scheme?: 'http' | 'https',
 ): string[][] {
@@ -125,19 +133,14 @@ function frontendSections(
   const host = address === undefined ? bind : address.includes(':') ? `[${address}]` : address;
   const name = `frontend port-${port}${address === undefined ? '' : ` # only on ${address}`}`;
   const head = [name, `mode ${mode}`, `bind ${host}:${port}${tls}`];
-  head.push(...proxies.map((source) => `tcp-request connection expect-proxy layer4 if { src ${source} }`));
-  if (scheme !== undefined && mode === 'http')
-    head.push(
-      `http-request set-header X-Forwarded-Proto ${scheme}`,
-      'http-request del-header X-Forwarded-For',
-      'http-request del-header Forwarded',
-    );
+  head.push(...ipv6BindLines(ipv6, port, tls), ...proxyProtocolRules(forwarding));
+  if (mode === 'http') head.push(...forwardingRules(forwarding, scheme));
   head.push(...plainPathLines(rules));
-  const routes = routingLines(rules);
+  const routes = routingLines(rules, forwarding);
   if (mode === 'http') routes.unshift(...challengeRules(acmeHosts));
   if (sockets === null) return [[...head, ...routes]];
   const socket = quoted(`unix@${sockets}/${port}`);
-  head.push(`bind ${socket} mode 600 accept-proxy`);
+  head.push(`bind ${socket} mode 600 accept-proxy name ${FROM_WORKER}`);
   if (mode === 'tcp') return [[...head, ...routes]];
   return [
     [
@@ -164,11 +167,22 @@ function plainPathLines(rules: readonly Rule[]): string[] {
 }
 
 /** Other spellings of a path come after the equally specific rules, so that a guard on `/API` takes nothing from a route for `/api`. */
-function routingLines(rules: readonly Rule[]): string[] {
+function routingLines(rules: readonly Rule[], forwarding: Forwarding): string[] {
   const exact = rules.map(({ anySpelling: _, ...rule }): Rule => rule);
-  return joinHosts([...exact, ...rules.filter((one) => one.anySpelling)].sort(bySpecificity)).map(
-    ({ rule, hosts }) => `use_backend ${rule.redirects ? REDIRECT : rule.backend}${conditionOf(rule, hosts)}`,
+  return joinHosts([...exact, ...rules.filter((one) => one.anySpelling)].sort(bySpecificity)).flatMap(
+    ({ rule, hosts }) => useBackendLines(rule, conditionOf(rule, hosts), forwarding),
   );
+}
+
+/** A trusted proxy may end TLS and connect over plain HTTP. A redirect would then come back for ever. */
+function useBackendLines(
+  { backend, redirects }: Rule,
+  condition: string,
+  { trustedProxies = [] }: Forwarding,
+): string[] {
+  const usual = `use_backend ${redirects ? REDIRECT : backend}${condition}`;
+  if (!redirects || trustedProxies.length === 0) return [usual];
+  return [`use_backend ${backend}${condition || ' if'} ${CLIENT_USED_HTTPS}`, usual];
 }
 
 /** They go before every route and redirect. */
@@ -186,7 +200,12 @@ function challengeRules(hosts: readonly string[]): string[] {
 /** Of a configuration that `renderConfig` wrote. */
 export function listenersIn(config: string): Listener[] {
   const found = config.matchAll(/^frontend port-(\d+)(?: # only on (\S+))?$/gm);
-  return [...found].map(([, port, address]) => ({ port: Number(port), address }));
+  const onIpv6 = ipv6PortsIn(config);
+  return [...found].map(([, port, address]) => ({
+    port: Number(port),
+    address,
+    hasIpv6: onIpv6.includes(Number(port)),
+  }));
 }
 
 /** HAProxy tries its rules in turn for each request, but looks a rule's hosts up in a tree. So neighbours that differ only in the host share one. */

@@ -1,8 +1,11 @@
 /** The load balancer, which runs in the CLI and needs nothing of a master. */
-export { Balancer, listenFault } from './balancer.js';
+export { Balancer } from './balancer.js';
 export { Certificates } from './certificates.js';
 export { Announcer } from './challenges.js';
 export { Confirmations } from './confirmations.js';
+export { IPV6_COUNTERPARTS, withIpv6 } from './dual-stack.js';
+export type { Forwarding } from './forwarding.js';
+export { listenFault } from './listen-fault.js';
 export { inGroups, labelWarnings, ungroupedWarnings } from './groups.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';

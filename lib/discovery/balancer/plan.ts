@@ -3,6 +3,7 @@ import { index, remembered } from '../../base/index.js';
 import type { ReturnPath } from '../../tools/index.js';
 import { CLAIM_IDS, type api } from '../../wire/index.js';
 import { planChallenges, type Challenges } from './challenges.js';
+import type { Ipv6Listeners } from './dual-stack.js';
 import { decideOwnership, inClaimOrder, listenerKey, type PlanOptions } from './ownership.js';
 import { RouteIndex } from './route-index.js';
 import { backendName, bySpecificity, type Route } from './routes.js';
@@ -85,6 +86,7 @@ export interface Outcome {
 
 export interface Plan {
   readonly https?: Https;
+  readonly ipv6?: Ipv6Listeners;
   readonly challenges?: Challenges;
   /** Nothing ends TLS in front of it, so what clients say about forwarding is not passed on. */
   readonly isEdge: boolean;

@@ -3,8 +3,10 @@ import { rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import path from 'node:path';
 import { formatAddress, listenError } from '../../net/index.js';
+import { ipv4OnlyWarning } from './dual-stack.js';
 import { READINESS_SOCKET } from './haproxy-config.js';
 import type { Haproxy } from './haproxy.js';
+import { IN_USE } from './listen-fault.js';
 
 /** The longest interval between the checks of common load balancers. */
 const WATCHED_MS = 300_000;
@@ -16,6 +18,7 @@ export class Readiness {
   private readonly haproxy: Haproxy;
   private readonly behindHaproxy: Server = this.newServer();
   private readonly onOwnPort: Server = this.newServer();
+  private readonly onIpv6: Server = this.newServer();
   private checkedMs = -Infinity;
   private isFailing = false;
 
@@ -42,14 +45,24 @@ export class Readiness {
     });
   }
 
+  /** Resolves with a warning if another program has the port. A host without IPv6 needs none. */
+  async openIpv6Port(host: string, port: number): Promise<string | null> {
+    return once(this.onIpv6.listen({ host, port, ipv6Only: true }), 'listening').then(
+      () => null,
+      ({ code }: NodeJS.ErrnoException) => (code === 'EADDRINUSE' ? ipv4OnlyWarning(port, IN_USE) : null),
+    );
+  }
+
   /** The port closes, so that a check which only connects fails too. */
   fail(): void {
     this.isFailing = true;
     this.onOwnPort.close();
+    this.onIpv6.close();
   }
 
   close(): void {
-    for (const server of [this.behindHaproxy, this.onOwnPort]) server.close().closeAllConnections();
+    for (const server of [this.behindHaproxy, this.onOwnPort, this.onIpv6])
+      server.close().closeAllConnections();
   }
 
   private newServer(): Server {

@@ -39,7 +39,7 @@ export interface HostExposure {
   /** The subnets of `--allow`. */
   readonly allowed: readonly string[];
   readonly items: readonly Exposure[];
-  /** Null on a host without an agent. */
+  /** Null on a host without an agent. Of two addresses that move together, it has the one that names their election. */
   readonly vrrp: { readonly floatingAddresses: readonly string[] } | null;
 }
 

@@ -1,10 +1,9 @@
 // Gathers what this host exposes, from its configuration, its sockets and the masters.
 import { lookup } from 'node:dns/promises';
-import { isIPv4 } from 'node:net';
 import { storedAgentId, type Socket } from '../../agent/index.js';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
-import { isAddressOrSubnet, isLoopbackAddress } from '../../net/index.js';
+import { isAddressOrSubnet, isLoopbackAddress, parseFloatingAddresses } from '../../net/index.js';
 import type { AgentConfig, MasterConfig } from '../../node/config/index.js';
 import { recordsIn, type Installation } from '../../packages/index.js';
 import { discoveryService } from '../../wire/index.js';
@@ -53,7 +52,9 @@ export async function surveyHost(
   );
   const unknown = [...cluster.unknown_masters, ...cluster.hosts.filter((_, i) => resolved[i]!.length === 0)];
   const addresses = resolved.flat().map(({ address }) => address);
-  const floatingAddresses = balancers.map(({ floatingAddress }) => String(floatingAddress)).filter(isIPv4);
+  const floatingAddresses = balancers.flatMap(
+    ({ floatingAddress }) => parseFloatingAddresses(String(floatingAddress))?.[0] ?? [],
+  );
   return {
     // These go into a script that root runs.
     claims: claims.map((one) => ({ ...one, alsoFrom: one.alsoFrom?.filter(isAddressOrSubnet) ?? [] })),

@@ -11,7 +11,8 @@ export interface FloatingStatus {
 }
 
 export interface FloatingOptions {
-  readonly address: string;
+  /** They move together. */
+  readonly addresses: readonly [string, ...string[]];
   readonly device: string | undefined;
   readonly password: string;
   /** With it, a provider routes the address, and every host accepts it. */
@@ -44,7 +45,7 @@ export class FloatingAddress {
   private timer: NodeJS.Timeout | undefined;
   private work: Promise<void> | null = null;
   private peers: readonly string[] = [];
-  private held: HeldAddress | null = null;
+  private readonly held: Map<string, HeldAddress> = new Map();
   private renewedTick = 0;
   private move: MoveCommand | null = null;
   private moveFailureTick = 0;
@@ -83,7 +84,7 @@ export class FloatingAddress {
     this.move?.stop();
     this.majority.close();
     await this.keepalived.stop();
-    await this.holdOn(null);
+    await this.hold([]);
   }
 
   private tick(): void {
@@ -98,26 +99,29 @@ export class FloatingAddress {
   }
 
   private async reconcile(): Promise<FloatingStatus> {
-    const { address, password, move, device } = this.options;
+    const { addresses, password, move, device } = this.options;
     this.ticks++;
     const members = this.options.members();
-    const placement = findPlacement(address, members, move === undefined ? device : 'lo');
-    if (typeof placement === 'string') {
+    const found = addresses.map((one) => findPlacement(one, members, move === undefined ? device : 'lo'));
+    const fault = found.find((one) => typeof one === 'string');
+    if (fault !== undefined) {
       this.followElection(null);
       await this.keepalived.stop();
-      await this.holdOn(null);
-      return { state: 'failed', reason: placement };
+      await this.hold([]);
+      return { state: 'failed', reason: fault };
     }
+    const placements = found.filter((one) => typeof one !== 'string');
+    const placement = placements[0]!;
     const others = members.filter((one) => one !== placement.source);
     this.peers = [...new Set([...others, ...this.peers])].slice(0, others.length + MOST_FORMER_PEERS);
     if (others.length > 0 && existsSync(SHUTDOWN_MARK)) this.resign();
     const obstacle = this.checkFitness(others);
     if (obstacle === null)
-      this.keepalived.keepRunning({ ...placement, address, password, peers: this.peers.toSorted() });
+      this.keepalived.keepRunning({ placements, password, peers: this.peers.toSorted() });
     const isElected = obstacle === null && this.keepalived.state === 'master';
     this.followElection(isElected ? placement : null);
     if (obstacle !== null) await this.keepalived.stop();
-    await this.holdOn(isElected || move !== undefined ? placement.device : null);
+    await this.hold(isElected || move !== undefined ? placements : []);
     return this.status(obstacle);
   }
 
@@ -139,7 +143,7 @@ export class FloatingAddress {
 
   /** `elected` is null unless this host is the holder. */
   private followElection(elected: Placement | null): void {
-    const { address, move } = this.options;
+    const { addresses, move } = this.options;
     if (this.move?.failure)
       [this.moveFailure, this.moveFailureTick] = [`the move command ${this.move.failure}`, this.ticks];
     else if (this.move?.hasSucceeded === true || this.ticks - this.moveFailureTick > FAILURE_TICKS)
@@ -149,22 +153,25 @@ export class FloatingAddress {
       this.move?.stop();
       this.move = null;
     } else if (move !== undefined && this.move === null) {
-      const env = { ...move.env, FLOATING_ADDRESS: address, TEPUI_HOST_IP: elected.source };
-      this.move = new MoveCommand({ ...move, env });
+      const env = { ...move.env, TEPUI_HOST_IP: elected.source };
+      this.move = new MoveCommand({ ...move, env }, addresses);
       void this.move.repeat();
     }
   }
 
-  private async holdOn(device: string | null): Promise<void> {
-    const { address } = this.options;
-    if (this.held !== null && this.held.device !== device) {
-      await this.held.remove();
-      this.held = null;
+  private async hold(placements: readonly Placement[]): Promise<void> {
+    for (const [address, held] of this.held) {
+      if (placements.some((one) => one.address === address && one.device === held.device)) continue;
+      await held.remove();
+      this.held.delete(address);
     }
-    if (device === null || (this.held !== null && this.ticks - this.renewedTick < RENEW_TICKS)) return;
-    const held = this.held ?? new HeldAddress(address, device);
-    await held.renew();
-    [this.held, this.renewedTick] = [held, this.ticks];
+    if (this.held.size === placements.length && this.ticks - this.renewedTick < RENEW_TICKS) return;
+    for (const { address, device } of placements) {
+      const held = this.held.get(address) ?? new HeldAddress(address, device);
+      await held.renew();
+      this.held.set(address, held);
+    }
+    this.renewedTick = this.ticks;
   }
 
   private status(obstacle: string | null): FloatingStatus {

@@ -1,6 +1,8 @@
 // The floating address on this host's interfaces.
+import { BlockList, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { FLOATING_LABELS, ipv4ToNumber } from '../../../base/index.js';
+import { assignedIpv6 } from '../../../net/index.js';
 import { runTool, startTool, type RunningTool } from '../../../tools/index.js';
 
 /** The kernel removes the address this long after its last renewal, so a killed load balancer leaves none behind. */
@@ -9,6 +11,7 @@ export const LIFETIME_SECONDS = 10;
 const RENEWALS_PER_BATCH = 30;
 
 export interface Placement {
+  readonly address: string;
   /** This host's own address, from which VRRP is sent. */
   readonly source: string;
   readonly sourceDevice: string;
@@ -29,21 +32,45 @@ export function findPlacement(
     .filter(({ family, internal }) => family === 'IPv4' && !internal);
   if (members.includes(address)) return "it is a host's own address; choose an unused one";
   // keepalived would delete it.
-  const permanent = assigned.find((one) => one.address === address);
+  const ipv6 = isIPv6(address) ? assignedIpv6().filter((one) => !one.isFloating) : [];
+  const permanent = [...assigned, ...ipv6].find((one) => one.address === address);
   if (permanent !== undefined && chosenDevice !== 'lo')
     return `${permanent.device} has it already; choose an unused address, or take it out of the host's network configuration`;
   const own = assigned.find((one) => members.includes(one.address));
   if (own === undefined)
     return `this host has none of the load balancers' IPv4 addresses (${members.join(', ') || 'none is known yet'})`;
-  const onLink = assigned.find(
-    (one) => ((ipv4ToNumber(one.address) ^ ipv4ToNumber(address)) & ipv4ToNumber(one.netmask)) === 0,
-  );
-  return { source: own.address, sourceDevice: own.device, device: chosenDevice ?? (onLink ?? own).device };
+  const onLink = isIPv6(address)
+    ? ipv6.find((one) => isInIpv6Subnet(address, one.address, one.prefix))
+    : assigned.find(
+        (one) => ((ipv4ToNumber(one.address) ^ ipv4ToNumber(address)) & ipv4ToNumber(one.netmask)) === 0,
+      );
+  const device = chosenDevice ?? (onLink ?? own).device;
+  if (isIPv6(address) && !ipv6.some((one) => one.device === device))
+    return `${device} has no IPv6; turn it on there, or use only an IPv4 address`;
+  return { address, source: own.address, sourceDevice: own.device, device };
 }
 
-/** In the syntax of both `ip` and keepalived. The kernel never chooses an address of scope `host` as the source of a connection to another host. */
+function isInIpv6Subnet(address: string, network: string, prefix: number): boolean {
+  const subnet = new BlockList();
+  subnet.addSubnet(network, prefix, 'ipv6');
+  return subnet.check(address, 'ipv6');
+}
+
+/**
+ * In the syntax of both `ip` and keepalived. The kernel does not choose an IPv4 address of scope `host`, or a deprecated IPv6 address,
+ * as the source of a connection to another host.
+ */
 export function addressWords(address: string, device: string): string[] {
-  return [`${address}/32`, 'dev', device, 'scope', 'host'];
+  return [
+    hostPrefix(address),
+    'dev',
+    device,
+    ...(isIPv6(address) ? ['preferred_lft', '0'] : ['scope', 'host']),
+  ];
+}
+
+function hostPrefix(address: string): string {
+  return `${address}/${isIPv6(address) ? 128 : 32}`;
 }
 
 /** The address on one interface. Most renewals are lines to an `ip -batch`, which exits at its first error. */
@@ -71,12 +98,13 @@ export class HeldAddress {
       ...addressWords(address, device),
       'valid_lft',
       seconds,
-      'preferred_lft',
-      seconds,
+      ...(isIPv6(address) ? ['nodad'] : ['preferred_lft', seconds]),
     ];
     const label = device === 'lo' ? FLOATING_LABELS.loopback : FLOATING_LABELS.link;
     // An older `ip` refuses a label that does not begin with the device's name. The address then keeps the label from keepalived.
-    const line = await ipAddress([...words, 'label', label]).catch(() => ipAddress(words));
+    const line = isIPv6(address)
+      ? await ipAddress(words)
+      : await ipAddress([...words, 'label', label]).catch(() => ipAddress(words));
     const tool = startTool('ip', ['-batch', '-'], {
       cleanEnv: true,
       timeoutMs: RENEWALS_PER_BATCH * LIFETIME_SECONDS * 1000,
@@ -88,7 +116,7 @@ export class HeldAddress {
   async remove(): Promise<void> {
     await this.endBatch();
     // Mostly keepalived has removed it. Otherwise it expires.
-    await ipAddress(['delete', `${this.address}/32`, 'dev', this.device]).catch(() => {});
+    await ipAddress(['delete', hostPrefix(this.address), 'dev', this.device]).catch(() => {});
   }
 
   private async endBatch(): Promise<void> {

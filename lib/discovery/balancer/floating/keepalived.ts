@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { FLOATING_LABELS, vrrpRouterId } from '../../../base/index.js';
@@ -8,8 +9,9 @@ import { raiseSession, toolPath } from '../../../tools/index.js';
 import { signalIfAlive } from '../haproxy.js';
 import { LIFETIME_SECONDS, addressWords, type Placement } from './host-address.js';
 
-export interface Election extends Placement {
-  readonly address: string;
+export interface Election {
+  /** The first names the election. */
+  readonly placements: readonly Placement[];
   readonly peers: readonly string[];
   readonly password: string;
 }
@@ -21,10 +23,14 @@ const WATCHDOG = `keepalived "$@" & while read -r -t ${LIFETIME_SECONDS} signal 
  * Unicast crosses routers, and keeps two clusters on one link apart. With equal priorities, a host that returns takes nothing back.
  * An address on `lo` is on every host, so keepalived then only elects.
  */
-function renderConfig({ address, peers, password, source, sourceDevice, device }: Election): string {
+function renderConfig({ placements, peers, password }: Election): string {
+  const { address, source, sourceDevice } = placements[0]!;
   const block = (name: string, lines: readonly string[]): string[] =>
     lines.length === 0 ? [] : [`${name} {`, ...lines.map((line) => `  ${line}`), '}'];
-  const held = `${addressWords(address, device).join(' ')} label ${FLOATING_LABELS.link}`;
+  const held = (ipv6: boolean): string[] =>
+    placements
+      .filter((one) => one.device !== 'lo' && isIPv6(one.address) === ipv6)
+      .map((one) => addressWords(one.address, one.device).join(' '));
   // VRRP has space for eight characters.
   const digest = createHash('sha256').update(`${address} ${password}`).digest('base64url').slice(0, 8);
   const lines = block('vrrp_instance entry', [
@@ -38,7 +44,12 @@ function renderConfig({ address, peers, password, source, sourceDevice, device }
     // Without any peer, keepalived would use multicast, and would drop the address when the first peer joins.
     ...block('unicast_peer', peers.length > 0 ? peers : ['127.0.0.1']),
     ...block('authentication', ['auth_type PASS', `auth_pass ${digest}`]),
-    ...block('virtual_ipaddress', device === 'lo' ? [] : [held]),
+    ...block(
+      'virtual_ipaddress',
+      held(false).map((line) => `${line} label ${FLOATING_LABELS.link}`),
+    ),
+    // VRRP runs over IPv4, so its packets cannot list this address. keepalived still adds and announces it.
+    ...block('virtual_ipaddress_excluded', held(true)),
   ]);
   return `${lines.join('\n')}\n`;
 }

@@ -25,9 +25,11 @@ export class MoveCommand {
   /** Another host should try. */
   hasGivenUp = false;
   private readonly settings: MoveSettings;
+  private readonly addresses: readonly string[];
   private readonly stopping: AbortController = new AbortController();
 
-  constructor(settings: MoveSettings) {
+  constructor(settings: MoveSettings, addresses: readonly string[]) {
+    this.addresses = addresses;
     this.settings = settings;
   }
 
@@ -35,7 +37,7 @@ export class MoveCommand {
     const { signal } = this.stopping;
     let failures = 0;
     while (!signal.aborted && !this.hasGivenUp) {
-      this.failure = await this.runOnce().catch((error: Error) => `did not start: ${error.message}`);
+      this.failure = await this.runForEach().catch((error: Error) => `did not start: ${error.message}`);
       failures = this.failure === null ? 0 : failures + 1;
       const pauseMs = failures > 0 ? failures * RETRY_MS : this.hasSucceeded ? REPEAT_MS : CONFIRM_MS;
       this.hasSucceeded ||= failures === 0;
@@ -49,10 +51,19 @@ export class MoveCommand {
     this.stopping.abort();
   }
 
-  private async runOnce(): Promise<string | null> {
+  /** One after the other, since a provider may lock the server during a move. */
+  private async runForEach(): Promise<string | null> {
+    for (const address of this.addresses) {
+      const failure = this.stopping.signal.aborted ? 'was stopped' : await this.runOnce(address);
+      if (failure !== null) return failure;
+    }
+    return null;
+  }
+
+  private async runOnce(address: string): Promise<string | null> {
     const { command, timeoutMs, env } = this.settings;
     const child = spawn('/bin/sh', ['-c', command], {
-      env,
+      env: { ...env, FLOATING_ADDRESS: address },
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });

@@ -1,0 +1,44 @@
+// A second listener on IPv6 for each port. One listener for both families would report IPv4 clients as `::ffff:…`.
+import { NO_ADDRESS, NO_FAMILY, listenFault } from './listen-fault.js';
+import type { Plan } from './plan.js';
+
+export interface Ipv6Listeners {
+  readonly address: string;
+  readonly ports: readonly number[];
+}
+
+/** The IPv6 address with the same reach. */
+export const IPV6_COUNTERPARTS: ReadonlyMap<string, string> = new Map([
+  ['0.0.0.0', '::'],
+  ['127.0.0.1', '::1'],
+]);
+
+/** A route that names its address gets no other. */
+export function withIpv6(plan: Plan, address: string): Plan & { readonly ipv6: Ipv6Listeners } {
+  const ports = plan.frontends.flatMap((one) => (one.address === undefined ? one.port : []));
+  return { ...plan, ipv6: { address, ports: ports.concat(plan.https?.port ?? []) } };
+}
+
+/** A port that cannot be opened on IPv6 still serves IPv4. HAProxy has the ports in `held` already. */
+export async function withAvailableIpv6(plan: Plan, address: string, held: readonly number[]): Promise<Plan> {
+  const ports: number[] = [];
+  const conflicts = [...plan.conflicts];
+  for (const port of withIpv6(plan, address).ipv6.ports) {
+    const fault = held.includes(port) ? null : await listenFault(address, port, { ipv6Only: true });
+    if (fault === null) ports.push(port);
+    else if (fault !== NO_FAMILY && fault !== NO_ADDRESS) conflicts.push(ipv4OnlyWarning(port, fault));
+  }
+  return { ...plan, conflicts, ipv6: { address, ports } };
+}
+
+export function ipv4OnlyWarning(port: number, fault: string): string {
+  return `port ${port} serves only IPv4: on IPv6, ${fault}`;
+}
+
+export function ipv6BindLines(ipv6: Ipv6Listeners | undefined, port: number, options: string): string[] {
+  return ipv6?.ports.includes(port) === true ? [`bind [${ipv6.address}]:${port} v6only${options}`] : [];
+}
+
+export function ipv6PortsIn(config: string): number[] {
+  return [...config.matchAll(/^ +bind \S+:(\d+) v6only/gm)].map(([, port]) => Number(port));
+}

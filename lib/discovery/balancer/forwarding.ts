@@ -1,0 +1,78 @@
+// Finds a request's client and scheme behind other proxies. These rules come first in a frontend, so all later ones see the result.
+
+export interface Forwarding {
+  /** The addresses and subnets whose connections begin with a PROXY header. */
+  readonly proxies?: readonly string[] | undefined;
+  /** The addresses and subnets whose X-Forwarded-For and X-Forwarded-Proto count. */
+  readonly trustedProxies?: readonly string[] | undefined;
+  /** Removes X-Real-IP and X-Forwarded-Host, unless a trusted proxy sent them. */
+  readonly dropClientHeaders?: boolean | undefined;
+}
+
+/** The name of the listener through which a replaced worker passes requests on. That worker has applied these rules already. */
+export const FROM_WORKER = 'worker';
+
+/** Holds if the client used HTTPS, perhaps only as far as a trusted proxy. Never holds without trusted proxies. */
+export const CLIENT_USED_HTTPS = '{ var(txn.scheme) -m str https }';
+
+/** HAProxy can address only the last 10 values of a header. */
+const MOST_HOPS = 10;
+/** HAProxy would match a 6to4 address against the IPv4 address in it. */
+const NOT_6TO4 = '!{ src 2002::/16 }';
+const IS_PASSED_ON = `{ so_name -m str ${FROM_WORKER} }`;
+const IS_PROXY = `tepui-proxy ${NOT_6TO4}`;
+/** The variable counts the values of X-Forwarded-For that were accepted. */
+const FROM_PROXY = '{ var(txn.hops) -m found }';
+
+export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
+  return proxies.map(
+    (source) =>
+      `tcp-request connection expect-proxy layer4 if { src ${source} }${source.includes(':') ? '' : ` ${NOT_6TO4}`}`,
+  );
+}
+
+/**
+ * `scheme` is the listener's. It is undefined if a proxy in front ends TLS, and without a list of trusted proxies, any client may be
+ * that proxy. The backends add X-Forwarded-For again, with the client's address.
+ */
+export function forwardingRules(
+  { trustedProxies = [], dropClientHeaders = false }: Forwarding,
+  scheme: 'http' | 'https' | undefined,
+): string[] {
+  const clientHeaders = dropClientHeaders ? ['X-Real-IP', 'X-Forwarded-Host'] : [];
+  const drops = clientHeaders.map((name) => `http-request del-header ${name}`);
+  const setScheme = `http-request set-header X-Forwarded-Proto ${scheme ?? 'http'}`;
+  const dropChain = ['http-request del-header X-Forwarded-For', 'http-request del-header Forwarded'];
+  if (trustedProxies.length === 0) return scheme === undefined ? drops : [setScheme, ...dropChain, ...drops];
+  return [
+    ...trustedProxies.map((source) => `acl tepui-proxy src ${source}`),
+    `http-request set-var(txn.hops) int(0) if !${IS_PASSED_ON} ${IS_PROXY}`,
+    ...[setScheme, ...drops].map((rule) => `${rule} if !${IS_PASSED_ON} !${FROM_PROXY}`),
+    `${setScheme} unless { req.hdr(x-forwarded-proto,1) -i http https }`,
+    'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto,1),lower',
+    `http-request set-header X-Forwarded-Proto %[var(txn.scheme)] if ${FROM_PROXY}`,
+    ...chainRules(),
+    // A PROXY header has one family, so a replaced worker maps an IPv4 client whose proxy came over IPv6.
+    `http-request set-src src,ipmask(32) if ${IS_PASSED_ON} { src ::ffff:0:0/96 }`,
+    ...dropChain,
+  ];
+}
+
+/** Reads X-Forwarded-For from the right, up to the first address that is no trusted proxy. It stops before a value that is no address. */
+function chainRules(): string[] {
+  const rules = [
+    // A client's open quote would hide the commas that the proxies add after it.
+    `replace-header X-Forwarded-For '^.*"(.*)$' 'unknown\\1'`,
+    // Some proxies add a port, or write an IPv4 address in its mapped form.
+    `replace-value X-Forwarded-For '^\\[([^]]*)\\](:[0-9]+)?$' '\\1'`,
+    `replace-value X-Forwarded-For '^(::ffff:)?([0-9.]{7,15})(:[0-9]+)?$' '\\2'`,
+  ].map((rule) => `http-request ${rule} if ${FROM_PROXY}`);
+  for (let hop = 1; hop <= MOST_HOPS; hop++) {
+    const address = `req.hdr_ip(x-forwarded-for,-${hop})`;
+    rules.push(
+      `http-request set-var(txn.hops) int(${hop}) if { var(txn.hops) -m int ${hop - 1} } ${IS_PROXY} { ${address} -m found }`,
+      `http-request set-src ${address} if { var(txn.hops) -m int ${hop} }`,
+    );
+  }
+  return rules;
+}
