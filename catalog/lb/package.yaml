@@ -10,7 +10,7 @@ parameters:
     default: 443
     min: 0
     max: 65535
-    description: The port of routes with a certificate. 0 if a proxy in front ends TLS, and sets X-Forwarded-For.
+    description: The port of routes with a certificate. 0 if a proxy in front ends TLS; list that in `trustedProxies`.
   readyPort:
     type: integer
     default: 0
