@@ -6,7 +6,7 @@ describe('how clients enter a cluster, on hosts in namespaces', function () {
 
   before(() => debianPackages('keepalived'));
 
-  for (const name of ['floating', 'package'])
+  for (const name of ['floating', 'package', 'ipv6'])
     it(`passes the tests of support/${name}-suite.ts`, () =>
       runNetworkSuite(new URL(`./support/${name}-suite.js`, import.meta.url)));
 

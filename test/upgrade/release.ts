@@ -32,7 +32,7 @@ export const RELEASE_0_2: Release = {
   build: ['bin/build.js'],
 };
 
-const RELEASE_0_3: Release = {
+export const RELEASE_0_3: Release = {
   commit: 'ea588cb6',
   variable: 'TEPUI_RELEASE_0_3',
   build: ['bin/build.js'],

@@ -2,6 +2,12 @@ import type { Host } from '../../outages/support/host.js';
 import { until } from '../../root/network/site.js';
 
 export const FLOATING = '10.49.0.100';
+export const FLOATING_IPV6 = 'fd49::100';
+
+/** A test must give the host this address. */
+export function ipv6Of({ address }: Host): string {
+  return `fd49::${address.split('.').at(-1)}`;
+}
 
 export async function holds(host: Host, address: string = FLOATING): Promise<boolean> {
   return (await host.sh(`ip -o address show to ${address}`)) !== '';

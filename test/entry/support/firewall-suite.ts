@@ -7,7 +7,7 @@ import { BRIDGE_ADDRESS } from '../../../chaos/hosts/host.js';
 import type { HostExposure } from '../../../lib/setup/firewall/exposure.js';
 import type { Host } from '../../outages/support/host.js';
 import { NetworkSite, until } from '../../root/network/site.js';
-import { FLOATING, soleHolder } from './addresses.js';
+import { FLOATING, ipv6Of, soleHolder } from './addresses.js';
 
 const PORTS = {
   grpc: 5060,
@@ -77,9 +77,9 @@ describe('a cluster that is closed to strangers', () => {
     return file;
   }
 
-  async function openTo(client: Host): Promise<string[]> {
+  async function openTo(client: Host, address: string = first.address): Promise<string[]> {
     const tries = Object.entries(PORTS).map(([name, port]) =>
-      client.sh(`timeout 8 bash --norc -c ': < /dev/tcp/${first.address}/${port}'`).then(
+      client.sh(`timeout 8 bash --norc -c ': < /dev/tcp/${address}/${port}'`).then(
         () => [name],
         () => [],
       ),
@@ -114,6 +114,7 @@ describe('a cluster that is closed to strangers', () => {
     weighBox();
     writeFileSync(path.join(site.dir, 'index.html'), 'hello');
     await site.setUp({ colocated: true, agents: 1, master: [`dns.allow=[${office.address}/32]`] });
+    for (const host of [first, stranger]) await host.sh(`ip address add ${ipv6Of(host)}/64 dev eth0 nodad`);
     // A listener named sshd is taken for SSH. The last lines publish a container's port as Docker does.
     await first.sh(`
       cp /usr/bin/python3 /run/sshd
@@ -232,6 +233,7 @@ describe('a cluster that is closed to strangers', () => {
     assert.doesNotMatch(rules, /10\.49\.0\.9|2001:db8|5050.*tepui-public/);
     assert.doesNotMatch(await first.sh(`sh ${script}`), /Rule (added|deleted)/);
     assert.deepEqual(await openTo(stranger), ['public', 'http', 'ssh', 'docker']);
+    assert.deepEqual(await openTo(stranger, ipv6Of(first)), ['http']);
     await assertClusterWorks();
     await first.sh('ufw disable');
   });
@@ -259,6 +261,7 @@ describe('a cluster that is closed to strangers', () => {
       2000,
     );
     assert.deepEqual(await openTo(stranger), ['public', 'http', 'ssh', 'docker']);
+    assert.deepEqual(await openTo(stranger, ipv6Of(first)), ['http']);
     await assertClusterWorks();
   });
 

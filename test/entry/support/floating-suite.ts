@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { weighBox } from '../../../chaos/hosts/box.js';
-import { BRIDGE_ADDRESS } from '../../../chaos/hosts/host.js';
+import { BRIDGE_ADDRESS, ip } from '../../../chaos/hosts/host.js';
 import { CatalogueCopy } from '../../../lib/client/internal/index.js';
 import { Host, createBridge } from '../../outages/support/host.js';
 import { until } from '../../root/network/site.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import type { TepuiProcess } from '../../support/tepui-process.js';
-import { FLOATING, holds, soleHolder } from './addresses.js';
+import { FLOATING, FLOATING_IPV6, holds, ipv6Of, soleHolder } from './addresses.js';
 
 describe('a floating address, while no master answers', () => {
   const folder = tempFolder();
@@ -155,6 +156,80 @@ describe('a floating address, while no master answers', () => {
       await reports(first, /failed: eth0 has it already/);
       await first.stop('lb', 'SIGTERM');
       await first.sh(`ip address delete ${FLOATING}/32 dev eth0`);
+    });
+  });
+
+  describe('on IPv6', () => {
+    const [first, second] = hosts;
+    const both = `${FLOATING_IPV6},${FLOATING}`;
+    const startWith = (host: Host, addresses: string, ...flags: string[]): void =>
+      start(host, '--ipv6', '--floating-address', addresses, ...flags);
+    const holders = () => Promise.all(hosts.map((host) => holds(host, FLOATING_IPV6)));
+    const assertServed = async () =>
+      assert.ok(
+        (
+          await fetch(`http://[${FLOATING_IPV6}]/.well-known/tepui/ready`, {
+            headers: { connection: 'close' },
+          })
+        ).ok,
+      );
+
+    before(async () => {
+      ip('address add fd49::254/64 dev hub nodad');
+      for (const host of hosts) await host.sh(`ip address add ${ipv6Of(host)}/64 dev eth0 nodad`);
+    });
+
+    for (const [how, addresses] of Object.entries({ alone: 'FD49:0::100', 'with an IPv4 address': both }))
+      it(`moves ${how}, and is announced to the neighbours`, async () => {
+        startWith(first, addresses);
+        await reports(first, /active/);
+        startWith(second, addresses);
+        await reports(second, /standby/);
+        assert.deepEqual(await holders(), [true, false]);
+        await assertServed();
+        assert.match(await first.sh('ip route get fd49::101'), /src fd49::1 /);
+        await first.stop('lb', 'SIGTERM');
+        await reports(second, /active/);
+        assert.deepEqual(await holders(), [false, true]);
+        assert.equal(await holds(second), addresses === both);
+        const [mac] = /(?<=ether )\S+/.exec(await second.sh('ip link show eth0'))!;
+        await until('the client knows the new holder', () =>
+          execFileSync('ip', ['neighbour', 'show', FLOATING_IPV6]).includes(mac),
+        );
+        await assertServed();
+        await second.stop('lb', 'SIGTERM');
+      });
+
+    it("stays out of a master's certificate, and leaves a host whose processes are all killed", async () => {
+      startWith(first, both);
+      await reports(first, /active/);
+      await first.start('init', ['init', '--no-start', '--dir', file('ipv6')]).whenEnded;
+      const certificate = await first.sh(
+        `openssl x509 -noout -text -in ${file('ipv6')}/master-keys/cert.pem`,
+      );
+      assert.deepEqual(certificate.match(/FD49:[\d:]+/g), ['FD49:0:0:0:0:0:0:1']);
+      await first.sh('kill -STOP $(pidof keepalived haproxy bash)');
+      await first.stop('lb', 'SIGKILL');
+      await first.sh('kill -KILL $(pidof keepalived haproxy bash | xargs -n1 | sort -rn)');
+      await until('it has expired', async () => !(await holds(first, FLOATING_IPV6)));
+    });
+
+    it("runs a provider's command for each address", async () => {
+      startWith(first, both, '--move-command', `echo $FLOATING_ADDRESS >> ${file('both')}`);
+      await reports(first, /active/);
+      assert.deepEqual(read('both').split('\n').slice(0, 2), [FLOATING, FLOATING_IPV6]);
+      ip(`route add ${FLOATING_IPV6} via ${ipv6Of(first)}`);
+      await assertServed();
+      await first.stop('lb', 'SIGTERM');
+      assert.deepEqual(await holders(), [false, false]);
+    });
+
+    it('is refused by a host that has it already, or that has no IPv6', async () => {
+      startWith(first, ipv6Of(first));
+      await reports(first, /failed: eth0 has it already/);
+      await first.sh('echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6');
+      await reports(first, /failed: eth0 has no IPv6/);
+      await first.stop('lb', 'SIGTERM');
     });
   });
 
