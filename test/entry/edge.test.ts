@@ -14,7 +14,7 @@ import {
   type Haproxy,
   type Plan,
 } from '../../lib/discovery/balancer/index.js';
-import { instance, onAddress, routed } from '../discovery/samples.js';
+import { instance, onAddress, routed, service } from '../discovery/samples.js';
 import { authority, certificate } from '../support/certificates.js';
 import { eventually } from '../support/eventually.js';
 import { HAPROXY_VERSIONS, haproxyProgram } from '../support/haproxy-versions.js';
@@ -235,6 +235,34 @@ for (const version of HAPROXY_VERSIONS)
         assert.equal(Object.keys(agent.freeSockets).length, 1);
         assert.deepEqual(await send(from, { host: 'new.test', ...sent }, { agent }), seen);
       }
+    });
+
+    it('applies allow-lists and rate limits to the client, of either family', async () => {
+      const balancer = await start({ trustedProxies, ipv6Address: '::1' });
+      const rules = {
+        allow: [CLIENT, '2001:db8:2::/48', '::1', '2002:c633:6401::/48'],
+        rate_limit: { requests: 1, seconds: 3600 },
+        headers: {},
+      };
+      const routes = [{ mode: 'http', port: 0, hosts: [], path: '', rules }];
+      await balancer.apply([
+        service('web', {
+          ...running(),
+          ports: [{ name: 'http', protocol: 'tcp', labels: {}, ruled: { routes } }],
+        }),
+      ]);
+      const as = (client: string, from = CDN) => send(from, { 'x-forwarded-for': client });
+      await eventually(async () => (await send(CDN)) === 403, 60_000);
+      assert.equal(await as(CLIENT, STRANGER), 403);
+      // The first is a 6to4 address with CLIENT in it.
+      for (const client of ['2002:c000:207::1', '2001:db8:3::1']) assert.equal(await as(client), 403);
+      assert.deepEqual(await send('::1'), direct('::1'));
+      for (const [client, neighbour] of [
+        [CLIENT, CLIENT],
+        ['2001:db8:2::1', '2001:db8:2::2'],
+        ['2002:c633:6401::1', '2002:c633:6401::2'],
+      ] as const)
+        assert.deepEqual([await as(client), await as(neighbour)], [direct(client), 429]);
     });
 
     it('serves HTTP, HTTPS and TCP on both families, but a route with an address only there', async () => {

@@ -18,7 +18,7 @@ export const CLIENT_USED_HTTPS = '{ var(txn.scheme) -m str https }';
 /** HAProxy can address only the last 10 values of a header. */
 const MOST_HOPS = 10;
 /** HAProxy would match a 6to4 address against the IPv4 address in it. */
-const NOT_6TO4 = '!{ src 2002::/16 }';
+export const NOT_6TO4 = '!{ src 2002::/16 }';
 const IS_PASSED_ON = `{ so_name -m str ${FROM_WORKER} }`;
 const IS_PROXY = `tepui-proxy ${NOT_6TO4}`;
 /** The variable counts the values of X-Forwarded-For that were accepted. */

@@ -1,4 +1,5 @@
 // HAProxy's lines for the rules of routes.
+import { NOT_6TO4 } from '../forwarding.js';
 import type { Backend } from '../plan.js';
 import { HOSTS_PER_LINE, quoted } from '../syntax.js';
 import type { Policy } from './policy.js';
@@ -21,11 +22,20 @@ export function admissionLines({ mode, policy }: Backend): string[] {
     mode === 'tcp' ? 'tcp-request content reject' : `http-request deny deny_status ${status}`;
   const { closed, allow = [], rate } = policy;
   if (closed !== undefined) return [refuse(503)];
-  const lines: string[] = [];
-  for (let at = 0; at < allow.length; at += HOSTS_PER_LINE)
-    lines.push(`acl allowed src ${allow.slice(at, at + HOSTS_PER_LINE).join(' ')}`);
-  if (allow.length > 0) lines.push(`${refuse(403)} unless allowed`);
+  const lines = allow.length === 0 ? [] : allowLines(allow, refuse(403));
   return [...lines, ...(rate === undefined ? [] : rateLines(rate)), ...spellingLines(policy)];
+}
+
+function allowLines(allow: readonly string[], refusal: string): string[] {
+  const families = [
+    { name: 'allowed4', guard: ` ${NOT_6TO4}`, sources: allow.filter((one) => !one.includes(':')) },
+    { name: 'allowed6', guard: '', sources: allow.filter((one) => one.includes(':')) },
+  ].filter(({ sources }) => sources.length > 0);
+  const lines: string[] = [];
+  for (const { name, sources } of families)
+    for (let at = 0; at < sources.length; at += HOSTS_PER_LINE)
+      lines.push(`acl ${name} src ${sources.slice(at, at + HOSTS_PER_LINE).join(' ')}`);
+  return [...lines, `${refusal} unless ${families.map(({ name, guard }) => name + guard).join(' || ')}`];
 }
 
 /** Refused requests do not count, so a client that is too fast still gets its rate. An IPv6 client has a whole /64. */
@@ -33,7 +43,7 @@ function rateLines({ id, requests, seconds }: NonNullable<Policy['rate']>): stri
   const answer = String.raw`content-type text/plain string "Too many requests.\n" hdr Retry-After ${seconds}`;
   return [
     'http-request set-var(txn.rated) src',
-    'http-request set-var(txn.rated) src,ipmask(32,64) unless { src 0.0.0.0/0 }',
+    `http-request set-var(txn.rated) src,ipmask(32,64) unless { src 0.0.0.0/0 } ${NOT_6TO4}`,
     `http-request track-sc0 str(${id}),concat(,txn.rated) table tepui-rates-${seconds}`,
     `http-request deny deny_status 429 ${answer} if { sc0_gpc0_rate ge ${requests} }`,
     'http-request sc-inc-gpc0(0)',
