@@ -6,6 +6,7 @@ import {
   declaredRoutes,
   normalizedPem,
   passwordDigests,
+  type BalancerLinks,
   type ServiceDirectory,
 } from '../discovery/index.js';
 import { hasSecret, type SecretStore } from '../master/secrets/index.js';
@@ -39,6 +40,7 @@ export function discoveryHandlers(
   replica: Replica,
   directory: ServiceDirectory,
   secrets: SecretStore,
+  links?: BalancerLinks,
 ): Handlers<DiscoveryMethods> {
   return {
     list: async ({ service }, { access }) => {
@@ -75,9 +77,9 @@ export function discoveryHandlers(
       return passwordDigests((await secrets.valueOf(name)).toString());
     },
     confirmRoutes: (request, { access }) => confirmRoutes(replica, request, access),
-    watch: ({ service, confirms = false }, stream) => {
-      watch(replica, directory, wantedBy(stream.caller.access, service), confirms, stream).catch(
-        (error: unknown) => stream.fail(asTepuiError(error)),
+    watch: (request, stream) => {
+      watch(replica, directory, links, request, stream).catch((error: unknown) =>
+        stream.fail(asTepuiError(error)),
       );
     },
   };
@@ -92,10 +94,12 @@ function isServedWith(service: Service, secret: string): boolean {
 async function watch(
   replica: Replica,
   directory: ServiceDirectory,
-  wanted: Wanted,
-  confirms: boolean,
+  links: BalancerLinks | undefined,
+  { service, confirms = false, balancer }: api.DiscoveryRequest,
   stream: ServerStream<never, api.DiscoveryReply>,
 ): Promise<void> {
+  const { access } = stream.caller;
+  const wanted = wantedBy(access, service);
   // A watcher that comes from another master must not go back in time.
   await currentState(replica);
   await directory.refreshFully();
@@ -105,7 +109,7 @@ async function watch(
   const send = (
     services: readonly Service[],
     removed: readonly string[],
-    more: Pick<api.DiscoveryReply, 'confirm_revision'> = {},
+    more: Pick<api.DiscoveryReply, 'confirm_revision' | 'question'> = {},
   ): void => {
     try {
       if (stream.queued > BACKLOG_LIMIT)
@@ -142,10 +146,15 @@ async function watch(
     if (mayConfirm(stream.caller.access)) send([], [], { confirm_revision: revision });
   };
   const stopAsking = confirms ? askForConfirmations(replica, directory, ask) : null;
+  const detach =
+    service === ''
+      ? links?.attach({ identity: balancer, access, send: (question) => send([], [], { question }) })
+      : null;
   stream.listen({
     message: () => {},
     closed: () => {
       unwatch();
+      detach?.();
       stopAsking?.();
       clearInterval(heartbeat);
       clearInterval(check);

@@ -20,6 +20,7 @@ import {
   rebootsService,
   relayService,
   restoresService,
+  routesService,
   schedulerService,
   registriesService,
   secretsService,
@@ -225,6 +226,12 @@ export const SERVICES: readonly ServiceRow[] = [
   // The handlers admit an agent for its own host, and ask others for `agent.drain`.
   row(rebootsService, { beginReboot: 'agent.call', cancelReboot: 'agent.call' }),
   row(relayService, { callAgent: 'agent.call' }),
+  row(routesService, {
+    listRoutes: 'service.read',
+    setMaintenance: 'service.write',
+    readAccessLog: 'service.read',
+    answerQuestion: 'service.read',
+  }),
   row(discoveryService, {
     list: 'service.read',
     watch: 'service.read',

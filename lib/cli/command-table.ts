@@ -24,6 +24,7 @@ const CLIENT_COMMANDS: readonly CommandRow[] = [
   ['doctor', 'inspect', 'Find what is wrong with the cluster', async () => (await import('./commands/doctor.js')).addDoctor],
   ['explain', 'inspect', 'Say why something waits, or gets no offers', async () => (await import('./commands/explain.js')).addExplain],
   ['timeline', 'inspect', 'Show what happened to something, and why', async () => (await import('./commands/timeline.js')).addTimeline],
+  ['routes', 'inspect', 'List URLs with their requests; switch maintenance', async () => (await import('./commands/routes.js')).addRoutes],
   ['top', 'inspect', 'Show what tasks use, the busiest first', async () => (await import('./commands/top.js')).addTop],
   ['tasks', 'inspect', 'List, show and kill tasks', async () => (await import('./commands/tasks.js')).addTasks],
   ['files', 'inspect', 'List and download the files of a sandbox', async () => (await import('./commands/files.js')).addFiles],

@@ -49,6 +49,7 @@ export function describeService(world: World, name: string, thumbprint = ''): ap
     ...(network && { network }),
     ...(order && { claims: { order } }),
     ...current,
+    ...(records.desired()?.maintenance && { maintenance: true }),
     created_ms: status.created_ms,
     instances: status.instances.map(
       ({ id, ordinal, agent_id, ip, address, ports, version, cluster_network, task_ids }) => ({

@@ -1,9 +1,13 @@
 export { ServiceDirectory, type DirectoryChange } from './directory.js';
 export { NameService } from './dns/index.js';
 export { prometheusTargets } from './prometheus.js';
+export { inGroups } from './balancer/groups.js';
+export { DURATION_BOUNDS_MS, NO_REQUESTS, STATUS_CLASSES, addRecent } from './balancer/traffic/counts.js';
+export { trafficOwner } from './balancer/traffic/owner.js';
+export { ANSWER_MS, BalancerLinks, mayRead } from './balancer-links.js';
 export { normalizedPem } from './balancer/pem.js';
 export { certificateWarnings } from './certificate-warnings.js';
 export { clusterHosts } from './cluster-hosts.js';
 export { acmeHosts } from './balancer/challenges.js';
-export { declaredRoutes } from './balancer/routes.js';
 export { passwordDigests, passwordWarnings } from './password-digests.js';
+export { declaredRoutes, routesOf, type Route } from './balancer/routes.js';

@@ -40,6 +40,8 @@ export const PUSH_TOPICS = {
   backupProbeAnswer: 43,
   statusQuestion: 44,
   statusAnswer: 45,
+  trafficQuestion: 50,
+  trafficAnswer: 51,
 } as const;
 
 const STREAMS_PER_BOOT = 2 ** 32;

@@ -165,6 +165,7 @@ export class MasterProcess {
       replica,
       master,
       agents,
+      directory: orchestrator.directory,
       orchestrator: orchestrator.view,
       probes,
       timings: this.timings,

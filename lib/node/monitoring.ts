@@ -20,6 +20,7 @@ type MasterParts = Pick<
   | 'master'
   | 'agents'
   | 'orchestrator'
+  | 'directory'
   | 'timings'
   | 'probes'
   | 'diskIsFull'

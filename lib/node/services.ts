@@ -30,6 +30,7 @@ import {
   keysService,
   rebootsService,
   restoresService,
+  routesService,
   volumesService,
 } from '../wire/index.js';
 import { AgentGate, type KeyRing } from '../pki/index.js';
@@ -74,8 +75,14 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(keysService, keysServiceOf(source)),
     serve(
       discoveryService,
-      discoveryHandlers(replica, source.orchestrator.directory, source.protection.secrets),
+      discoveryHandlers(
+        replica,
+        source.orchestrator.directory,
+        source.protection.secrets,
+        source.observer.traffic.links,
+      ),
     ),
+    serve(routesService, source.observer.routesHandlers()),
     serve(acmeService, acmeHandlers(source.acme)),
     serve(diagnosticsService, source.observer.handlers()),
     serve(

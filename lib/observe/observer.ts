@@ -4,7 +4,7 @@ import type { SecretStore } from '../master/secrets/index.js';
 import { expose, type Family } from '../metrics/index.js';
 import type { Handlers } from '../net/index.js';
 import { Notifier } from '../notify/index.js';
-import { agentReply, type DiagnosticsMethods, type api } from '../wire/index.js';
+import { agentReply, type DiagnosticsMethods, type RoutesMethods, type api } from '../wire/index.js';
 import { containerSupport } from './container-support.js';
 import { examine, observe } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
@@ -14,6 +14,8 @@ import { Peers } from './peers.js';
 import type { AnswerProcess, PeerQuestion, ProcessQuestion } from './questions.js';
 import { MasterShutdown } from './reboots/master-shutdown.js';
 import { RebootTurns } from './reboots/turns.js';
+import { routesHandlers } from './routes/handlers.js';
+import { TrafficSurvey } from './routes/traffic-survey.js';
 import type { ObservedMaster } from './source.js';
 import { Recorder } from './timeline/recorder.js';
 import { Timeline } from './timeline/timeline.js';
@@ -38,6 +40,7 @@ export class Observer {
   readonly metrics: MasterMetrics;
   readonly reboots: RebootTurns;
   readonly shutdown: MasterShutdown;
+  readonly traffic: TrafficSurvey;
   private readonly options: ObserverOptions;
   private readonly recorder: Recorder;
   private readonly peers: Peers<PeerQuestion>;
@@ -46,7 +49,8 @@ export class Observer {
   constructor(options: ObserverOptions) {
     this.options = options;
     this.recorder = new Recorder(options);
-    this.metrics = new MasterMetrics(options, this.recorder);
+    this.traffic = new TrafficSurvey(options);
+    this.metrics = new MasterMetrics(options, this.recorder, this.traffic);
     this.peers = new Peers(options, (question) => this.answer(question));
     this.reboots = new RebootTurns(options, () => survey(options, this.peers));
     this.shutdown = new MasterShutdown(options);
@@ -55,7 +59,13 @@ export class Observer {
 
   /** Call it before the replica starts, so that the history has what is replayed. Returns what stops it. */
   start(): () => Promise<void> {
-    const stops = [this.recorder.start(), this.peers.start(), this.reboots.start(), this.shutdown.start()];
+    const stops = [
+      this.recorder.start(),
+      this.peers.start(),
+      this.reboots.start(),
+      this.shutdown.start(),
+      this.traffic.start(),
+    ];
     const stopTraces = this.startTraces();
     return async () => {
       for (const stop of stops) stop();
@@ -65,13 +75,18 @@ export class Observer {
 
   handlers(): Handlers<DiagnosticsMethods> {
     return {
-      doctor: (_request, { access }) => examine(this.options, this.peers, this.timeline, access),
+      doctor: (_request, { access }) =>
+        examine(this.options, this.peers, this.timeline, this.traffic, access),
       whatIf: (request, caller) => answerWhatIf(this.options, request, caller),
       timeline: (request, { access }) => this.timeline.answer(request, access),
       containerSupport: (request) => containerSupport(this.options, request),
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
       supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),
     };
+  }
+
+  routesHandlers(): Handlers<RoutesMethods> {
+    return routesHandlers(this.options, this.traffic);
   }
 
   /** An agent of 0.2.0 answers UNSUPPORTED. */
@@ -99,7 +114,7 @@ export class Observer {
       ...options,
       secrets,
       agentTimeoutMs,
-      observe: () => observe(options, peers, timeline),
+      observe: () => observe(options, peers, timeline, this.traffic),
     });
   }
 

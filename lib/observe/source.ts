@@ -1,4 +1,5 @@
 import type { Access } from '../auth/index.js';
+import type { ServiceDirectory } from '../discovery/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import type { Master, MasterContext } from '../master/index.js';
 import type { HostSource } from '../metrics/index.js';
@@ -20,6 +21,7 @@ export interface ObservedMaster extends MasterContext {
   readonly master: Master;
   readonly agents: AgentService;
   readonly orchestrator: OrchestratorView;
+  readonly directory: ServiceDirectory;
   readonly timings: MasterTimings;
   readonly host: HostSource;
   readonly bootId: string;

@@ -53,6 +53,7 @@ const LACKING: Readonly<Record<string, readonly [verbs: string, reason: string]>
   reservations: ['show', 'a reservation has no name'],
   roles: ['remove', 'a role exists while something names it'],
   rollout: ['list show remove', 'it acts on a service'],
+  routes: ['remove', "a route is part of a service's spec"],
   snapshot: ['list remove', 'a snapshot is a file'],
   tasks: ['remove', 'a task is killed, and its framework decides what follows'],
 };

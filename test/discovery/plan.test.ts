@@ -13,9 +13,10 @@ describe("the load balancer's plan", () => {
     const { backends } = planOf([routed('shop/web', {}, { instances }), service('db', { instances })], {
       sharedPort: 80,
     });
-    assert.deepEqual(backends, [
-      { name: 'shop_web:http', mode: 'http', servers: ['10.0.0.1:1', '[fd00::1]:2'] },
-    ]);
+    assert.deepEqual(
+      backends.map(({ name, mode, servers }) => ({ name, mode, servers })),
+      [{ name: 'shop_web:http', mode: 'http', servers: ['10.0.0.1:1', '[fd00::1]:2'] }],
+    );
   });
 
   it("does not multiply one version's hosts by another's paths", () => {

@@ -13,6 +13,7 @@ const CLEAR = {
   ...backup('ok'),
   lastRuns: [],
   acmeHosts: [],
+  routes: { gaps: [] },
   volume: () => ({ place, limitMb: 10, isDeclared: true }),
   restores: () => [],
   isUnrevoked: () => false,
@@ -49,6 +50,7 @@ describe('a problem that the doctor no longer lists', () => {
     ['deployment-failed', 'the rollback is a day old', service('healthy', 1, { rollback_of: 2 })],
     ['job-missed', 'the next run fails', { lastRuns: [{ name: 'x', result: 'failed' }] }],
     ['acme-not-issued', 'the order is repeated', { acmeHosts: [{ service: 'x', state: 'ordering' }] }],
+    ['route-failing', 'a load balancer does not report', { routes: { gaps: ['silent'] } }],
     ['token-expiry', 'the masters have forgotten its use', { isUnrevoked: () => true }],
   ];
   for (const [code, when, sight] of cases)

@@ -12,6 +12,7 @@ import { copyLogs, patienceMs, type LogsFlags } from './files.js';
 import { untilInterrupted, withOperator } from './with-operator.js';
 
 interface MergeFlags extends LogsFlags {
+  readonly access?: boolean;
   readonly stdout?: boolean;
   readonly since?: string;
   readonly previous?: boolean;
@@ -27,6 +28,7 @@ export function addLogs(program: Command, run: Run): void {
     .option('-n, --tail <lines>', 'start this many lines before the end of each stream')
     .option('--since <time>', 'only what was written in the last 10m, or since 2030-01-31T12:00:00Z')
     .option('-p, --previous', 'the output of the process or instance that failed last')
+    .option('--access', 'print the requests to the routes of a service or group, from all load balancers')
     .option('--stdout', 'print only stdout')
     .option('--stderr', 'print only stderr')
     .option('--prefix', 'merge both streams and begin each line with its task, even if there is only one')
@@ -37,6 +39,7 @@ export function addLogs(program: Command, run: Run): void {
 function logs(context: Context<MergeFlags>, name: string): Promise<number> {
   const { flags } = context;
   const options = mergeOptions(flags);
+  if (flags.access === true) return accessLog(context, name, options);
   const needsLines =
     [flags.since, flags.previous, flags.prefix, flags.timestamps].some((one) => one !== undefined) ||
     (flags.stdout === true && flags.stderr === true);
@@ -64,6 +67,21 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
         context.io.err(`tepui: the task failed: ${printable(message)}\n`);
       return EXIT.done;
     }),
+  );
+}
+
+async function accessLog(context: Context<MergeFlags>, name: string, options: MergeOptions): Promise<number> {
+  const other = (['previous', 'stdout', 'stderr', 'framework'] as const).find(
+    (flag) => context.flags[flag] !== undefined,
+  );
+  if (other !== undefined)
+    throw new TepuiError(
+      'USAGE',
+      `--${other} selects the output of tasks, so it cannot be combined with --access`,
+    );
+  const { printAccessLog } = await import('../logs/access.js');
+  return withOperator(context, (operator) =>
+    untilInterrupted(context, (signal) => printAccessLog(context, operator, name, { ...options, signal })),
   );
 }
 

@@ -15,13 +15,14 @@ import {
   type Haproxy,
 } from '../../discovery/balancer/index.js';
 import { parseAddress } from '../../net/index.js';
-import { acmeService, discoveryService, type api } from '../../wire/index.js';
+import { acmeService, discoveryService, routesService, type api } from '../../wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import { forwardingSettings, ipv6ListenAddress, newFloatingAddress } from './entry.js';
 import { httpsPortOf, savedRoutesFile, settingsOf, stopSettings, type LbFlags } from './settings.js';
 import { labelReporter, reporter, warnOfExpiry, DAY_MS } from './reports.js';
+import { newTraffic } from './traffic.js';
 
 type Service = api.DiscoveredService;
 
@@ -75,7 +76,9 @@ export async function serve(
   });
   const { delayMs, graceMs, readyPort } = stopSettings(flags);
   const ipv6Address = ipv6ListenAddress(flags);
+  const { traffic, identity } = newTraffic(context, haproxy, warn);
   const balancer = new Balancer({
+    traffic,
     haproxy,
     hosts,
     listen: flags.listen,
@@ -125,12 +128,20 @@ export async function serve(
     await balancer.apply(services());
     void confirmations.confirm(included);
   };
+  const answer = async (question: api.BalancerQuestion): Promise<unknown> =>
+    operator.invoke(
+      routesService.methods.answerQuestion,
+      await traffic.answer(question, balancer.outcomes),
+      RETRY_MS,
+    );
   let again: NodeJS.Timeout | undefined;
   let refusal = '';
   const watch = (): void =>
     void operator.watch(discoveryService.methods.watch, {
-      request: () => ({ confirms: true }),
-      message: ({ complete, services, removed, confirm_revision: revision }) => {
+      request: () => ({ confirms: true, balancer: identity }),
+      message: ({ complete, services, removed, confirm_revision: revision, question }) => {
+        // The master reports a missing answer to its caller.
+        if (question !== undefined) answer(question).catch(() => {});
         if (revision !== undefined) {
           toConfirm = { revision };
           wake({ due: true });
@@ -183,6 +194,7 @@ export async function serve(
     await copy.close();
     if (isInCharge) await haproxy.stop(graceMs);
     await floating?.close();
+    await traffic.close();
     if (isInCharge) await rm(haproxy.directory, { recursive: true, force: true });
     readiness.close();
     await farewell;

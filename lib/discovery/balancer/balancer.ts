@@ -14,6 +14,7 @@ import { planOf, type Backend, type Plan } from './plan.js';
 import { routesOf as serviceRoutes } from './routes.js';
 import type { Passwords } from './rules/passwords.js';
 import type { ServerHosts } from './server-hosts.js';
+import type { Traffic } from './traffic/traffic.js';
 
 export interface BalancerOptions extends Forwarding {
   readonly haproxy: Haproxy;
@@ -31,6 +32,8 @@ export interface BalancerOptions extends Forwarding {
   readonly hosts?: ServerHosts | undefined;
   /** Without it, routes with `lb.basicAuth` answer 503. */
   readonly passwords?: Passwords | undefined;
+  /** Without it, requests are neither logged nor counted. */
+  readonly traffic?: Traffic | undefined;
   /** Called with each plan that has come into force and differs from the one before. */
   readonly onApplied: (plan: Plan) => void;
 }
@@ -56,6 +59,10 @@ export class Balancer {
   /** The hosts whose ACME challenges HAProxy answers now, and that have no certificate yet. */
   get waitingHosts(): readonly string[] {
     return this.applied?.challenges?.waiting ?? [];
+  }
+
+  get outcomes(): Plan['outcomes'] {
+    return this.applied?.outcomes ?? [];
   }
 
   async apply(services: readonly api.DiscoveredService[]): Promise<void> {
@@ -108,13 +115,20 @@ export class Balancer {
     const { haproxy, listen } = this.options;
     try {
       if (plan.https !== undefined) await haproxy.setCertificates(pems);
-      await haproxy.load(renderConfig(plan, listen.replace(/:\d+$/, ''), haproxy.directory, this.options));
+      const load = (one: Plan): Promise<void> =>
+        haproxy.load(renderConfig(one, listen.replace(/:\d+$/, ''), haproxy.directory, this.options));
+      await (this.options.traffic?.load(plan, load) ?? load(plan));
       this.pems = pems;
       this.leaving.clear();
     } catch (error) {
       const before = this.applied;
       if (before === null) throw error;
-      const partial = { ...before, backends: backendsAfterRefusal(before, plan) };
+      // What only a reload changes stays as it is, so that the next call tries again.
+      const backends = backendsAfterRefusal(before, plan).map((one, i) => {
+        const { owner, maintenance } = before.backends[i]!;
+        return { ...one, owner, maintenance };
+      });
+      const partial = { ...before, backends };
       if (await this.changeServers(before, partial)) this.applied = partial;
       throw error;
     } finally {
@@ -223,7 +237,16 @@ function backendsAfterRefusal(before: Plan, refused: Plan): Backend[] {
 
 function routesOf({ frontends, ipv6, backends, https, challenges }: Plan): string {
   const sources = backends.map(({ returnPaths }) => returnPaths);
-  return JSON.stringify([frontends, ipv6, sources, https?.rules, challenges?.thumbprint, challenges?.hosts]);
+  const owners = backends.map(({ owner, maintenance }) => [owner, maintenance]);
+  return JSON.stringify([
+    frontends,
+    ipv6,
+    owners,
+    sources,
+    https?.rules,
+    challenges?.thumbprint,
+    challenges?.hosts,
+  ]);
 }
 
 function listenersOf({ frontends, https }: Plan): Listener[] {

@@ -9,11 +9,13 @@ import {
   proxyProtocolRules,
   type Forwarding,
 } from './forwarding.js';
+import { MAINTENANCE_PAGE, UNAVAILABLE_PAGE } from './pages.js';
 import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
 import { bySpecificity } from './routes.js';
 import { admissionLines, handlingLines, sharedSections } from './rules/lines.js';
 import { SET_PLAIN_PATH, plainPathCondition } from './rules/spellings.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
+import { logLines } from './traffic/log-format.js';
 
 export type Listener = Pick<Frontend, 'port' | 'address'> & { readonly hasIpv6?: boolean };
 
@@ -22,6 +24,7 @@ interface Listening {
   readonly ipv6: Ipv6Listeners | undefined;
   readonly forwarding: Forwarding;
   readonly acmeHosts: readonly string[];
+  readonly logTags: Plan['logTags'];
 }
 
 /** Finds an instance that has died on a host that the masters do not hear, and a dead host whose firewall drops probes. */
@@ -48,6 +51,7 @@ defaults
   retries 3
   option redispatch 1
   option idle-close-on-response
+  ${UNAVAILABLE_PAGE}
 `;
 
 /** In HAProxy's private directory. Each line has a file of that directory, and hosts that it is served for. */
@@ -57,7 +61,7 @@ export const CERTIFICATE_LIST = 'certificates.list';
 export const READINESS_SOCKET = 'ready';
 const READINESS_PATH = '/.well-known/tepui/ready';
 
-const REDIRECT = 'tepui-https';
+export const REDIRECT = 'tepui-https';
 /** Without its port, and without the dot that ends an absolute name. */
 const HOST = 'req.hdr(host),field(1,:),lower,rtrim(.)';
 
@@ -76,12 +80,12 @@ export const REPLACED = 'tepui-worker/replaced';
  * passes requests to the current one; null for a configuration that `tepui lb` does not run.
  */
 export function renderConfig(
-  { frontends, backends, https, challenges, isEdge, ipv6 }: Plan,
+  { frontends, backends, https, challenges, isEdge, ipv6, logTags }: Plan,
   bind: string,
   sockets: string | null,
   forwarding: Forwarding = {},
 ): string {
-  const listening = { bind, ipv6, forwarding, acmeHosts: challenges?.hosts ?? [] };
+  const listening = { bind, ipv6, forwarding, acmeHosts: challenges?.hosts ?? [], logTags };
   const sections = [
     ...sharedSections(backends, sockets),
     ...(https === undefined || sockets === null ? [] : httpsSections(https, listening, sockets)),
@@ -123,7 +127,7 @@ function httpsSections({ port, rules }: Https, listening: Listening, directory: 
  */
 function frontendSections(
   { port, address, mode, rules }: Frontend,
-  { bind, ipv6, forwarding, acmeHosts }: Listening,
+  { bind, ipv6, forwarding, acmeHosts, logTags }: Listening,
   sockets: string | null,
   scheme?: 'http' | 'https',
 ): string[][] {
@@ -138,6 +142,7 @@ function frontendSections(
   head.push(...plainPathLines(rules));
   const routes = routingLines(rules, forwarding);
   if (mode === 'http') routes.unshift(...challengeRules(acmeHosts));
+  if (logTags !== undefined) head.push(...logLines(mode, logTags.get(port)!));
   if (sockets === null) return [[...head, ...routes]];
   const socket = quoted(`unix@${sockets}/${port}`);
   head.push(`bind ${socket} mode 600 accept-proxy name ${FROM_WORKER}`);
@@ -254,6 +259,7 @@ function backendLines(backend: Backend): string[] {
     `mode ${mode}`,
     ...(mode === 'http' ? ['option forwardfor', ...retries] : sourceRules(backend)),
     ...admissionLines(backend),
+    ...(backend.maintenance ? [MAINTENANCE_PAGE] : []),
     ...handlingLines(backend),
     ...servers.map((server) => `server ${serverName(server)} ${server} ${serverOptions(backend, server)}`),
   ];

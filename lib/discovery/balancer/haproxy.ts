@@ -14,6 +14,7 @@ import { lockAgainstAgeing } from './ageing.js';
 import { CERTIFICATE_LIST, listenersIn, REPLACED, type Listener } from './haproxy-config.js';
 import { argumentsOf, identityOf, lives, type ProcessIdentity } from './process-identity.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
+import { openLogPipe } from './traffic/log-pipe.js';
 
 export interface HaproxyOptions {
   readonly program: string;
@@ -30,7 +31,7 @@ const START_LIMIT_MS = 30_000;
 const POLL_MS = 20;
 const COMMAND_LIMIT_MS = 10_000;
 /** A replaced worker lives for as long as one of its connections does, and takes memory. */
-const MOST_OLD_WORKERS = 16;
+export const MOST_OLD_WORKERS = 16;
 /** Each worker would start a thread of 256 KB for every core. An included file can set another `nbthread`. */
 const MOST_THREADS = 8;
 const THREAD_LIMIT = availableParallelism() > MOST_THREADS ? `\nglobal\n  nbthread ${MOST_THREADS}\n` : '';
@@ -202,13 +203,15 @@ export class Haproxy {
   private async start(args: readonly string[]): Promise<void> {
     const { program, onOutput } = this.options;
     const isOrphan = identityOf(process.pid) !== null;
+    const log = openLogPipe(this.directory);
     const child = isOrphan
       ? spawn('/bin/sh', ['-c', START_ORPHAN, program, ...args], {
-          stdio: ['ignore', 'pipe', 'pipe', 'pipe', this.lockFd],
+          stdio: ['ignore', log ?? 'pipe', 'pipe', 'pipe', this.lockFd],
           detached: true,
         })
-      : spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-    for (const output of [child.stdout!, child.stderr!]) output.setEncoding('utf8').on('data', onOutput);
+      : spawn(program, args, { stdio: ['ignore', log ?? 'pipe', 'pipe'], detached: true });
+    if (log !== undefined) closeSync(log);
+    for (const output of [child.stdout, child.stderr]) output?.setEncoding('utf8').on('data', onOutput);
     child.on('error', (error) => onOutput(`${error.message}\n`));
     const master = isOrphan ? identityOf(Number(await readAll(child.stdio[3] as Readable))) : null;
     if (master !== null) raiseSession(master.pid);

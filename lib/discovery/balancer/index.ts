@@ -15,3 +15,6 @@ export { newHaproxy, takeOver, type HaproxySettings } from './takeover.js';
 export { ServerHosts } from './server-hosts.js';
 export { FloatingAddress, type FloatingStatus } from './floating/floating-address.js';
 export { Passwords } from './rules/passwords.js';
+export { AccessLog } from './traffic/access-log.js';
+export { parseAccessLine, type AccessEntry } from './traffic/log-format.js';
+export { Traffic } from './traffic/traffic.js';

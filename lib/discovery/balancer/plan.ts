@@ -16,11 +16,17 @@ import {
   type PolicyOptions,
 } from './rules/policy.js';
 import { spellingPolicies } from './rules/spellings.js';
+import { trafficOwner } from './traffic/owner.js';
 
 /** The ready instances of a service that serve a route, each at the port that its version names for it. */
 export interface Backend {
   /** Safe in HAProxy's configuration, and different for every service and port. */
   readonly name: string;
+  readonly service: string;
+  /** See `trafficOwner`. */
+  readonly owner: string;
+  /** It answers with the maintenance page. */
+  readonly maintenance?: true | undefined;
   readonly mode: 'http' | 'tcp';
   /** Each as `address:port`. */
   readonly servers: readonly string[];
@@ -88,6 +94,8 @@ export interface Plan {
   readonly https?: Https;
   readonly ipv6?: Ipv6Listeners;
   readonly challenges?: Challenges;
+  /** By port: the first field of its lines in the access log. Without it, nothing is logged. */
+  readonly logTags?: ReadonlyMap<number, string>;
   /** Nothing ends TLS in front of it, so what clients say about forwarding is not passed on. */
   readonly isEdge: boolean;
   readonly frontends: readonly Frontend[];
@@ -226,6 +234,9 @@ function rulesOf(
       backends.set(name, {
         name,
         mode,
+        service: service.name,
+        owner: trafficOwner(service),
+        ...(service.maintenance === true && mode === 'http' && { maintenance: true }),
         servers: serversOf(service, byVersion),
         ...(policy && { policy }),
         ...(route.keepsClient && { keepsClient: true }),
@@ -243,7 +254,14 @@ function rulesOf(
 function closedRule(route: Route, backends: Map<string, Backend>): Rule {
   const { service, host, path } = route;
   const name = `${backendName(service, [route])}:closed`;
-  backends.set(name, { name, mode: 'http', servers: [], policy: { closed: 'it is not routed' } });
+  backends.set(name, {
+    name,
+    service: service.name,
+    owner: trafficOwner(service),
+    mode: 'http',
+    servers: [],
+    policy: { closed: 'it is not routed' },
+  });
   return { host, path, backend: name, ...(path !== '' && { anySpelling: true }) };
 }
 

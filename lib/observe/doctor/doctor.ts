@@ -9,6 +9,8 @@ import type { Peers } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
 import { readCondition } from '../reboots/condition.js';
 import { readLock } from '../reboots/lock.js';
+import { listRoutes } from '../routes/list.js';
+import type { TrafficSurvey } from '../routes/traffic-survey.js';
 import type { Timeline } from '../timeline/timeline.js';
 import { visibleTo } from '../timeline/visibility.js';
 import { acmeFindings } from './acme.js';
@@ -35,6 +37,7 @@ import { examineNetwork } from './network.js';
 import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
+import { routeFindings } from './routes.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
@@ -49,9 +52,10 @@ export async function examine(
   source: ObservedMaster,
   peers: Peers<PeerQuestion>,
   timeline: Timeline,
+  traffic: TrafficSurvey,
   access: Access,
 ): Promise<api.DoctorReply> {
-  const examined = await examineFully(source, peers, timeline, access);
+  const examined = await examineFully(source, peers, timeline, traffic, access);
   const { findings, measurements } = examined;
   const isExcused = rebootExplains(source.replica.machine, examined, source.clock.wallMs());
   const shown = ranked(findings)
@@ -65,8 +69,9 @@ export async function observe(
   source: ObservedMaster,
   peers: Peers<PeerQuestion>,
   timeline: Timeline,
+  traffic: TrafficSurvey,
 ): Promise<Observation> {
-  const examined = await examineFully(source, peers, timeline, FULL_ACCESS);
+  const examined = await examineFully(source, peers, timeline, traffic, FULL_ACCESS);
   const { findings } = examined;
   const silent = await askSilentAgents(source.replica);
   const reported = new Set(
@@ -108,14 +113,16 @@ async function examineFully(
   source: ObservedMaster,
   peers: Peers<PeerQuestion>,
   timeline: Timeline,
+  traffic: TrafficSurvey,
   access: Access,
 ): Promise<Examined> {
   const { replica, clock, timing } = source;
-  const [masters, network, missingKeys, workloads] = await Promise.all([
+  const [masters, network, missingKeys, workloads, routes] = await Promise.all([
     survey(source, peers),
     examineNetwork(replica.machine, source.agents.relay),
     source.missingKeys(),
     examineWorkloads(volumeParts(source), access),
+    listRoutes(source, traffic, access, ''),
   ]);
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
@@ -162,6 +169,7 @@ async function examineFully(
     ),
     ...jobFindings(lastRuns, nowMs),
     ...acmeFindings(acmeHosts, nowMs),
+    ...routeFindings(routes, services, source.directory.services),
     ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),
@@ -181,6 +189,7 @@ async function examineFully(
     masters,
     lastRuns,
     acmeHosts,
+    routes,
     volume: (name) =>
       volumesUnder(source.orchestrator.world(), parseVolumeName(name).name).find((one) => one.name === name),
     unprobed: network.unprobed,

@@ -17,6 +17,7 @@ export interface Sight extends Workloads {
   readonly unprobed: ReadonlySet<string>;
   readonly lastRuns: readonly LastRun[];
   readonly acmeHosts: readonly api.AcmeHost[];
+  readonly routes: api.ListRoutesReply;
   readonly volume: (name: string) => Volume | undefined;
   readonly restores: (name: string) => readonly api.RestoreStatus[];
   readonly isUnrevoked: (tokenId: string) => boolean;
@@ -70,6 +71,8 @@ const job: Rule = ({ lastRuns }, { subject }) =>
 
 const certificate: Rule = ({ acmeHosts }, { subject }) =>
   acmeHosts.some((one) => one.service === subject && one.state !== 'valid');
+
+const anyBalancer: Rule = ({ routes }) => routes.gaps.length > 0;
 
 const copies: Rule = ({ copied }, { subject }) =>
   copied.some(
@@ -161,6 +164,8 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'job-missed': job,
   'acme-not-renewed': certificate,
   'acme-not-issued': certificate,
+  'route-failing': either(anyBalancer, replacedBy('route-without-balancer')),
+  'route-without-balancer': anyBalancer,
   'receiver-failing': never,
   'offer-hoarding': reporter,
   'spec-warning': never,

@@ -1,7 +1,7 @@
 import type { MetricRow } from '../../metrics/index.js';
 
 /** Of roles, and of resource names: the most that get series of their own. */
-export const MOST = { roles: 100, resources: 20, volumes: 500 } as const;
+export const MOST = { roles: 100, resources: 20, volumes: 500, routes: 500 } as const;
 
 /** Masters' metrics besides those of the process, the host, Raft and the ZooKeeper port. */
 export const MASTER_METRICS = {
@@ -144,5 +144,20 @@ export const MASTER_METRICS = {
     type: 'gauge',
     labels: ['volume', 'agent'],
     help: `What a failover to the copy would lose, for the ${MOST.volumes} oldest copies`,
+  },
+  tepui_route_requests_total: {
+    type: 'counter',
+    labels: ['service', 'route', 'balancer', 'status'],
+    help: `Requests by status class, for the ${MOST.routes} busiest routes on the load balancers of this master`,
+  },
+  tepui_route_response_duration_seconds: {
+    type: 'histogram',
+    labels: ['service', 'route', 'balancer'],
+    help: "From a request's first byte to the end of its response, for the same routes",
+  },
+  tepui_access_log_dropped_lines_total: {
+    type: 'counter',
+    labels: ['balancer'],
+    help: 'Requests that are missing from the access log, and perhaps from the counts',
   },
 } as const satisfies Record<string, MetricRow>;

@@ -23,6 +23,7 @@ import {
 } from '../../state/index.js';
 import { receiverFindings } from '../doctor/receivers.js';
 import { isRecentRollback } from '../doctor/services.js';
+import type { TrafficSurvey } from '../routes/traffic-survey.js';
 import { observedServices } from '../services.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import type { Recorder } from '../timeline/recorder.js';
@@ -32,6 +33,7 @@ import { backupValues } from './backups.js';
 import { CallMetrics } from './calls.js';
 import { MASTER_METRICS, MOST } from './catalogue.js';
 import { copyValues } from './copies.js';
+import { routeValues } from './routes.js';
 
 const STATES: readonly TaskState[] = Object.values(TASK_STATE).filter(
   (state) => state !== TASK_STATE.UNKNOWN,
@@ -52,12 +54,14 @@ const SERVICE_STATES = [
 export class MasterMetrics {
   private readonly source: ObservedMaster;
   private readonly recorder: Recorder;
+  private readonly traffic: TrafficSurvey;
   private readonly calls: CallMetrics;
   private readonly loopDelay = sampleLoopDelay();
   private readonly ended = new Map(STATES.filter(isTerminal).map((state) => [state, 0]));
   private launched = 0;
 
-  constructor(source: ObservedMaster, recorder: Recorder) {
+  constructor(source: ObservedMaster, recorder: Recorder, traffic: TrafficSurvey) {
+    this.traffic = traffic;
     this.source = source;
     this.recorder = recorder;
     this.calls = new CallMetrics(source.clock);
@@ -69,7 +73,11 @@ export class MasterMetrics {
 
   async families(): Promise<Family[]> {
     const { replica, master, timings, host, backups } = this.source;
-    const [facts, { newestMs }] = await Promise.all([hostFacts(host), backups()]);
+    const [facts, { newestMs }, { reports }] = await Promise.all([
+      hostFacts(host),
+      backups(),
+      this.traffic.ownReports(''),
+    ]);
     const services = (await observedServices(volumeParts(this.source), FULL_ACCESS)).map(
       ({ status }) => status,
     );
@@ -132,6 +140,7 @@ export class MasterMetrics {
       tepui_volume_used_bytes: used.map((one) => [{ volume: one.volume.name }, one.usedBytes]),
       tepui_volume_size_bytes: used.map((one) => [{ volume: one.volume.name }, one.limitMb * MEGABYTE]),
       ...copyValues(copied),
+      ...routeValues(reports),
       tepui_backup_timestamp_seconds: (newestMs ?? 0) / 1000,
     });
     return [...hostFamilies('master', facts, this.loopDelay), ...own];

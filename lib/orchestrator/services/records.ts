@@ -38,6 +38,8 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly claimOrder?: ClaimOrder | undefined;
   /** The id of a change whose deployment was cancelled. */
   readonly cancelled?: string;
+  /** Its HTTP routes show the maintenance page. */
+  readonly maintenance?: true | undefined;
   /** It runs no instance, whatever the spec says. */
   readonly stopped?: { readonly sinceMs: number };
   /** What the same call stopped, deleted or started, and goes first. See `sequence.ts`. */

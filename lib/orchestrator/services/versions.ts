@@ -40,6 +40,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     ...((cause === 'apply' || before?.mayRebalance) && { mayRebalance: true }),
     ...(((cause === 'apply' && spec.volumes.length > 0) || before?.limitsDumps) && { limitsDumps: true }),
     ...(before?.stopped && before.deleted !== true && { stopped: before.stopped }),
+    ...(before?.maintenance && before.deleted !== true && { maintenance: true }),
     ...(before?.virtualNumber !== undefined && { virtualNumber: before.virtualNumber }),
     ...(before?.subsetNumbers && { subsetNumbers: before.subsetNumbers }),
     ...(before?.servicePorts && before.deleted !== true && { servicePorts: before.servicePorts }),

@@ -54,6 +54,8 @@ export const FINDING_CODES = [
   'job-missed',
   'acme-not-renewed',
   'acme-not-issued',
+  'route-failing',
+  'route-without-balancer',
   'receiver-failing',
   'offer-hoarding',
   'spec-warning',

@@ -19,6 +19,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
       services: 'list show versions',
       jobs: 'list show queue history logs explain',
       rollout: 'status history',
+      routes: 'list show',
       secrets: 'list show',
       tasks: 'list show',
       files: 'list show',

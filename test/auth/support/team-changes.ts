@@ -63,6 +63,7 @@ export const OBJECTS: readonly object[] = [
     command: 'echo a > data/a; exec sleep 600',
     volumes: [{ path: 'data', size: 10, backup: { dump: 'id' } }],
   },
+  { ...SERVICE, name: 'site', instances: 0, ports: [{ name: 'http', lb: { hosts: ['site.test'] } }] },
   { ...SERVICE, name: 'idle', instances: 0, volumes: [{ path: 'data', size: 10 }] },
   { kind: 'volume', name: 'files', role: ROLE, size: 10, awaitImport: true, backup: { dump: 'id' } },
 ];
@@ -142,6 +143,7 @@ export const CHANGES: readonly Change[] = [
   command('services stop', 'web', 'Orchestrator stopServices'),
   command('services start', 'web', 'Orchestrator startServices'),
   command('services rebalance', 'web --detach', 'Orchestrator rebalanceService'),
+  command('routes maintenance', 'site on', 'Routes setMaintenance'),
   command('services restart', 'web', 'Orchestrator restartService'),
   command(
     'services kill',

@@ -1,0 +1,22 @@
+import { createHash } from 'node:crypto';
+import { hostname } from 'node:os';
+import path from 'node:path';
+import { AccessLog, Traffic, type Haproxy } from '../../discovery/balancer/index.js';
+import { parseAddress } from '../../net/index.js';
+import type { api } from '../../wire/index.js';
+import type { Context } from '../context.js';
+import { savedRoutesFile, type LbFlags } from './settings.js';
+
+/** The access log is beside the saved routes. The id names that log, so a reader goes on after a restart. */
+export function newTraffic(
+  context: Context<LbFlags>,
+  haproxy: Haproxy,
+  warn: (text: string) => void,
+): { traffic: Traffic; identity: api.BalancerIdentity } {
+  const directory = path.resolve(`${savedRoutesFile(context)}.access`);
+  const host = hostname();
+  return {
+    traffic: new Traffic(haproxy, new AccessLog(directory, warn), parseAddress(context.flags.listen).port),
+    identity: { id: createHash('sha256').update(`${host} ${directory}`).digest('hex').slice(0, 32), host },
+  };
+}

@@ -1,0 +1,48 @@
+// The maintenance page of a service's routes, and who may read their access log.
+import type { Access } from '../../auth/index.js';
+import { ORCHESTRATOR_ID, ORCHESTRATOR_PRINCIPAL, TepuiError } from '../../base/index.js';
+import type { Caller } from '../../net/index.js';
+import { hasServicePorts } from '../../spec/index.js';
+import type { Machine } from '../../state/index.js';
+import type { api } from '../../wire/index.js';
+import { usedRights } from '../launch/used-rights.js';
+import type { DesiredService } from '../services/records.js';
+import { commitWrites } from './commit.js';
+import { checkLevel } from './levels.js';
+import type { ApiParts } from './parts.js';
+import { findService } from './rights.js';
+
+/** A master below it neither passes maintenance on to load balancers, nor asks them for their counts. */
+export const ROUTE_TRAFFIC_LEVEL = 15;
+
+/** The mark is beside the spec, so it starts no deployment, and no apply or rollback changes it. */
+export async function setMaintenance(
+  parts: ApiParts,
+  caller: Caller,
+  { service, on }: api.SetRouteMaintenanceRequest,
+): Promise<api.SetRouteMaintenanceReply> {
+  let changed = false;
+  const index = await commitWrites(parts, caller, ({ world, access, mastersBelow }) => {
+    const { records, desired } = findService(world, access, 'service.write', service);
+    changed = on !== (desired.maintenance === true);
+    if (!changed) return [];
+    if (on) {
+      checkLevel('a maintenance page', ROUTE_TRAFFIC_LEVEL, mastersBelow, 'stop the service');
+      if (!hasServicePorts(desired.spec) && !desired.spec.ports.some(({ lb }) => lb?.mode === 'http'))
+        throw new TepuiError(
+          'INVALID_ARGUMENT',
+          `service ${records.name} has no HTTP route that could show a page; give a port \`lb.hosts\`, or stop the service`,
+        );
+    }
+    return [{ key: records.key, value: { ...desired, maintenance: on || undefined } }];
+  });
+  return { changed, index };
+}
+
+/** Whoever may read the output of the service's tasks may, also while it has none. */
+export function checkAccessLogRights(machine: Machine, access: Access, { spec }: DesiredService): void {
+  const framework = machine.frameworks.get(ORCHESTRATOR_ID)?.name ?? '';
+  const task = { id: spec.name, frameworkId: ORCHESTRATOR_ID, framework, owner: ORCHESTRATOR_PRINCIPAL };
+  for (const { role, user, privileged, imageOnly } of usedRights(spec))
+    access.check('sandbox.read', { ...task, role, user, privileged, imageOnly });
+}
