@@ -49,6 +49,15 @@ describe('tepui convert', () => {
     return { exitCode, out: harness.out, err: harness.err };
   }
 
+  it("says where a share's password comes from, and does not print it", async () => {
+    const text = `name: shop
+services: {app: {image: app, volumes: ["nas:/data"]}}
+volumes: {nas: {driver_opts: {type: cifs, device: //nas/x, o: "username=u,pass=hidden"}}}`;
+    const { out, err } = await convert(write('compose.yaml', text));
+    assert.match(out, /secrets set shop\/volumes\/nas\/password .* from volumes.nas.driver_opts.o/);
+    assert.doesNotMatch(out + err, /hidden/);
+  });
+
   it('prints the specs that apply makes of a Compose file, with a variable for each built image, and no secret', async () => {
     write('site.conf', 'listen 80;\n');
     write('password.txt', 'hidden-1');

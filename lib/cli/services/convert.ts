@@ -72,6 +72,8 @@ function secretCommand(
   { source }: ComposeSpecs,
   { name, at }: ComposeSpecs['needs']['secrets'][number],
 ): string {
+  if (at[0] === 'volumes')
+    return `${shellLine(['tepui', 'secrets', 'set', name, '--file', 'FILE'])}, with the password from ${at.join('.')}`;
   const { file, environment } = source.project.secrets[String(at.at(-1))]!;
   const set = ['tepui', 'secrets', 'set', name, '--file'];
   return file === undefined

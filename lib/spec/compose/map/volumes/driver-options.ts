@@ -14,6 +14,8 @@ const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
 ]);
 /** The kernel reads two commas in a password as one. */
 const PASSWORD = /(?:^|,)\s*pass(?:word)?=((?:[^,]|,,)*)/g;
+/** An option without a value has only lower-case letters, dashes and underscores. */
+const CUT_PASSWORD = new RegExp(String.raw`${PASSWORD.source},(?!\s*(?:[a-z_-]*\s*(?:,|$)|x-|[\w.-]+=))`);
 /** These mean something only in fstab, from which options are often copied. */
 const FSTAB_OPTION = /^(?:bg|nofail|_netdev|defaults|(?:no)?auto|x-systemd\..*)$/;
 /** Has the times at which the passwords were set, so that a corrected one replaces the instances. */
@@ -56,6 +58,11 @@ export function mapShare(frame: Frame, user: Workload, { mount, target, readOnly
     );
   const type = SHARE_TYPES.get(written)!;
   const password = [...o.matchAll(PASSWORD)].at(-1)?.[1]?.replaceAll(',,', ',');
+  if (CUT_PASSWORD.test(o))
+    return frame.error(
+      [...at, 'o'],
+      'has no option after the password and its comma: write each comma of a password as ,,',
+    );
   const all = o
     .replaceAll(PASSWORD, '')
     .split(',')
