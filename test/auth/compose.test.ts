@@ -155,6 +155,8 @@ services:
       `name: ${name}\nservices: {a: {image: app, volumes: ["m:/${name}"], secrets: [k]}}\n` +
       'volumes: {m: {name: media}}\nsecrets: {k: {environment: KEY, name: both}}';
     await apply(admin, project('own'));
+    const other = project('ext').replace('environment: KEY', `file: ${cluster.write('key', 'staging')}`);
+    assert.match((await apply(admin, other)).stderr, /would overwrite the secret both, which own\/a uses/);
     const second = await apply(admin, project('ext'));
     assert.equal(second.code, 0, second.stderr);
     assert.doesNotMatch(second.stderr, /passes from/);

@@ -1,18 +1,27 @@
 /** Sets the project's secrets, each only if its value has changed. */
 import { createHash } from 'node:crypto';
+import type { Operator } from '../../client/index.js';
 import { composeLines, refusal } from '../../spec/read/index.js';
-import { secretsService } from '../../wire/index.js';
+import { secretsService, type api } from '../../wire/index.js';
 import type { Action, Step } from './steps.js';
 
 const { compareSecret, setSecret } = secretsService.methods;
+
+export function compareWithStored(
+  operator: Operator,
+  name: string,
+  value: Buffer | null,
+): Promise<api.CompareSecretReply> {
+  const sha256 = value === null ? Buffer.alloc(0) : createHash('sha256').update(value).digest();
+  return operator.invoke(compareSecret, { name, sha256 });
+}
 
 export const secretStep: Step = async ({ operator, project }) => {
   const versions: Record<string, number> = {};
   const actions: Action[] = [];
   const missing = [];
   for (const { name, at, value } of project.needs.secrets) {
-    const sha256 = value === null ? Buffer.alloc(0) : createHash('sha256').update(value).digest();
-    const { updated_ms: version, equal } = await operator.invoke(compareSecret, { name, sha256 });
+    const { updated_ms: version, equal } = await compareWithStored(operator, name, value);
     if (value === null) {
       const text = `is external, but the cluster has no secret ${name}. Store it with \`tepui secrets set ${name}\``;
       if (version === 0) missing.push({ path: at, text });

@@ -157,7 +157,7 @@ function twinFinder(
 function renameFaults(twin: Spec | undefined): string[] {
   if (twin === undefined) return [];
   return [
-    `name: ${twin.name} writes to the same volume at the same path. If this is its new name, run \`tepui delete ${twin.name}\` first; the data stays. If both are to run, apply them together`,
+    `name: ${twin.name} writes to the same volume at the same path. If this is its new name, run \`tepui delete ${twin.name}\` first; the data stays. If both are to run, apply them together, or mount the volume read-only or at another path`,
   ];
 }
 

@@ -156,6 +156,12 @@ describe('a Compose project', () => {
         );
     });
 
+    it('is refused if a comma has cut a password, whose rest would be shown as an option', () => {
+      const cifs = (o: string): Spec => first(withDriver({ type: 'cifs', device: '//nas/x', o }));
+      assert.throws(() => cifs('username=u,password=sec,Ret9'), /^(?!.*Ret9).*write each comma/);
+      assert.equal(cifs('password=sec,nobrl,vers=3').networkShares[0]!.options, 'nobrl,vers=3');
+    });
+
     it('is refused without a server', () => {
       assert.throws(
         () => first(withDriver({ type: 'nfs', device: ':/export' })),
@@ -177,6 +183,17 @@ describe('a Compose project', () => {
         /volumes.data: .* has the data of shop\/app.*external: true/,
       );
       assert.deepEqual(beside(named(), named({ external: true })), { warnings: [], notes: [] });
+    });
+
+    it('is refused a path above the first one too, and is told of data that a deleted project has left', () => {
+      const below = [{ ...named()[0], ...app({ volumes: ['data:/data/17'] }) }];
+      assert.throws(() => beside(below, named()), /has the data of shop\/app.*read-only or at another path/);
+      const notes = (answers: Answers): string =>
+        checkSharing(read(named(), answers), [], {
+          usedVolumes: new Set(['volumes/shop-data']),
+        }).notes!.join();
+      assert.match(notes({}), /already has data/);
+      assert.equal(notes(deployed(...specsOf(read(named())))), '');
     });
 
     it('gets a note if it already shares the volume, as does an unrelated project', () => {
