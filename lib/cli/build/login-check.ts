@@ -15,11 +15,16 @@ const REQUEST_LIMIT_MS = 5_000;
 export function checkLogin(login: Login): Promise<LoginCheck> {
   return logIn(login).then(
     (result) => ({ result }),
-    ({ name, message, code = '' }: NodeJS.ErrnoException) => ({
-      result: 'untested',
-      reason: name === 'AbortError' ? 'no answer' : code === 'EPROTO' ? 'no TLS' : message || code,
-    }),
+    (error: Error) => ({ result: 'untested', reason: describeFailure(error) }),
   );
+}
+
+function describeFailure({ name, message, code = '' }: NodeJS.ErrnoException): string {
+  if (name === 'AbortError') return 'no answer';
+  if (code === 'EPROTO') return 'no TLS';
+  return /SELF_SIGNED|^UNABLE_TO_/.test(code)
+    ? 'its CA is unknown; name it with --registry-ca'
+    : message || code;
 }
 
 async function logIn({ address, username, password, ca }: Login): Promise<'accepted' | 'refused'> {

@@ -20,7 +20,7 @@ const LIMITS = {
   textLength: 16_384,
   attempts: 10,
 } as const;
-const NO_LOGIN = { username: '', password: '', ca: '', cache_id: 'no-login' } as const;
+const NO_LOGIN = { username: '', password: '', cache_id: 'no-login' } as const;
 
 /** The logins of `tepui registries add`. Those of one registry are one secret. */
 export class PullLoginStore {
@@ -93,7 +93,9 @@ export class PullLoginStore {
       logins.filter(({ roles }) => roles.includes(one)),
     );
     if (login === undefined && (logins.length === 0 || role === '')) return new Uint8Array(0);
-    const { username, password, ca, cache_id } = login ?? NO_LOGIN;
+    const { username, password, cache_id } = login ?? NO_LOGIN;
+    // A CA is the registry's, so that other roles get its public images, or learn that they lack a login.
+    const ca = login?.ca || (logins.findLast((one) => one.ca !== '')?.ca ?? '');
     return LOGIN.encode({ address, manager: '', username, password, ca, cache_id });
   }
 

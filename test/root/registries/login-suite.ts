@@ -1,6 +1,10 @@
 // Run by ../registries.test.ts.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import path from 'node:path';
+import { pipeline } from 'node:stream';
+import { createServer } from 'node:tls';
 import { weighBox } from '../../../chaos/hosts/box.js';
 import { volumesService } from '../../../lib/wire/index.js';
 import { SecuredCluster } from '../../auth/support/secured-cluster.js';
@@ -126,6 +130,25 @@ describe('a login of tepui registries add', () => {
   it('is stored with a warning if the caller cannot reach the registry', async () => {
     const line = `registries add 127.0.0.1:5999 --username u --password @${cluster.write('password', 'p')}`;
     assert.match(await tepui(line), /agents pull from .*cannot test the login/s);
+  });
+
+  it('asks for a private CA, which then serves the roles without a login too', async () => {
+    const { cert, key } = cluster.certificateOf('registry');
+    const front = createServer(
+      { cert, key },
+      (client) => void pipeline(client, connect(5000, '127.0.0.1'), client, () => {}),
+    );
+    await once(front.listen(5443, '127.0.0.1').unref(), 'listening');
+    const secured = image.replace(':5000', ':5443');
+    const line = `registries add 127.0.0.1:5443 --role red --username tester --password @${cluster.write('password', ACCOUNT.password)}`;
+    assert.match(await tepui(line), /--registry-ca/);
+    await assert.rejects(run('red', secured), /--registry-ca/);
+    assert.doesNotMatch(
+      await tepui(`${line} --registry-ca ${cluster.write('ca.crt', cluster.ca.cert)}`),
+      /warning/,
+    );
+    await run('red', secured);
+    await assert.rejects(run('blue', secured), /give the role blue a login/);
   });
 
   it('leaves its password in no file of a master or an agent', () => {

@@ -97,7 +97,7 @@ export function withRoleLogin(source: ImageSource, login: api.RegistryLogin | un
   const { pinned } = source;
   return {
     ...(login.username === ''
-      ? source
+      ? { ...source, ...(login.ca !== '' && { ca: login.ca }) }
       : { ...withLogin(source, login), scope: separate('layers'), loginUser: login.username }),
     key: separate(source.key),
     keyOf: (digest) => separate(source.keyOf(digest)),

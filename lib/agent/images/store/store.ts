@@ -317,6 +317,8 @@ function markUse(directory: string): void {
 function explained(message: string, { registry, auth, role, loginUser }: ImageSource): string {
   const entry = `the entry for ${registry} in containers.registries`;
   if (message.includes('HTTP response to HTTPS client')) return `${message}; set insecure in ${entry}`;
+  if (message.includes('signed by unknown authority'))
+    return `${message}; name its CA with \`tepui registries add ${registry} --registry-ca FILE\``;
   if (
     /unauthorized|authentication required|resource is denied|invalid username|403 \(?Forbidden/i.test(message)
   ) {
