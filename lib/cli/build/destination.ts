@@ -23,6 +23,8 @@ export interface Destination {
 export interface Repository {
   /** The tag's digest; null if there is no such tag. */
   find(tag: string): Promise<string | null>;
+  /** Only the cluster's own registry has it. */
+  listTags?(): Promise<string[]>;
   setTag(tag: string, digest: string): Promise<void>;
   /** Pushes the builder's image `NAME/REPOSITORY:latest` with these further tags, and resolves with its digest. */
   push(builder: Builder, tags: readonly string[], scratch: string): Promise<string>;
@@ -82,6 +84,7 @@ function ownRepository(name: string, client: RegistryClient): Repository {
       const manifest = await client.manifest(tag);
       return manifest && digestOf(manifest);
     },
+    listTags: () => client.tags(),
     setTag,
     async push(builder, tags, scratch) {
       const archive = path.join(scratch, 'image.tar');

@@ -52,6 +52,11 @@ export class RegistryClient {
     return status === 200 ? body : null;
   }
 
+  async tags(): Promise<string[]> {
+    const { status, body } = await this.call('GET', 'tags/list', [200, 404]);
+    return status === 200 ? ((JSON.parse(body.toString()) as { tags: string[] | null }).tags ?? []) : [];
+  }
+
   async blob(digest: string): Promise<Buffer> {
     return (await this.call('GET', `blobs/${digest}`, [200])).body;
   }

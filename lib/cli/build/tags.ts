@@ -17,6 +17,15 @@ export function registryTag(name: string): string {
   return `${(imageReferenceOf(name)?.tag ?? LATEST).slice(0, 100)}-tepui-${shortHash(name)}`;
 }
 
+/** The names that differ from `name` only in their tag, and that have one of these registry tags. */
+export function builtNames(name: string, tags: readonly string[]): string[] {
+  const untagged = name.slice(0, name.lastIndexOf(':'));
+  return tags
+    .map((tag) => `${untagged}:${tag.replace(/-tepui-\w+$/, '')}`)
+    .filter((one, i) => registryTag(one) === tags[i])
+    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+}
+
 /** For the push of release 0.3.0 that an apply has taken for this name. */
 export function unnamedTag(name: string): string {
   return `unnamed-tepui-${shortHash(`unnamed ${name}`)}`;

@@ -4,7 +4,9 @@ import type { Operator } from '../../client/index.js';
 import { writesSharedVolume, type Spec } from '../../spec/index.js';
 import { imageVolumePrefix, localImageName } from '../../spec/read/index.js';
 import { volumesService } from '../../wire/index.js';
+import { findDestination } from '../build/destination.js';
 import { volumeAt } from './mount-changes.js';
+import { describeOtherBuilds } from './other-builds.js';
 import type { Findings, Step, StepRun } from './steps.js';
 import { findStoredSpec } from './stored-spec.js';
 
@@ -67,18 +69,30 @@ export async function findImageVolumes(run: StepRun, unbuilt: readonly string[] 
  * A writer stops before its successor pulls, and a new service would later start without its image's volumes. Other failures
  * may pass, or be those of one agent.
  */
-async function refuseMissingImage(
-  { operator, performs, context }: StepRun,
-  spec: Spec,
-  failure: string,
-): Promise<void> {
-  if (!performs || context.flags.detach === true || !/manifest unknown|name unknown/.test(failure)) return;
+async function refuseMissingImage(run: StepRun, spec: Spec, failure: string): Promise<void> {
+  const { operator, performs, context } = run;
+  if (!performs || context.flags.detach === true) return;
+  await refuseMissingBuild(run, spec, failure);
+  if (!/manifest unknown|name unknown/.test(failure)) return;
   const stored = await findStoredSpec(operator, spec);
   const stopsWriter = stored?.kind === 'service' && stored.image !== spec.image && writesSharedVolume(stored);
   if (stored !== undefined && !stopsWriter) return;
   throw new TepuiError(
     'BAD_SPEC',
     `${spec.name} has an image that cannot be pulled: ${failure}. Correct the image's name, or push it first`,
+  );
+}
+
+/** Docker Hub denies access to a repository that does not exist. */
+async function refuseMissingBuild(run: StepRun, { name, image }: Spec, failure: string): Promise<void> {
+  const { operator, context, project } = run;
+  const need = project.needs.builds.find((one) => one.image === image);
+  if (need === undefined || project.answers.deployed?.get(name)?.image === image) return;
+  if (!/manifest unknown|name unknown|resource is denied/.test(failure)) return;
+  const others = await describeOtherBuilds(run, await findDestination(context, operator), need);
+  throw new TepuiError(
+    'BAD_SPEC',
+    `${name} has the image ${image}, which this project never built, and which cannot be pulled: ${failure}. Correct its tag, or run \`tepui apply --build\`${others}`,
   );
 }
 

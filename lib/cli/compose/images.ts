@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, imageReferenceOf } from '../../base/index.js';
 import { composeLines, type BuildNeed } from '../../spec/read/index.js';
 import { buildArguments } from '../build/arguments.js';
 import { Builder } from '../build/builder.js';
@@ -11,8 +11,9 @@ import { findDestination, type Destination, type Repository } from '../build/des
 import { withArgumentsInCacheKeys } from '../build/dockerfile.js';
 import { buildOrder } from '../build/order.js';
 import { findPush, findTag, ifPossible, pushBuild, type Push } from '../build/pushes.js';
-import { LATEST, UNNAMED, registryTag } from '../build/tags.js';
+import { LATEST, registryTag } from '../build/tags.js';
 import { printable } from '../table.js';
+import { describeOtherBuilds } from './other-builds.js';
 import type { Findings, StepRun } from './steps.js';
 
 interface FoundImage extends Push {
@@ -33,7 +34,9 @@ export async function imageStep(run: StepRun): Promise<Findings> {
   if (context.flags.build !== true) return lastImages(run, destination);
   if (destination === null)
     throw new TepuiError('USAGE', `--build needs a registry to push to. ${NO_REGISTRY}`);
-  const missing = builds.flatMap((need) => missingFiles(need).map((text) => ({ path: need.at, text })));
+  const missing = builds.flatMap((need) =>
+    [...missingFiles(need), ...badNames(need)].map((text) => ({ path: need.at, text })),
+  );
   if (missing.length > 0)
     throw new TepuiError('BAD_SPEC', composeLines(project.source, missing).join('\n       '));
   const builder = await Builder.find(context.io, context.flags.builder);
@@ -84,14 +87,6 @@ async function isUnrecorded(repository: Repository, { tag, digest, doubt }: Push
   return doubt !== undefined && (await repository.find(tag)) !== digest;
 }
 
-/** Release 0.3.0 recorded no name, so only the user knows whether its push is the one that is meant. */
-async function unnamedAdvice(destination: Destination | null, { repository }: BuildNeed): Promise<string> {
-  const digest = await destination?.use(repository, (one) => one.find(UNNAMED));
-  return digest
-    ? `. To go back to the last image that Tepui 0.3.0 pushed, use \`tepui rollout undo\`, or set image to ${destination!.name}/${repository}@${digest}`
-    : '';
-}
-
 /** As in Compose, a service that also has `image` can do without a build. */
 async function lastImages(run: StepRun, destination: Destination | null): Promise<Findings> {
   const { project, context } = run;
@@ -112,7 +107,7 @@ async function lastImages(run: StepRun, destination: Destination | null): Promis
   for (const need of unbuilt)
     notes.push({
       path: need.at,
-      text: `was never built, so ${need.image} is pulled; --build builds it${await unnamedAdvice(destination, need)}`,
+      text: `was never built, so ${need.image} is pulled; --build builds it${await describeOtherBuilds(run, destination, need)}`,
     });
   for (const { need, image, doubt } of found) {
     if (doubt === undefined) continue;
@@ -124,7 +119,22 @@ async function lastImages(run: StepRun, destination: Destination | null): Promis
   return {
     answers: { images: { ...pushed, ...Object.fromEntries(unbuilt.map(({ key, image }) => [key, image!])) } },
     warnings: composeLines(project.source, notes),
+    // A diff shows only digests.
+    notes: found
+      .filter(({ need, key, doubt }) => key === need.key && need.image !== undefined && doubt === undefined)
+      .filter(({ need, image }) => project.answers.deployed?.get(need.name)?.image !== image)
+      .map(({ need, digest }) => `${need.name}: the build of ${need.image} is ${digest}`),
   };
+}
+
+function badNames({ image, build: { tags = [] } }: BuildNeed): string[] {
+  return [image ?? [], tags]
+    .flat()
+    .filter((name) => imageReferenceOf(name) === null)
+    .map(
+      (name) =>
+        `${name} is not an image's name; a tag needs one or more letters, digits, dots, dashes or underscores`,
+    );
 }
 
 function missingFiles({

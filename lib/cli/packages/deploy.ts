@@ -175,6 +175,19 @@ async function checkOwnership(
   }
 }
 
+/** The masters name a key of a spec that the user did not write. */
+function withSizeAdvice(error: unknown, { params }: Installation): unknown {
+  if (!(error instanceof TepuiError)) return error;
+  const [, key] = /\b(cpus|mem|disk|volumes): [^:]* is more than any agent has/.exec(error.message) ?? [];
+  if (key === undefined) return error;
+  const names = Object.keys(params).filter((one) =>
+    one.toLowerCase().includes(key === 'volumes' ? 'disk' : key),
+  );
+  if (names.length === 0) return error;
+  const flags = names.map((one) => `--set ${one}=VALUE`).join(' or ');
+  return new TepuiError(error.code, `${error.message}; ask for less with ${flags}`, { cause: error });
+}
+
 async function deploy(deployment: Deployment, upgrading: boolean): Promise<number> {
   const { context, operator, found, name, before } = deployment;
   const author = before?.author ?? null;
@@ -186,7 +199,11 @@ async function deploy(deployment: Deployment, upgrading: boolean): Promise<numbe
   await checkBalancerAddresses(operator, installation);
   const { abandonVolumes } = context.flags;
   const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
-  const { changes, warnings: doubts } = await operator.services.apply(preview, options);
+  const { changes, warnings: doubts } = await operator.services
+    .apply(preview, options)
+    .catch((error: unknown) => {
+      throw withSizeAdvice(error, installation);
+    });
   const warnings = installationWarnings(installation, preview, doubts);
   context.io.err(warningLines(warnings));
   if (context.flags.dryRun === true) {

@@ -57,6 +57,8 @@ async function failureText(operator: Operator, name: string, taskId: string): Pr
     return `tepui: the last lines of the stderr of ${printable(name)}:\n${lines.map((line) => `  ${line}\n`).join('')}`;
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
+    // A task that never started has no sandbox, and its status says why.
+    if (error.code === 'NO_FILE') return '';
     return `tepui: cannot read the stderr of ${printable(`${name}: ${error.message}`)}\n`;
   }
 }

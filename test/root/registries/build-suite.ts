@@ -107,11 +107,33 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     assert.deepEqual([await builtOf('shop/app'), await builtOf('shop/worker')], ['1', '2']);
   });
 
+  it('refuses a tag that was never built or is none, and lists the builds', async () => {
+    const { version } = await cluster.admin.services.get('shop/app');
+    await assert.rejects(apply('shop', '7'), /apply --build`. Its builds include app:1, app:2, app:newest/);
+    await assert.rejects(apply('shop', 'feat/x', '--build'), /app:feat\/x is not an image's name/);
+    assert.equal((await cluster.admin.services.get('shop/app')).version, version);
+    assert.match(await apply('shop', '2', '--dry-run'), /the build of app:2 is sha256:/);
+  });
+
+  it("says how to run another project's build", async () => {
+    writeProject('staging', { app: TAGGED });
+    const [, image] = /that of shop\/app, set image to (\S+)/.exec(await apply('staging', '1', '--dry-run'))!;
+    writeProject('staging', { app: { ...TAGGED, image } });
+    await apply('staging', '1');
+    assert.equal(await builtOf('staging/app'), '1');
+  });
+
   it('keeps the tags that were applied last through a prune, and takes no other build for a missing tag', async () => {
     await asAdmin('catalog run registry prune');
     assert.doesNotMatch(await apply('shop', '1', '--dry-run'), /never built/);
     assert.match(await apply('shop', '2', '--dry-run'), /was never built, so app:2 is pulled/);
   });
+
+  it("names the package's parameter if the registry fits on no agent", () =>
+    assert.rejects(
+      asAdmin('install registry --name huge --set disk=900G --dry-run'),
+      /less with --set disk=/,
+    ));
 
   it('pulls an image that was never built', async () => {
     other.push('published', '--config.env=BUILT=elsewhere');
