@@ -1,5 +1,6 @@
 // The thread that makes one request of `client.ts`.
 import { X509Certificate, createHash, createPrivateKey } from 'node:crypto';
+import { once } from 'node:events';
 import { Agent } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -41,13 +42,23 @@ async function register({ settings, key: stored }: Registration): Promise<Result
   return { key, url: client.getAccountUrl(), thumbprint };
 }
 
-async function order({ settings, key: accountKey, accountUrl, host }: Order): Promise<Results['order']> {
+async function order({
+  settings,
+  key: accountKey,
+  accountUrl,
+  host,
+  challengeType,
+}: Order): Promise<Results['order']> {
   const client = new acme.Client({ directoryUrl: settings.directory, accountKey, accountUrl });
   const created = await client.createOrder({ identifiers: [{ type: 'dns', value: host }] });
   for (const { status, challenges } of await client.getAuthorizations(created)) {
     if (status !== 'pending') continue;
-    const challenge = challenges.find(({ type }) => type === 'http-01');
-    if (challenge === undefined) throw new Error('it offers no HTTP-01 challenge');
+    const challenge = challenges.find(({ type }) => type === challengeType);
+    if (challenge === undefined) throw new Error(`it offers no ${challengeType.toUpperCase()} challenge`);
+    if (challengeType === 'dns-01') {
+      parentPort!.postMessage(await client.getChallengeKeyAuthorization(challenge));
+      await once(parentPort!, 'message');
+    }
     if (challenge.status === 'pending') await client.completeChallenge(challenge);
   }
   if ((await settled(client, created)).status === 'invalid') {
@@ -62,7 +73,10 @@ async function order({ settings, key: accountKey, accountUrl, host }: Order): Pr
   const chain = await client.getCertificate(await settled(client, await client.finalizeOrder(created, csr)));
   const leaf = new X509Certificate(chain);
   const expiresMs = Date.parse(leaf.validTo);
-  if (leaf.checkHost(host) === undefined || !leaf.checkPrivateKey(createPrivateKey(key)))
+  const isNamed = host.startsWith('*')
+    ? (leaf.subjectAltName ?? '').split(', ').includes(`DNS:${host}`)
+    : leaf.checkHost(host) !== undefined;
+  if (!isNamed || !leaf.checkPrivateKey(createPrivateKey(key)))
     throw new Error('it sent a certificate for another name or key');
   if (expiresMs <= Date.now()) throw new Error("its certificate has expired already by the leader's clock");
   return { pem: `${key.toString()}${chain}`, expiresMs };

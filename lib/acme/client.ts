@@ -20,6 +20,7 @@ export interface Order {
   readonly key: string;
   readonly accountUrl: string;
   readonly host: string;
+  readonly challengeType: 'http-01' | 'dns-01';
 }
 
 export interface Results {
@@ -29,22 +30,35 @@ export interface Results {
 
 export type Reply<Result> = Result | { readonly problem: Problem };
 
+/** For DNS-01, the thread sends the value of the TXT record, and waits until `publish` has resolved. The deadline then starts again. */
 export async function askCa<Request extends Registration | Order>(
   request: Request,
+  publish?: (value: string) => Promise<void>,
 ): Promise<Reply<Results[Request['kind']]>> {
   const deadlineMs = DEADLINE_MS[request.kind];
-  const signal = AbortSignal.timeout(deadlineMs);
+  let signal = AbortSignal.timeout(deadlineMs);
   const worker = new Worker(new URL('./client-main.js', import.meta.url), {
     workerData: request,
     resourceLimits: { maxOldGenerationSizeMb: HEAP_MB },
-  });
+  }).on('error', () => {});
   try {
-    const [reply] = (await once(worker, 'message', { signal })) as [Reply<Results[Request['kind']]>];
-    return reply;
+    for (;;) {
+      const [reply] = (await once(worker, 'message', { signal })) as [
+        Reply<Results[Request['kind']]> | string,
+      ];
+      if (typeof reply !== 'string') return reply;
+      const detail = await publish!(reply).then(
+        () => null,
+        (error: Error) => error.message,
+      );
+      if (detail !== null) return { problem: { stage: 'record', type: '', detail, retryAfterMs: 0 } };
+      signal = AbortSignal.timeout(deadlineMs);
+      worker.postMessage('published');
+    }
   } catch (error) {
     const detail = signal.aborted ? `it did not finish in ${deadlineMs / 1000} s` : (error as Error).message;
     return { problem: { stage: 'exchange', type: '', detail, retryAfterMs: 0 } };
   } finally {
-    await worker.on('error', () => {}).terminate();
+    await worker.terminate();
   }
 }

@@ -17,6 +17,7 @@ import { filterInSlices } from '../offload/index.js';
 import { currentState, updateRecords } from '../replica/index.js';
 import type { AcmeMethods, api } from '../wire/index.js';
 import { askCa } from './client.js';
+import { addDnsZone, listDnsZones, removeDnsZone } from './dns/zone-handlers.js';
 import { explainProblem } from './problems.js';
 import { Schedule } from './schedule.js';
 import { mergeSettings } from './settings.js';
@@ -34,6 +35,9 @@ export function acmeHandlers(parts: AcmeParts): Handlers<AcmeMethods> {
     configureAcme: (request, { access }) => configure(parts, request, access.principal.name),
     renewAcmeHost: ({ host }, { access }) => renew(parts, access, host.toLowerCase()),
     announceAcmeHosts: ({ hosts }, { access }) => announce(parts, access, hosts),
+    addDnsZone: (request, caller) => addDnsZone(parts, request, caller),
+    removeDnsZone: ({ name }, { access }) => removeDnsZone(parts, name, access),
+    listDnsZones: (_, { access }) => listDnsZones(parts, access),
 
     async disableAcme() {
       const index = await updateRecords(replica, (machine) =>

@@ -6,6 +6,7 @@ import {
   hostWrite,
   isSpent,
   readHost,
+  readTxtRecords,
   recordedHosts,
   secretDeletion,
   withAttempt,
@@ -14,13 +15,16 @@ import {
   withHolder,
   type Account,
   type HostRecord,
+  type TxtRecord,
+  type Zone,
 } from '../master/acme/index.js';
 import { mapInSlices } from '../offload/index.js';
 import { updateRecords } from '../replica/index.js';
 import type { Machine, RecordWrite, StateEvent } from '../state/index.js';
 import { askCa, type Reply, type Results } from './client.js';
+import { TxtPublisher, removalTime } from './dns/publisher.js';
 import { explainProblem } from './problems.js';
-import { Schedule, nextOrder, type Situation, type Wanted } from './schedule.js';
+import { Schedule, nextOrder, type Planned, type Situation } from './schedule.js';
 import { readRoutedHosts, readSituation, type AcmeParts, type RoutedHost } from './status.js';
 
 const TICK_MS = 500;
@@ -34,6 +38,9 @@ export class Issuer {
   private readonly parts: AcmeParts;
   /** The team of each host whose order is under way. */
   private readonly running: Map<string, string> = new Map();
+  /** A zone has one order or removal at a time, since hosts can share a TXT name, and a command may replace all its values. */
+  private readonly busyZones: Set<string> = new Set();
+  private readonly publisher: TxtPublisher;
   private timer: TimerHandle | null = null;
   /** On the monotonic clock. */
   private nextStepMs = 0;
@@ -42,6 +49,7 @@ export class Issuer {
 
   constructor(parts: AcmeParts) {
     this.parts = parts;
+    this.publisher = new TxtPublisher(parts);
   }
 
   /** Returns what stops it. */
@@ -59,6 +67,7 @@ export class Issuer {
     return () => {
       forget();
       unwatch();
+      this.publisher.stop();
       this.sleep();
     };
   }
@@ -77,7 +86,9 @@ export class Issuer {
     const { replica, clock, logger } = this.parts;
     if (this.isStepping || (!this.hasNews && clock.monotonicMs() < this.nextStepMs)) return;
     const view = replica.leadership();
-    if (view.kind !== 'leading' || recordedHosts(replica.machine).length === 0) return this.sleep();
+    if (view.kind !== 'leading') return this.sleep();
+    if (recordedHosts(replica.machine).length + readTxtRecords(replica.machine).length === 0)
+      return this.sleep();
     this.isStepping = true;
     this.hasNews = false;
     const pauseMs = await this.step(view.term).catch((error: Error) => {
@@ -106,11 +117,42 @@ export class Issuer {
           ]),
       );
     await this.recordHolders(term, [...hosts.values()], situation);
-    const next = nextOrder(plans, this.running, nowMs);
+    const free = plans.filter(({ zone }) => zone === undefined || !this.busyZones.has(zone.name));
+    const next = nextOrder(free, this.running, nowMs);
     if (next !== undefined) await this.begin(term, next, situation);
-    return plans
-      .filter(({ orderMs }) => orderMs > nowMs)
-      .reduce((pauseMs, { orderMs }) => Math.min(pauseMs, orderMs - nowMs), LONGEST_PAUSE_MS);
+    const removalTimes = situation.isRehearsal ? [] : this.removeLeftRecords(situation);
+    return [...plans.map(({ orderMs }) => orderMs), ...removalTimes]
+      .filter((dueMs) => dueMs > nowMs)
+      .reduce((pauseMs, dueMs) => Math.min(pauseMs, dueMs - nowMs), LONGEST_PAUSE_MS);
+  }
+
+  /** Begins to remove what a former leader or a failed command has left. Returns when each record is due. */
+  private removeLeftRecords({ zones, nowMs }: Situation): number[] {
+    const dueTimes: number[] = [];
+    for (const record of readTxtRecords(this.parts.replica.machine)) {
+      const zone = zones.find(({ name }) => name === record.zone);
+      if (zone === undefined || this.busyZones.has(zone.name)) continue;
+      const dueMs = removalTime(record, zone);
+      dueTimes.push(dueMs);
+      if (dueMs > nowMs) continue;
+      this.busyZones.add(zone.name);
+      void this.releaseZone(zone, [record]);
+    }
+    return dueTimes;
+  }
+
+  /** Removes the records, and lets the zone's next order begin. */
+  private async releaseZone(zone: Zone, records: readonly TxtRecord[]): Promise<void> {
+    try {
+      for (const record of records) await this.publisher.remove(zone, record);
+      this.hasNews = true;
+    } catch (error) {
+      this.parts.logger.warn(
+        { zone: zone.name, reason: (error as Error).message },
+        'cannot remove a TXT record',
+      );
+    }
+    this.busyZones.delete(zone.name);
   }
 
   /** A name's holder outlasts its service, so that a later claim can tell whose certificate it finds. */
@@ -132,7 +174,7 @@ export class Issuer {
     );
   }
 
-  private async begin(term: number, { host, team }: Wanted, situation: Situation): Promise<void> {
+  private async begin(term: number, { host, team, zone }: Planned, situation: Situation): Promise<void> {
     const [account, before] = [situation.account!, situation.records.get(host)!];
     const begun = withAttempt(before, account.directory, team, situation.nowMs);
     // An order may have ended while the step was reading.
@@ -143,26 +185,49 @@ export class Issuer {
     });
     if (!isCurrent) return;
     this.running.set(host, team);
-    void this.order(account, host, situation.nowMs).finally(() => {
+    if (zone !== undefined) this.busyZones.add(zone.name);
+    const created: TxtRecord[] = [];
+    const publish = zone && ((value: string) => this.publisher.publish(term, zone, host, value, created));
+    void this.order(account, host, situation.nowMs, publish).finally(() => {
+      // The next leader may be using the same value for the same challenge, so it removes a former leader's records.
+      const view = this.parts.replica.leadership();
+      if (zone !== undefined)
+        void this.releaseZone(zone, view.kind === 'leading' && view.term === term ? created : []);
       this.running.delete(host);
       this.hasNews = true;
     });
   }
 
   /** The result is stored even if this master no longer leads, since the CA has counted it. */
-  private async order(account: Account, host: string, atMs: number): Promise<void> {
+  private async order(
+    account: Account,
+    host: string,
+    atMs: number,
+    publish?: (value: string) => Promise<void>,
+  ): Promise<void> {
     const { secrets, timers, logger } = this.parts;
+    const challengeType = publish === undefined ? 'http-01' : 'dns-01';
     const reply = await secrets
       .valueOf(ACME_ACCOUNT_SECRET)
       .then((key) =>
-        askCa({ kind: 'order', settings: account, key: key.toString(), accountUrl: account.url, host }),
+        askCa(
+          {
+            kind: 'order',
+            settings: account,
+            key: key.toString(),
+            accountUrl: account.url,
+            host,
+            challengeType,
+          },
+          publish,
+        ),
       )
       .catch((error: Error): Reply<never> => ({
         problem: { stage: 'exchange', type: '', detail: error.message, retryAfterMs: 0 },
       }));
     for (let attempt = 0; attempt < STORE_ATTEMPTS; attempt++) {
       try {
-        return await this.store(account, host, atMs, reply);
+        return await this.store(account, host, atMs, reply, challengeType === 'dns-01');
       } catch (error) {
         logger.warn({ host, reason: (error as Error).message }, 'cannot store the result of an order');
         await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve));
@@ -175,6 +240,7 @@ export class Issuer {
     host: string,
     atMs: number,
     reply: Reply<Results['order']>,
+    usesDns: boolean,
   ): Promise<void> {
     const { replica, secrets, clock, logger } = this.parts;
     const nowMs = clock.wallMs();
@@ -182,7 +248,7 @@ export class Issuer {
     if ('problem' in reply) {
       const { retryAfterMs } = reply.problem;
       const failure = {
-        message: explainProblem(reply.problem),
+        message: explainProblem(reply.problem, usesDns),
         notBeforeMs: retryAfterMs && nowMs + retryAfterMs,
       };
       await updateRecords(replica, (machine) => [

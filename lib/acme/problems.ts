@@ -4,8 +4,8 @@ import { WEEK_MS } from '../master/acme/index.js';
 const LONGEST_DETAIL = 400;
 
 export interface Problem {
-  /** The CA could not validate the name, it refused a request, or it gave no usable answer. */
-  readonly stage: 'challenge' | 'refusal' | 'exchange';
+  /** The CA could not validate the name, it refused a request, it gave no usable answer, or the TXT record is not there. */
+  readonly stage: 'challenge' | 'refusal' | 'exchange' | 'record';
   /** The last part of an error type of RFC 8555, section 6.7. Empty without one. */
   readonly type: string;
   readonly detail: string;
@@ -27,7 +27,8 @@ export function parseRetryAfter(header: string, nowMs: number): number {
   return waitMs > 0 ? Math.min(waitMs, WEEK_MS) : 0;
 }
 
-export function explainProblem({ stage, type, detail: raw }: Problem): string {
+export function explainProblem({ stage, type, detail: raw }: Problem, usesDns = false): string {
+  if (stage === 'record') return raw.slice(0, 3 * LONGEST_DETAIL).replaceAll(/\p{C}/gu, ' ');
   const detail = raw.slice(0, LONGEST_DETAIL).replaceAll(/\p{C}/gu, ' ');
   if (stage === 'exchange') return `the request to the CA failed: ${detail}`;
   if (type === 'rateLimited') return `a rate limit of the CA is reached: ${detail}`;
@@ -35,6 +36,8 @@ export function explainProblem({ stage, type, detail: raw }: Problem): string {
     return 'the CA does not know the account; an admin registers it again with `tepui acme configure`';
   if (type === 'caa') return `a CAA record of the name forbids this CA (${detail}); change that record`;
   if (stage === 'refusal') return `the CA refused the request: ${detail}`;
+  if (usesDns)
+    return `the CA did not find the TXT record (${detail}). An admin checks that the zone's command updates the name servers that the CA asks; see \`tepui dns-zones\``;
   const remedy = "Point all of the name's A and AAAA records at the load balancers";
   if (type === 'dns') return `the CA found no address for the name (${detail}). ${remedy}`;
   if (type === 'connection')

@@ -3,9 +3,12 @@ import {
   HOUR_MS,
   ORDER_WINDOW_MS,
   WEEK_MS,
+  findZone,
   ordersAt,
+  zoneFault,
   type Account,
   type HostRecord,
+  type Zone,
 } from '../master/acme/index.js';
 
 /** For the other load balancers to load what the first has announced. */
@@ -21,6 +24,7 @@ export interface Situation {
   readonly account: Account | undefined;
   readonly isRehearsal: boolean;
   readonly records: ReadonlyMap<string, HostRecord>;
+  readonly zones: readonly Zone[];
   readonly nowMs: number;
 }
 
@@ -28,10 +32,15 @@ export interface Wanted {
   readonly host: string;
   /** A top-level role, since whoever has a role can often use any number of roles below it. */
   readonly team: string;
+  /** Of the services that have the host. */
+  readonly roles: readonly string[];
 }
 
-export interface Planned extends Wanted {
-  readonly state: 'valid' | 'ordering' | 'failing' | 'limited' | 'no-account' | 'no-balancer' | 'suspended';
+export interface Planned extends Omit<Wanted, 'roles'> {
+  /** With one, the challenge is DNS-01. */
+  readonly zone?: Zone | undefined;
+  readonly state:
+    'valid' | 'ordering' | 'failing' | 'limited' | 'no-account' | 'no-balancer' | 'no-zone' | 'suspended';
   readonly reason: string;
   /** Infinity if no order is planned. */
   readonly orderMs: number;
@@ -75,8 +84,11 @@ export class Schedule {
     }
   }
 
-  plan({ host, team }: Wanted): Planned {
-    const { account, isRehearsal, records, nowMs } = this.situation;
+  plan(wanted: Wanted): Planned {
+    const { host, team } = wanted;
+    const { account, isRehearsal, records, zones, nowMs } = this.situation;
+    const fault = orderFault(zones, wanted);
+    if (fault !== null) return { host, team, state: 'no-zone', reason: fault, orderMs: Infinity, rank: 0 };
     const record = records.get(host);
     if (isRehearsal || account === undefined || record === undefined) {
       const missing = account === undefined ? 'no-account' : 'no-balancer';
@@ -84,11 +96,20 @@ export class Schedule {
       return { host, team, state, reason: WAITS[state], orderMs: Infinity, rank: 0 };
     }
     const { tries, failure } = ordersAt(record, account.directory);
-    const dueMs = dueTime(record, account.directory);
-    const limit = this.longestLimit(record, team, account);
+    const zone = findZone(zones, host);
+    // An admin who corrects a zone does not wait for the failures before that.
+    const correctedMs = zone?.updatedMs ?? -Infinity;
+    const dueMs = dueTime(record, account.directory, correctedMs);
+    const limit = this.longestLimit(record, team, account, correctedMs);
     const settledMs = Math.max(record.announcedMs, account.updatedMs) + SETTLE_MS;
     const orderMs = Math.max(dueMs, settledMs, limit.untilMs, failure?.notBeforeMs ?? 0);
-    const planned = { host, team, orderMs, rank: 2 * tries + (record.certificate === undefined ? 1 : 0) };
+    const planned = {
+      host,
+      team,
+      zone,
+      orderMs,
+      rank: 2 * tries + (record.certificate === undefined ? 1 : 0),
+    };
     if (failure !== undefined) return { ...planned, state: 'failing', reason: failure.message };
     if (tries === 0 && dueMs > nowMs) return { ...planned, state: 'valid', reason: '' };
     if (dueMs <= nowMs && limit.untilMs > nowMs)
@@ -96,12 +117,17 @@ export class Schedule {
     return { ...planned, state: 'ordering', reason: 'the leader is ordering a certificate from the CA' };
   }
 
-  private longestLimit(record: HostRecord, team: string, { directory, hostsPerWeek }: Account): Limit {
+  private longestLimit(
+    record: HostRecord,
+    team: string,
+    { directory, hostsPerWeek }: Account,
+    correctedMs: number,
+  ): Limit {
     const isFirst = record.certificate?.directory !== directory;
     const most = isFirst ? ORDERS.first : ORDERS.renewal;
     const usage = this.ofTeams.get(team) ?? noUsage();
     const failures = ordersAt(record, directory)
-      .attempts.flatMap(({ atMs, outcome }) => (outcome === 'issued' ? [] : atMs))
+      .attempts.flatMap(({ atMs, outcome }) => (outcome === 'issued' || atMs < correctedMs ? [] : atMs))
       .reverse();
     const limits: Limit[] = [
       {
@@ -125,6 +151,12 @@ export class Schedule {
   }
 }
 
+/** Why the zones allow none of the host's roles a certificate, or null. */
+export function orderFault(zones: readonly Zone[], { host, roles }: Wanted): string | null {
+  const faults = roles.map((role) => zoneFault(zones, host, role, 'acme'));
+  return faults.includes(null) ? null : faults[0]!;
+}
+
 /** The order to begin now, if any. `running` has the team of each host whose order is under way. */
 export function nextOrder(
   plans: readonly Planned[],
@@ -140,12 +172,13 @@ export function nextOrder(
 }
 
 /** The lifetime counts from when the certificate arrived, so one that the CA has backdated is not due at once. */
-function dueTime(record: HostRecord, directory: string): number {
+function dueTime(record: HostRecord, directory: string, correctedMs: number): number {
   const { certificate, requested } = record;
   const { tries, attempts } = ordersAt(record, directory);
   if (requested === true) return 0;
   const lifetimeMs = certificate === undefined ? Infinity : certificate.expiresMs - certificate.issuedMs;
   if (tries > 0) {
+    if (attempts.at(-1)!.atMs < correctedMs) return 0;
     const { firstMs, factor, longestMs, shareOfLifetime } = BACK_OFF;
     const waitMs = Math.min(firstMs * factor ** (tries - 1), longestMs, lifetimeMs * shareOfLifetime);
     return attempts.at(-1)!.atMs + Math.round(waitMs);

@@ -1,7 +1,14 @@
 // Reads which hosts need certificates, and how far each has come.
 import type { Access } from '../auth/index.js';
 import { acmeHosts, type ServiceDirectory } from '../discovery/index.js';
-import { readAccount, readHost, recordedHosts, type HostRecord } from '../master/acme/index.js';
+import {
+  readAccount,
+  readHost,
+  readTxtRecords,
+  readZones,
+  recordedHosts,
+  type HostRecord,
+} from '../master/acme/index.js';
 import type { MasterContext } from '../master/index.js';
 import type { SecretStore } from '../master/secrets/index.js';
 import { eachInSlices, mapInSlices } from '../offload/index.js';
@@ -12,11 +19,14 @@ import { Schedule, type Situation, type Wanted } from './schedule.js';
 export interface AcmeParts extends Pick<MasterContext, 'replica' | 'clock' | 'timers' | 'logger'> {
   readonly directory: ServiceDirectory;
   readonly secrets: SecretStore;
+  /** Otherwise every caller counts as an admin. */
+  readonly enforcesAccess: boolean;
 }
 
 export interface RoutedHost extends Wanted {
   /** Oldest first. Orders count against the role of the first. */
   readonly services: api.DiscoveredService[];
+  readonly roles: string[];
 }
 
 export async function readRoutedHosts({ directory }: AcmeParts): Promise<Map<string, RoutedHost>> {
@@ -26,8 +36,9 @@ export async function readRoutedHosts({ directory }: AcmeParts): Promise<Map<str
   await eachInSlices(oldestFirst, (service) => {
     const team = service.role.split('/')[0]!;
     for (const host of acmeHosts(service)) {
-      if (!hosts.has(host)) hosts.set(host, { host, team, services: [] });
+      if (!hosts.has(host)) hosts.set(host, { host, team, services: [], roles: [] });
       hosts.get(host)!.services.push(service);
+      hosts.get(host)!.roles.push(service.role);
     }
   });
   return hosts;
@@ -39,7 +50,13 @@ export async function readSituation({ replica: { machine }, clock }: AcmeParts):
     const record = readHost(machine, host);
     if (record !== undefined) records.set(host, record);
   });
-  return { account: readAccount(machine), isRehearsal: isRehearsal(machine), records, nowMs: clock.wallMs() };
+  return {
+    account: readAccount(machine),
+    isRehearsal: isRehearsal(machine),
+    records,
+    zones: readZones(machine),
+    nowMs: clock.wallMs(),
+  };
 }
 
 /** Of the services that the caller may read, or of those among them that `only` names. */
@@ -51,6 +68,11 @@ export async function hostStatuses(
   const hosts = await readRoutedHosts(parts);
   const situation = await readSituation(parts);
   const schedule = new Schedule(situation);
+  const cleanupFailures = new Map(
+    readTxtRecords(parts.replica.machine).flatMap(({ host, failure }) =>
+      failure === undefined ? [] : [[host, { cleanup_failure: failure.message }] as const],
+    ),
+  );
   const statuses = await mapInSlices([...hosts.values()], (routed): api.AcmeHost[] => {
     const service = routed.services.find(
       ({ role, name }) =>
@@ -68,6 +90,7 @@ export async function hostStatuses(
         issued_ms: certificate?.issuedMs ?? 0,
         expires_ms: certificate?.expiresMs ?? 0,
         next_order_ms: orderMs === Infinity ? 0 : orderMs,
+        ...cleanupFailures.get(host),
       },
     ];
   });

@@ -129,6 +129,9 @@ export const SERVICES: readonly ServiceRow[] = [
   row(acmeService, {
     configureAcme: 'acme.configure',
     disableAcme: 'acme.configure',
+    addDnsZone: 'acme.configure',
+    removeDnsZone: 'acme.configure',
+    listDnsZones: 'config.read',
     getAcmeStatus: 'service.read',
     renewAcmeHost: 'service.write',
     announceAcmeHosts: 'certificate.serve',

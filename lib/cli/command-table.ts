@@ -39,6 +39,7 @@ const CLIENT_COMMANDS: readonly CommandRow[] = [
 
   ['context', 'setup', 'Save clusters, and switch between them', async () => (await import('./commands/context.js')).addContext],
   ['acme', 'setup', "Get certificates for HTTPS from Let's Encrypt", async () => (await import('./commands/acme.js')).addAcme],
+  ['dns-zones', 'setup', 'Get certificates for wildcards and private sites', async () => (await import('./commands/dns-zones.js')).addDnsZones],
   ['notifications', 'setup', 'Report problems by webhook, Slack, ntfy or mail', async () => (await import('./commands/notifications.js')).addNotifications],
   ['registries', 'setup', 'Log in to image registries, and choose one for builds', async () => (await import('./commands/registries.js')).addRegistries],
   ['lb', 'setup', 'Run HAProxy in front of the services', async () => (await import('./commands/lb.js')).addLb],

@@ -156,6 +156,7 @@ export class MasterProcess {
       replica,
       directory: orchestrator.directory,
       secrets: protection.secrets,
+      enforcesAccess: config.auth?.mode === 'enforce',
     };
     const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
     const copies: CopyPlanFeed = new CopyPlanFeed(orchestrator);

@@ -11,10 +11,10 @@ export const HOST_NAME = /^(?:\*\.)?[a-z\d](?:[a-z\d-]*[a-z\d])?(?:\.[a-z\d](?:[
 export const URL_PATH = /^\/[\w.~%/@:+=-]*$/;
 
 function acmeFault(host: string): string | null {
-  if (host.startsWith('*'))
-    return 'a wildcard needs a DNS challenge. List each name, or store a certificate and use lb.certificate';
   if (/^[\d.]+$/.test(host)) return 'it is an IP address. Use a DNS name';
-  return host.includes('.') ? null : 'it has no domain. Use a full name such as shop.example.com';
+  return host.replace('*.', '').includes('.')
+    ? null
+    : 'it has no domain. Use a full name such as shop.example.com';
 }
 
 const hostNames = z

@@ -13,7 +13,7 @@ describe('lb.acme', () => {
 
   it('is refused where no certificate could be ordered', () => {
     for (const [change, message] of [
-      [{ hosts: ['*.shop.test'] }, /wildcard.*lb.certificate/],
+      [{ hosts: ['*.test'] }, /it has no domain/],
       [{ hosts: ['192.0.2.1'] }, /192.0.2.1: it is an IP address/],
       [{ hosts: ['shop'] }, /it has no domain/],
       [{ hosts: [] }, /acme: needs hosts/],
@@ -48,6 +48,7 @@ describe('the settings of the ACME account', () => {
   const situation = {
     account: ACCOUNT,
     isRehearsal: false,
+    zones: [],
     nowMs: 1,
     records: new Map([['shop.test', { announcedMs: 0, certificate }]]),
   };

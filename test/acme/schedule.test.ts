@@ -15,6 +15,7 @@ const DAY_MS = 24 * HOUR_MS;
 
 /** The records of a cluster. Each question is answered from them alone, as by a new leader. */
 class Ledger {
+  readonly zones = [];
   readonly records: Map<string, HostRecord> = new Map();
   readonly isRehearsal = false;
   account = ACCOUNT;
@@ -26,7 +27,7 @@ class Ledger {
 
   plan(host: string, team = 'a'): Planned {
     this.records.set(host, this.record(host));
-    return new Schedule(this).plan({ host, team });
+    return new Schedule(this).plan({ host, team, roles: [team] });
   }
 
   waitMs(host: string, team = 'a'): number {

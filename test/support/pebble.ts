@@ -18,6 +18,8 @@ export interface PebbleOptions {
   readonly httpPort?: number;
   /** Of its certificates. Default: 90 days. */
   readonly lifetimeSeconds?: number;
+  /** `ADDRESS:PORT` of a DNS server that it asks in place of its own. */
+  readonly dnsServer?: string | undefined;
 }
 
 /** Call it before entering a network namespace that has no way out. */
@@ -54,6 +56,7 @@ export class Pebble {
     address = '127.0.0.1',
     httpPort = 80,
     lifetimeSeconds = 90 * 86_400,
+    dnsServer,
   }: PebbleOptions): Promise<Pebble> {
     const pebble = new Pebble(dir, address, await freePort(4));
     const { acme, management, dns, dnsManagement } = pebble.listen;
@@ -79,7 +82,7 @@ export class Pebble {
       '-config',
       write('pebble.json', JSON.stringify({ pebble: config })),
       '-dnsserver',
-      dns,
+      dnsServer ?? dns,
     ]);
     const answers = async (): Promise<boolean> => {
       await pebble.curl('-o', pebble.rootFile, `https://${management}/roots/0`);

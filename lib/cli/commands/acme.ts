@@ -161,7 +161,8 @@ function hostLines(hosts: readonly api.AcmeHost[], nowMs: number): string {
   ]);
   const columns = ['HOST', 'SERVICE', 'STATE', 'EXPIRES', 'NEXT ORDER'].map((title) => ({ title }));
   const reasons = hosts.flatMap((one) => (one.state === 'valid' ? [] : certificateLine(one, nowMs)));
-  return table(columns, rows) + reasons.join('');
+  const left = hosts.flatMap(({ cleanup_failure: why }) => (why === undefined ? [] : `${printable(why)}\n`));
+  return table(columns, rows) + [...reasons, ...left].join('');
 }
 
 function accountJson({ hosts_per_week: hostsPerWeek, ...rest }: api.AcmeAccount): object {
@@ -172,6 +173,7 @@ function hostJson({
   issued_ms: issuedMs,
   expires_ms: expiresMs,
   next_order_ms: orderMs,
+  cleanup_failure: cleanupFailure,
   ...rest
 }: api.AcmeHost): object {
   return {
@@ -179,5 +181,6 @@ function hostJson({
     issuedAtMs: issuedMs || null,
     expiresAtMs: expiresMs || null,
     nextOrderAtMs: orderMs || null,
+    cleanupFailure: cleanupFailure ?? null,
   };
 }

@@ -19,8 +19,14 @@ export {
   hostWrite,
   readAccount,
   readHost,
+  readTxtRecords,
+  readZone,
+  readZones,
   recordedHosts,
   secretDeletion,
+  txtWrite,
+  zoneWrite,
   type Account,
   type Settings,
 } from './records.js';
+export { findZone, zoneFault, type TxtRecord, type Zone } from './zones.js';

@@ -1,12 +1,15 @@
-// The records of the account and of each host name, as JSON. Each is committed together with its secret.
+// The records of the account, the host names, the DNS zones and their TXT records, as JSON. A record and its secret are committed together.
 import { utf8Decode, utf8Encode } from '../../base/index.js';
 import { SECRETS_NAMESPACE } from '../secrets/index.js';
 import { ANY_VERSION, type Machine, type RecordWrite } from '../../state/index.js';
 import type { HostRecord } from './history.js';
+import type { TxtRecord, Zone } from './zones.js';
 
 export const NAMESPACE = 'acme';
 const ACCOUNT = 'account';
 const HOSTS = 'host/';
+const ZONES = 'zone/';
+const TXT_RECORDS = 'txt/';
 
 export interface Settings {
   readonly email: string;
@@ -47,6 +50,26 @@ export function hostWrite(machine: Machine, host: string, record: HostRecord | n
   return replacement(machine, HOSTS + host, record);
 }
 
+export function readZone(machine: Machine, name: string): Zone | undefined {
+  return read(machine, ZONES + name) as Zone | undefined;
+}
+
+export function readZones(machine: Machine): Zone[] {
+  return readAll(machine, ZONES) as Zone[];
+}
+
+export function zoneWrite(machine: Machine, name: string, zone: Zone | null): RecordWrite {
+  return replacement(machine, ZONES + name, zone);
+}
+
+export function readTxtRecords(machine: Machine): TxtRecord[] {
+  return readAll(machine, TXT_RECORDS) as TxtRecord[];
+}
+
+export function txtWrite(machine: Machine, { value }: TxtRecord, record: TxtRecord | null): RecordWrite {
+  return replacement(machine, TXT_RECORDS + value, record);
+}
+
 export function secretDeletion(key: string): RecordWrite {
   return { namespace: SECRETS_NAMESPACE, key, expectedVersion: ANY_VERSION, value: null };
 }
@@ -54,6 +77,10 @@ export function secretDeletion(key: string): RecordWrite {
 function read({ store }: Machine, key: string): unknown {
   const record = store.get(NAMESPACE, key);
   return record === null ? undefined : JSON.parse(utf8Decode(record.value));
+}
+
+function readAll({ store }: Machine, prefix: string): unknown[] {
+  return store.list(NAMESPACE, prefix).map(({ value }): unknown => JSON.parse(utf8Decode(value)));
 }
 
 function replacement({ store }: Machine, key: string, value: object | null): RecordWrite {

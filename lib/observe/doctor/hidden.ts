@@ -166,6 +166,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'acme-not-issued': certificate,
   'route-failing': either(anyBalancer, replacedBy('route-without-balancer')),
   'route-without-balancer': anyBalancer,
+  'acme-record-left': certificate,
   'receiver-failing': never,
   'offer-hoarding': reporter,
   'spec-warning': never,

@@ -9,6 +9,7 @@ import type { RecordsWrite, RecordWrite } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import { grantClaims, readClaimChanges } from '../claims/grant.js';
 import { leftCertificateDeletions } from '../claims/left-certificates.js';
+import { checkZoneClaims } from '../claims/zone-claims.js';
 import type { Write } from '../engine/core.js';
 import { NAMESPACE, encodeRecord } from '../engine/records.js';
 import { agentFacts } from '../host/facts.js';
@@ -85,6 +86,7 @@ export async function commitWrites(
       if (line.length > 1) return turn.then(change);
     }
     const { claimants, guard, warnings } = await grantClaims(replica, view.claims, situation.access, claims);
+    await checkZoneClaims(replica.machine, view.claims, claims);
     review?.(warnings);
     const changeId = randomUUID();
     const stamped = (key: string, value: object): object =>

@@ -56,6 +56,7 @@ export const FINDING_CODES = [
   'acme-not-issued',
   'route-failing',
   'route-without-balancer',
+  'acme-record-left',
   'receiver-failing',
   'offer-hoarding',
   'spec-warning',

@@ -58,6 +58,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     ...commands({
       backups: 'configure disable resume check prune',
       acme: 'status configure renew disable',
+      'dns-zones': 'list show add remove',
       notifications: 'list show add test remove',
       registries: 'list show add use remove',
       agents: 'list show deactivate remove',
@@ -86,7 +87,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
       'trustRegistry getRegistryLogin findRegistryServer removeRegistry addPullLogin removePullLogins',
     ),
     ...entries('Notifications', 'addReceiver testReceiver removeReceiver'),
-    ...entries('Acme', 'configureAcme disableAcme renewAcmeHost announceAcmeHosts'),
+    ...entries('Acme', 'configureAcme disableAcme renewAcmeHost announceAcmeHosts addDnsZone removeDnsZone'),
     'Diagnostics logLevel',
     ...entries('Backups', 'configureBackups findRepository disableBackups resumeCluster maintainBackups'),
     ...entries('POST', '/quota /maintenance/schedule /machine/down /machine/up'),

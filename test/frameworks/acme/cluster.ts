@@ -55,9 +55,9 @@ export class AcmeCluster extends InitCluster {
     return this.connect({ addresses: masters.map((id) => this.address(id)), token, tls, timeoutMs: 30_000 });
   }
 
-  async startCa(lifetimeSeconds = 86_400): Promise<Pebble> {
+  async startCa(lifetimeSeconds = 86_400, dnsServer?: string): Promise<Pebble> {
     const dir = path.join(this.dir, `ca-${this.cas.length}`);
-    const ca = await Pebble.start({ dir, httpPort: this.httpPort, lifetimeSeconds });
+    const ca = await Pebble.start({ dir, httpPort: this.httpPort, lifetimeSeconds, dnsServer });
     this.cas.push(ca);
     await ca.point('shop.test', '127.0.0.1');
     return ca;
