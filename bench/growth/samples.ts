@@ -13,6 +13,8 @@ export interface Sample {
   readonly key?: (place: Place) => string;
   /** Other keys that the spec then needs. */
   readonly beside?: object;
+  /** For a list in a list's item: the keys of that item, around the filled list. */
+  readonly around?: (filled: unknown, outer: Place) => object;
   /** A map next to this one that must have the same keys. */
   readonly twin?: string;
   /** A spec that must exist for the item, as its differences from a plain one. */
@@ -37,8 +39,13 @@ function unique({ item, spec }: Place): string {
   return `${spec}x${item.toString(36)}`;
 }
 
+function onRoute(keys: (filled: unknown) => object): NonNullable<Sample['around']> {
+  return (filled, port) => ({ lb: { hosts: [`${unique(port)}.test`], ...keys(filled) } });
+}
+
 const REFERENCE: Sample = { value: earlier, target: (place) => ({ name: earlier(place) }) };
 const CAPABILITY: Sample = { value: () => 'CHOWN' };
+const ADDRESS: Sample = { value: ({ item }) => `10.0.0.${item % 256}` };
 const ULIMITS =
   'as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack'.split(
     ' ',
@@ -84,6 +91,18 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   'job:parents': { ...REFERENCE, beside: { manual: false } },
   ports: { value: (place) => ({ name: word(place), lb: { hosts: ['a.test'], path: `/${unique(place)}` } }) },
   'ports.*.lb.hosts': { value: unique },
+  'ports.*.lb.allow': { ...ADDRESS, around: onRoute((allow) => ({ allow })) },
+  'ports.*.lb.redirectFrom': { value: unique, around: onRoute((redirectFrom) => ({ redirectFrom })) },
+  'ports.*.lb.routes': {
+    value: (place) => ({ path: `/${word(place)}` }),
+    around: onRoute((routes) => ({ routes })),
+  },
+  'ports.*.lb.routes.*.hosts': { value: unique, around: onRoute((hosts) => ({ routes: [{ hosts }] })) },
+  'ports.*.lb.routes.*.allow': {
+    ...ADDRESS,
+    around: onRoute((allow) => ({ routes: [{ path: '/a', allow }] })),
+  },
+  'ports.*.lb.routes.*.headers': { around: onRoute((headers) => ({ routes: [{ path: '/a', headers }] })) },
   constraints: { value: (place) => `${word(place)} LIKE a.*` },
   affinity: { ...REFERENCE, value: (place) => ({ service: earlier(place) }) },
   aliases: { value: unique },

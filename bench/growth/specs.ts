@@ -12,7 +12,7 @@ const PLAIN = {
 /** With `count` items. A list inside another list continues in that one's next item when it is full. */
 export function filledSpec(collection: Collection, count: number, spec: number): object {
   const { kind, path, shape } = collection;
-  const { key = word, value = word, beside, twin } = sampleFor(collectionName(collection));
+  const { key = word, value = word, beside, twin, around } = sampleFor(collectionName(collection));
   const filled = (some: readonly Place[]): unknown =>
     shape.type === 'array' ? some.map(value) : Object.fromEntries(some.map((one) => [key(one), value(one)]));
   const placed = (at: string, some: readonly Place[]): object => ({
@@ -25,10 +25,13 @@ export function filledSpec(collection: Collection, count: number, spec: number):
   if (innerPath === undefined) return { ...plain, ...placed(path, all) };
   const outer = sampleFor(outerPath);
   const length = shape.maxItems ?? count;
-  const items = places(Math.ceil(count / length), spec).map((place, i) => ({
-    ...(outer.value?.(place) as object),
-    ...placed(innerPath, all.slice(i * length, (i + 1) * length)),
-  }));
+  const items = places(Math.ceil(count / length), spec).map((place, i) => {
+    const some = all.slice(i * length, (i + 1) * length);
+    return {
+      ...(outer.value?.(place) as object),
+      ...(around?.(filled(some), place) ?? placed(innerPath, some)),
+    };
+  });
   return { ...plain, ...outer.beside, ...nested(outerPath, items) };
 }
 

@@ -7,6 +7,7 @@ import {
   normalizedPem,
   passwordDigests,
   type BalancerLinks,
+  withClosedRoutes,
   type ServiceDirectory,
 } from '../discovery/index.js';
 import { hasSecret, type SecretStore } from '../master/secrets/index.js';
@@ -95,17 +96,21 @@ async function watch(
   replica: Replica,
   directory: ServiceDirectory,
   links: BalancerLinks | undefined,
-  { service, confirms = false, balancer }: api.DiscoveryRequest,
+  { service, confirms, balancer }: api.DiscoveryRequest,
   stream: ServerStream<never, api.DiscoveryReply>,
 ): Promise<void> {
   const { access } = stream.caller;
   const wanted = wantedBy(access, service);
+  // A load balancer of 0.3.0 sends an empty request.
+  const mayBeOld = service === '' && confirms === undefined && balancer === undefined;
+  const adapted = (services: readonly Service[]): readonly Service[] =>
+    mayBeOld ? services.map(withClosedRoutes) : services;
   // A watcher that comes from another master must not go back in time.
   await currentState(replica);
   await directory.refreshFully();
   const first = catalogueOf(directory, wanted);
   const shown = new Set(first.services.map(({ name }) => name));
-  stream.write(first);
+  stream.write({ ...first, services: adapted(first.services) });
   const send = (
     services: readonly Service[],
     removed: readonly string[],
@@ -114,7 +119,13 @@ async function watch(
     try {
       if (stream.queued > BACKLOG_LIMIT)
         throw new TepuiError('OVERLOADED', 'the watcher reads too slowly; watch again');
-      stream.write({ index: directory.index, complete: false, services, removed, ...more });
+      stream.write({
+        index: directory.index,
+        complete: false,
+        services: adapted(services),
+        removed,
+        ...more,
+      });
     } catch (error) {
       stream.fail(asTepuiError(error));
     }
@@ -150,11 +161,15 @@ async function watch(
     service === ''
       ? links?.attach({ identity: balancer, access, send: (question) => send([], [], { question }) })
       : null;
+  // A team's watch must not keep other teams from their rules.
+  const isOldBalancer = mayBeOld && (mayConfirm(access) || access.allowsAll('service.read'));
+  const forget = isOldBalancer ? directory.addOldBalancer(stream.caller.peer) : null;
   stream.listen({
     message: () => {},
     closed: () => {
       unwatch();
       detach?.();
+      forget?.();
       stopAsking?.();
       clearInterval(heartbeat);
       clearInterval(check);

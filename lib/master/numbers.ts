@@ -42,6 +42,7 @@ export const PUSH_TOPICS = {
   statusAnswer: 45,
   trafficQuestion: 50,
   trafficAnswer: 51,
+  oldBalancers: 60,
 } as const;
 
 const STREAMS_PER_BOOT = 2 ** 32;

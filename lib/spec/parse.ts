@@ -25,6 +25,12 @@ export type Checked =
   | { readonly spec: Spec; readonly problems?: never }
   | { readonly spec?: never; readonly problems: readonly Problem[] };
 
+function withRoutesAdvice(problem: Problem): Problem {
+  const { path, found, text } = problem;
+  if (path[0] !== 'ports' || path.length !== 3 || path[2] !== 'lb' || found !== 'other-type') return problem;
+  return { ...problem, text: `${text}. Several routes to one port go in \`lb.routes\`` };
+}
+
 /** Validates a spec and fills in its defaults. Checking the result again changes nothing. */
 export function checkSpec(value: unknown): Checked {
   const kind = (isRecord(value) ? value['kind'] : undefined) ?? 'service';
@@ -32,7 +38,9 @@ export function checkSpec(value: unknown): Checked {
     return { problems: [{ path: ['kind'], text: 'must be service, job or volume' }] };
   const result = SCHEMAS[kind].safeParse(value, { reportInput: true });
   if (!result.success)
-    return { problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)) };
+    return {
+      problems: problemsOf(result.error.issues.slice(0, MAX_ISSUES), shapeOfKind(kind)).map(withRoutesAdvice),
+    };
   if (result.data.kind === 'volume') return checkSpec(toStoredForm(result.data));
   // The stored form is the smaller one, and takes longer to make.
   const tooLarge =

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { label, labels, line, portNumber, withShortForm } from './fields.js';
 import { ruleFields } from './route-rules.js';
-import { expandRoutes } from './routes.js';
 
 export const MOST_PORTS = 256;
 /** Each has a record, and a share of the CA's rate limits. */
@@ -163,6 +162,8 @@ export const port = withShortForm(
 export type PortSpec = z.output<typeof port>;
 
 export function acmeHostNames(ports: readonly PortSpec[]): string[] {
-  const routes = ports.flatMap(({ lb }) => (lb?.acme === true ? expandRoutes(lb) : []));
-  return [...new Set(routes.flatMap(({ hosts }) => hosts))];
+  const hosts = ports.flatMap(({ lb }) =>
+    lb?.acme === true ? [lb.hosts, lb.redirectFrom, ...(lb.routes ?? []).map((one) => one.hosts)] : [],
+  );
+  return [...new Set(hosts.flatMap((some) => some ?? []))];
 }

@@ -1,6 +1,5 @@
 // What is wrong or doubtful in the rules of a spec's routes, taken together.
 import type { KeyPath, Problem } from '../documents/index.js';
-import type { Spec } from './parse.js';
 import type { PortSpec } from './ports.js';
 import { GUARD_KEYS, MOST_HEADER_BYTES, RULE_KEYS } from './route-rules.js';
 import { expandRoutes, firstRuleKey, isWithin, trimPath, type LbSpec, type RouteSpec } from './routes.js';
@@ -14,11 +13,18 @@ const AMBIGUOUS_PATH = /\/\/|(?:\.|%20)(?:\/|$)|%(?!20|[89a-f][\da-f])/i;
 
 interface Placed extends RouteSpec {
   readonly owner: PortSpec;
+  /** From `trimPath`. */
+  readonly path: string;
 }
 
 function placedRoutes(ports: readonly PortSpec[]): Placed[] {
   return ports.flatMap((owner, i) =>
-    expandRoutes(owner.lb).map((route) => ({ ...route, owner, at: ['ports', i, 'lb', ...route.at] })),
+    expandRoutes(owner.lb).map((route) => ({
+      ...route,
+      owner,
+      path: trimPath(route.path),
+      at: ['ports', i, 'lb', ...route.at],
+    })),
   );
 }
 
@@ -34,8 +40,7 @@ export function checkRoutes(ports: readonly PortSpec[], refuse: Refuse): void {
     if (lb !== undefined) checkSection(lb, (path, message) => refuse(['ports', i, 'lb', ...path], message));
   const seen = new Map<string, Placed>();
   for (const route of routes.filter(({ mode }) => mode === 'http')) {
-    const { at, port, hosts, headers = {} } = route;
-    const path = trimPath(route.path);
+    const { at, port, hosts, path, headers = {} } = route;
     if (GUARD_KEYS.some((key) => route[key]) && AMBIGUOUS_PATH.test(path))
       refuse(
         [...at, 'path'],
@@ -69,7 +74,7 @@ function checkSection(lb: LbSpec, refuse: Refuse): void {
 }
 
 /** Ways to an application that its rules do not cover. */
-export function routeWarnings({ ports }: Spec): Problem[] {
+export function routeWarnings(ports: readonly PortSpec[]): Problem[] {
   if (firstRuleKey(ports) === undefined) return [];
   const routes = placedRoutes(ports).filter(({ redirectTo }) => redirectTo === undefined);
   const warnings = new Map<string, Problem>();
@@ -118,14 +123,11 @@ function leadsAround(open: Placed, guarded: Placed, all: readonly Placed[]): boo
     isLimited(one) || (!isLimited(guarded) && one.rateLimit !== undefined);
   if (isGuarded(open) || /^(?:127\.|::1$)/.test(open.address ?? '')) return false;
   if (open.mode === 'tcp') return true;
-  const url = (open.stripPrefix ?? '') + trimPath(guarded.path).slice(guarded.stripPrefix?.length);
-  if (!isWithin(url, trimPath(open.path))) return false;
+  const url = (open.stripPrefix ?? '') + guarded.path.slice(guarded.stripPrefix?.length);
+  if (!isWithin(url, open.path)) return false;
   const hostsOf = ({ hosts }: Placed): readonly string[] => (hosts.length === 0 ? [''] : hosts);
   const narrower = all.filter(
-    ({ port, path }) =>
-      port === open.port &&
-      trimPath(path).length > trimPath(open.path).length &&
-      isWithin(url, trimPath(path)),
+    ({ port, path }) => port === open.port && path.length > open.path.length && isWithin(url, path),
   );
   const taken = new Set(narrower.flatMap(hostsOf));
   return hostsOf(open).some((host) => !taken.has(host));

@@ -64,5 +64,5 @@ export function trimPath(path = ''): string {
 }
 
 export function isWithin(path: string, parent: string): boolean {
-  return `${path}/`.startsWith(`${parent}/`);
+  return (path[parent.length] ?? '/') === '/' && path.startsWith(parent);
 }

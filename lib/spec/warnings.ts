@@ -21,7 +21,7 @@ export function specWarnings(spec: Spec): Problem[] {
     ...commandWarnings(spec),
     ...variableWarnings(spec),
     ...shellWarnings(spec),
-    ...routeWarnings(spec),
+    ...routeWarnings(spec.ports),
     ...mountWarnings(spec),
     ...nameWarnings(spec),
     ...sandboxWarnings(spec),

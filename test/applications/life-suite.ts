@@ -2,12 +2,15 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { instance } from '../discovery/samples.js';
 import { startSite, succeed, type Site } from '../docker/site.js';
+import { RouteRig, send } from '../frameworks/routes/rig.js';
 import { ACCOUNT, REGISTRY } from '../root/images/registry.js';
 import { eventually } from '../support/eventually.js';
 import { pushImages } from './images.js';
 import { underDocker, underTepui, type Platform } from './platforms.js';
 import { Project, type Application } from './project.js';
+import { STAFF, assertRulesHold, routeRules } from './route-rules.js';
 import type { User } from './users/user.js';
 
 const PLATFORMS = { Docker: underDocker, Tepui: underTepui };
@@ -22,6 +25,10 @@ let site: Site;
 
 function until(what: string, holds: () => Promise<boolean>): Promise<unknown> {
   return eventually(holds, 180_000, what, 500);
+}
+
+async function redirects(port: number): Promise<boolean> {
+  return (await send(port, 'www.site.test', '/')).status === 308;
 }
 
 function describeLife(application: Application, on: keyof typeof PLATFORMS, port: number): void {
@@ -114,6 +121,38 @@ function describeLife(application: Application, on: keyof typeof PLATFORMS, port
     it('has its data after it was taken down', async () => {
       await platform.down();
       await platform.up();
+      await assertServes(1);
+    });
+
+    if (on === 'Docker') return;
+
+    it('works behind rules that HAProxy 3 has reloaded', async () => {
+      const rig = new RouteRig(process.env['HAPROXY_3']!, port + 100);
+      try {
+        rig.setSecret('staff', STAFF);
+        for (const lb of [{}, routeRules(application)])
+          await rig.balancer.apply([rig.service('web', lb, [instance('127.0.0.1', port)])]);
+        await until('the rules hold', () => redirects(rig.port));
+        await assertRulesHold(application, rig.port);
+      } finally {
+        await rig.close();
+      }
+    });
+
+    it('works behind rules from its Compose file', async () => {
+      const [front, name] = application === 'blog' ? ['nginx', 'tcp-80'] : ['web', 'tcp-8000'];
+      const ports = [{ name, lb: { mode: 'http', ...routeRules(application) } }];
+      const override = {
+        services: { [front]: { 'x-tepui': { ports } } },
+        secrets: { staff: { file: 'staff.txt' } },
+      };
+      fs.writeFileSync(path.join(project.directory, 'staff.txt'), STAFF);
+      fs.writeFileSync(path.join(project.directory, 'compose.override.yaml'), JSON.stringify(override));
+      await platform.up();
+      await until('the rules hold', () => redirects(port));
+      await assertRulesHold(application, port);
+      await user.logIn();
+      await addContent('behind rules');
       await assertServes(1);
     });
   });

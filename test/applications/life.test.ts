@@ -5,6 +5,7 @@ import { installCompose } from '../foreign/compose/compare.js';
 import { runInBox } from '../root/images/box.js';
 import { installNetworkTools } from '../root/network/run-suite.js';
 import { debianPackages } from '../support/debian-packages.js';
+import { haproxyProgram } from '../support/haproxy-versions.js';
 import { buildImages } from './images.js';
 
 const MOCHA = fileURLToPath(new URL('../../../node_modules/.bin/mocha', import.meta.url));
@@ -17,7 +18,12 @@ describe('real applications under Docker and under Tepui', function () {
   it('pass the tests of life-suite.ts', async () => {
     installNetworkTools();
     debianPackages('gcc', 'libc6-dev', 'libcap2-bin', 'restic');
-    const env = { ...installDocker(), COMPOSE_PROGRAM: installCompose(), IMAGES: buildImages() };
+    const env = {
+      ...installDocker(),
+      COMPOSE_PROGRAM: installCompose(),
+      IMAGES: buildImages(),
+      HAPROXY_3: haproxyProgram('3.0'),
+    };
     const only = ['--grep', process.env['APPLICATIONS_GREP'] ?? '.'];
     assert.equal(await runInBox([process.execPath, MOCHA, ...OPTIONS, ...only, SUITE], env), 0);
   });

@@ -172,6 +172,20 @@ describe("references to another team's services and jobs", () => {
     await assert.rejects(get(balancer, 'k/password'), /it has no certificate/);
   });
 
+  it('give digests of passwords only to a load balancer, and only from a secret that a route names', async () => {
+    for (const name of ['p/staff', 'p/unused'])
+      await cluster.admin.invoke(secretsService.methods.setSecret, { name, value: Buffer.from('ann:word') });
+    await cluster.admin.services.apply([routed('p', 'p-web', { hosts: ['p.test'], basicAuth: 'p/staff' })]);
+    const user = await team('p', { actions: ['secret.*'], secrets: ['p/*'] });
+    const balancer = await team('p-lb', { actions: ['certificate.serve'], secrets: ['p/*'] });
+    const get = (caller: Operator, name: string) =>
+      caller.invoke(discoveryService.methods.getPasswordDigests, { name });
+    assert.match((await get(balancer, 'p/staff')).digests.join(), /^[\dA-F]{64}$/);
+    await assert.rejects(get(user, 'p/staff'), /allows certificate.serve/);
+    await assert.rejects(get(balancer, 'x/staff'), /allows certificate.serve/);
+    await assert.rejects(get(balancer, 'p/unused'), /no service names the secret/);
+  });
+
   it("cannot take the requests of another team's route", async () => {
     const shop = { hosts: ['shop.example'] };
     await b!.services.apply([

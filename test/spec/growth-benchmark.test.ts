@@ -15,7 +15,7 @@ describe('the benchmark of growth', () => {
           const inputs = [filledSpec(collection, 2, 0), ...targetSpecs(collection, 2)];
           const specs = inputs.map((one) => ({ spec: parseSpec(JSON.stringify(one)) }));
           planApply(situation, { specs, remove: [], prune: false, manager: '' });
-          const steps = collection.path.replace('*', '0').split('.');
+          const steps = collection.path.replaceAll('*', '0').split('.');
           const filled = steps.reduce<object>(
             (parent, step) => Reflect.get(parent, step) as object,
             specs[0]!.spec,

@@ -173,7 +173,10 @@ function plainPathLines(rules: readonly Rule[]): string[] {
 
 /** Other spellings of a path come after the equally specific rules, so that a guard on `/API` takes nothing from a route for `/api`. */
 function routingLines(rules: readonly Rule[], forwarding: Forwarding): string[] {
-  const exact = rules.map(({ anySpelling: _, ...rule }): Rule => rule);
+  const exact = rules.map((rule): Rule => {
+    const { anySpelling: _, ...rest } = rule;
+    return rest;
+  });
   return joinHosts([...exact, ...rules.filter((one) => one.anySpelling)].sort(bySpecificity)).flatMap(
     ({ rule, hosts }) => useBackendLines(rule, conditionOf(rule, hosts), forwarding),
   );

@@ -155,7 +155,8 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
   };
   if (!hasHttps) return plan;
   const rules = (all.find(({ port }) => port === options.sharedPort)?.rules ?? []).flatMap(
-    ({ redirects: _, ...rule }) => (rule.host === '' ? [] : rule),
+    ({ host, path, backend, anySpelling }) =>
+      host === '' ? [] : { host, path, backend, ...(anySpelling && { anySpelling }) },
   );
   return { ...plan, https: { port: httpsPort, rules, claims } };
 }

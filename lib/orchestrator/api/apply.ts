@@ -24,7 +24,7 @@ import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './j
 import { jobWaitFaults } from './job-waits.js';
 import { withKeptPrivileges } from './kept-privileges.js';
 import { withKeptTiming } from './kept-timing.js';
-import { checkKeysKnown, type MastersBelow } from './levels.js';
+import { checkKeysKnown, checkRulesKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
 import {
@@ -74,6 +74,8 @@ export interface Situation {
   readonly access: Access;
   readonly nowMs: number;
   readonly mastersBelow: MastersBelow;
+  /** The addresses of connected load balancers that know no rules. */
+  readonly oldBalancers?: readonly string[];
   readonly hasSecret: (name: string) => boolean;
   /** In thousandths. */
   readonly quotaLimit?: (role: string, resource: string) => number | undefined;
@@ -114,6 +116,7 @@ export function planApply(situation: Situation, sent: Application): Planned[] {
     if (!isRepeated) checkExpected(spec, before, expectation);
     if (isSame) continue;
     checkKeysKnown(spec, situation.mastersBelow);
+    checkRulesKnown(spec, before?.spec, situation.oldBalancers ?? []);
     const refusals = newRefusals(spec, () => storedVersions(world, before)).map(keyed);
     const taskFaults = faultsOf(spec, stored?.spec ?? null, agents);
     const own = [

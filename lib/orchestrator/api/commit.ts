@@ -138,6 +138,7 @@ function situationOf({ replica, view, clock }: ApiParts, { access }: Caller): Si
     access: withPackageTargets(world, access),
     nowMs: clock.wallMs(),
     mastersBelow: mastersBelowIn(replica),
+    oldBalancers: view.oldBalancers.addresses(),
     hasSecret: (name) => hasSecret(machine, name),
     quotaLimit: (role, resource) => quotaOf(machine, role)?.limits.get(resource),
   };

@@ -1,6 +1,6 @@
 import { TepuiError } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
-import { containersOf, laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
+import { containersOf, firstRuleKey, laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
 import { COMMAND_LEVEL } from '../../state/index.js';
 
 /** A leader below it would wait for a service named `job:NAME`. */
@@ -61,6 +61,17 @@ export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
     );
   if (requiredJobs(spec).length > 0)
     checkLevel(`service ${spec.name}: dependsOn`, JOB_DEPENDENCY_LEVEL, mastersBelow, 'remove its jobs');
+}
+
+/** A service that has rules already can still change: the old load balancers do not serve it either way. */
+export function checkRulesKnown(spec: Spec, before: Spec | undefined, oldBalancers: readonly string[]): void {
+  const key = oldBalancers.length === 0 ? undefined : firstRuleKey(spec.ports);
+  if (key === undefined || firstRuleKey(before?.ports ?? []) !== undefined) return;
+  throw new TepuiError(
+    'UNSUPPORTED',
+    `${spec.kind} ${spec.name}: ${key.join('.')}: a load balancer of 0.3.0 or older is connected from ${oldBalancers.join(', ')}, and cannot enforce it. ` +
+      'Upgrade that host and restart its load balancer, as with `tepui services restart lb/proxy`, or remove the key',
+  );
 }
 
 export function checkLevel(subject: string, level: number, mastersBelow: MastersBelow, remedy: string): void {

@@ -5,10 +5,12 @@ import { ClaimTable } from '../claims/table.js';
 import type { Owner } from '../engine/records.js';
 import { Mirror, type World } from '../engine/world.js';
 import { Feed, SLICE, concernsOrchestrator, isInUse } from './feed.js';
+import { OldBalancers } from './old-balancers.js';
 
 /** The services and jobs as this master knows them. It needs no leader, and does nothing while there are none. */
 export class OrchestratorView {
   readonly claims: ClaimTable = new ClaimTable(() => this.world());
+  readonly oldBalancers: OldBalancers;
   private readonly replica: Replica;
   private readonly timers: Timers;
   private readonly listeners: Set<(owners: ReadonlySet<Owner>) => void> = new Set();
@@ -25,12 +27,17 @@ export class OrchestratorView {
   constructor(replica: Replica, timers: Timers) {
     this.replica = replica;
     this.timers = timers;
+    this.oldBalancers = new OldBalancers(replica, timers);
   }
 
   /** Returns its stop. */
   start(): () => void {
     this.reset();
-    return this.replica.listen({ applied: (events) => this.applied(events), reset: () => this.reset() });
+    return this.replica.listen({
+      applied: (events) => this.applied(events),
+      reset: () => this.reset(),
+      push: (from, topic, body) => this.oldBalancers.pushed(from, topic, body),
+    });
   }
 
   /** As of `replica.machine.revision`. Read it within the same turn. */

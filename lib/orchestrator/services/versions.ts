@@ -1,4 +1,5 @@
 import type { Write } from '../engine/core.js';
+import { withGuardedRoutes } from './kept-routes.js';
 import type { DesiredService, ServiceRecords, Version } from './records.js';
 import { goodVersions, verdictsOf } from './verdicts.js';
 
@@ -94,9 +95,11 @@ function archived({
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
 export function revertedTo(
-  { spec, grant, mayGainPrivileges, hash, restart }: Version,
+  { spec: earlier, grant, mayGainPrivileges, hash, restart }: Version,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
+  // With the same instances, the routes may be the very change to undo.
+  const spec = hash === current.hash ? earlier : withGuardedRoutes(earlier, current.spec);
   const bothCounted = typeof spec.instances === 'number' && typeof current.spec.instances === 'number';
   return {
     spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec,

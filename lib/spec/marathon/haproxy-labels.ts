@@ -38,6 +38,22 @@ const PROTECTIONS = ['AUTH', 'BACKEND_NETWORK_ALLOWED_ACL', 'BIND_ADDR', 'BIND_O
 /** In a template: an action of HAProxy that turns clients away, or a test of their password or address. */
 const ACCESS_RULE = /\s(?:deny|reject|auth|tarpit|silent-drop)(?:\s|$)|http_auth|(?:\{|\bacl\s+\S+)\s+src\s/;
 
+/** The keys of `lb` that do what these labels do. */
+const EQUIVALENTS: ReadonlyMap<string, string> = new Map([
+  ['AUTH', 'basicAuth'],
+  ['BACKEND_NETWORK_ALLOWED_ACL', 'allow'],
+  ['STICKY', 'sticky'],
+  ['BACKEND_STICKY_OPTIONS', 'sticky'],
+  ['USE_HSTS', 'headers'],
+  ['BACKEND_HSTS_OPTIONS', 'headers'],
+  ['HTTP_BACKEND_PROXYPASS_PATH', 'stripPath'],
+]);
+
+function equivalentOf(label: string): string {
+  const key = EQUIVALENTS.get(label.replace(/^HAPROXY_\d+_/, ''));
+  return key === undefined ? '' : ` (use \`lb.${key}\` in a spec file)`;
+}
+
 /** One for each port; undefined where labels have no say, as for UDP or a route that only `lb` can express. */
 export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortRoutes | undefined)[] {
   if (!hasServicePorts(spec)) return [];
@@ -51,7 +67,10 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
   const ignored = unknown
     .filter((key) => !rules.has(key))
     .slice(0, MOST_WARNINGS)
-    .map((key) => ({ path: ['labels', key.slice(0, 100)], text: '`tepui lb` ignores this label' }));
+    .map((key) => ({
+      path: ['labels', key.slice(0, 100)],
+      text: `\`tepui lb\` ignores this label${equivalentOf(key)}`,
+    }));
   return spec.ports.map((port, i) => {
     if (port.protocol !== 'tcp' || (port.lb !== undefined && !isBareRoute(port))) return undefined;
     // Apps on different agents may have the same host port, and do not claim it on the load balancer by that alone.
@@ -108,7 +127,10 @@ function portRoutes(
     groups,
     routes: [],
     warnings: [
-      { path: ['labels', keyOf(name)], text: `${why}, so \`tepui lb --group\` does not serve this port` },
+      {
+        path: ['labels', keyOf(name)],
+        text: `${why}${equivalentOf(keyOf(name))}, so \`tepui lb --group\` does not serve this port`,
+      },
     ],
   });
   if (!isTrue(label('ENABLED') ?? 'true')) return { groups, routes: [], warnings: [] };

@@ -23,6 +23,9 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
   ['paused', 'the job would run'],
   ['manual', 'the job would run'],
   ['readOnly', 'the mount would be writable'],
+  ['allow', 'every address would be served'],
+  ['basicAuth', 'no password would be asked for'],
+  ['rateLimit', 'the rate would have no limit'],
 ]);
 
 export interface Remarks {

@@ -72,7 +72,7 @@ export function decidePolicy(
   if (evadesNewGuard(newest))
     return { closed: 'only an earlier version has it, and it would lead around a new rule' };
   if (routes.every(({ rules }) => rules === undefined)) return undefined;
-  if (!routes.every(({ rules }) => rules === undefined || areSafe(rules)))
+  if (!routes.every(({ rules }) => rules === undefined || inspected(rules).isSafe))
     return { closed: 'its rules have characters that are not allowed' };
   const { service, portName, redirects } = newest;
   const { headers = {}, compress, timeout_ms, sticky } = newest.rules ?? {};
@@ -121,10 +121,10 @@ const accessRuleCounts = remembered((service: api.DiscoveredService) =>
 );
 
 /** Masters validate these too. They are checked again because they go into HAProxy's configuration. */
-const areSafe = remembered(
-  ({ allow, headers, strip_prefix = '', redirect_to }: Rules) =>
+const inspected = remembered(({ allow, headers, strip_prefix = '', redirect_to }: Rules) => ({
+  isSafe:
     allow.every((one) => /^[\da-f:.]+(?:\/\d{1,3})?$/i.test(one) && isIP(one.split('/')[0]!) !== 0) &&
     Object.entries(headers).every(([name, value]) => /^[\w-]+$/.test(name) && /^[ -~]*$/.test(value)) &&
     SAFE.path.test(strip_prefix) &&
     (redirect_to === undefined || SAFE.host.test(redirect_to)),
-);
+}));

@@ -39,8 +39,10 @@ export function spellingPolicies(routes: readonly Route[]): (route: Route) => Po
   const sites = new Set(guarded.filter(({ host, path }) => host !== '' && path !== '').map(siteKey));
   const siblings = new Map<api.DiscoveredService, Set<Route>>();
   for (const one of routes)
-    if (services.has(one.service) && one.host === one.firstHost) index(siblings, one.service, one);
+    if (services.has(one.service) && one.host === one.firstHost && one.rules?.redirect_to === undefined)
+      index(siblings, one.service, one);
   return (route) => {
+    if (route.rules?.redirect_to !== undefined) return undefined;
     if (!services.has(route.service)) return sites.has(siteKey(route)) ? { isStrict: true } : undefined;
     const others = [...(siblings.get(route.service) ?? [])].filter(
       ({ path, firstHost }) => path !== route.path || firstHost !== route.firstHost,

@@ -1,6 +1,6 @@
 /** Makes the canonical project of the merged files: profiles, defaults, and what other keys imply. */
 import type { Lookup } from '../../../documents/index.js';
-import { checkProject, resourcesUsedBy, RESOURCE_KINDS } from './consistency.js';
+import { checkProject, resourcesUsedBy, secretsOfRoutes, RESOURCE_KINDS } from './consistency.js';
 import { withInherited, withVariables } from './env-files.js';
 import type { Loading } from './loading.js';
 import { absolute } from './paths.js';
@@ -46,7 +46,8 @@ export function completeProject(
   const services = mapChildren(all, (service, key) =>
     inactive.has(key) ? undefined : completeService(withVariables(service, variables, loading), inactive),
   );
-  const used = [...entriesOf(services).values()].flatMap(resourcesUsedBy);
+  const active = [...entriesOf(services).values()];
+  const used = [...active.flatMap(resourcesUsedBy), ...[merged, ...active].flatMap(secretsOfRoutes)];
   const resources = RESOURCE_KINDS.map((kind): [string, Tree] => {
     const keys = new Set(used.filter((use) => use.kind === kind).map((use) => use.name));
     const defined = withDefaults(

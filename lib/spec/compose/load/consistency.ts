@@ -40,6 +40,17 @@ export function resourcesUsedBy(service: Tree): Use[] {
   ];
 }
 
+/** What `x-tepui` names in `basicAuth`. The file need not define them, since the cluster may have them. */
+export function secretsOfRoutes(owner: Tree): Use[] {
+  return itemsOf(childAt(owner, 'x-tepui', 'ports'))
+    .flatMap((port) => childAt(port, 'lb') ?? [])
+    .flatMap((lb) => [lb, ...itemsOf(childAt(lb, 'routes'))])
+    .flatMap((at): Use[] => {
+      const name = textAt(at, 'basicAuth');
+      return name === undefined ? [] : [{ kind: 'secrets', name, at }];
+    });
+}
+
 /** Throws every fault. */
 export function checkProject(project: Tree, inactive: Entries, loading: Loading): void {
   const services = entriesOf(childAt(project, 'services'));

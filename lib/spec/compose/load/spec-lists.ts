@@ -6,13 +6,15 @@ export const WHOLE_LISTS: ReadonlySet<string> = new Set([
   'command',
   'args',
   'hosts',
+  'allow',
+  'redirectFrom',
   'statuses',
   'dump',
   'rankZeroCommand',
 ]);
 
 const BY_NAME = ['ports', 'sidecars', 'subsets', 'aliases'];
-const BY_PATH = ['files', 'volumes', 'sharedVolumes', 'networkShares'];
+const BY_PATH = ['files', 'volumes', 'sharedVolumes', 'networkShares', 'routes'];
 
 /** Items with the same identity are one item. Undefined in a list that is only extended. */
 export function itemIdentity(list: string, item: Tree): string | undefined {

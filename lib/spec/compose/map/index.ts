@@ -16,7 +16,8 @@ import { checkOverrides, overrideOrigin, withOverrides } from './overrides.js';
 import { mapPorts } from './ports.js';
 import { mapProcess } from './process.js';
 import { fitToMemory, mapResources } from './resources.js';
-import { mapSecrets } from './secrets.js';
+import { checkEmptyGuards, withResolvedRoutes } from './routes.js';
+import { clusterSecretName, mapSecrets } from './secrets.js';
 import { mapSharedNetworks } from './shared-network.js';
 import { explainTraefikLabels } from './traefik.js';
 import { mapTuning } from './tuning.js';
@@ -64,6 +65,7 @@ const PASSES: readonly ((frame: Frame) => void)[] = [
   ...[mapProcess, mapContainer, mapResources, mapLifecycle, mapDeploy].map(each),
   mapDependencies,
   mapSecrets,
+  checkEmptyGuards,
   each(mapTuning),
   mapBuilds,
   mapPorts,
@@ -125,9 +127,12 @@ function runPasses(loaded: LoadedProject, answers: Answers): Mapped {
   for (const pass of PASSES) pass(frame);
   const workloads = [...frame.workloads.values()].map((one): MappedWorkload => {
     const { at, kind, name, draft, overrides } = one;
+    const keys = withResolvedRoutes(withOverrides(draft.values, overrides), (key) =>
+      clusterSecretName(frame, key),
+    );
     return {
       at,
-      content: { ...withOverrides(draft.values, overrides), kind, name },
+      content: { ...keys, kind, name },
       originOf: (key) => overrideOrigin(frame, one, key) ?? draft.originOf(key) ?? at,
     };
   });

@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import type { KeyPath } from '../../../documents/index.js';
 import type { Frame, SecretNeed } from './frame.js';
+import { passwordSecretKeys } from './routes.js';
 
 const LARGEST_BYTES = 512 * 1024;
 const NAME = /^[\w.-]+(?:\/[\w.-]+)*$/;
@@ -12,7 +13,9 @@ const VERSIONS_LABEL = 'compose.secrets';
 
 export function mapSecrets(frame: Frame): void {
   const needs = new Map<string, SecretNeed | undefined>();
-  for (const { service, at, kind, draft } of frame.workloads.values()) {
+  for (const { service, at, kind, draft, overrides } of frame.workloads.values()) {
+    for (const key of passwordSecretKeys(frame, overrides))
+      if (!needs.has(key)) needs.set(key, needOf(frame, key));
     const used = (service.secrets ?? []).flatMap(({ source, target = source }, i) => {
       if (!needs.has(source)) needs.set(source, needOf(frame, source));
       const need = needs.get(source);
@@ -42,11 +45,17 @@ function refused(frame: Frame, at: KeyPath, text: string): undefined {
   frame.error(at, text);
 }
 
+/** Undefined unless the file has a secret with this key. */
+export function clusterSecretName({ project, group }: Frame, key: string): string | undefined {
+  const name = Object.hasOwn(project.secrets, key) ? project.secrets[key]!.name : undefined;
+  return name === `${project.name}_${key}` ? `${group}/${key}` : name;
+}
+
 /** Undefined after an error. */
 function needOf(frame: Frame, key: string): SecretNeed | undefined {
   const at = ['secrets', key];
   const secret = frame.project.secrets[key]!;
-  const name = secret.name === `${frame.project.name}_${key}` ? `${frame.group}/${key}` : secret.name;
+  const name = clusterSecretName(frame, key)!;
   if (!NAME.test(name) || name.length > LONGEST_NAME)
     return refused(
       frame,

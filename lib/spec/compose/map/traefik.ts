@@ -1,5 +1,6 @@
 /** Traefik reads its labels from Docker, so they route nothing here. This pass shows the `lb` keys that do the same. */
 import type { Frame, Workload } from './frame.js';
+import { middlewareAdvice, type MiddlewareAdvice } from './traefik-middlewares.js';
 import { isEnginePath } from './volumes/agent-paths.js';
 
 /** By their names in lower case, as Traefik reads them. */
@@ -23,12 +24,13 @@ export function explainTraefikLabels(frame: Frame): void {
   const isRefused = workloads.some(({ service }) =>
     service.volumes?.some(({ type, source }) => type === 'bind' && isEnginePath(source!)),
   );
+  // One service may define a middleware that another uses.
+  const advise = middlewareAdvice(workloads.flatMap((one) => [...labelsOf(one).keys()]));
   for (const workload of workloads) {
     const { service, overrides, at } = workload;
-    const written = Object.entries({ ...service.labels, ...service.deploy?.labels });
-    const labels = new Map(written.map(([name, value]) => [name.toLowerCase(), value]));
+    const labels = labelsOf(workload);
     if ('ports' in overrides || labels.get('traefik.enable') === 'false') continue;
-    const advice = adviceFor(workload, labels);
+    const advice = adviceFor(workload, labels, advise(labels));
     if (advice === '') continue;
     const key = service.deploy?.labels === undefined ? [...at, 'labels'] : [...at, 'deploy', 'labels'];
     const text = `Traefik's labels route nothing without Docker. ${advice}`;
@@ -37,13 +39,19 @@ export function explainTraefikLabels(frame: Frame): void {
   }
 }
 
-function adviceFor(workload: Workload, labels: Labels): string {
+function labelsOf({ service }: Workload): Labels {
+  const all = Object.entries({ ...service.labels, ...service.deploy?.labels });
+  return new Map(all.map(([name, value]) => [name.toLowerCase(), value]));
+}
+
+function adviceFor(workload: Workload, labels: Labels, middlewares: MiddlewareAdvice): string {
   const names = [...labels.keys()];
   const routers = names.flatMap((name) => /^(traefik\.http\.routers\.[^.]+)\.rule$/.exec(name)?.[1] ?? []);
   const routes = new Map<string, Route>();
-  const untranslated = names.filter((name) =>
-    /^traefik\.(?:http\.routers\.[^.]+\.middlewares|(?:tcp\.routers\.[^.]+|frontend)\.rule)$/.test(name),
-  );
+  const untranslated = [
+    ...middlewares.untranslated,
+    ...names.filter((name) => /^traefik\.(?:tcp\.routers\.[^.]+|frontend)\.rule$/.test(name)),
+  ];
   for (const router of routers.slice(0, MOST_ROUTERS)) {
     const route = parseRouter(workload, labels, router);
     // Files often have one router for HTTP and one for HTTPS.
@@ -62,6 +70,10 @@ function adviceFor(workload: Workload, labels: Labels): string {
     sentences.push('An admin names the account for certificates with `tepui acme configure`');
   if ([...routes.values()].some(({ isSecure, isAcme }) => isSecure && !isAcme))
     sentences.push(`Store the certificate with its key by \`tepui secrets set ${secret}\``);
+  if (middlewares.keys.length > 0)
+    sentences.push(
+      `To replace its middlewares, add ${middlewares.keys.join(', ')}; see docs/guides/routes.md`,
+    );
   if (untranslated.length > 0)
     sentences.push(
       `\`lb\` has no direct equivalent of ${untranslated.slice(0, MOST_ROUTERS).join(', ')}; see docs/guides/find-services.md`,
