@@ -117,7 +117,7 @@ const ROWS = {
   'certificate.revoke': { grant: 'admin', on: 'none', audited: true, does: "Revoke an agent's certificate" },
   'certificate.issue': { grant: 'admin', on: 'none', audited: true, does: 'Issue client certificates' },
   'acme.configure': { grant: 'admin', on: 'none', audited: true, does: 'Choose the CA and the account for `lb.acme`' },
-  'certificate.serve': { grant: 'admin', on: 'secret', audited: true, does: 'Read a certificate with its key that a service names in `lb.certificate` or gets by `lb.acme`, as `tepui lb` does' },
+  'certificate.serve': { grant: 'admin', on: 'secret', audited: true, does: 'Read the certificates, keys and password digests of routes, as `tepui lb` does' },
   'token.read': { grant: 'admin', on: 'none', does: 'List tokens' },
   'token.write': { grant: 'admin', on: 'none', audited: true, does: 'Create and revoke tokens, with any policy' },
   'policy.read': { grant: 'admin', on: 'none', does: 'List policies' },

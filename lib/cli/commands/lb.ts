@@ -54,7 +54,10 @@ export function addLb(program: Command, run: Run): void {
       '--state-file <file>',
       'where the last routes, and beside it the certificates and the access log, are kept, to start from while no master answers (default: below ~/.local/state/tepui/lb)',
     )
-    .option('--no-saved-keys', 'save no certificates, so that HTTPS needs a master at each start')
+    .option(
+      '--no-saved-keys',
+      'save no certificates or password digests, so that their routes need a master at each start',
+    )
     .option('--status-file <file>', 'keep a JSON list there of the routes, and why any is left out')
     .option(
       '--on-demand',
