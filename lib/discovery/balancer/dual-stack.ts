@@ -1,11 +1,6 @@
 // A second listener on IPv6 for each port. One listener for both families would report IPv4 clients as `::ffff:…`.
 import { NO_ADDRESS, NO_FAMILY, listenFault } from './listen-fault.js';
-import type { Plan } from './plan.js';
-
-export interface Ipv6Listeners {
-  readonly address: string;
-  readonly ports: readonly number[];
-}
+import type { Ipv6Listeners, Plan } from './plan.js';
 
 /** The IPv6 address with the same reach. */
 export const IPV6_COUNTERPARTS: ReadonlyMap<string, string> = new Map([

@@ -1,7 +1,7 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
 import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
 import { sourceOption, sourceRules } from './client-address.js';
-import { ipv6BindLines, ipv6PortsIn, type Ipv6Listeners } from './dual-stack.js';
+import { ipv6BindLines, ipv6PortsIn } from './dual-stack.js';
 import {
   CLIENT_USED_HTTPS,
   FROM_WORKER,
@@ -10,7 +10,7 @@ import {
   type Forwarding,
 } from './forwarding.js';
 import { MAINTENANCE_PAGE, UNAVAILABLE_PAGE } from './pages.js';
-import type { Backend, Frontend, Https, Plan, Rule } from './plan.js';
+import type { Backend, Frontend, Https, Ipv6Listeners, Plan, Rule } from './plan.js';
 import { bySpecificity } from './routes.js';
 import { admissionLines, handlingLines, sharedSections } from './rules/lines.js';
 import { SET_PLAIN_PATH, plainPathCondition } from './rules/spellings.js';

@@ -3,7 +3,6 @@ import { index, remembered } from '../../base/index.js';
 import type { ReturnPath } from '../../tools/index.js';
 import { CLAIM_IDS, type api } from '../../wire/index.js';
 import { planChallenges, type Challenges } from './challenges.js';
-import type { Ipv6Listeners } from './dual-stack.js';
 import { decideOwnership, inClaimOrder, listenerKey, type PlanOptions } from './ownership.js';
 import { RouteIndex } from './route-index.js';
 import { backendName, bySpecificity, type Route } from './routes.js';
@@ -88,6 +87,11 @@ export interface Outcome {
   readonly ready: number;
   /** Why the route is left out; null if it is served. */
   readonly fault: string | null;
+}
+
+export interface Ipv6Listeners {
+  readonly address: string;
+  readonly ports: readonly number[];
 }
 
 export interface Plan {

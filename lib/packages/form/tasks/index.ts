@@ -101,7 +101,7 @@ function plan({ request, clusterId, services: statuses }: PlanInput): Partial<ap
     archives,
   };
   const before = findRecord(services, name)?.installation;
-  if (before !== undefined && !isSameInstallation(before, found, params))
+  if (before !== undefined && !isSameInstallation(before, found, settings))
     refuse(`${name} is already installed. Change it with \`tepui upgrade ${name}\`, or choose another name`);
   const common = { software, manager: managerOf(name) };
   const find = endpointsIn(services, name, true);
