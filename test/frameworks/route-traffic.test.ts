@@ -278,10 +278,11 @@ describe('the requests of routes, with one load balancer for each version of HAP
   it('requests are served while nothing reads the log, and the lost lines are counted', async () => {
     for (const { pid } of balancers) process.kill(pid, 'SIGSTOP');
     const agent = new http.Agent({ keepAlive: true });
+    const headers = { 'user-agent': '|'.repeat(128) };
     try {
-      for (let i = 0; i < 1200; i++) await get('more.test', `/${'x'.repeat(1000)}`, { agent });
       const { gaps } = await cluster.admin.invoke(routesService.methods.listRoutes, {});
       assert.match(gaps.join(), /did not report/);
+      for (let i = 0; i < 800; i++) await get('empty.test', `/${'x'.repeat(1000)}`, { agent, headers });
     } finally {
       agent.destroy();
       for (const { pid } of balancers) process.kill(pid, 'SIGCONT');
@@ -289,7 +290,7 @@ describe('the requests of routes, with one load balancer for each version of HAP
     await until(isServed);
     const dropped = await metric(/^tepui_access_log_dropped_lines_total/);
     assert.ok(dropped > 0);
-    assert.equal((await log('more')).length, 2400 - dropped);
+    assert.equal((await log('blue/empty')).filter(({ url }) => url.endsWith('x')).length, 1600 - dropped);
   });
 
   it('maintenance outlasts an apply and a leader, restarts nothing, and counts as no error', async () => {
@@ -323,7 +324,7 @@ describe('the requests of routes, with one load balancer for each version of HAP
     await new Promise((message, ended) =>
       cluster.admin.watch(discoveryService.methods.watch, { request: () => ({}), message, ended }),
     );
-    const { stdout, stderr } = await turnOn('more');
+    const { stdout, stderr } = await turnOn('blue/empty');
     assert.match(stdout + stderr, /not confirmed.*0\.3\.0.*ignores maintenance/s);
   });
 });

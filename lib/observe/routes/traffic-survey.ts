@@ -34,6 +34,11 @@ type Question =
   | { readonly kind: 'log'; readonly owner: string; readonly request: api.ReadAccessLogRequest }
   | { readonly kind: 'answer'; readonly answer: api.BalancerAnswer };
 
+interface Watched {
+  readonly watchers: number;
+}
+
+const PACKAGE_SERVICE = 'lb/proxy';
 const PEER_MS = ANSWER_MS + 1000;
 /** The pages of one master's load balancers share the first size. A page must hold the longest line. */
 const PAGE_BYTES = { shared: 256 << 10, least: 8 << 10 };
@@ -110,25 +115,33 @@ export class TrafficSurvey {
     const { replica } = this.source;
     if (!replica.allKnow(ROUTE_TRAFFIC_LEVEL))
       return { parts: [], gaps: ['load balancers report only after every master is upgraded'] };
-    const parts: Part[] = [];
+    await this.source.directory.refresh();
+    const parts: (Part & Watched)[] = [];
     const gaps =
       replica.leadership().kind === 'none'
         ? ['load balancers do not report to a master without a leader']
         : [];
     await Promise.all(
       this.masters().map((id) =>
-        this.peers.ask<Part>(id, question, PEER_MS).then(
+        this.peers.ask<Part & Watched>(id, question, PEER_MS).then(
           (part) => parts.push(part),
           () => gaps.push(`master ${id} did not answer for the load balancers that are connected to it`),
         ),
       ),
     );
+    // A load balancer that is frozen or cut off has no watch, but goes on serving.
+    const running =
+      this.source.directory.services.get(PACKAGE_SERVICE)?.instances.filter(({ ready }) => ready) ?? [];
+    if (parts.reduce((sum, { watchers }) => sum + watchers, 0) < running.length)
+      gaps.push(`an instance of ${PACKAGE_SERVICE} is not connected to a master, and keeps its last routes`);
     return { parts, gaps: [...new Set([...gaps, ...parts.flatMap((part) => part.gaps)])] };
   }
 
   private async answerPeer(question: Question): Promise<unknown> {
-    if (question.kind === 'traffic') return this.ownTraffic(question.service);
-    if (question.kind === 'log') return this.ownPages(question.owner, question.request);
+    const watchers = this.links.size;
+    if (question.kind === 'traffic') return { watchers, ...(await this.ownTraffic(question.service)) };
+    if (question.kind === 'log')
+      return { watchers, ...(await this.ownPages(question.owner, question.request)) };
     return this.links.answered(question.answer);
   }
 
