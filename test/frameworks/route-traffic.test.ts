@@ -119,7 +119,7 @@ describe('the requests of routes, with one load balancer for each version of HAP
 
   before(async () => {
     cluster = await SecuredCluster.create(3);
-    await cluster.startMasters();
+    await cluster.startMasters({ timing: { heartbeatMs: 300, electionMs: 1500 } });
     await cluster.startAgent();
     port = await freePort(3);
     await cluster.put({ name: 'red', rules: [{ actions: ['service.*', 'sandbox.read'], roles: ['red'] }] });

@@ -17,7 +17,7 @@ export async function printAccessLog(
   name: string,
   options: MergeOptions,
 ): Promise<number> {
-  const { follow = false, tailLines, sinceMs = 0, signal } = options;
+  const { follow = false, tailLines, sinceMs = 0 } = options;
   const services = await findServices(operator, name);
   const warned = new Set<string>();
   const warn = (text: string): void => {
@@ -44,7 +44,7 @@ export async function printAccessLog(
     return pages.map((page) => ({ ...page, service }));
   };
   let held: MergedEntry[] = [];
-  while (signal?.aborted !== true) {
+  while (options.signal?.aborted !== true) {
     const { entries, isDone, hasLost } = merge.take((await Promise.all(services.map(read))).flat());
     if (hasLost) warn('some lines were deleted before they could be read');
     held = start.tail === undefined ? entries : [...held, ...entries].slice(-start.tail);

@@ -34,6 +34,11 @@ type Question =
   | { readonly kind: 'log'; readonly owner: string; readonly request: api.ReadAccessLogRequest }
   | { readonly kind: 'answer'; readonly answer: api.BalancerAnswer };
 
+interface Gathered<Part> {
+  readonly parts: Part[];
+  readonly gaps: string[];
+}
+
 interface Watched {
   readonly watchers: number;
 }
@@ -109,9 +114,7 @@ export class TrafficSurvey {
     return [this.source.replica.memberId, ...this.peers.connected()];
   }
 
-  private async askMasters<Part extends Pick<Traffic, 'gaps'>>(
-    question: Question,
-  ): Promise<{ parts: Part[]; gaps: string[] }> {
+  private async askMasters<Part extends Pick<Traffic, 'gaps'>>(question: Question): Promise<Gathered<Part>> {
     const { replica } = this.source;
     if (!replica.allKnow(ROUTE_TRAFFIC_LEVEL))
       return { parts: [], gaps: ['load balancers report only after every master is upgraded'] };

@@ -89,6 +89,8 @@ export class SecuredCluster extends LoopbackCluster {
       async () => process.hasEnded || (await this.request('/readyz', { at: i })).status === 200,
       PATIENCE_MS,
       'a ready master',
+      // Each poll costs the starting master a TLS handshake.
+      200,
     );
     if (process.hasEnded) throw new Error(process.stderr);
   }
