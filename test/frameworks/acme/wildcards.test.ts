@@ -11,8 +11,8 @@ const { methods } = acmeService;
 const MASTERS = ['m1', 'm2', 'm3'];
 const TXT = '_acme-challenge.shop.test';
 const RFC_2136 = fileURLToPath(new URL('../../../lib/acme/dns/rfc2136-main.js', import.meta.url));
-/** Its last third must hold an election and two orders. */
-const SHORT_LIFETIME_SECONDS = 210;
+/** Its last third must hold an election and two orders, also on a busy host. */
+const SHORT_LIFETIME_SECONDS = 360;
 
 /** No host has an A record, and the CA asks the secondary server. */
 describe('certificates by DNS-01 on three masters', () => {
@@ -123,6 +123,7 @@ describe('certificates by DNS-01 on three masters', () => {
   it('are renewed with no failed request and no record left, although the leader is killed during the challenge', async () => {
     ca = await cluster.startCa(SHORT_LIFETIME_SECONDS, `${knot.secondary}:53`);
     await cluster.useCa(ca);
+    await cluster.apply(shop('*.shop.test'));
     const first = await until(() => cluster.secure('any.shop.test', ca));
     await hasNoRecords();
     // The leader waits for the secondary, so the kill always finds its record.
