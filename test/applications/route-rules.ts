@@ -18,6 +18,7 @@ export function routeRules(application: Application): object {
   return {
     hosts: ['127.0.0.1'],
     redirectFrom: ['www.site.test'],
+    allow: ['127.0.0.1'],
     sticky: true,
     compress: true,
     timeout: 120,

@@ -100,7 +100,7 @@ describe('routes in a Compose file', () => {
   const onPublished = (keys: string) => `x-tepui: {ports: [{name: tcp-80, lb: {mode: http, ${keys}}}]}`;
 
   it("turn a published port into a route, with the file's own secret", () => {
-    const { lb, needs, warnings } = read(
+    const { lb, needs, warnings, loaded } = read(
       onPublished(
         'timeout: 2m, headers: {X-N: 0}, basicAuth: other, routes: [{path: /admin, basicAuth: staff}]',
       ),
@@ -120,6 +120,8 @@ describe('routes in a Compose file', () => {
       [['shop/staff', 'ann:word']],
     );
     assert.deepEqual(warnings, []);
+    const mayBeMissing = secretReferences(loaded[0]!.spec).map(({ path: at }) => loaded[0]!.isExempt!(at));
+    assert.deepEqual(mayBeMissing, [false, true]);
   });
 
   it('cause a warning if the published port stays beside them', () => {

@@ -13,6 +13,7 @@ import {
 import { launchProblems } from '../launch.js';
 import type { Spec } from '../parse.js';
 import { specRefusals } from '../refusals.js';
+import { balancerSecrets } from '../secrets.js';
 import { pastScheduleWarnings } from '../warnings.js';
 import type { LoadedSpec } from './loaded.js';
 import { readNative } from './native.js';
@@ -34,6 +35,12 @@ export interface ComposeSpecs extends Pick<Mapped, 'roleless' | 'inactive' | 'no
 
 /** The warnings about these keys are for those who write Compose's forms in a spec, or about secrets that `apply` sets. */
 const AS_IN_COMPOSE = new Set<unknown>(['command', 'args', 'env', 'secretFiles', 'networkShares']);
+
+/** The masters miss the secret in the dry run, since `apply` stores it only after that. */
+function namesOwnSecret(spec: Spec, key: KeyPath, { secrets }: Needs): boolean {
+  const named = balancerSecrets(spec).find(({ path }) => path.join() === key.join());
+  return secrets.some(({ name, value }) => name === named?.secret && value !== null);
+}
 
 function placeIn(source: LoadedProject, key: KeyPath): string {
   const { file, line } = source.locate(key);
@@ -94,7 +101,8 @@ export function composeSpecs(source: LoadedProject, answers: Answers = {}): Comp
           // Projects that share a named volume take it from each other, and none prunes it.
           key.join('') === ''
             ? !spec.name.startsWith(`${group}/`)
-            : AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui'),
+            : (AS_IN_COMPOSE.has(key[0]) && !originOf(key).includes('x-tepui')) ||
+              namesOwnSecret(spec, key, needs),
       },
     ];
   });

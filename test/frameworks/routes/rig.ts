@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Balancer } from '../../../lib/discovery/balancer/balancer.js';
+import { Certificates } from '../../../lib/discovery/balancer/certificates.js';
 import { Haproxy } from '../../../lib/discovery/balancer/haproxy.js';
 import { Passwords } from '../../../lib/discovery/balancer/rules/passwords.js';
 import { describeRoutes } from '../../../lib/discovery/describe-routes.js';
@@ -50,16 +51,20 @@ export class RouteRig {
   private readonly secrets: Map<string, { value: string; version: number }> = new Map();
   private changes = 0;
 
-  constructor(program: string, port: number) {
+  /** With `pem`, the next port serves HTTPS, and every route's certificate is that one. */
+  constructor(program: string, port: number, pem?: string) {
     const { directory } = this;
     this.port = port;
     writeFileSync(this.include, '# Nothing yet.\n');
     this.haproxy = new Haproxy({ program, directory, includes: [this.include], onOutput: () => {} });
     const fetch = async (name: string) => passwordDigests(this.secrets.get(name)!.value);
+    const quiet = { file: null, warn: () => {}, onFetched: () => {} };
+    const certificates = new Certificates({ ...quiet, fetch: async () => pem!, check: async () => null });
     this.balancer = new Balancer({
       haproxy: this.haproxy,
       listen: `127.0.0.1:${port}`,
-      passwords: new Passwords({ directory, file: null, fetch, warn: () => {}, onFetched: () => {} }),
+      https: pem === undefined ? undefined : { port: port + 1, certificates },
+      passwords: new Passwords({ ...quiet, directory, fetch }),
       onApplied: ({ conflicts }) => (this.conflicts = conflicts),
     });
   }
@@ -90,7 +95,7 @@ export class RouteRig {
   ): api.DiscoveredService {
     const { ports } = parseSpec({ name, command: 'serve', ports: [{ name: 'http', lb }] });
     const world = { secretVersion: (secret: string) => this.secrets.get(secret)?.version ?? null };
-    const routes = describeRoutes(world, ports[0]!.lb, firstRuleKey(ports) !== undefined, '');
+    const routes = describeRoutes(world, ports[0]!.lb, firstRuleKey(ports) !== undefined, 'thumb');
     return service(name, {
       role: name,
       instances,

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent, type RequestOptions, type ServerResponse } from 'node:http';
+import https from 'node:https';
 import { gunzipSync } from 'node:zlib';
 import { freePort } from '../../../chaos/cluster/ports.js';
 import type { api } from '../../../lib/wire/index.js';
+import { authority, certificate } from '../../support/certificates.js';
 import { eventually } from '../../support/eventually.js';
 import { HAPROXY_VERSIONS, haproxyProgram } from '../../support/haproxy-versions.js';
 import { LARGE_BODY, RouteRig, send } from './rig.js';
@@ -51,13 +53,52 @@ for (const version of HAPROXY_VERSIONS)
           };
           assert.equal(await location('www.shop.test'), '308 http://shop.test/a?b=%20');
           assert.equal(await location('x.old.test:81'), '308 http://shop.test:81/a?b=%20');
-          assert.equal(await location('x.old.test:1@evil.test'), '308 http://shop.test/a?b=%20');
+          assert.equal(await location('x.old.test:1.evil.test'), '308 http://shop.test/a?b=%20');
           assert.equal(
             await location('x.old.test', { 'x-forwarded-proto': 'https' }),
             '308 https://shop.test/a?b=%20',
           );
         },
       ));
+
+    it("holds over HTTPS, asks for no password without it, and lets ACME's challenge through", async () => {
+      const [ca, hosts] = [authority('ca'), ['shop.test', 'www.shop.test']];
+      const { cert, key } = certificate('shop', hosts, ca, 'ca');
+      await rig.close();
+      rig = new RouteRig(haproxyProgram(version), rig.port, `${key.toString()}${cert.toString()}`);
+      rig.setSecret('staff', ANN.auth);
+      instances = [await rig.instance('a')];
+      const routes = [{ path: '/admin', basicAuth: 'staff' }];
+      const site = web({
+        acme: true,
+        redirectFrom: ['www.shop.test'],
+        allow: ['127.0.0.2'],
+        sticky: true,
+        routes,
+      });
+      const secure = {
+        ...OTHER_CLIENT,
+        protocol: 'https:',
+        port: rig.port + 1,
+        agent: new https.Agent({ ca: ca.cert }),
+      };
+      await eventually(async () => {
+        await rig.balancer.apply([site]);
+        return (await status('/', secure).catch(() => 0)) === 200;
+      }, 60_000);
+      await expectAll(401, '/admin //admin', secure);
+      await expectAll(308, '/admin //admin', OTHER_CLIENT);
+      assert.match((await get('/', secure)).headers['set-cookie']!.join(), /Secure/);
+      for (const [port, options] of [
+        [rig.port, {}],
+        [secure.port, secure],
+      ] as const) {
+        const { headers } = await send(port, `www.shop.test:${port}`, '/a', options);
+        assert.equal(headers.location, `https://shop.test:${secure.port}/a`);
+      }
+      for (const host of hosts)
+        assert.equal(String((await send(rig.port, host, '/.well-known/acme-challenge/x')).body), 'x.thumb');
+    });
 
     it('asks for a password, which is not in the configuration', () =>
       beforeAndAfterReload({ basicAuth: 'staff' }, async () => {
