@@ -1,9 +1,13 @@
 import { createSocket } from 'node:dgram';
 import { once, setMaxListeners } from 'node:events';
 import { createServer } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from '../../base/index.js';
 import type { SpawnOrder } from '../holder/port.js';
 import type { Container, Isolator } from './types.js';
+
+const PATIENCE_MS = 10_000;
+const RETRY_MS = 250;
 
 /**
  * Binds the mapped host ports that are no resources of the agent, as Docker does. A mapping redirects packets before they reach
@@ -48,13 +52,7 @@ export class DirectPortIsolator implements Isolator {
     for (const { port, protocol } of launch.direct_ports) {
       signal.throwIfAborted();
       const host = launch.network?.host_addresses[`${port}/${protocol}`] ?? '0.0.0.0';
-      const socket =
-        protocol === 'udp'
-          ? createSocket({ type: 'udp4', signal }).bind(port, host)
-          : createServer((client) => client.destroy()).listen({ port, host, signal });
-      // It serves nobody, so an error after the bind does not matter.
-      socket.on('error', () => {});
-      await once(socket, 'listening', { signal }).catch((cause: NodeJS.ErrnoException) => {
+      await bindWhenFree({ port, protocol, host }, signal).catch((cause: NodeJS.ErrnoException) => {
         if (cause.code === 'EADDRNOTAVAIL')
           throw new Error(
             `the agent's host lacks the address ${host} of port ${port}/${protocol}; add a constraint for the host that has it`,
@@ -67,5 +65,27 @@ export class DirectPortIsolator implements Isolator {
         );
       });
     }
+  }
+}
+
+/** After a change to `mode: host`, the load balancer has the port for a few more seconds. */
+async function bindWhenFree(
+  { port, protocol, host }: { readonly port: number; readonly protocol: string; readonly host: string },
+  signal: AbortSignal,
+): Promise<void> {
+  for (let waitedMs = 0; ; waitedMs += RETRY_MS) {
+    const socket =
+      protocol === 'udp'
+        ? createSocket({ type: 'udp4', signal }).bind(port, host)
+        : createServer((client) => client.destroy()).listen({ port, host, signal });
+    // It serves nobody, so an error after the bind does not matter.
+    socket.on('error', () => {});
+    try {
+      return void (await once(socket, 'listening', { signal }));
+    } catch (error) {
+      const isInUse = (error as NodeJS.ErrnoException).code === 'EADDRINUSE';
+      if (!isInUse || protocol === 'udp' || waitedMs >= PATIENCE_MS) throw error;
+    }
+    await pause(RETRY_MS, undefined, { signal });
   }
 }

@@ -7,6 +7,7 @@ import { RegistryClient } from './registry-client.js';
 
 /** A firewall drops packets without an answer. */
 const PROBE_MS = 1000;
+const LAST_PROBE_MS = 5000;
 
 export class RegistryRoute {
   private readonly operator: Operator;
@@ -21,7 +22,7 @@ export class RegistryRoute {
   /** TLS ends at the registry either way. Each use finds the server anew, since it may restart during a build. */
   async use<T>(repository: string, work: (client: RegistryClient) => Promise<T>): Promise<T> {
     const { operator, login } = this;
-    this.isDirect ??= await answersDirectly(login);
+    this.isDirect ??= await answersDirectly(login, PROBE_MS);
     const server = this.isDirect ? null : await this.findServer();
     if (server === null) return work(new RegistryClient(login, repository));
     let broken: Error | undefined;
@@ -49,7 +50,12 @@ export class RegistryRoute {
     const { address } = this.login;
     try {
       const server = await this.operator.invoke(registriesService.methods.findRegistryServer, { address });
-      return server.task_id === '' ? null : server;
+      if (server.task_id !== '') return server;
+      if (await answersDirectly(this.login, LAST_PROBE_MS)) return null;
+      throw new TepuiError(
+        'BUILD_FAILED',
+        `the registry ${address} does not answer, and has no instance that is ready; see \`tepui catalog status\``,
+      );
     } catch (error) {
       if (error instanceof TepuiError && error.code === 'UNSUPPORTED') return null;
       throw error;
@@ -58,8 +64,8 @@ export class RegistryRoute {
 }
 
 /** The certificate shows that it is not another host with the same private address. */
-function answersDirectly({ address, ca }: api.RegistryLogin): Promise<boolean> {
-  const options = { agent: false, signal: AbortSignal.timeout(PROBE_MS), ...(ca !== '' && { ca }) };
+function answersDirectly({ address, ca }: api.RegistryLogin, limitMs: number): Promise<boolean> {
+  const options = { agent: false, signal: AbortSignal.timeout(limitMs), ...(ca !== '' && { ca }) };
   return new Promise((resolve) => {
     get(`https://${address}/v2/`, options, (response) => {
       response.destroy();

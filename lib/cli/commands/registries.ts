@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { TepuiError, registryAddressOf } from '../../base/index.js';
+import { TepuiError, imageReferenceOf, registryAddressOf } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
 import { registriesService, type api } from '../../wire/index.js';
 import { checkLogin } from '../build/login-check.js';
 import { checkRegistryName } from '../build/registry-name.js';
@@ -15,6 +16,7 @@ interface LoginFlags extends ClientFlags {
   readonly username?: string;
   readonly password?: string;
   readonly role?: readonly string[];
+  readonly allRoles?: boolean;
   readonly registryCa?: string;
   readonly verify?: boolean;
 }
@@ -43,9 +45,10 @@ export function addRegistries(program: Command, run: Run): void {
     .requiredOption('--password <@file>', 'the file with the password or access token')
     .option(
       '--role <role,…>',
-      'only for these roles and those below them; default: all roles',
+      'only for these roles and those below them; default: those that the login has, or all',
       (text: string, before: string[] | undefined) => [...(before ?? []), ...text.split(',')],
     )
+    .option('--all-roles', 'open a limited login to all roles')
     .option('--registry-ca <file>', "the certificate of the registry's CA, if that is not a public one")
     .option('--no-verify', 'store the login without trying it from this host');
   verb(
@@ -98,6 +101,8 @@ function list(context: Context): Promise<number> {
 
 function loginRequest(address: string, flags: LoginFlags): api.AddPullLoginRequest {
   const { username = '', password: file = '', role = [], registryCa } = flags;
+  if (flags.allRoles === true && role.length > 0)
+    throw new TepuiError('USAGE', 'give either --role or --all-roles');
   if (!file.startsWith('@'))
     throw new TepuiError(
       'USAGE',
@@ -126,9 +131,16 @@ async function verifyLogin(request: api.AddPullLoginRequest): Promise<string | n
 }
 
 async function add(context: Context<LoginFlags>, written: string): Promise<number> {
-  const request = loginRequest(written, context.flags);
-  const warning = context.flags.verify === false ? null : await verifyLogin(request);
+  const { flags } = context;
+  const given = loginRequest(written, flags);
   return withOperator(context, async (operator) => {
+    const { pull_logins: logins } = await operator.invoke(methods.listRegistries, {});
+    const stored = logins.filter((one) => one.address === registryAddressOf(written));
+    // A new password must not open the login to other roles.
+    const keepsRoles = flags.role === undefined && flags.allRoles !== true;
+    const kept = keepsRoles ? stored.find((one) => one.username === given.username) : undefined;
+    const request = { ...given, roles: (kept ?? given).roles, ca: given.ca || (stored.at(-1)?.ca ?? '') };
+    const warning = flags.verify === false ? null : await verifyLogin(request);
     const { login, replaced } = await operator.invoke(methods.addPullLogin, request);
     const { address, username, roles } = login!;
     if (warning !== null) context.io.err(`tepui: warning: ${printable(warning)}\n`);
@@ -158,6 +170,21 @@ async function use(context: Context, registry: string): Promise<number> {
   return EXIT.done;
 }
 
+/** The names of the services and jobs that have an image of the registry, as far as the caller may read them. */
+async function findUsers({ services, jobs }: Operator, address: string | null): Promise<string[]> {
+  const { containersOf } = await import('../../spec/index.js');
+  const all = (await services.list({ details: true })).items;
+  const specs = [
+    ...all,
+    ...(await Promise.all((await jobs.list()).items.map(({ name }) => jobs.get(name)))),
+  ].flatMap(({ spec }) => spec ?? []);
+  const isFromThere = (image: string | undefined): boolean =>
+    image !== undefined && registryAddressOf(imageReferenceOf(image)?.registry ?? 'docker.io') === address;
+  return specs
+    .filter((spec) => containersOf(spec).some(({ image }) => isFromThere(image)))
+    .map(({ name }) => name);
+}
+
 async function remove(context: Context<LoginFlags>, address: string): Promise<number> {
   const { username } = context.flags;
   if (username === '')
@@ -166,6 +193,11 @@ async function remove(context: Context<LoginFlags>, address: string): Promise<nu
     const { pull_logins: logins } = await operator.invoke(methods.listRegistries, {});
     if (username !== undefined || logins.some((one) => one.address === registryAddressOf(address))) {
       await operator.invoke(methods.removePullLogins, { address, username: username ?? '' });
+      const users = await findUsers(operator, registryAddressOf(address)).catch(() => []);
+      if (users.length > 0)
+        context.io.err(
+          `tepui: warning: without a login, private images cannot start again, even from an agent's cache. These use ${address}: ${users.join(', ')}\n`,
+        );
       const user = username === undefined ? '' : ` as ${username}`;
       context.print(
         { address },

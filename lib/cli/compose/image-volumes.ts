@@ -13,6 +13,8 @@ import { findStoredSpec } from './stored-spec.js';
 type Inspection =
   { readonly paths: readonly string[]; readonly startSeconds: number } | { readonly failure: string };
 
+const DENIED =
+  /unauthorized|authentication required|resource is denied|invalid username|unknown authority|HTTP response to HTTPS/i;
 const LIMITS = { atOnce: 8, agents: 3, calls: 12, callMs: 15_000, patienceMs: 60_000 } as const;
 
 export const imageVolumeStep: Step = (run) => {
@@ -73,13 +75,15 @@ async function refuseMissingImage(run: StepRun, spec: Spec, failure: string): Pr
   const { operator, performs, context } = run;
   if (!performs || context.flags.detach === true) return;
   await refuseMissingBuild(run, spec, failure);
-  if (!/manifest unknown|name unknown/.test(failure)) return;
+  // With constraints, only the agents that meet them need a login.
+  const isDenied = DENIED.test(failure) && spec.constraints.length === 0;
+  if (!isDenied && !/manifest unknown|name unknown/.test(failure)) return;
   const stored = await findStoredSpec(operator, spec);
   const stopsWriter = stored?.kind === 'service' && stored.image !== spec.image && writesSharedVolume(stored);
   if (stored !== undefined && !stopsWriter) return;
   throw new TepuiError(
     'BAD_SPEC',
-    `${spec.name} has an image that cannot be pulled: ${failure}. Correct the image's name, or push it first`,
+    `${spec.name} has an image that cannot be pulled: ${failure}. ${isDenied ? 'Then apply again' : "Correct the image's name, or push it first"}`,
   );
 }
 

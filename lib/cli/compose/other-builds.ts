@@ -23,21 +23,29 @@ export async function describeOtherBuilds(
   const sentences: string[] = [];
   const tags = await ifPossible(destination.use(need.repository, async (one) => one.listTags?.()));
   const built = builtNames(name, tags ?? []).slice(-MOST_NAMES);
-  if (built.length > 0) sentences.push(`Its builds include ${built.join(', ')}`);
+  sentences.push(
+    built.length > 0
+      ? `Its builds include ${built.join(', ')}`
+      : `Tepui looked in ${destination.name}, and --registry names another`,
+  );
   const old = await find(need.repository, UNNAMED);
   if (old !== null)
     sentences.push(
       `To go back to the last image that Tepui 0.3.0 pushed, use \`tepui rollout undo\`, or set image to ${old}`,
     );
-  // Another team's `app:1` may be another program, so it is only offered.
+  // Another team's `app:1` may be another program, so it is only offered. A renamed service has left its builds behind too.
   const suffix = need.repository.slice(project.group.length);
   const twins = (await operator.services.list()).items.filter(
-    (one) => one.name.endsWith(suffix) && one.name !== need.name,
+    (one) =>
+      (one.name.endsWith(suffix) || one.name.startsWith(`${project.group}/`)) &&
+      !project.loaded.some(({ spec }) => spec.name === one.name),
   );
   for (const twin of twins.slice(0, MOST_PROJECTS)) {
     const image = await find(twin.name, registryTag(name));
     if (image !== null)
-      sentences.push(`Builds belong to a project; to run that of ${twin.name}, set image to ${image}`);
+      sentences.push(
+        `Builds belong to one service of one project; to run that of ${twin.name}, set image to ${image}`,
+      );
   }
   return sentences.map((one) => `. ${one}`).join('');
 }

@@ -58,7 +58,7 @@ export class PullLoginStore {
         (one) =>
           one.username === username && (one.password === password || one.roles.join(' ') === roles.join(' ')),
       );
-      return [...others, { ...login, cache_id: same?.cache_id ?? randomUUID() }];
+      return [...others, { ...login, ca: ca || newestCa(logins), cache_id: same?.cache_id ?? randomUUID() }];
     });
     const replaced = before.filter((one) => remainderOf(one, login)?.roles.length !== one.roles.length);
     return {
@@ -95,7 +95,7 @@ export class PullLoginStore {
     if (login === undefined && (logins.length === 0 || role === '')) return new Uint8Array(0);
     const { username, password, cache_id } = login ?? NO_LOGIN;
     // A CA is the registry's, so that other roles get its public images, or learn that they lack a login.
-    const ca = login?.ca || (logins.findLast((one) => one.ca !== '')?.ca ?? '');
+    const ca = newestCa(logins);
     return LOGIN.encode({ address, manager: '', username, password, ca, cache_id });
   }
 
@@ -162,8 +162,8 @@ function remainderOf(old: Login, added: Pick<Login, 'username' | 'roles'>): Logi
 }
 
 function describeLogin(address: string, login: Omit<Login, 'cache_id'>): api.PullLoginInfo {
-  const { username, roles, updated_ms, updated_by } = login;
-  return { address, username, roles, updated_ms, updated_by };
+  const { username, roles, updated_ms, updated_by, ca } = login;
+  return { address, username, roles, updated_ms, updated_by, ca };
 }
 
 /** The error does not quote the text, which may hold a password. */
@@ -183,4 +183,8 @@ function limitFault({ username, password, ca, roles }: api.AddPullLoginRequest):
   if (Math.max(password.length, ca.length) > LIMITS.textLength)
     return `the password and the CA may have ${LIMITS.textLength} characters each`;
   return roles.map(roleFault).find((fault) => fault !== null) ?? null;
+}
+
+function newestCa(logins: readonly Login[]): string {
+  return logins.findLast(({ ca }) => ca !== '')?.ca ?? '';
 }

@@ -121,6 +121,8 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     writeProject('staging', { app: { ...TAGGED, image } });
     await apply('staging', '1');
     assert.equal(await builtOf('staging/app'), '1');
+    writeProject('renamed', { web: TAGGED });
+    assert.match(await apply('renamed', '1', '-p', 'shop', '--dry-run'), /looked in .* that of shop\/app/);
   });
 
   it('keeps the tags that were applied last through a prune, and takes no other build for a missing tag', async () => {
@@ -134,6 +136,12 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
       asAdmin('install registry --name huge --set disk=900G --dry-run'),
       /less with --set disk=/,
     ));
+
+  it('stores no service whose image the agents may not pull, since it would start without its volumes', async () => {
+    writeProject('denied', { db: { image: other.push('db').replace('127.0.0.1', 'localhost') } });
+    await assert.rejects(apply('denied', '1'), /cannot be pulled.*Then apply again/);
+    await assert.rejects(cluster.admin.services.get('denied/db'), { code: 'UNKNOWN_SERVICE' });
+  });
 
   it('pulls an image that was never built', async () => {
     other.push('published', '--config.env=BUILT=elsewhere');
@@ -204,5 +212,11 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     await assert.rejects(forward(ci, app, port), denied);
     await assert.rejects(forward(ci, server, 'other'), denied);
     await assert.rejects(forward(await cluster.token('reader', ['read-only']), server, port), denied);
+  });
+
+  it('says so if the registry is not running', async () => {
+    await asAdmin('services stop registry/server');
+    writeProject('late', { app: TAGGED });
+    await assert.rejects(apply('late', '1'), /has no instance that is ready/);
   });
 });

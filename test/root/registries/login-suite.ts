@@ -123,7 +123,7 @@ describe('a login of tepui registries add', () => {
   });
 
   it('takes its cached images with it when it is removed', async () => {
-    await tepui(`registries remove ${REGISTRY}`);
+    assert.match(await tepui(`registries remove ${REGISTRY}`), /cannot start again.*: web/);
     await assert.rejects(run('red', image), NO_LOGIN);
   });
 
@@ -147,8 +147,12 @@ describe('a login of tepui registries add', () => {
       await tepui(`${line} --registry-ca ${cluster.write('ca.crt', cluster.ca.cert)}`),
       /warning/,
     );
+    const renewal = line.replace(' --role red', '');
+    assert.doesNotMatch(await tepui(renewal), /warning/);
     await run('red', secured);
     await assert.rejects(run('blue', secured), /give the role blue a login/);
+    await tepui(`${renewal} --all-roles`);
+    await run('blue', secured);
   });
 
   it('leaves its password in no file of a master or an agent', () => {
