@@ -1,14 +1,17 @@
 import type { Logger, TimerHandle } from '../base/index.js';
-import { ServiceRecords, setIndexOf } from '../orchestrator/index.js';
+import { parseAddress } from '../net/index.js';
+import { ServiceRecords, setIndexOf, splitOwner } from '../orchestrator/index.js';
 import { isRebuilding, trustRegistryAt, type RegistryParts } from '../orchestrator/rebuild/index.js';
 
 const REVIEW_MS = 1000;
 const PRINCIPAL = 'tepui master';
 
-/** On the leader, it makes the agents trust an installed registry wherever a switch of its copies has taken it. */
+/** On the leader, it makes the agents trust an installed registry wherever a switch of its copies has taken it, and on a new port. */
 export class RegistryFollower {
   private readonly parts: RegistryParts;
   private readonly logger: Logger;
+  /** The services that have a registry's key. */
+  private readonly servers: Set<string> = new Set();
   /** It stays set during the review. */
   private timer: TimerHandle | null = null;
   private isDue: boolean = false;
@@ -23,7 +26,12 @@ export class RegistryFollower {
   start(): () => void {
     const { replica, view } = this.parts;
     const wake = (): void => this.schedule();
-    const stops = [setIndexOf(view).listen(wake), replica.listen({ leadership: wake })];
+    const stops = [
+      setIndexOf(view).listen(wake),
+      replica.listen({ leadership: wake }),
+      view.listen((owners) => this.noteServers([...owners].map(splitOwner))),
+    ];
+    this.noteServers(view.world().owners().map(splitOwner));
     wake();
     return () => {
       this.stopped = true;
@@ -32,10 +40,20 @@ export class RegistryFollower {
     };
   }
 
+  private noteServers(changed: readonly { readonly kind: string; readonly name: string }[]): void {
+    for (const { kind, name } of changed) {
+      if (kind !== 'service') continue;
+      const secrets = new ServiceRecords(this.parts.view.world(), name).desired()?.spec.secretFiles ?? {};
+      this.servers.delete(name);
+      if (!Object.values(secrets).some((one) => one.endsWith('/registry-key'))) continue;
+      this.servers.add(name);
+      this.schedule();
+    }
+  }
+
   private schedule(): void {
-    const { replica, view, timers } = this.parts;
-    if (this.stopped || replica.leadership().kind !== 'leading' || setIndexOf(view).sets().length === 0)
-      return;
+    const { replica, timers } = this.parts;
+    if (this.stopped || replica.leadership().kind !== 'leading' || this.servers.size === 0) return;
     this.isDue = true;
     this.timer ??= timers.after(REVIEW_MS, () => void this.review());
   }
@@ -48,7 +66,12 @@ export class RegistryFollower {
     // A rebuild moves its registries itself.
     this.isDue = isRebuilding(replica.machine);
     try {
-      if (!this.isDue) for (const { name } of members) await this.follow(name);
+      if (!this.isDue)
+        for (const name of new Set(this.servers))
+          await this.follow(
+            name,
+            members.some((one) => one.name === name),
+          );
     } catch (error) {
       this.logger.warn({ err: error }, "cannot give a registry's new address to the agents yet");
       this.isDue = true;
@@ -57,7 +80,7 @@ export class RegistryFollower {
     if (this.isDue) this.schedule();
   }
 
-  private async follow(name: string): Promise<void> {
+  private async follow(name: string, hasCopies: boolean): Promise<void> {
     const records = new ServiceRecords(this.parts.view.world(), name);
     const [desired, [slot]] = [records.desired(), records.slots()];
     if (desired?.manager === undefined || desired.deleted === true || slot === undefined) return;
@@ -74,6 +97,10 @@ export class RegistryFollower {
     const isServer =
       name === fullName(installation.name, service) &&
       Object.values(spec.secretFiles ?? {}).includes(secrets.key);
+    // Without copies, the server does not restart for a new certificate. `tepui upgrade` handles a port that it sets.
+    const hasFreePort = spec.ports.every(({ hostPort }) => hostPort === undefined);
+    const isOnSameHost = trusted.some(({ address }) => parseAddress(address).host === slot.ip);
+    if (!hasCopies && !(hasFreePort && isOnSameHost)) return;
     if (isServer && host === undefined && slot.ports[portName] !== undefined)
       await trustRegistryAt(this.parts, { manager, portName, secrets }, slot, trusted, PRINCIPAL);
   }

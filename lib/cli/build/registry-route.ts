@@ -54,7 +54,7 @@ export class RegistryRoute {
       if (await answersDirectly(this.login, LAST_PROBE_MS)) return null;
       throw new TepuiError(
         'BUILD_FAILED',
-        `the registry ${address} does not answer, and has no instance that is ready; see \`tepui catalog status\``,
+        `the registry ${address} does not answer, and has no instance that is ready there; see \`tepui catalog status\`, and run \`tepui upgrade registry\` if it has moved`,
       );
     } catch (error) {
       if (error instanceof TepuiError && error.code === 'UNSUPPORTED') return null;

@@ -9,6 +9,7 @@ import { ORCHESTRATOR_ID } from '../../../lib/base/index.js';
 import { registriesService, type api } from '../../../lib/wire/index.js';
 import { SecuredCluster } from '../../auth/support/secured-cluster.js';
 import { runTool } from '../../frameworks/install.js';
+import { eventually } from '../../support/eventually.js';
 import { ACCOUNT, REGISTRY, Registry } from '../images/registry.js';
 
 const { methods } = registriesService;
@@ -215,8 +216,24 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
   });
 
   it('says so if the registry is not running', async () => {
-    await asAdmin('services stop registry/server');
+    await asAdmin('services scale registry/server 0');
     writeProject('late', { app: TAGGED });
     await assert.rejects(apply('late', '1'), /has no instance that is ready/);
+  });
+
+  it('finds its builds when the registry returns on another port', async () => {
+    const ports = [{ name: 'taken', hostPort: Number(own.address.split(':')[1]) }];
+    const rival = {
+      name: 'rival',
+      command: 'sleep 999',
+      cpus: 0.1,
+      mem: 32,
+      ports,
+      update: { stableFor: 0.1 },
+    };
+    await asAdmin(`apply -f ${cluster.write('rival.json', JSON.stringify(rival))}`);
+    await asAdmin('services scale registry/server 1');
+    await eventually(async () => !(await asAdmin('registries')).includes(own.address), 30_000);
+    assert.doesNotMatch(await apply('shop', '1', '--dry-run'), /never built/);
   });
 });
