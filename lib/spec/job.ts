@@ -5,8 +5,9 @@ import { checkWorkload, refuseRepeats, refusing, workloadFields } from './worklo
 import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
 import { checkDependsOnStart, dependsOnStart } from './depends-on-start.js';
-import { DEFAULT_LOST_AFTER } from './sole-users.js';
 import { defaultRole } from './default-roles.js';
+
+export const DEFAULT_LOST_AFTER = 300;
 
 const fields = z.strictObject({
   kind: z.literal('job').describe('What the document describes.'),

@@ -1,10 +1,8 @@
 /** The rules for a single instance that writes to a network share or has a device. Replicas are meant to run side by side. */
 import type { ContainerSpec } from './container.js';
-import type { JobSpec } from './job.js';
+import { DEFAULT_LOST_AFTER, type JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
 import { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
-
-export const DEFAULT_LOST_AFTER = 300;
 
 type Container = Pick<ContainerSpec, 'networkShares' | 'devices'>;
 type Pod = Container & { readonly sidecars?: readonly Container[] };

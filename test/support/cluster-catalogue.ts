@@ -53,6 +53,7 @@ export function routerWith(tools: Pick<Router, 'nft' | 'run'>, number = 1): Rout
     subnet: `10.208.${number}.0/24`,
     gateway: `10.208.${number}.1`,
     hostAddress: `10.208.${number}.2`,
+    device: 'tepui-test',
     resolver: { host: '127.0.0.1', port: 0 },
     host: {
       table: 'tasks',
