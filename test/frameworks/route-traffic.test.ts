@@ -288,9 +288,9 @@ describe('the requests of routes, with one load balancer for each version of HAP
       for (const { pid } of balancers) process.kill(pid, 'SIGCONT');
     }
     await until(isServed);
-    const dropped = await metric(/^tepui_access_log_dropped_lines_total/);
-    assert.ok(dropped > 0);
-    assert.equal((await log('blue/empty')).filter(({ url }) => url.endsWith('x')).length, 1600 - dropped);
+    const logged = (await log('blue/empty')).filter(({ url }) => url.endsWith('x')).length;
+    assert.ok(logged > 0 && logged < 1600);
+    await until(async () => logged + (await metric(/^tepui_access_log_dropped_lines_total/)) === 1600);
   });
 
   it('maintenance outlasts an apply and a leader, restarts nothing, and counts as no error', async () => {

@@ -30,7 +30,8 @@ export class Traffic {
   private loaded: Configuration[] = [];
   private loading: Configuration | undefined;
   private closePipe: (() => Promise<void>) | undefined;
-  private hasNewLines = false;
+  /** HAProxy is asked for its dropped lines only if it has written some since it last answered. */
+  private readonly batches = { read: 0, checked: 0 };
   /** The lines that did not fit into the pipe: of the current worker, and of all. */
   private dropped = { pid: '', ofWorker: 0, total: 0 };
 
@@ -126,7 +127,7 @@ export class Traffic {
       if (byOwner.get(route.owner)?.push(line) === undefined) byOwner.set(route.owner, [line]);
     }
     for (const [owner, lines] of byOwner) this.log.append(owner, lines);
-    this.hasNewLines = true;
+    this.batches.read++;
   }
 
   private findListener(tag: string): ListenerRoutes | undefined {
@@ -160,11 +161,12 @@ export class Traffic {
   }
 
   private async countDropped(): Promise<void> {
-    if (!this.hasNewLines) return;
-    this.hasNewLines = false;
+    const { read, checked } = this.batches;
+    if (read === checked) return;
     const info = await this.haproxy.command('show info').catch(() => '');
     const [, pid, lines] = /^Pid: (\d+)$.*^DroppedLogs: (\d+)$/ms.exec(info) ?? [];
     if (pid === undefined) return;
+    this.batches.checked = read;
     const known = pid === this.dropped.pid ? this.dropped.ofWorker : 0;
     this.dropped = { pid, ofWorker: Number(lines), total: this.dropped.total + Number(lines) - known };
   }
