@@ -8,8 +8,8 @@ import { RouteRig, send } from './rig.js';
 const [FIRST = 1, LAST = FIRST] = (process.env['SEEDS'] ?? '1-3').split('-').map(Number);
 const TRIES_PER_KEY = 60;
 const PIECES = [
-  ...'\n\r\t\0 \'"\\#$%{}[](),;:/.*-+=@~!|&^?0159afsé\u2028\ud800😀'.split(''),
-  ...[
+  '\n\r\t\0 \'"\\#$%{}[](),;:/.*-+=@~!|&^?0159afsé\u2028\ud800😀'.split(''),
+  [
     'if',
     'unless',
     ' if TRUE',
@@ -25,15 +25,8 @@ const PIECES = [
     '..',
     '::',
   ],
-  ...[
-    '__proto__',
-    '\n  http-request deny',
-    '\nbackend blue:http',
-    '$2y$31$',
-    'x'.repeat(900),
-    'a '.repeat(70),
-  ],
-];
+  ['__proto__', '\n  http-request deny', '\nbackend blue:http', '$2y$31$', 'x'.repeat(900), 'a '.repeat(70)],
+].flat();
 
 /** A valid value to damage, and where it goes. */
 const KEYS: Record<string, readonly [valid: string, place: (text: string) => object]> = {
