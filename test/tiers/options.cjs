@@ -33,6 +33,7 @@ const SEPARATE = [
   built('upgrade/rolling-services'),
   built('upgrade/rolling-volumes'),
   built('upgrade/root-in-images'),
+  built('upgrade/shutdown'),
   built('upgrade/supervisor'),
   built('upgrade/typed-launches'),
   built('upgrade/volume-xattrs'),

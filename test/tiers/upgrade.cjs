@@ -10,6 +10,7 @@ const FILES = [
   'rolling-services',
   'rolling-volumes',
   'root-in-images',
+  'shutdown',
   'supervisor',
   'typed-launches',
   'volume-xattrs',
