@@ -45,7 +45,7 @@ parameters:
     type: boolean
     default: true
     upgradeDefault: false
-    description: Removes X-Real-IP and X-Forwarded-Host, unless a trusted proxy sent them. Off in older installations.
+    description: Removes X-Real-IP and X-Forwarded-Host, -Port and -Prefix, unless a trusted proxy sent them. Off in older installations.
   ipv6:
     type: boolean
     default: true

@@ -111,3 +111,4 @@ export { remembered } from './remembered.js';
 export { usualOwnerOf } from './usual-ports.js';
 export { describeCopy, describeCopyAge } from './text/copies.js';
 export { precomputed } from './precomputed.js';
+export { EnclosingRoutes, hostRank, isWithin } from './enclosing-routes.js';

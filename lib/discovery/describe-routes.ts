@@ -18,7 +18,16 @@ export function describeRoutes(
   const routes = expandRoutes(lb).map((route): api.DiscoveredServiceRoute => {
     const { mode, port = 0, hosts, path = '', http2 } = route;
     const [tls, rules] = [describeTls(world, route, thumbprint), describeRules(world, route)];
-    return { mode, port, hosts, path, ...(tls && { tls }), ...(http2 && { http2 }), ...(rules && { rules }) };
+    return {
+      mode,
+      port,
+      hosts,
+      path,
+      ...(tls && { tls }),
+      ...(http2 && { http2 }),
+      ...(route.ipv4Only && { ipv4_only: true }),
+      ...(rules && { rules }),
+    };
   });
   if (hasRules) return { ruled: { routes, ...(address !== undefined && { address }) } };
   return address === undefined ? { lb: routes[0]! } : { address_lb: { address, port: lb.port! } };

@@ -30,7 +30,7 @@ const urlPath = z.string().max(1024).regex(URL_PATH, 'must be a URL path such as
 const furtherRoute = z.strictObject({
   path: urlPath.optional().describe('The whole path, such as `/admin`. Default: `lb.path`.'),
   hosts: hostNames.min(1).optional().describe('Default: `lb.hosts`.'),
-  inherit: z.boolean().optional().describe('With `false`, it takes no rule from `lb` except `stripPath`.'),
+  inherit: z.boolean().optional().describe('With `false`, it inherits no rule except `stripPath`.'),
   ...ruleFields,
 });
 
@@ -46,6 +46,7 @@ const loadBalancer = z
       .describe(
         "The only address on which `port` is open, such as `127.0.0.1`. Default: the load balancer's own.",
       ),
+    ipv4Only: z.boolean().optional().describe('With `true`, `port` is not opened on IPv6. Needs mode `tcp`.'),
     clientAddress: z
       .boolean()
       .optional()
@@ -55,7 +56,7 @@ const loadBalancer = z
     hosts: hostNames
       .default([])
       .describe('Only requests for these host names are routed here. Default: any host.'),
-    path: urlPath.optional().describe('Only requests whose path begins with this are routed here.'),
+    path: urlPath.optional().describe('Only requests for this path, or for one below it, are routed here.'),
     http2: z
       .boolean()
       .optional()
@@ -83,7 +84,9 @@ const loadBalancer = z
       .array(furtherRoute)
       .max(32)
       .optional()
-      .describe('More routes to this port. Each takes the keys that it does not set from `lb`.'),
+      .describe(
+        'More routes to this port. Each inherits the rules of the route that encloses it, or else of `lb`.',
+      ),
   })
   .superRefine(
     (

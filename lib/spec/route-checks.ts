@@ -1,8 +1,9 @@
 // What is wrong or doubtful in the rules of a spec's routes, taken together.
+import { isWithin } from '../base/index.js';
 import type { KeyPath, Problem } from '../documents/index.js';
 import type { PortSpec } from './ports.js';
 import { GUARD_KEYS, MOST_HEADER_BYTES, RULE_KEYS } from './route-rules.js';
-import { expandRoutes, firstRuleKey, isWithin, trimPath, type LbSpec, type RouteSpec } from './routes.js';
+import { expandRoutes, firstRuleKey, trimPath, type LbSpec, type RouteSpec } from './routes.js';
 
 type Refuse = (path: KeyPath, message: string) => void;
 
@@ -82,7 +83,7 @@ export function routeWarnings(ports: readonly PortSpec[]): Problem[] {
     const key = GUARD_KEYS.find((one) => route[one]);
     if (key === undefined) continue;
     const warn = (path: KeyPath, way: string, remedy: string): void => {
-      const text = `${way} leads around ${key} of ${route.at.join('.')}. ${remedy}`;
+      const text = `${way} leads around ${key} of ${route.path || route.at.join('.')}. ${remedy}`;
       if (!warnings.has(path.join())) warnings.set(path.join(), { path, text });
     };
     for (const [i, port] of ports.entries()) {
@@ -94,6 +95,13 @@ export function routeWarnings(ports: readonly PortSpec[]): Problem[] {
           'Remove it, or close it in the firewall',
         );
     }
+    const main = trimPath(route.owner.lb!.path);
+    const hasSameHosts = route.hosts.join() === route.owner.lb!.hosts.join();
+    if (hasSameHosts && !route.owner.lb![key] && !isWithin(route.path, main) && !isWithin(main, route.path))
+      warnings.set(route.at.join(), {
+        path: [...route.at, 'path'],
+        text: `is a whole path, so ${key} does not hold for ${main}${route.path}. Write that path if you mean it`,
+      });
     const siblings = routes.filter(({ owner }) => isSameListener(owner, route.owner));
     for (const other of siblings.filter((one) => leadsAround(one, route, siblings))) {
       if (other.mode === 'tcp')

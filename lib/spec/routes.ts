@@ -1,4 +1,5 @@
 // One `lb` section stands for several routes: its own, those of `routes`, and the redirects of `redirectFrom`.
+import { EnclosingRoutes, hostRank, index, isWithin } from '../base/index.js';
 import type { KeyPath } from '../documents/index.js';
 import type { PortSpec } from './ports.js';
 import { RULE_KEYS } from './route-rules.js';
@@ -20,27 +21,62 @@ export function expandRoutes(lb: LbSpec | undefined): RouteSpec[] {
   const { routes = [], redirectFrom = [], stripPath, ...main } = lb;
   const bare: Omit<LbSpec, 'routes'> = { ...main };
   for (const key of RULE_KEYS) delete bare[key];
-  const prefix = trimPath(lb.path);
-  const more = routes.map(({ inherit = true, stripPath: strips, ...own }, i): RouteSpec => {
-    const base = inherit ? main : bare;
-    const path = own.path ?? lb.path;
-    // Below the main route, the application expects the same paths as there.
-    const stripPrefix = strips === undefined && isWithin(trimPath(path), prefix) ? prefix : trimPath(path);
-    return {
-      ...base,
-      ...own,
-      hosts: own.hosts ?? lb.hosts,
-      ...(base.headers && own.headers && { headers: mergeHeaders(base.headers, own.headers) }),
-      ...((strips ?? stripPath) === true && { stripPrefix }),
-      at: ['routes', i],
-    };
-  });
+  const first: RouteSpec = { ...main, ...(stripPath === true && { stripPrefix: trimPath(lb.path) }), at: [] };
   const redirect = { hosts: redirectFrom, redirectTo: lb.hosts[0] ?? '', headers: lb.headers };
   return [
-    { ...main, ...(stripPath === true && { stripPrefix: prefix }), at: [] },
-    ...more,
+    first,
+    ...(routes.length === 0 ? [] : furtherRoutes(routes, first, bare)),
     ...(redirectFrom.length === 0 ? [] : [{ ...bare, ...redirect, at: ['redirectFrom'] }]),
   ];
+}
+
+/** An entry inherits from the route that would get its requests without it. Where that differs by host, it becomes several routes. */
+function furtherRoutes(
+  entries: NonNullable<LbSpec['routes']>,
+  first: RouteSpec,
+  bare: Omit<LbSpec, 'routes'>,
+): RouteSpec[] {
+  const placed = entries.map((entry, i) => {
+    const hosts = orAnyHost(entry.hosts ?? first.hosts);
+    return {
+      entry,
+      i,
+      hosts,
+      path: trimPath(entry.path ?? first.path),
+      rank: Math.min(...hosts.map(hostRank)),
+    };
+  });
+  const known = new EnclosingRoutes<RouteSpec>();
+  for (const host of orAnyHost(first.hosts)) known.add(host, trimPath(first.path), first);
+  const expanded = entries.map((): RouteSpec[] => []);
+  for (const { entry, i, hosts, path } of placed.sort(
+    (a, b) => a.path.length - b.path.length || a.rank - b.rank,
+  )) {
+    const { inherit = true, stripPath, ...own } = entry;
+    const byParent = new Map<RouteSpec, Set<string>>();
+    for (const host of hosts) index(byParent, known.find(host, path) ?? first, host);
+    for (const [{ stripPrefix: outer, path: _, ...parent }, names] of byParent) {
+      const base = inherit ? { ...bare, ...parent } : bare;
+      // Below a route, the application expects the same paths as there.
+      const stripPrefix =
+        stripPath === undefined && outer !== undefined && isWithin(path, outer) ? outer : path;
+      const route: RouteSpec = {
+        ...base,
+        ...own,
+        hosts: [...names].filter(Boolean),
+        ...(base.headers && own.headers && { headers: mergeHeaders(base.headers, own.headers) }),
+        ...((stripPath ?? outer !== undefined) && { stripPrefix }),
+        at: ['routes', i],
+      };
+      expanded[i]!.push(route);
+      for (const host of names) known.add(host, path, route);
+    }
+  }
+  return expanded.flat();
+}
+
+function orAnyHost(hosts: readonly string[]): readonly string[] {
+  return hosts.length === 0 ? [''] : hosts;
 }
 
 function mergeHeaders(base: Record<string, string>, own: Record<string, string>): Record<string, string> {
@@ -61,8 +97,4 @@ export function firstRuleKey(ports: readonly PortSpec[]): KeyPath | undefined {
 /** Without slashes at its end, so the root is empty. */
 export function trimPath(path = ''): string {
   return path.replace(/(?<!\/)\/+$/, '');
-}
-
-export function isWithin(path: string, parent: string): boolean {
-  return (path[parent.length] ?? '/') === '/' && path.startsWith(parent);
 }

@@ -168,6 +168,8 @@ export function checkWorkload(
   for (const [i, one] of ports.entries()) {
     if (network === 'host' && one.containerPort !== undefined)
       refuse(['ports', i, 'containerPort'], 'needs a network other than host');
+    if (one.lb?.ipv4Only === true && one.lb.mode !== 'tcp')
+      refuse(['ports', i, 'lb', 'ipv4Only'], 'needs mode tcp');
     if (one.lb?.clientAddress === true && (one.lb.mode !== 'tcp' || network !== 'cluster'))
       refuse(['ports', i, 'lb', 'clientAddress'], 'needs mode tcp and `network: cluster`');
     if (one.protocol === 'udp' && one.lb !== undefined) refuse(['ports', i, 'lb'], 'needs protocol tcp');

@@ -65,6 +65,7 @@ describe('the routes of a port', () => {
         .join();
     const other = { name: 'other', containerPort: 80 };
     assert.equal(warned({ ...SITE, redirectFrom: ['b.test'] }), '');
+    assert.equal(warned({ ...SITE, path: '/app' }), 'ports.0.lb.routes.0.path');
     assert.equal(warned(SITE, { ...other, hostPort: 90 }), 'ports.1.hostPort');
     assert.equal(warned(SITE, { ...other, lb: { mode: 'tcp', port: 90 } }), 'ports.1.lb');
     assert.equal(warned(SITE, { ...other, lb: { hosts: ['b.test'] } }), 'ports.1.lb');

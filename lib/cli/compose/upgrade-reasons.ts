@@ -64,6 +64,10 @@ const REASONS: readonly Reason[] = [
     (port) => port.lb?.clientAddress,
     "clientAddress shows the service its clients' addresses, as under Docker, and restarts nothing",
   ),
+  newInPorts(
+    (port) => port.lb?.ipv4Only,
+    'ipv4Only keeps a port on 0.0.0.0 off IPv6, as under Docker, and restarts nothing',
+  ),
   onceIgnored('tty', 'tty'),
   onceIgnored('stdin_open', 'stdinOpen'),
 ];

@@ -42,7 +42,7 @@ export function addEntryFlags(command: Command): Command {
     )
     .option(
       '--drop-client-headers',
-      'remove X-Real-IP and X-Forwarded-Host, unless a trusted proxy sent them',
+      'remove X-Real-IP and X-Forwarded-Host, -Port and -Prefix, unless a trusted proxy sent them',
     )
     .option(
       '--proxy-from <subnet>',

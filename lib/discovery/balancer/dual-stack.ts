@@ -10,7 +10,9 @@ export const IPV6_COUNTERPARTS: ReadonlyMap<string, string> = new Map([
 
 /** A route that names its address gets no other. */
 export function withIpv6(plan: Plan, address: string): Plan & { readonly ipv6: Ipv6Listeners } {
-  const ports = plan.frontends.flatMap((one) => (one.address === undefined ? one.port : []));
+  const ports = plan.frontends.flatMap((one) =>
+    one.address === undefined && one.isIpv4Only !== true ? one.port : [],
+  );
   return { ...plan, ipv6: { address, ports: ports.concat(plan.https?.port ?? []) } };
 }
 

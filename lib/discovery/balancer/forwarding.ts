@@ -5,7 +5,7 @@ export interface Forwarding {
   readonly proxies?: readonly string[] | undefined;
   /** The addresses and subnets whose X-Forwarded-For and X-Forwarded-Proto count. */
   readonly trustedProxies?: readonly string[] | undefined;
-  /** Removes X-Real-IP and X-Forwarded-Host, unless a trusted proxy sent them. */
+  /** Removes `CLIENT_HEADERS`, unless a trusted proxy sent them. */
   readonly dropClientHeaders?: boolean | undefined;
 }
 
@@ -15,6 +15,7 @@ export const FROM_WORKER = 'worker';
 /** Holds if the client used HTTPS, perhaps only as far as a trusted proxy. Never holds without trusted proxies. */
 export const CLIENT_USED_HTTPS = '{ var(txn.scheme) -m str https }';
 
+const CLIENT_HEADERS = ['X-Real-IP', 'X-Forwarded-Host', 'X-Forwarded-Port', 'X-Forwarded-Prefix'];
 /** HAProxy can address only the last 10 values of a header. */
 const MOST_HOPS = 10;
 /** HAProxy would match a 6to4 address against the IPv4 address in it. */
@@ -39,7 +40,7 @@ export function forwardingRules(
   { trustedProxies = [], dropClientHeaders = false }: Forwarding,
   scheme: 'http' | 'https' | undefined,
 ): string[] {
-  const clientHeaders = dropClientHeaders ? ['X-Real-IP', 'X-Forwarded-Host'] : [];
+  const clientHeaders = dropClientHeaders ? CLIENT_HEADERS : [];
   const drops = clientHeaders.map((name) => `http-request del-header ${name}`);
   const setScheme = `http-request set-header X-Forwarded-Proto ${scheme ?? 'http'}`;
   const dropChain = ['http-request del-header X-Forwarded-For', 'http-request del-header Forwarded'];

@@ -1,4 +1,5 @@
 // HAProxy's configuration for a plan. It needs HAProxy 2.6 or later.
+import { isDeepStrictEqual } from 'node:util';
 import { CHALLENGE_BACKEND, CHALLENGE_PATH, challengeBackend } from './challenges.js';
 import { sourceOption, sourceRules } from './client-address.js';
 import { ipv6BindLines, ipv6PortsIn } from './dual-stack.js';
@@ -13,7 +14,7 @@ import { MAINTENANCE_PAGE, UNAVAILABLE_PAGE } from './pages.js';
 import type { Backend, Frontend, Https, Ipv6Listeners, Plan, Rule } from './plan.js';
 import { bySpecificity } from './routes.js';
 import { admissionLines, handlingLines, sharedSections } from './rules/lines.js';
-import { SET_PLAIN_PATH, plainPathCondition } from './rules/spellings.js';
+import { SET_PLAIN_PATH, exceptionLines, plainPathCondition } from './rules/spellings.js';
 import { HOSTS_PER_LINE, quoted } from './syntax.js';
 import { logLines } from './traffic/log-format.js';
 
@@ -139,7 +140,7 @@ function frontendSections(
   const head = [name, `mode ${mode}`, `bind ${host}:${port}${tls}`];
   head.push(...ipv6BindLines(ipv6, port, tls), ...proxyProtocolRules(forwarding));
   if (mode === 'http') head.push(...forwardingRules(forwarding, scheme));
-  head.push(...plainPathLines(rules));
+  head.push(...plainPathLines(rules), ...new Set(rules.flatMap((one) => exceptionLines(one.anySpelling))));
   const routes = routingLines(rules, forwarding);
   if (mode === 'http') routes.unshift(...challengeRules(acmeHosts));
   if (logTags !== undefined) head.push(...logLines(mode, logTags.get(port)!));
@@ -233,7 +234,7 @@ function canShareLine(a: Rule, b: Rule): boolean {
   return (
     isSameAction &&
     a.path === b.path &&
-    a.anySpelling === b.anySpelling &&
+    isDeepStrictEqual(a.anySpelling, b.anySpelling) &&
     matchMethod(a.host) === matchMethod(b.host)
   );
 }
@@ -248,7 +249,7 @@ function matchMethod(host: string): 'str' | 'end' | null {
 function conditionOf({ host, path, anySpelling }: Rule, hosts: readonly string[]): string {
   const method = matchMethod(host);
   const byHost = method === null ? '' : ` { ${HOST} -m ${method} ${hosts.join(' ').replaceAll('*', '')} }`;
-  const test = anySpelling ? plainPathCondition(path) : `{ path,concat(/) -m beg ${path}/ }`;
+  const test = anySpelling ? plainPathCondition(path, anySpelling) : `{ path,concat(/) -m beg ${path}/ }`;
   const byPath = path === '' ? '' : ` ${test}`;
   return byHost + byPath === '' ? '' : ` if${byHost}${byPath}`;
 }
@@ -260,8 +261,10 @@ function backendLines(backend: Backend): string[] {
   return [
     `backend ${name}`,
     `mode ${mode}`,
-    ...(mode === 'http' ? ['option forwardfor', ...retries] : sourceRules(backend)),
+    ...(mode === 'http' ? ['option forwardfor', ...retries] : []),
     ...admissionLines(backend),
+    // These replace the address that `allow` checks.
+    ...sourceRules(backend),
     ...(backend.maintenance ? [MAINTENANCE_PAGE] : []),
     ...handlingLines(backend),
     ...servers.map((server) => `server ${serverName(server)} ${server} ${serverOptions(backend, server)}`),

@@ -14,7 +14,7 @@ import {
   type Policy,
   type PolicyOptions,
 } from './rules/policy.js';
-import { spellingPolicies } from './rules/spellings.js';
+import { spellingPolicies, takenSpellings, type Spellings } from './rules/spellings.js';
 import { trafficOwner } from './traffic/owner.js';
 
 /** The ready instances of a service that serve a route, each at the port that its version names for it. */
@@ -48,13 +48,14 @@ export interface Rule {
   /** Its requests are redirected to HTTPS. */
   readonly redirects?: true;
   /** It also takes other spellings of its path, such as `//admin`. */
-  readonly anySpelling?: true;
+  readonly anySpelling?: Spellings;
 }
 
 export interface Frontend {
   readonly port: number;
   /** In place of the load balancer's own. */
   readonly address?: string | undefined;
+  readonly isIpv4Only?: boolean;
   readonly mode: 'http' | 'tcp';
   /** The most specific first. */
   readonly rules: Rule[];
@@ -134,6 +135,7 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
   const all = [...claimed].map(([port, { mode, address, routes }]) => ({
     port,
     ...(address !== undefined && { address }),
+    ...(routes.some((one) => one.isIpv4Only) && { isIpv4Only: true }),
     mode,
     rules: rulesOf(
       routes.sort(bySpecificity),
@@ -205,6 +207,7 @@ function rulesOf(
   options: PolicyOptions,
 ): Rule[] {
   const spellingsOf = spellingPolicies([...routes, ...leftOut]);
+  const takenBy = takenSpellings(routes);
   const byService = new Map<api.DiscoveredService, Set<Route>>();
   for (const route of routes) index(byService, route.service, route);
   const indexOf = remembered(
@@ -232,7 +235,7 @@ function rulesOf(
         path,
         backend: name,
         ...(redirects && { redirects }),
-        ...(guarded && path !== '' && { anySpelling: true }),
+        ...(guarded && path !== '' && { anySpelling: takenBy({ ...guarded, host }) }),
       });
       if (backends.has(name)) continue;
       const withHttp2 = byVersion.map((one) => (one?.http2 === true ? one : undefined));
@@ -252,11 +255,11 @@ function rulesOf(
   const roles = new Set(routes.map(({ service }) => service.role));
   const closed = leftOut
     .filter(({ service }) => roles.has(service.role))
-    .map((one) => closedRule(one, backends));
+    .map((one) => closedRule(one, takenBy(one), backends));
   return [...rules.values(), ...closed].sort(bySpecificity);
 }
 
-function closedRule(route: Route, backends: Map<string, Backend>): Rule {
+function closedRule(route: Route, anySpelling: Spellings, backends: Map<string, Backend>): Rule {
   const { service, host, path } = route;
   const name = `${backendName(service, [route])}:closed`;
   backends.set(name, {
@@ -267,7 +270,7 @@ function closedRule(route: Route, backends: Map<string, Backend>): Rule {
     servers: [],
     policy: { closed: 'it is not routed' },
   });
-  return { host, path, backend: name, ...(path !== '' && { anySpelling: true }) };
+  return { host, path, backend: name, ...(path !== '' && { anySpelling }) };
 }
 
 /** `routes`: for the current version, and then for each earlier one. */

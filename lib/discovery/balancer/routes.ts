@@ -1,5 +1,6 @@
 // The routes that a service asks for, in each version that it runs.
 import { isIP } from 'node:net';
+import { hostRank } from '../../base/index.js';
 import type { api } from '../../wire/index.js';
 
 export interface Match {
@@ -23,6 +24,7 @@ export interface Route extends Match {
   readonly mode: 'http' | 'tcp';
   readonly http2: boolean;
   readonly keepsClient: boolean;
+  readonly isIpv4Only: boolean;
   readonly tls: api.DiscoveredServiceTls | undefined;
   /** To HTTPS, where that is served. */
   readonly redirects: boolean;
@@ -84,6 +86,7 @@ export function routesOf(service: api.DiscoveredService, sharedPort: number): Ro
           mode,
           http2: lb.http2 === true,
           keepsClient: mode === 'tcp' && client_address === true,
+          isIpv4Only: mode === 'tcp' && lb.ipv4_only === true,
           host,
           path,
           tls: lb.tls && hostTls(lb.tls, host, i),
@@ -118,11 +121,6 @@ export function matchKey({ host, path }: Match): string {
 
 export function bySpecificity(a: Match, b: Match): number {
   return hostRank(b.host) - hostRank(a.host) || b.path.length - a.path.length;
-}
-
-/** An exact name goes before every wildcard, and a longer wildcard before a shorter one. */
-function hostRank(host: string): number {
-  return host === '' || host.startsWith('*') ? host.length : 1000;
 }
 
 /** `web:http`, or `web:www.http` while versions differ in the port that serves a route. HTTP/2 adds `_h2`, so that a change of protocol reloads. */

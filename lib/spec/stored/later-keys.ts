@@ -168,6 +168,8 @@ export const LATER_KEYS: readonly LaterKey[] = [
   ...ofContainers(['oomScoreAdj'], { level: 15 }),
   ...ofContainers(['useAgentHostname'], { level: 15 }),
   ...ofContainers(['secretPermissions'], { level: 15 }),
+  { kind: 'service', path: ['ports', '*', 'lb', 'ipv4Only'], level: 15 },
+  { kind: 'job', path: ['ports', '*', 'lb', 'ipv4Only'], level: 15 },
   { kind: 'service', path: ['ports', '*', 'lb', 'clientAddress'], level: 15 },
   { kind: 'job', path: ['ports', '*', 'lb', 'clientAddress'], level: 15 },
   ...(['service', 'job'] as const).flatMap((kind) => [

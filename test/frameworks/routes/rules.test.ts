@@ -249,6 +249,52 @@ for (const version of HAPROXY_VERSIONS)
         },
       ));
 
+    it('keeps the rules of the enclosing route on a deeper one', async () => {
+      const routes = [
+        { path: '/admin/export', timeout: 600 },
+        { path: '/admin/open', inherit: false },
+        { path: '/admin', hosts: ['shop.test'], basicAuth: 'staff', stripPath: true },
+      ];
+      await rig.balancer.apply([web({ hosts: ['shop.test', 'inner.test'], routes })]);
+      await expectAll(401, '/admin/export');
+      assert.equal(await body('/admin/export', ANN), 'a /export');
+      assert.equal(await body('/admin/open'), 'a /open');
+      assert.equal(String((await send(rig.port, 'inner.test', '/admin/export')).body), 'a /admin/export');
+    });
+
+    it('guards a path with a format suffix, unless another service has that request', async () => {
+      const other = rig.service('api', { hosts: ['shop.test'], path: '/api', basicAuth: 'staff' }, []);
+      await rig.balancer.apply([other, web({ routes: [{ path: '/admin', basicAuth: 'staff' }] })]);
+      await expectAll(401, '/admin.json //Admin%2ejson');
+      await expectAll(200, '/api.js /admins.json');
+    });
+
+    it("takes no request from another team's path that differs only in case", async () => {
+      const lb = { hosts: ['shop.test'], routes: [{ path: '/API/users', allow: ['127.0.0.1'] }] };
+      await rig.balancer.apply([web({ path: '/api' }), rig.service('other', lb, [await rig.instance('b')])]);
+      assert.equal(await body('/api/users'), 'a /api/users');
+      await expectAll(403, '/API/users /API//users', OTHER_CLIENT);
+    });
+
+    it('answers a CORS preflight without a password, and keeps it from the instances', async () => {
+      const routes = [{ path: '/api', headers: { 'Access-Control-Allow-Origin': 'http://a.test' } }];
+      await rig.balancer.apply([web({ basicAuth: 'staff', routes })]);
+      const headers = { origin: 'http://a.test', 'access-control-request-method': 'GET' };
+      const answer = await get('/api', { method: 'OPTIONS', headers });
+      assert.deepEqual([answer.status, answer.headers['access-control-allow-origin']], [204, headers.origin]);
+      await expectAll(401, '/api', { headers });
+      await expectAll(401, '/', { method: 'OPTIONS', headers });
+    });
+
+    it('leads a browser from a stripped prefix to its trailing slash', async () => {
+      await rig.balancer.apply([web({ path: '/a%20b', stripPath: true })]);
+      const headers = { accept: 'text/html,*/*;q=0.8' };
+      for (const query of ['', '?q=1'])
+        assert.equal((await get(`/a%20b${query}`, { headers })).headers.location, `/a%20b/${query}`);
+      await expectAll(200, '/a%20b/ /a%20b/x', { headers });
+      await expectAll(200, '/a%20b', { headers, method: 'POST' });
+    });
+
     it('opens a path below a guarded one only in its own spelling', () => {
       const routes = [
         { path: '/open', inherit: false },

@@ -43,6 +43,14 @@ describe("a Compose file's", () => {
     assert.deepEqual(read(services, { isUpgrading: true, deployed }).specs, specs);
   });
 
+  it('port on 0.0.0.0 stays off IPv6, unless it is published there too', () => {
+    const ports = ['0.0.0.0:81:81', '82:82', '0.0.0.0:83:83', '[::]:83:83'];
+    const flags = (answers?: Answers) =>
+      read({ web: { image, ports } }, answers).specs[0]!.ports.map(({ lb }) => lb!.ipv4Only === true);
+    assert.deepEqual(flags(), [true, false, false]);
+    assert.deepEqual(flags({ isUpgrading: true }), [false, false, false]);
+  });
+
   describe('ports', () => {
     const publishing = (...ports: unknown[]) => read({ web: { image, ports } });
     const shown = ({ ports }: ServiceSpec): string[] =>

@@ -55,6 +55,7 @@ export function handlingLines({ mode, policy }: Backend): string[] {
   if (policy === undefined || mode === 'tcp') return [];
   const { headers = {}, compress, timeout_ms } = policy;
   return [
+    ...preflightLines(policy),
     ...passwordLines(policy),
     ...redirectLines(policy),
     ...stripLines(policy),
@@ -72,6 +73,15 @@ export function handlingLines({ mode, policy }: Backend): string[] {
 /** For an argument in HAProxy's log format. */
 function literal(text: string): string {
   return quoted(text.replaceAll('%', '%%'));
+}
+
+/** Browsers send no password in a CORS preflight. The answer gets the route's headers. */
+function preflightLines({ passwords, headers = {} }: Policy): string[] {
+  const hasCors = Object.keys(headers).some((name) => name.toLowerCase() === 'access-control-allow-origin');
+  if (passwords === undefined || !hasCors) return [];
+  return [
+    'http-request return status 204 if METH_OPTIONS { req.hdr(access-control-request-method) -m found }',
+  ];
 }
 
 /** HAProxy's own user lists would run crypt(3) for each request, on the threads that serve every team. */
@@ -99,7 +109,10 @@ function redirectLines({ redirect_to: host, httpsPort }: Policy): string[] {
 
 function stripLines({ strip_prefix: prefix }: Policy): string[] {
   if (prefix === undefined) return [];
+  const slashed = `${literal(prefix)}/%[pathq,bytes(${prefix.length})]`;
   return [
+    // A page's relative links need the slash. An API's clients may follow no redirect.
+    `http-request redirect location ${slashed} code 307 if METH_GET { path -m str ${prefix} } { req.hdr(accept) -m beg text/html }`,
     `http-request set-header X-Forwarded-Prefix ${literal(prefix)}`,
     String.raw`http-request replace-path '^.{${prefix.length}}/*(.*)' '/\1' if { path,concat(/) -m beg ${prefix}/ }`,
   ];

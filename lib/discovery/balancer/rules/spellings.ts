@@ -1,5 +1,5 @@
 // Applications differ in which spellings of a path they take for the same. A guard must hold whichever way they read one.
-import { index, remembered } from '../../../base/index.js';
+import { EnclosingRoutes, index, isWithin, remembered } from '../../../base/index.js';
 import type { api } from '../../../wire/index.js';
 import type { Route } from '../routes.js';
 import { isGuarded, limitsAccess, shortHash, type Policy } from './policy.js';
@@ -11,8 +11,44 @@ const TIDY = String.raw`regsub("[;?#][^/]*",,g),regsub("[.[:space:]]{0,4}[/\\\\]
 /** Sets `txn.path` to the path without escapes, parameters, repeated slashes and capitals. The request stays as it is. */
 export const SET_PLAIN_PATH = `http-request set-var(txn.path) 'path,regsub(";[^/]*",,g),${DECODE},${TIDY}'`;
 
-export function plainPathCondition(path: string): string {
-  return `{ var(txn.path) -m beg ${path.toLowerCase().replaceAll(/%(?=[\da-f]{2})/g, String.raw`\x`)}/ }`;
+/** Which other spellings of its path a guarded route takes. */
+export interface Spellings {
+  /** Such as `/admin.json`, which Rails serves as `/admin`. */
+  readonly suffixes?: true;
+  /** Other teams' paths, which keep their requests. */
+  readonly except?: readonly string[];
+}
+
+export function plainPathCondition(path: string, { suffixes, except }: Spellings): string {
+  const plain = path.toLowerCase().replaceAll(/%(?=[\da-f]{2})/g, String.raw`\x`);
+  const test = `{ var(txn.path) -m beg ${plain}/${suffixes ? ` ${plain}.` : ''} }`;
+  return except === undefined ? test : `${test} !paths-${shortHash(except)}`;
+}
+
+/** They define what `plainPathCondition` names. */
+export function exceptionLines({ except = [] }: Spellings = {}): string[] {
+  return except.map((path) => `acl paths-${shortHash(except)} path,concat(/) -m beg ${path}/`);
+}
+
+/** For the served routes of one frontend. Claims heed case, so one team may have `/api` and another `/API/users`. */
+export function takenSpellings(routes: readonly Route[]): (guarded: Route) => Spellings {
+  const enclosing = new EnclosingRoutes<Route>();
+  const byHost = new Map<string, Set<{ path: string; lower: string; role: string }>>();
+  for (const route of routes) {
+    const { host, path, service } = route;
+    enclosing.add(host, path, route);
+    index(byHost, host, { path, lower: path.toLowerCase(), role: service.role });
+  }
+  return ({ service, host, path, rules }) => {
+    const [outer, lower] = [enclosing.find(host, path), path.toLowerCase()];
+    const except = [...(byHost.get(host) ?? [])]
+      .filter((one) => one.role !== service.role && isWithin(lower, one.lower) && !isWithin(path, one.path))
+      .map((one) => one.path);
+    return {
+      ...(outer?.service === service && rules?.strip_prefix !== path && { suffixes: true }),
+      ...(except.length > 0 && { except }),
+    };
+  };
 }
 
 /** No single reading of `/a/../b` is safe: some applications resolve the dots, and others serve it below `/a`. */

@@ -4,7 +4,7 @@
 /** What identifies and counts a request comes first, so that counting reads only the start of a line. */
 const FIELDS = {
   http: '%b %hr %ST %Ta %HPO %HM %ci %s %B %[date(0,ms)]',
-  tcp: '%b {|} 0 %Tt - TCP %ci %s %B %[date(0,ms)]',
+  tcp: '%b {|} 0 %Tt - TCP %[var(sess.client)] %s %B %[date(0,ms)]',
 };
 /** A pipe takes a write of up to 4096 bytes whole or not at all. The longest escaped fields fit too. */
 export const LONGEST_LINE = 4090;
@@ -15,13 +15,20 @@ export function logLines(mode: 'http' | 'tcp', tag: string): string[] {
     `log stdout len ${LONGEST_LINE} format raw local0`,
     `log-format "${`${tag} ${FIELDS[mode]}`.replaceAll(' ', '\\t')}"`,
     ...(mode === 'tcp'
-      ? []
+      ? // `sourceRules` may replace the address later.
+        ['tcp-request session set-var(sess.client) src']
       : [
           'option dontlognull',
           'capture request header Host len 150',
           'capture request header User-Agent len 128',
         ]),
   ];
+}
+
+/** Tomcat puts session ids into paths, as in `/cart;jsessionid=1`. */
+export function withoutPathParameters(line: string, pathAt: number): string {
+  if (!line.includes(';', pathAt)) return line;
+  return line.slice(0, pathAt) + line.slice(pathAt).replaceAll(/;[^/\t]*/g, '');
 }
 
 export interface AccessEntry {

@@ -6,6 +6,7 @@ import type { Plan, Rule } from '../plan.js';
 import type { AccessLog } from './access-log.js';
 import { RouteCounts } from './counts.js';
 import { ListenerRoutes, type CountedRoute } from './listener-routes.js';
+import { withoutPathParameters } from './log-format.js';
 import { readLogPipe } from './log-pipe.js';
 
 const MOST_REPORTED = 5000;
@@ -124,7 +125,8 @@ export class Traffic {
         route.maintenance,
         nowMs,
       );
-      if (byOwner.get(route.owner)?.push(line) === undefined) byOwner.set(route.owner, [line]);
+      const kept = withoutPathParameters(line, line.indexOf('\t', durationAt));
+      if (byOwner.get(route.owner)?.push(kept) === undefined) byOwner.set(route.owner, [kept]);
     }
     for (const [owner, lines] of byOwner) this.log.append(owner, lines);
     this.batches.read++;

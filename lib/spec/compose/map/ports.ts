@@ -11,7 +11,7 @@ const SPARE = { first: 20_000, count: 10_000 };
 
 type Publication =
   | { readonly hostPort: number; readonly hostAddress?: string }
-  | { readonly lb: { mode: 'tcp'; port: number; address?: string; clientAddress?: true } };
+  | { readonly lb: { mode: 'tcp'; port: number; address?: string; clientAddress?: true; ipv4Only?: true } };
 
 interface Entry {
   readonly workload: Workload;
@@ -99,6 +99,19 @@ function addressOf({ host_ip: written = '' }: Port): string | undefined {
   return /^[0.:]*$/.test(address) ? undefined : address;
 }
 
+/** A second entry may publish the same port on `[::]`. */
+function isIpv4Only({ workload, port }: Entry): boolean {
+  const isTwin = (one: Port): boolean =>
+    one.published === port.published &&
+    one.target === port.target &&
+    one.protocol === port.protocol &&
+    addressOf(one) === undefined;
+  return (
+    port.host_ip === '0.0.0.0' &&
+    workload.service.ports!.filter(isTwin).every((one) => one.host_ip === port.host_ip)
+  );
+}
+
 /** The load balancer has no UDP. */
 function isHostPort(port: Port): boolean {
   return port.protocol === 'udp' || (port.mode === 'host' && addressOf(port) === undefined);
@@ -163,8 +176,15 @@ function publish(frame: Frame, entry: Entry, { holders, marks }: Taken): Publica
   // Clients on loopback or IPv6 have no address that a container could answer.
   const clientAddress =
     !/^127\.|:/.test(address ?? '') && mayUse(frame, workload, (one) => one.lb?.clientAddress);
+  const ipv4Only = isIpv4Only(entry) && mayUse(frame, workload, (one) => one.lb?.ipv4Only);
   return {
-    lb: { mode: 'tcp', port: number, ...(address && { address }), ...(clientAddress && { clientAddress }) },
+    lb: {
+      mode: 'tcp',
+      port: number,
+      ...(address && { address }),
+      ...(ipv4Only && { ipv4Only }),
+      ...(clientAddress && { clientAddress }),
+    },
   };
 }
 

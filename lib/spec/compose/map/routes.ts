@@ -47,7 +47,7 @@ export function withResolvedRoutes(spec: Section, secretName: (key: string) => s
   const resolved = (route: Section): Section => {
     const written = textOf(route['basicAuth']);
     const basicAuth = typeof written === 'string' ? secretName(written) : undefined;
-    const { clientAddress: _, ...forHttp } = route;
+    const { clientAddress: _, ipv4Only: __, ...forHttp } = route;
     return {
       ...(textOf(route['mode']) === 'http' ? forHttp : route),
       ...(basicAuth !== undefined && { basicAuth }),

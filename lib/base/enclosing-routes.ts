@@ -1,0 +1,37 @@
+// How the load balancer's routes nest. An empty host is any host, and a path has no slash at its end.
+
+/** An exact name goes before every wildcard, and a longer wildcard before a shorter one. */
+export function hostRank(host: string): number {
+  return host === '' || host.startsWith('*') ? host.length : 1000;
+}
+
+export function isWithin(path: string, parent: string): boolean {
+  return (path[parent.length] ?? '/') === '/' && path.startsWith(parent);
+}
+
+/** The routes of one port. */
+export class EnclosingRoutes<T> {
+  private readonly byHost: Map<string, Map<string, T>> = new Map();
+  private readonly wildcardLengths: Set<number> = new Set();
+
+  /** The first route for a host and path stays. */
+  add(host: string, path: string, route: T): void {
+    const byPath = this.byHost.get(host) ?? new Map<string, T>();
+    if (!byPath.has(path)) this.byHost.set(host, byPath.set(path, route));
+    if (host.startsWith('*')) this.wildcardLengths.add(host.length);
+  }
+
+  /** The route that gets the requests for this host and path, if none has exactly these. */
+  find(host: string, path: string): T | undefined {
+    const wildcards = [...this.wildcardLengths]
+      .sort((a, b) => b - a)
+      .map((length) => `*${host.slice(1 - length)}`);
+    for (const wider of [host, ...wildcards, '']) {
+      const [nearest] = [...(this.byHost.get(wider) ?? [])]
+        .filter(([one]) => isWithin(path, one) && (wider !== host || one !== path))
+        .sort(([a], [b]) => b.length - a.length);
+      if (nearest !== undefined) return nearest[1];
+    }
+    return undefined;
+  }
+}
