@@ -112,3 +112,4 @@ export { usualOwnerOf } from './usual-ports.js';
 export { describeCopy, describeCopyAge } from './text/copies.js';
 export { precomputed } from './precomputed.js';
 export { EnclosingRoutes, hostRank, isWithin } from './enclosing-routes.js';
+export { parseCredentials } from './credentials.js';

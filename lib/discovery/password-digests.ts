@@ -1,40 +1,16 @@
-// The value of a secret that `lb.basicAuth` names. No message here quotes any of it.
+// What masters do with the secrets that `lb.basicAuth` names.
 import { createHmac, randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { TepuiError } from '../base/index.js';
+import { TepuiError, parseCredentials } from '../base/index.js';
 import type { api } from '../wire/index.js';
 import { portRoutes } from './balancer/routes.js';
 
-const MOST_LINES = 1000;
-const LONGEST_LINE = 1024;
-/** As htpasswd and crypt(3) write them. Taken for a password, a hash would let in whoever has seen it. */
-const HASH = /^[^:]+:(?:\$\$?(?:apr1|[1567]|2[abxy]?|g?y|argon2\w*)\$|\{S?SHA\})/;
-
-function refuse(why: string): never {
-  throw new TepuiError('INVALID_ARGUMENT', why);
-}
-
-/** Each as `user:password`. */
-function parseCredentials(value: string): string[] {
-  const lines = value
-    .replace(/^\uFEFF/, '')
-    .replace(/\r?\n$/, '')
-    .split(/\r?\n/, MOST_LINES + 1);
-  if (lines.length > MOST_LINES) refuse(`it has more than ${MOST_LINES} lines`);
-  const credentials = lines.flatMap((line, i) => {
-    if (line.trim() === '' || line.startsWith('#')) return [];
-    if (line.length > LONGEST_LINE) refuse(`line ${i + 1} has more than ${LONGEST_LINE} characters`);
-    if (!/^[^:\p{Cc}]+:\P{Cc}+$/u.test(line)) refuse(`line ${i + 1} is not user:password`);
-    if (HASH.test(line)) refuse(`line ${i + 1} has a password hash; write the password itself`);
-    return line;
-  });
-  return credentials.length > 0 ? credentials : refuse('it has no line of user:password');
-}
-
 export function passwordDigests(value: string): api.PasswordDigests {
+  const parsed = parseCredentials(value);
+  if (parsed.fault !== undefined) throw new TepuiError('INVALID_ARGUMENT', parsed.fault);
   // Hex digits are valid base64 too, and need no quoting.
   const salt = randomBytes(16).toString('hex');
-  const digests = parseCredentials(value).map((line) =>
+  const digests = parsed.credentials.map((line) =>
     createHmac('sha256', Buffer.from(salt, 'base64')).update(line).digest('hex').toUpperCase(),
   );
   return { salt, digests };
@@ -52,10 +28,9 @@ export async function passwordWarnings(
         portRoutes(port).flatMap(({ rules }) => rules?.basic_auth?.secret ?? []),
       )) {
         const value = await readSecret(secret).catch(() => null);
-        try {
-          if (value !== null) parseCredentials(value.toString());
-        } catch (error) {
-          const message = `routes with this basicAuth answer 503 until the secret ${secret} is set again: ${(error as Error).message}`;
+        const fault = value === null ? undefined : parseCredentials(value.toString()).fault;
+        if (fault !== undefined) {
+          const message = `routes with this basicAuth answer 503 until the secret ${secret} is set again: ${fault}`;
           warnings.push({ kind: 'service', name, key: `ports.${i}.lb`, message });
         }
         await nextTurn();

@@ -11,6 +11,7 @@ import { UploadStore } from '../master/uploads/index.js';
 import { notificationsHandlers } from '../notify/index.js';
 import {
   checkMayChangeSecret,
+  checkRoutePasswords,
   checkSecretIsUnused,
   uploadsInUse,
   type OrchestratorView,
@@ -82,6 +83,7 @@ export class Protection {
           this.secrets,
           (access, name) => checkSecretIsUnused(view.world(), access, name),
           (access, name) => checkMayChangeSecret(view.world(), access, name),
+          (access, name, value) => checkRoutePasswords(view.world(), access, name, value),
         ),
       ),
       serve(registriesService, {

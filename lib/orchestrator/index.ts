@@ -3,7 +3,7 @@ export { DIGEST_SPEC } from './api/digest.js';
 export type { ApiParts } from './api/parts.js';
 export { orchestratorHandlers } from './api/handlers.js';
 export { checkMayChangeSecret } from './rights/secrets.js';
-export { checkSecretIsUnused } from './api/secret-users.js';
+export { checkRoutePasswords, checkSecretIsUnused } from './api/secret-users.js';
 export { readServices } from './api/service-views.js';
 export { numberStoredApps } from './api/stored-service-ports.js';
 export { uploadsInUse } from './api/upload-users.js';

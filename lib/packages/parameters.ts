@@ -66,7 +66,13 @@ function valueOf(key: string, parameter: Parameter, text: string): Value {
     return one;
   };
   if (type === 'string') return checked(text);
-  if (type === 'list') return text === '' ? [] : text.split(',').map((one) => checked(one.trim()));
+  if (type === 'list')
+    return text === ''
+      ? []
+      : text
+          .trim()
+          .split(/,\s*|\n/)
+          .map((one) => checked(one.trim()));
   if (type !== 'boolean') return numberOf(key, parameter, checked(text.replace(' ', '')));
   if (!/^(true|yes|on|false|no|off)$/i.test(text))
     invalid(key, `must be true or false, not ${JSON.stringify(text)}`);

@@ -28,6 +28,7 @@ export {
   balancerSecrets,
   describeSecretUsers,
   secretReferences,
+  takesPasswordsFrom,
   usesSecret,
 } from './secrets.js';
 export { RENDER_LIMIT_MS, renderSpec, type Endpoint } from './templates.js';
@@ -46,6 +47,7 @@ export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedul
 export { portVariable } from './views.js';
 export { TUNING_KEYS, dockerKeysInUse, ulimitRange } from './docker-options.js';
 export { parseRate } from './route-rules.js';
+export { changedGuards } from './route-checks.js';
 export { expandRoutes, firstRuleKey, type LbSpec, type RouteSpec } from './routes.js';
 export { canMapAnyPort } from './host-ports.js';
 export {

@@ -1,9 +1,9 @@
 // What is wrong or doubtful in the rules of a spec's routes, taken together.
-import { isWithin } from '../base/index.js';
+import { EnclosingRoutes, isWithin } from '../base/index.js';
 import type { KeyPath, Problem } from '../documents/index.js';
 import type { PortSpec } from './ports.js';
 import { GUARD_KEYS, MOST_HEADER_BYTES, RULE_KEYS } from './route-rules.js';
-import { expandRoutes, firstRuleKey, trimPath, type LbSpec, type RouteSpec } from './routes.js';
+import { expandRoutes, firstRuleKey, orAnyHost, trimPath, type LbSpec, type RouteSpec } from './routes.js';
 
 type Refuse = (path: KeyPath, message: string) => void;
 
@@ -52,7 +52,7 @@ export function checkRoutes(ports: readonly PortSpec[], refuse: Refuse): void {
         [...at, 'headers'],
         `may have at most ${MOST_HEADER_BYTES} bytes, with those that the route inherits`,
       );
-    const keys = (hosts.length === 0 ? [''] : hosts).map((host) => `${port} ${host} ${path.toLowerCase()}`);
+    const keys = orAnyHost(hosts).map((host) => `${port} ${host} ${path.toLowerCase()}`);
     const twin = keys.map((key) => seen.get(key)).find(Boolean);
     if (twin !== undefined)
       refuse(at, `has the same host and path as ${twin.at.join('.')}; change or remove one of them`);
@@ -117,6 +117,24 @@ export function routeWarnings(ports: readonly PortSpec[]): Problem[] {
   return [...warnings.values()];
 }
 
+/** Such as `removes basicAuth of shop.test/admin`, for the requests that are served both before and after. */
+export function changedGuards(before: readonly PortSpec[], after: readonly PortSpec[]): string[] {
+  const later = placedRoutes(after);
+  return placedRoutes(before).flatMap((route) => {
+    const known = new EnclosingRoutes<Placed>();
+    for (const one of later.filter(({ port }) => port === route.port))
+      for (const host of orAnyHost(one.hosts)) known.add(host, one.path, one);
+    return orAnyHost(route.hosts).flatMap((host) => {
+      const next = known.find(host, `${route.path}/`);
+      if (next === undefined || next.redirectTo !== undefined) return [];
+      const url = `${host || '*'}${route.port === undefined ? '' : `:${route.port}`}${route.path}`;
+      return GUARD_KEYS.filter((key) => route[key] && String(route[key]) !== String(next[key])).map(
+        (key) => `${next[key] ? 'changes' : 'removes'} ${key} of ${url}`,
+      );
+    });
+  });
+}
+
 function isSameListener(a: PortSpec, b: PortSpec): boolean {
   return (
     a === b ||
@@ -129,11 +147,12 @@ function leadsAround(open: Placed, guarded: Placed, all: readonly Placed[]): boo
   const isLimited = (one: Placed): boolean => (one.allow ?? one.basicAuth) !== undefined;
   const isGuarded = (one: Placed): boolean =>
     isLimited(one) || (!isLimited(guarded) && one.rateLimit !== undefined);
-  if (isGuarded(open) || /^(?:127\.|::1$)/.test(open.address ?? '')) return false;
-  if (open.mode === 'tcp') return true;
+  if (/^(?:127\.|::1$)/.test(open.address ?? '')) return false;
+  if (open.mode === 'tcp') return !isGuarded(open) || guarded.basicAuth !== undefined;
+  if (isGuarded(open)) return false;
   const url = (open.stripPrefix ?? '') + guarded.path.slice(guarded.stripPrefix?.length);
   if (!isWithin(url, open.path)) return false;
-  const hostsOf = ({ hosts }: Placed): readonly string[] => (hosts.length === 0 ? [''] : hosts);
+  const hostsOf = ({ hosts }: Placed): readonly string[] => orAnyHost(hosts);
   const narrower = all.filter(
     ({ port, path }) => port === open.port && path.length > open.path.length && isWithin(url, path),
   );

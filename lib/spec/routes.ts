@@ -75,7 +75,7 @@ function furtherRoutes(
   return expanded.flat();
 }
 
-function orAnyHost(hosts: readonly string[]): readonly string[] {
+export function orAnyHost(hosts: readonly string[]): readonly string[] {
   return hosts.length === 0 ? [''] : hosts;
 }
 

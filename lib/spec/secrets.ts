@@ -56,6 +56,10 @@ export function usesSecret(spec: Spec, name: string): boolean {
   return secretReferences(spec).some(({ secret }) => secret === name);
 }
 
+export function takesPasswordsFrom(spec: Spec, name: string): boolean {
+  return balancerSecrets(spec).some(({ secret, path }) => secret === name && path.at(-1) === 'basicAuth');
+}
+
 const USERS_NAMED = 20;
 
 /** Why a secret is not deleted. `hidden` counts the users that the caller may not see. */
@@ -66,9 +70,7 @@ export function describeSecretUsers(name: string, users: readonly Spec[], hidden
     parts.push(`${hidden} ${hidden === 1 ? 'service or job' : 'services or jobs'} that you may not see`);
   const isForTasks =
     users.length === 0 || users.some((spec) => taskSecrets(spec).some(({ secret }) => secret === name));
-  const hasPasswords = users
-    .flatMap(balancerSecrets)
-    .some(({ secret, path }) => secret === name && path.at(-1) === 'basicAuth');
+  const hasPasswords = users.some((spec) => takesPasswordsFrom(spec, name));
   const harm = isForTasks
     ? 'no task of theirs can start'
     : hasPasswords

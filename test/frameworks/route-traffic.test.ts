@@ -224,6 +224,14 @@ describe('the requests of routes, with one load balancer for each version of HAP
     );
   });
 
+  it('an HTTPS route without its certificate is not listed as serving', async () => {
+    await cluster.admin.services.apply([
+      site('bare', 'blue', { hosts: ['bare.test'], redirectFrom: ['www.bare.test'], certificate: 'none' }, 0),
+    ]);
+    await until(isServed);
+    assert.match(await cli(tokens.admin, 'routes show bare'), /www.bare.test.* no-certificate /);
+  });
+
   it('a service that goes to another team leaves its log behind', async () => {
     await cluster.admin.services.apply([site('blue/empty', 'red', { hosts: ['empty.test'] }, 0)]);
     await until(isServed);

@@ -47,6 +47,13 @@ describe('the package lb', () => {
     assert.throws(() => needs({ moveCommand: 'true' }), /need floatingAddress/);
   });
 
+  it("takes a CDN's list with one subnet on each line", () => {
+    const values = valuesOf(loadPackage('lb'), {
+      trustedProxies: '10.0.0.0/8\r\n192.0.2.0/24,\n2001:db8::/32\n',
+    });
+    assert.deepEqual(values['trustedProxies'], ['10.0.0.0/8', '192.0.2.0/24', '2001:db8::/32']);
+  });
+
   it('turns on IPv6 and drops headers only in a new installation, through any number of upgrades', () => {
     const found = loadPackage('lb');
     const fresh = valuesOf(found, {});

@@ -66,6 +66,10 @@ describe('the routes of a port', () => {
     const other = { name: 'other', containerPort: 80 };
     assert.equal(warned({ ...SITE, redirectFrom: ['b.test'] }), '');
     assert.equal(warned({ ...SITE, path: '/app' }), 'ports.0.lb.routes.0.path');
+    assert.equal(
+      warned(SITE, { ...other, lb: { mode: 'tcp', port: 90, allow: ['::1'] } }),
+      'ports.1.lb,ports.0.lb',
+    );
     assert.equal(warned(SITE, { ...other, hostPort: 90 }), 'ports.1.hostPort');
     assert.equal(warned(SITE, { ...other, lb: { mode: 'tcp', port: 90 } }), 'ports.1.lb');
     assert.equal(warned(SITE, { ...other, lb: { hosts: ['b.test'] } }), 'ports.1.lb');
@@ -83,6 +87,12 @@ describe('the routes of a port', () => {
 });
 
 describe('routes in a Compose file', () => {
+  let passwords: string;
+
+  beforeEach(() => {
+    passwords = 'ann:word';
+  });
+
   function read(...services: string[]) {
     const scratch = tempFolder();
     try {
@@ -91,7 +101,7 @@ describe('routes in a Compose file', () => {
         fs.writeFileSync(path.join(scratch.path, `${i}.yaml`), text);
         return `${i}.yaml`;
       });
-      const options = { paths, workingDirectory: scratch.path, environment: { STAFF: 'ann:word' } };
+      const options = { paths, workingDirectory: scratch.path, environment: { STAFF: passwords } };
       const result = composeSpecs(loadProject(options, LOCAL_FILES), {});
       return { ...result, lb: result.loaded[0]!.spec.ports[0]!.lb };
     } finally {
@@ -128,6 +138,12 @@ describe('routes in a Compose file', () => {
   it('cause a warning if the published port stays beside them', () => {
     const { loaded } = read('x-tepui: {ports: [{name: http, containerPort: 80, lb: {basicAuth: staff}}]}');
     assert.match(specWarnings(loaded[0]!.spec)[0]!.text, /the published port 8080 leads around basicAuth/);
+  });
+
+  it("are refused if the file's own secret has a hash", () => {
+    passwords = 'ann:$apr1$salt$hash';
+    assert.throws(() => read(onPublished('basicAuth: staff')), /line 1 has a password hash/);
+    assert.doesNotThrow(() => read('secrets: [staff]'));
   });
 
   it('are refused if a guard has no value', () => {

@@ -3,11 +3,12 @@ import type { SecretStore } from '../../master/secrets/index.js';
 import type { Handlers } from '../../net/index.js';
 import { secretName, type SecretsMethods } from '../../wire/index.js';
 
-/** `checkUnused` throws SECRET_IN_USE, and `checkReaders` PERMISSION_DENIED. */
+/** `checkUnused` throws SECRET_IN_USE, `checkReaders` PERMISSION_DENIED, and `checkValue` INVALID_ARGUMENT. */
 export function secretsHandlers(
   store: SecretStore,
   checkUnused: (access: Access, name: string) => void,
   checkReaders: (access: Access, name: string) => void,
+  checkValue: (access: Access, name: string, value: Uint8Array) => void,
 ): Handlers<SecretsMethods> {
   return {
     async listSecrets({ prefix }, { access }) {
@@ -23,6 +24,7 @@ export function secretsHandlers(
       access.check('secret.write', { secret: name });
       return store.set(name, value, access.principal.name, () => {
         checkReaders(access, name);
+        checkValue(access, name, value);
         return [];
       });
     },

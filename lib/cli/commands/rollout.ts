@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { addClientFlags, wholeNumber, type ClientFlags, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
+import { lostGuardWarnings } from '../services/route-warnings.js';
 import { ABANDON_HELP, changing, serviceVerb } from './change-service.js';
 import { printVersions } from './services.js';
 import { withOperator } from './with-operator.js';
@@ -40,7 +41,11 @@ export function addRollout(program: Command, run: Run): void {
     .option('--abandon-volumes', ABANDON_HELP);
   changing(undo, run, (name, _, { to, abandonVolumes }) => {
     const version = to === undefined ? undefined : wholeNumber('--to', to, 1);
-    return { make: (services) => services.undo(name, version, { abandonVolumes }), begun: 'going back' };
+    return {
+      make: (services) => services.undo(name, version, { abandonVolumes }),
+      begun: 'going back',
+      warnings: (services) => lostGuardWarnings(services, name),
+    };
   });
   changing(serviceVerb(noun, 'promote', 'Let a canary or blue/green deployment go on'), run, (name) => ({
     make: (services) => services.promote(name),

@@ -14,6 +14,7 @@ const POLL_MS = 200;
 const COLUMNS = [
   ...['URL', 'SERVICE', 'STATE', 'CERTIFICATE'].map((title) => ({ title })),
   ...['READY', 'REQUESTS (5M)', '4XX', '5XX'].map((title) => ({ title, right: true })),
+  { title: 'RULES', optional: true },
 ];
 
 export function addRoutes(program: Command, run: Run): void {
@@ -48,7 +49,8 @@ function routeState(route: api.RouteStatus, hasGaps: boolean): string {
   if (route.closed !== '') return 'closed';
   if (route.maintenance) return 'maintenance';
   if (route.balancers === 0) return hasGaps ? 'unknown' : 'no-balancer';
-  return route.ready === 0 ? 'no-instances' : 'serving';
+  if (route.ready === 0 && route.redirect_to === '') return 'no-instances';
+  return route.lacks_certificate ? 'no-certificate' : 'serving';
 }
 
 function list(context: Context, service: string): Promise<number> {
@@ -67,6 +69,8 @@ function list(context: Context, service: string): Promise<number> {
               secret: one.certificate_secret || null,
               state: one.certificate_state,
             },
+      guards: one.guards,
+      redirectTo: one.redirect_to || null,
       ready: one.ready,
       instances: one.instances,
       maintenance: one.maintenance,
@@ -82,6 +86,7 @@ function list(context: Context, service: string): Promise<number> {
       certificate === null ? '-' : `${certificate.secret ?? certificate.source} (${certificate.state})`,
       `${one.ready}/${one.instances}`,
       ...[one.requests, one.clientErrors, one.serverErrors].map((count) => String(count ?? '-')),
+      one.redirectTo === null ? one.guards.join(', ') : `redirect to ${one.redirectTo}`,
     ]);
     context.print({ items, gaps }, () =>
       items.length === 0

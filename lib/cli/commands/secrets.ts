@@ -85,7 +85,8 @@ async function store(context: Context<SetFlags>, given: string): Promise<number>
     const info = await operator.invoke(methods.setSecret, { name, value });
     context.print(
       secretJson(info),
-      () => `stored secret ${name}; tasks get this value when they next start, or as \`onChange\` says\n`,
+      () =>
+        `stored secret ${name}; tasks get this value when they next start, or as \`onChange\` says, and routes within seconds\n`,
     );
     return EXIT.done;
   });

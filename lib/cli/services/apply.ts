@@ -25,6 +25,7 @@ import { describeChanges, describeSteps, hiddenValuesHint, isDifference, schedul
 import { follow } from './follow.js';
 import { checkInitSupport } from './init-support.js';
 import { confirmPrune } from './prune.js';
+import { routeHints } from './route-warnings.js';
 import { describeSchedules, runningIntervals } from './schedules.js';
 import { Warnings, warningLines, type Warning } from './warnings.js';
 import { copyHints } from './copy-hints.js';
@@ -91,6 +92,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
     if (code === EXIT.done) await ports?.showPorts(context, operator, specs, absence, detach !== true);
     if (code === EXIT.done) await showCertificates(context, operator, specs, detach !== true);
     const { compose } = files;
+    if (!context.json) sayHints(context, await routeHints(operator, specs, compose === undefined));
     if (compose === undefined || context.json) return code;
     const hints = pullHints(changes);
     if (code === EXIT.endedBadly)

@@ -9,6 +9,7 @@ import {
 import type { Service, ServiceVersion, WaitingTasks } from '../../client/index.js';
 import { count, printable, table, type Column } from '../table.js';
 import { startHint } from './progress.js';
+import { maintenanceHint } from './route-warnings.js';
 
 const SERVICE: readonly Column[] = [
   { title: 'SERVICE' },
@@ -30,6 +31,7 @@ function noteOf(service: Service): string {
   if (cause !== undefined) return cause;
   if (service.stop !== undefined) return startHint(service);
   if (deployment?.state === 'awaiting-promotion') return 'awaits promotion';
+  if (service.maintenance === true) return maintenanceHint(service.name);
   if (deployment?.rollbackOf) return `version ${deployment.rollbackOf} was rolled back`;
   if (watched) return 'the new version is watched';
   return failure === undefined ? '' : `last failure: ${failure.message || failure.state}`;
@@ -112,6 +114,7 @@ function logsCommand(spec: Service['spec'], taskId: string): string {
 function statusLines(service: Service, nowMs: number): string[] {
   const { manager, deployment, watched } = service;
   const lines = manager === '' ? [] : [`Manager: ${manager}`];
+  if (service.maintenance === true) lines.push(`Routes: ${maintenanceHint(service.name)}`);
   if (service.network !== undefined)
     lines.push(`Network: ${service.network.names.join(', ')} at ${service.network.virtualAddress}`);
   for (const { name, virtualAddress } of service.network?.subsets ?? [])

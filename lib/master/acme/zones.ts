@@ -42,7 +42,7 @@ export function zoneFault(
 ): string | null {
   const excludes = ({ roles }: Zone): boolean => !roles.some((one) => one === role || isSubrole(role, one));
   const refusal = (relation: string, { name }: Zone): string =>
-    `${host} ${relation} the DNS zone ${name}, in which the role ${role} may have no names; an admin sets the roles with \`tepui dns-zones add ${name} --role\``;
+    `${host} ${relation} the DNS zone ${name}, in which the role ${role} may have no names; use a role that \`tepui dns-zones\` lists for it, or have an admin set the roles with \`tepui dns-zones add ${name} --role\``;
   const own = findZone(zones, host);
   if (own !== undefined && excludes(own)) return refusal('is in', own);
   if (!host.startsWith('*') || use === 'route') return null;

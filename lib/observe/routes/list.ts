@@ -2,9 +2,10 @@
 import type { Access } from '../../auth/index.js';
 import { index } from '../../base/index.js';
 import { addRecent, inGroups, mayRead, routesOf, trafficOwner, type Route } from '../../discovery/index.js';
-import { mapInSlices } from '../../offload/index.js';
+import { eachInSlices, mapInSlices } from '../../offload/index.js';
 import type { api } from '../../wire/index.js';
 import type { ObservedMaster } from '../source.js';
+import { RouteGuards } from './guards.js';
 import type { ServedRoute, TrafficSurvey } from './traffic-survey.js';
 
 const USUAL_PORTS: Readonly<Record<string, number>> = { http: 80, https: 443 };
@@ -17,7 +18,8 @@ export async function listRoutes(
   only: string,
 ): Promise<api.ListRoutesReply> {
   await source.directory.refreshFully();
-  const services = [...source.directory.services.values()]
+  const all = [...source.directory.services.values()];
+  const services = all
     .filter((one) => (only === '' || one.name === only) && hasRoutes(one) && mayRead(access, one))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   if (services.length === 0) return { routes: [], gaps: [] };
@@ -29,6 +31,11 @@ export async function listRoutes(
   const faults = new Map<string, Set<string>>();
   if (access.allowsAll('service.read'))
     for (const one of traffic.faults) index(faults, `${one.service} ${one.port_name}`, one.text);
+  const guards = new RouteGuards();
+  await eachInSlices(all, (service) => {
+    if (service.ports.some(({ ruled }) => ruled) && mayRead(access, service))
+      for (const route of routesOf(service, 0)) guards.add(route);
+  });
   const routes = await mapInSlices(services, (service) => {
     const byUrl = new Map<string, api.RouteStatus>();
     const ofLabels = routesOf(inGroups(service, ['*'], []), 0).filter((one) => one.isLabelled);
@@ -44,6 +51,8 @@ export async function listRoutes(
         service: service.name,
         port_name: route.portName,
         ...certificateFields(route, acmeStates),
+        ...guards.describe(route),
+        lacks_certificate: url.startsWith('https:') && route.tls?.version === 0,
         ready: service.instances.filter(({ ready }) => ready).length,
         instances: service.instances.length,
         maintenance: service.maintenance === true && route.mode === 'http',

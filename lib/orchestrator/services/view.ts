@@ -87,6 +87,7 @@ export function serviceView(
     restarts: status?.restarts ?? 0,
     watched: deployment.state === 'complete' && status?.watch !== undefined && stop === undefined,
     ...(stop && { stop }),
+    ...(desired.maintenance && { maintenance: true }),
     ...((requested || fault !== '') && { rebalancing: { running: requested, fault } }),
     deployment,
     instances,

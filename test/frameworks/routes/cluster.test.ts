@@ -32,8 +32,8 @@ describe('the rules of routes with real masters and `tepui lb`', () => {
   let oldProgram: string;
 
   const stateFile = () => path.join(cluster.dir, 'routes');
-  const setSecret = (value: string) =>
-    client.operator.invoke(secretsService.methods.setSecret, { name: 'staff', value: Buffer.from(value) });
+  const setSecret = (value: string, name = 'staff') =>
+    client.operator.invoke(secretsService.methods.setSecret, { name, value: Buffer.from(value) });
   const status = async (target: string, auth: string | null = null) =>
     (await send(port, 'shop.test', target, { auth })).status;
   const answers = (expected: number, target: string, auth?: string) =>
@@ -127,7 +127,8 @@ describe('the rules of routes with real masters and `tepui lb`', () => {
 
   it('close the route for a secret with a hash, which the doctor reports', async () => {
     await restartLb();
-    await setSecret('ann:$apr1$salt$hash');
+    await setSecret('ann:$apr1$salt$hash', 'hashed');
+    await client.apply(routed('admin', { path: '/admin', basicAuth: 'hashed' }));
     await answers(503, '/admin', 'ann:first-word');
     const { stdout } = await tepui(['doctor', '--json', '--masters', cluster.grpcAddresses.join()]);
     assert.match(stdout, /line 1 has a password hash/);

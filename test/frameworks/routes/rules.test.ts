@@ -295,6 +295,18 @@ for (const version of HAPROXY_VERSIONS)
       await expectAll(200, '/a%20b', { headers, method: 'POST' });
     });
 
+    it('lets no cache keep a refusal or the maintenance page', async () => {
+      const headers = { 'Cache-Control': 'max-age=9000', 'CDN-Cache-Control': 'max-age=9000' };
+      const site = web({ headers, routes: [{ path: '/admin', basicAuth: 'staff' }] });
+      const isKept = async (target: string) =>
+        JSON.stringify((await get(target)).headers).includes('max-age');
+      await rig.balancer.apply([site]);
+      assert.deepEqual([await isKept('/'), await isKept('/admin')], [true, false]);
+      await rig.balancer.apply([{ ...site, maintenance: true }]);
+      await eventually(async () => (await status('/')) === 503, 30_000);
+      assert.equal(await isKept('/'), false);
+    });
+
     it('opens a path below a guarded one only in its own spelling', () => {
       const routes = [
         { path: '/open', inherit: false },

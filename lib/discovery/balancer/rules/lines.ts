@@ -63,11 +63,16 @@ export function handlingLines({ mode, policy }: Backend): string[] {
     ...Object.entries(headers).map(([name, value]) =>
       value.trim() === ''
         ? `http-after-response del-header ${name}`
-        : `http-after-response set-header ${name} ${literal(value.trim())}`,
+        : `http-after-response set-header ${name} ${literal(value.trim())}${invitesCaching(name, value) ? ' if { status lt 400 }' : ''}`,
     ),
     ...(compress === true ? ['compression algo gzip', `compression type ${TEXT_TYPES}`] : []),
     ...(timeout_ms === undefined ? [] : [`timeout server ${timeout_ms}ms`]),
   ];
+}
+
+/** A cache may keep an error that has a lifetime, and would then show it long after the site is back. */
+function invitesCaching(name: string, value: string): boolean {
+  return /cache-control$|^(?:expires|surrogate-control)$/i.test(name) && !/no-(?:store|cache)/i.test(value);
 }
 
 /** For an argument in HAProxy's log format. */

@@ -1,5 +1,6 @@
 /** A secret of the file becomes one of the cluster, which `apply` sets. No spec has its value. */
 import { posix } from 'node:path';
+import { parseCredentials } from '../../../base/index.js';
 import type { KeyPath } from '../../../documents/index.js';
 import type { Frame, SecretNeed } from './frame.js';
 import { passwordSecretKeys } from './routes.js';
@@ -13,9 +14,12 @@ const VERSIONS_LABEL = 'compose.secrets';
 
 export function mapSecrets(frame: Frame): void {
   const needs = new Map<string, SecretNeed | undefined>();
+  const passwordKeys = new Set<string>();
   for (const { service, at, kind, draft, overrides } of frame.workloads.values()) {
-    for (const key of passwordSecretKeys(frame, overrides))
+    for (const key of passwordSecretKeys(frame, overrides)) {
       if (!needs.has(key)) needs.set(key, needOf(frame, key));
+      passwordKeys.add(key);
+    }
     const used = (service.secrets ?? []).flatMap(({ source, target = source }, i) => {
       if (!needs.has(source)) needs.set(source, needOf(frame, source));
       const need = needs.get(source);
@@ -30,6 +34,7 @@ export function mapSecrets(frame: Frame): void {
     if (used.some(({ name, value }) => value === null || !name.startsWith(`${frame.group}/`)))
       draft.put('onChange', 'secrets', 'restart', [...at, 'secrets']);
   }
+  for (const key of passwordKeys) checkPasswords(frame, needs.get(key));
   const byName = new Map<string, SecretNeed>();
   for (const need of needs.values()) {
     if (need === undefined) continue;
@@ -39,6 +44,12 @@ export function mapSecrets(frame: Frame): void {
     else if ((same.value ?? need.value) !== null)
       frame.error(need.at, `the secret ${String(same.at.at(-1))} has the name ${need.name} too. Rename one`);
   }
+}
+
+function checkPasswords(frame: Frame, need: SecretNeed | undefined): void {
+  if (need === undefined || need.value === null) return;
+  const { fault } = parseCredentials(need.value.toString());
+  if (fault !== undefined) frame.error(need.at, `cannot be used for basicAuth: ${fault}`);
 }
 
 function refused(frame: Frame, at: KeyPath, text: string): undefined {
