@@ -140,6 +140,7 @@ services:
     # Agents recognise the line with `exec`, and give the task precedence over others.
     command: |
       rm -f status.json floating
+      [ -z "$LB_PREVIOUS_SANDBOX" ] || [ -e routes.access ] || mv "$LB_PREVIOUS_SANDBOX/routes.access" . 2> /dev/null
       export HOME="$MESOS_SANDBOX"
       [ ! -d /dev/shm ] || export TMPDIR=/dev/shm
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}

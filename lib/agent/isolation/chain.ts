@@ -11,6 +11,7 @@ import type { SecretIsolator } from '../secrets/isolator.js';
 import { VolumeFiller, type FillerOptions } from '../volumes/filler.js';
 import { VOLUME_SETTINGS } from '../volumes/settings.js';
 import { AccessIsolator, type AccessOptions } from './access.js';
+import { balancerSandboxIsolator } from './balancer-sandbox.js';
 import { BalancerIsolator } from './balancer.js';
 import { CgroupsIsolator, openParents } from './cgroups/isolator.js';
 import { MemoryProtection } from './cgroups/protection.js';
@@ -76,6 +77,7 @@ export function isolatorChain(
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,
     new BalancerIsolator((container) => cgroups.cgroup(container)),
+    balancerSandboxIsolator(folder.meta, logger),
     hostTasks,
     new DiskIsolator(settings, clock, logger, images.layersOf, volumeLimits, (measured) =>
       options.monitor?.noteVolumes(measured),

@@ -15,8 +15,14 @@ export function newTraffic(
 ): { traffic: Traffic; identity: api.BalancerIdentity } {
   const directory = path.resolve(`${savedRoutesFile(context)}.access`);
   const host = hostname();
+  const { MESOS_SANDBOX: sandbox, TEPUI_SERVICE: service } = context.io.env;
+  // The package's log moves from one task's sandbox to the next.
+  const place =
+    sandbox === path.dirname(directory)
+      ? `${path.dirname(sandbox)} ${service} ${context.flags.listen}`
+      : directory;
   return {
     traffic: new Traffic(haproxy, new AccessLog(directory, warn), parseAddress(context.flags.listen).port),
-    identity: { id: createHash('sha256').update(`${host} ${directory}`).digest('hex').slice(0, 32), host },
+    identity: { id: createHash('sha256').update(`${host} ${place}`).digest('hex').slice(0, 32), host },
   };
 }

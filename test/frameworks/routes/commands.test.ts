@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { freePort } from '../../../chaos/cluster/ports.js';
 import { DevCluster } from '../../support/dev-cluster.js';
+import { eventually } from '../../support/eventually.js';
+import { haproxyProgram } from '../../support/haproxy-versions.js';
 import { tepui } from '../../support/tepui-process.js';
+import { send } from './rig.js';
 
 describe('what commands say about routes', () => {
   let cluster: DevCluster;
@@ -30,6 +34,8 @@ describe('what commands say about routes', () => {
   const setSecret = (value: string) => cli(`secrets set staff --file ${file('staff', value)}`);
 
   before(async () => {
+    // It installs the HAProxy that the package runs.
+    haproxyProgram('2.6');
     cluster = await DevCluster.start({ masters: 1, agents: 1 });
     await setSecret('ann:word');
     await apply('shop', {
@@ -83,5 +89,23 @@ describe('what commands say about routes', () => {
 
   it('`apply` says that a route needs a load balancer', async () => {
     assert.match(await apply('lone', {}, 1), /tepui install lb/);
+  });
+
+  it('`logs --access` has the requests from before an upgrade of the package lb', async () => {
+    const port = await freePort(1);
+    assert.match(
+      await cli(
+        `install lb --set address=127.0.0.1 --set httpPort=${port} --set httpsPort=0 --set stopDelay=0`,
+      ),
+      /^exit 0/,
+    );
+    const isLogged = async (target: string) => {
+      await send(port, 'shop.test', target).catch(() => {});
+      return (await cli('logs shop --access')).includes(target);
+    };
+    await eventually(() => isLogged('/before'), 60_000);
+    assert.match(await cli('upgrade lb --set trustedProxies=127.0.0.2'), /^exit 0/);
+    await eventually(() => isLogged('/after'), 60_000);
+    assert.match(await cli('logs shop --access'), /\/before.*\/after/s);
   });
 });
