@@ -3,7 +3,7 @@ import { TepuiError } from '../../base/index.js';
 import type { BuildNeed } from '../../spec/read/index.js';
 import type { Builder } from './builder.js';
 import type { Repository } from './destination.js';
-import { LATEST, LATEST_NAMED, UNNAMED, registryTag, unnamedTag } from './tags.js';
+import { IDENTIFIED, LATEST, LATEST_NAMED, UNNAMED, registryTag, unnamedTag } from './tags.js';
 
 export interface Push {
   /** Where the next apply finds it. */
@@ -11,6 +11,8 @@ export interface Push {
   readonly digest: string;
   /** Why it may not be the build that the file means. */
   readonly doubt?: string;
+  /** Release 0.3.0 pushed it, the service runs it, and nothing was built since. So the file has its name. */
+  readonly isIdentified?: boolean;
 }
 
 export async function findTag(repository: Repository, tag: string): Promise<Push | null> {
@@ -42,11 +44,17 @@ export async function findPush(
           doubt: `uses the build of ${image}, and not the later one that Tepui 0.3.0 pushed as \`latest\`; upgrade the tepui that builds`,
         };
   const old = unnamed ?? (await findSuperseded(repository, name, deployed));
-  const doubt = `no build is recorded as ${image}, so the image that Tepui 0.3.0 pushed as \`latest\` is used, which may be another version; --build builds ${image}`;
-  return old && { tag: unnamedTag(name), digest: old.digest, doubt };
+  const age = unnamed === null ? ' and is older than the last build, so check the tag' : '';
+  const doubt = `no build is recorded as ${image}, so the image that Tepui 0.3.0 pushed as \`latest\` is used, which may be another version${age}; --build builds ${image}`;
+  const isIdentified = unnamed !== null && isDeployed(unnamed, deployed);
+  return old && { tag: unnamedTag(name), digest: old.digest, doubt, isIdentified };
 }
 
-/** After a later build, the push of release 0.3.0 serves only the names that it has run under. Any other may be mistyped. */
+function isDeployed({ digest }: Push, deployed: string | undefined): boolean {
+  return deployed?.endsWith(`@${digest}`) === true;
+}
+
+/** After a later build, the push of release 0.3.0 serves any name, unless it is known to have another. */
 async function findSuperseded(
   repository: Repository,
   name: string,
@@ -55,7 +63,18 @@ async function findSuperseded(
   const known = await findTag(repository, unnamedTag(name));
   if (known !== null) return known;
   const old = await findTag(repository, UNNAMED);
-  return old !== null && deployed?.endsWith(`@${old.digest}`) === true ? old : null;
+  if (old === null || isDeployed(old, deployed)) return old;
+  return (await repository.find(IDENTIFIED)) === old.digest ? null : old;
+}
+
+/**
+ * Records that an apply uses the push. In the cluster's own registry, `prune` keeps the tags that were written last, so
+ * these are written each time, and `IDENTIFIED` first: it must not outlast the name.
+ */
+export async function recordUse(repository: Repository, push: Push, isOwn: boolean): Promise<void> {
+  if (push.tag === LATEST || (!isOwn && push.doubt === undefined)) return;
+  for (const tag of push.isIdentified === true ? [IDENTIFIED, push.tag] : [push.tag])
+    if (isOwn || (await repository.find(tag)) !== push.digest) await repository.setTag(tag, push.digest);
 }
 
 /** Resolves with the digest. */
@@ -65,8 +84,13 @@ export async function pushBuild(
   builder: Builder,
   scratch: string,
 ): Promise<string> {
-  if (image !== undefined && !names[0]!.endsWith(`:${LATEST}`)) await ifPossible(keepUnnamed(repository));
-  return repository.push(builder, [LATEST_NAMED, ...names.map(registryTag)], scratch);
+  const tags = [LATEST_NAMED, ...names.map(registryTag)];
+  if (image !== undefined) {
+    await ifPossible(keepUnnamed(repository));
+    // The earlier apply of this name may only have lacked --build, so it no longer identifies the push of 0.3.0.
+    if ((await ifPossible(repository.find(unnamedTag(names[0]!)))) !== null) tags.push(IDENTIFIED);
+  }
+  return repository.push(builder, tags, scratch);
 }
 
 async function keepUnnamed(repository: Repository): Promise<void> {

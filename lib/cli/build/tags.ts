@@ -8,6 +8,8 @@ export const LATEST = 'latest';
 export const LATEST_NAMED = 'tepui-latest';
 /** The last push of release 0.3.0, once a later build has taken `LATEST`. */
 export const UNNAMED = 'unnamed-tepui-00000000';
+/** Names the same image as `UNNAMED` if an apply has shown which name that push was built under. */
+export const IDENTIFIED = 'identified-tepui-00000000';
 
 /**
  * For a name as `localImageName` spells it. The hash keeps `app-blue:1` and `app-green:1` apart. The registry package's

@@ -7,10 +7,10 @@ import { TepuiError, imageReferenceOf } from '../../base/index.js';
 import { composeLines, type BuildNeed } from '../../spec/read/index.js';
 import { buildArguments } from '../build/arguments.js';
 import { Builder } from '../build/builder.js';
-import { findDestination, type Destination, type Repository } from '../build/destination.js';
+import { findDestination, type Destination } from '../build/destination.js';
 import { withArgumentsInCacheKeys } from '../build/dockerfile.js';
 import { buildOrder } from '../build/order.js';
-import { findPush, findTag, ifPossible, pushBuild, type Push } from '../build/pushes.js';
+import { findPush, findTag, ifPossible, pushBuild, recordUse, type Push } from '../build/pushes.js';
 import { LATEST, registryTag } from '../build/tags.js';
 import { printable } from '../table.js';
 import { describeOtherBuilds } from './other-builds.js';
@@ -73,18 +73,12 @@ async function findImages(
       for (const [key, push] of pushes) {
         if (push === null) continue;
         found.push({ ...push, need, key, image: `${destination.name}/${need.repository}@${push.digest}` });
-        // `prune` keeps the tags that were written last, which must include one that the project goes back to.
-        if (performs && push.tag !== LATEST && (destination.isOwn || (await isUnrecorded(repository, push))))
-          await ifPossible(repository.setTag(push.tag, push.digest));
+        if (performs) await ifPossible(recordUse(repository, push, destination.isOwn));
       }
     });
     await (willBuild && !destination.isOwn ? ifPossible(lookUp) : lookUp);
   }
   return found;
-}
-
-async function isUnrecorded(repository: Repository, { tag, digest, doubt }: Push): Promise<boolean> {
-  return doubt !== undefined && (await repository.find(tag)) !== digest;
 }
 
 /** As in Compose, a service that also has `image` can do without a build. */

@@ -162,20 +162,29 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     for (const name of ['child', 'cousin', 'worker']) assert.equal(await builtOf(`site/${name}`), '7');
   });
 
+  const warning = /warning: .*0\.3\.0 pushed as `latest`/;
+
+  /** Returns the flag that names the registry. */
+  function pushAsOldRelease(registry: string, project: string): string {
+    const address = registry === 'own' ? own.address : REGISTRY;
+    const old = other.push('old', '--config.env=BUILT=old', '--config.cmd=sleep', '--config.cmd=9999');
+    const latest = `docker://${address}/${project}/app:latest`;
+    runTool('skopeo', ['copy', '-q', '--dest-tls-verify=false', `docker://${old}`, latest]);
+    writeProject(project, { app: TAGGED });
+    return `--registry=${address}`;
+  }
+
+  it('goes back to what 0.3.0 pushed if the first apply after the upgrade was a build', async () => {
+    pushAsOldRelease('own', 'back');
+    await apply('back', '2', '--build');
+    assert.match(await apply('back', '1'), warning);
+    assert.equal(await builtOf('back/app'), 'old');
+    await asAdmin('delete back/app --yes');
+  });
+
   for (const name of ['own', 'foreign'])
     it(`finds what 0.3.0 pushed as latest to the ${name} registry, also after a later build`, async () => {
-      const address = name === 'own' ? own.address : REGISTRY;
-      const old = other.push('old', '--config.env=BUILT=old', '--config.cmd=sleep', '--config.cmd=9999');
-      runTool('skopeo', [
-        'copy',
-        '-q',
-        '--dest-tls-verify=false',
-        `docker://${old}`,
-        `docker://${address}/${name}/app:latest`,
-      ]);
-      writeProject(name, { app: TAGGED });
-      const flag = `--registry=${address}`;
-      const warning = /warning: .*0\.3\.0 pushed as `latest`/;
+      const flag = pushAsOldRelease(name, name);
       assert.match(await apply(name, '1', flag), warning);
       assert.match(await apply(name, '1', flag, '--strict'), /unchanged/);
       await apply(name, '2', flag, '--build');
