@@ -117,6 +117,8 @@ export type Outcome =
       readonly exit: Exit;
       readonly killed: boolean;
       readonly limitation?: Limitation;
+      /** Why the process could not set its container up. The agent adds this; the supervisor does not know it. */
+      readonly startFailure?: string;
     }
   /** The program was never executed. `code` is the system's, such as ENOENT. */
   | { readonly kind: 'not-started'; readonly code: string; readonly message: string }

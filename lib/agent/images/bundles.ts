@@ -6,6 +6,7 @@ import type { Container, Isolator } from '../isolation/types.js';
 import { foldersIn } from '../names.js';
 import { removeBundle } from './runtime/bundle.js';
 import { removeCommand } from './runtime/commands.js';
+import { dropStartFailures, takeStartFailure } from './runtime/start-failure.js';
 
 /** The bundles of an agent's containers. As an isolator, it removes those that the supervisor has not. */
 export class Bundles implements Isolator {
@@ -40,7 +41,12 @@ export class Bundles implements Isolator {
     return { ...order, afterExit: [removeCommand(bundle), ...(order.afterExit ?? [])] };
   }
 
+  takeStartFailure(container: Container): string | undefined {
+    return this.has(container) ? takeStartFailure(this.pathOf(container)) : undefined;
+  }
+
   recover(containers: readonly Container[]): void {
+    dropStartFailures(this.root);
     const live = new Map(containers.map((container) => [this.pathOf(container), container]));
     for (const bundle of foldersIn(this.root)) {
       const container = live.get(bundle);

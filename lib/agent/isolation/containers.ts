@@ -175,6 +175,11 @@ export class Containers {
     return container !== undefined && this.options.isolators.some((one) => one.isSettingUp?.(container));
   }
 
+  takeStartFailure(name: TaskRef): string | undefined {
+    const container = this.get(name);
+    return container && this.options.isolators.flatMap((one) => one.takeStartFailure?.(container) ?? [])[0];
+  }
+
   async reclaim(): Promise<boolean> {
     for (const isolator of this.options.isolators) if ((await isolator.reclaim?.()) === true) return true;
     return false;

@@ -51,6 +51,8 @@ export interface Isolator {
   architectureWarning?(container: Container): string | undefined;
   /** Whether the process that the supervisor has started is still setting the container up. */
   isSettingUp?(container: Container): boolean;
+  /** That process has exited. Returns, once, why it could not set the container up. */
+  takeStartFailure?(container: Container): string | undefined;
   /** The disk is nearly full: deletes one thing that no container needs. False if there is none. */
   reclaim?(): Promise<boolean>;
   /** Changes the order of a further command so that it runs inside the container. */

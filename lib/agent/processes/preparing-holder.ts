@@ -138,9 +138,12 @@ export class PreparingHolder implements Holder {
   }
 
   private ended(name: TaskRef, outcome: Outcome): void {
-    this.reportStart(name);
+    const startFailure = this.containers.takeStartFailure(name);
+    const neverRan = outcome.kind === 'exited' && startFailure !== undefined;
+    if (neverRan) this.settingUp.delete(taskKey(name));
+    else this.reportStart(name);
     this.containers.exited(name);
-    this.events?.onEnded(name, outcome);
+    this.events?.onEnded(name, neverRan ? { ...outcome, startFailure } : outcome);
   }
 
   private stillPreparing(): HeldTask[] {

@@ -125,7 +125,7 @@ export function endingStatus(outcome: Ending): Status {
   switch (outcome.kind) {
     case 'exited':
       return outcome.limitation === undefined
-        ? exitedStatus(outcome.exit, outcome.killed)
+        ? exitedStatus(outcome.exit, outcome.killed, outcome.startFailure)
         : limitedStatus(outcome.exit, outcome.limitation);
     case 'not-started':
       return notStartedStatus(outcome.code, outcome.message);
@@ -151,11 +151,12 @@ export function limitedState({ reason }: Limitation): Status['state'] {
   return reason === 'CONTAINER_PREEMPTED' ? 'GONE' : 'FAILED';
 }
 
-function exitedStatus(exit: Exit, killed: boolean): Status {
-  const message =
+function exitedStatus(exit: Exit, killed: boolean, startFailure?: string): Status {
+  const how =
     'signal' in exit
       ? `Command terminated with signal ${exit.signal}`
       : `Command exited with status ${exit.exitCode}`;
+  const message = startFailure === undefined ? how : `Command cannot be started: ${startFailure}`;
   if (killed) return { state: 'KILLED', source: 'EXECUTOR', message, exit };
   if ('exitCode' in exit && exit.exitCode === 0)
     return { state: 'FINISHED', source: 'EXECUTOR', message, exit };

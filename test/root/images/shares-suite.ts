@@ -15,7 +15,9 @@ import { ACCOUNT, REGISTRY, Registry } from './registry.js';
 const PASSWORD = 'hunter2-of-the-share';
 const HELPER = `#!/bin/sh
 echo "$@" > /run/helper-arguments
-[ "$(cat <&$PASSWD_FD)" = ${PASSWORD} ] || { echo 'Permission denied' >&2; exit 32; }
+given=$(cat <&$PASSWD_FD)
+[ "$given" != no-module ] || { echo 'mount error(19): No such device' >&2; exit 32; }
+[ "$given" = ${PASSWORD} ] || { echo 'Permission denied' >&2; exit 32; }
 exec mount --bind /run/share "$2"`;
 const SETUP = `mkdir -p /run/helpers /run/share /run/devices/dri
 mknod -m 660 /run/devices/dri/card c 240 0; chgrp 44 /run/devices/dri/card
@@ -96,7 +98,11 @@ describe("a Compose project's shares and devices", () => {
   });
 
   it('show why a mount fails', async () => {
-    assert.match(await apply(1, 'wrong'), /cannot mount \/\/127.0.0.1\/media: Permission denied/);
+    for (const printed of [await apply(1, 'wrong'), await tepui(0, 'explain', 'shop/app')]) {
+      assert.match(printed, /the last with: .*cannot mount \/\/127.0.0.1\/media: Permission denied/);
+      assert.doesNotMatch(printed, /status 125|health check/);
+    }
+    assert.match(await apply(1, 'no-module'), /the last with: .*kernel lacks cifs/);
   });
 
   it('take a corrected password, which only the mount helper sees', async () => {

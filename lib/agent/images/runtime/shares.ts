@@ -15,6 +15,8 @@ export interface ShareMount extends api.TaskLaunchNetworkShare {
 
 const MOUNT_LIMIT_MS = 30_000;
 const STAGING_PREFIX = '.tepui-fill-';
+/** ENODEV. "No such device or address" is about the server's share. */
+const NO_FILE_SYSTEM = /No such device(?! or address)|unknown filesystem type/;
 
 export function mountableShareTypes(): string[] {
   return ['nfs', 'cifs'].filter((type) => findTool(`mount.${type}`) !== undefined);
@@ -69,10 +71,10 @@ async function runMount(
             .filter((line) => !line.startsWith('Refer to'))
         : [];
     const reason = printed.join(' ') || (cause as Error).message;
-    throw new Error(
-      `cannot mount ${source}: ${reason}. Check the share's options, and that its server is up and admits this host`,
-      { cause },
-    );
+    const remedy = NO_FILE_SYSTEM.test(reason)
+      ? `This host's kernel lacks ${type}; install the kernel's modules, and run \`modprobe ${type}\``
+      : "Check the share's options, and that its server is up and admits this host";
+    throw new Error(`cannot mount ${source}: ${reason}. ${remedy}`, { cause });
   }
 }
 

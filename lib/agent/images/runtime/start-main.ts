@@ -6,6 +6,7 @@ import { closeOnExec, libc } from '../../platform/libc.js';
 import { mountWritable } from '../overlay.js';
 import { CANNOT_START, NOT_STARTED, readRecord, runWords } from './bundle.js';
 import { mountShare } from './shares.js';
+import { startFailureFile } from './start-failure.js';
 
 /** Starts a container that the script of `start.ts` cannot. It follows no link in the source of a mount. */
 
@@ -39,6 +40,11 @@ async function start(bundle: string): Promise<void> {
 }
 
 start(process.argv[2]!).catch((error: unknown) => {
-  fs.writeSync(2, `${CANNOT_START}: ${(error as Error).message}\n`);
-  process.exit(NOT_STARTED);
+  const { message } = error as Error;
+  try {
+    fs.writeSync(2, `${CANNOT_START}: ${message}\n`);
+    fs.writeFileSync(startFailureFile(process.argv[2]!), message);
+  } finally {
+    process.exit(NOT_STARTED);
+  }
 });

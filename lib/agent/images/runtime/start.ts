@@ -9,6 +9,7 @@ import { SYSTEM_PATH, hasSystemTools } from '../../platform/system-tools.js';
 import { OVERLAY_REMEDY, writableOptions } from '../overlay.js';
 import { CANNOT_START, NOT_STARTED, runWords, type BundleRecord } from './bundle.js';
 import { nodeCommand, runtimeEnv } from './commands.js';
+import { startFailureFile } from './start-failure.js';
 
 /** From util-linux 2.39, `mount` prefers system calls that take only 255 bytes for all layers of an image. */
 const MOUNT_ENV = { LIBMOUNT_FORCE_MOUNT2: 'always' };
@@ -50,7 +51,7 @@ function prepareMountScript(bundle: string, record: BundleRecord): Omit<Command,
     `mount --no-mtab --no-canonicalize --internal-only ${shellLine(words)} || fail ${shellWord(failure)}`;
   const env = runtimeEnv();
   const lines = [
-    `fail() { printf '${CANNOT_START}: %s\\n' "$1" >&2; exit ${NOT_STARTED}; }`,
+    `fail() { printf '${CANNOT_START}: %s\\n' "$1" >&2; printf %s "$1" >${shellWord(startFailureFile(bundle))}; exit ${NOT_STARTED}; }`,
     `cd -P ${shellWord(bundle)} || fail 'its bundle is gone'`,
     mount(OVERLAY_REMEDY, '-t', 'overlay', '-o', writableOptions(bundle), 'overlay', 'rootfs'),
     ...sources.map((source, i) =>

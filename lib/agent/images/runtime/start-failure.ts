@@ -1,0 +1,28 @@
+// Why a container could not be set up. The file is beside the bundle, which the supervisor may remove before it reports the exit.
+// The task's stderr has the same text, but a program could write that, and not all who see a status may read logs.
+import fs from 'node:fs';
+import path from 'node:path';
+
+const SUFFIX = '.failure';
+const MOST_CHARACTERS = 1000;
+
+export function startFailureFile(bundle: string): string {
+  return bundle + SUFFIX;
+}
+
+/** Reads and deletes the reason. Undefined if there is none, or the disk fails. */
+export function takeStartFailure(bundle: string): string | undefined {
+  try {
+    const reason = fs.readFileSync(startFailureFile(bundle), 'utf8');
+    fs.unlinkSync(startFailureFile(bundle));
+    return reason.slice(0, MOST_CHARACTERS) || undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Deletes the reasons of the exits that no agent saw. `root` has the bundles. */
+export function dropStartFailures(root: string): void {
+  for (const name of fs.existsSync(root) ? fs.readdirSync(root) : [])
+    if (name.endsWith(SUFFIX)) takeStartFailure(path.join(root, name.slice(0, -SUFFIX.length)));
+}
