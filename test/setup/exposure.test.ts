@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { portsToClose } from '../../lib/agent/network/firewall/host-rules.js';
 import type { Socket } from '../../lib/agent/index.js';
-import { balancerClaims, withUndeclared } from '../../lib/setup/firewall/claims.js';
+import type { AgentSummary, Service } from '../../lib/client/index.js';
+import { balancerClaims, taskClaims, withUndeclared } from '../../lib/setup/firewall/claims.js';
 import { listExposures, portsText, type Claim, type Exposure } from '../../lib/setup/firewall/exposure.js';
 
 const RANGE: Claim = {
@@ -49,6 +50,27 @@ describe('what a host exposes', () => {
       '6379 cluster',
       '8081 anyone',
     ]);
+  });
+
+  it('names the service of a port on loopback, and has a rule only for that port on other addresses', () => {
+    const ports = [{ name: 'dns', protocol: 'udp', hostPort: 5354, hostAddress: '127.0.0.1' }];
+    const service = {
+      name: 'echo',
+      spec: { network: 'cluster', ports },
+      instances: [],
+    } as unknown as Service;
+    const declared = taskClaims({ id: 'a1', totalNonScalar: [] } as unknown as AgentSummary, [service], []);
+    const sockets = ['127.0.0.1', '192.0.2.1'].map((address) =>
+      socket(5354, { protocol: 'udp', address, isOfCluster: true }),
+    );
+    const items = listExposures(withUndeclared(declared, sockets, []), sockets, [], []);
+    assert.deepEqual(
+      items.map(({ use, rule }) => [use, rule]),
+      [
+        ['service echo: dns', 'untouched'],
+        ['not declared: nginx', 'cluster'],
+      ],
+    );
   });
 
   it("has later ports closed by the agent, except for the web's, SSH's and those of other programs", () => {

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { WEB_PORTS, type Socket } from '../../agent/index.js';
 import type { AgentSummary, Service, TaskSummary } from '../../client/index.js';
-import { parseAddress } from '../../net/index.js';
+import { isLoopbackAddress, parseAddress } from '../../net/index.js';
 import { OFF, listenOf, type AgentConfig, type MasterConfig } from '../../node/config/index.js';
 import type { Installation } from '../../packages/index.js';
 import { hasPort, type Claim, type PortRange } from './exposure.js';
@@ -108,12 +108,12 @@ function serviceClaims({ name, spec, instances }: Service, agentId: string): Cla
     one.agentId === agentId && network !== 'cluster' ? one.ports : [],
   );
   return ports.flatMap(({ name: portName, protocol, hostPort, hostAddress }) => {
-    if (hostAddress?.startsWith('127.') === true) return [];
     const here = assigned.filter((one) => one.name === portName).map(({ port }) => port);
     return [...new Set([...here, hostPort ?? []].flat())].map((port) =>
       onPort(protocol, port, {
         use: `service ${name}: ${portName}`,
         serves: 'anyone',
+        address: hostAddress?.startsWith('127.') === true ? hostAddress : null,
         forwarded: network !== 'host',
         isPublic: WEB_PORTS.includes(port),
         // The agent reserves a forwarded port with a socket.
@@ -155,6 +155,12 @@ export function balancerClaims(
   return [...claims.values()];
 }
 
+/** A port that is published on loopback gets no rule, so it does not stand for that port on other addresses. */
+function covers(claim: Claim, one: Pick<Socket, 'protocol' | 'port' | 'address'>): boolean {
+  const isLocal = claim.forwarded === true && isLoopbackAddress(claim.address ?? '');
+  return hasPort(claim, one) && (!isLocal || isLoopbackAddress(one.address ?? ''));
+}
+
 /** Adds the ports that tasks listen on without declaring them, and those of `--public` that a task may use later. */
 export function withUndeclared(
   declared: readonly Claim[],
@@ -162,7 +168,7 @@ export function withUndeclared(
   publicPorts: readonly PortRange[],
 ): Claim[] {
   const listening = sockets
-    .filter((one) => one.isOfCluster && !declared.some((claim) => hasPort(claim, one)))
+    .filter((one) => one.isOfCluster && !declared.some((claim) => covers(claim, one)))
     .map(({ protocol, port, address, program }) =>
       onPort(protocol, port, {
         use: `not declared: ${program}`,
@@ -175,7 +181,7 @@ export function withUndeclared(
   const unused = publicPorts
     .filter(
       ({ protocol, first, last }) =>
-        !used.some((one) => hasPort(one, { protocol, port: first }) && last <= one.last),
+        !used.some((one) => covers(one, { protocol, port: first, address: null }) && last <= one.last),
     )
     .map((range): Claim => ({ ...range, use: 'named by --public', serves: 'anyone', owns: () => false }));
   return [...used, ...unused];
