@@ -67,6 +67,11 @@ describe('a Compose project', () => {
       for (const answers of [{}, deployed(stored)])
         assert.deepEqual(specsOf(read(files, answers))[0]!.mounts, stored.mounts);
       assert.throws(() => read(files, deployed()), /\.\/other.conf does not exist/);
+      assert.match(
+        read(files).warnings.join(),
+        /^(?!.*is a path on the agent).*only if it is already deployed/,
+      );
+      assert.match(read(files, deployed(stored)).warnings.join(), /is a path on the agent/);
     });
   });
 
@@ -158,7 +163,11 @@ describe('a Compose project', () => {
 
     it('is refused if a comma has cut a password, whose rest would be shown as an option', () => {
       const cifs = (o: string): Spec => first(withDriver({ type: 'cifs', device: '//nas/x', o }));
-      assert.throws(() => cifs('username=u,password=sec,Ret9'), /^(?!.*Ret9).*write each comma/);
+      for (const rest of ['Ret9', 'horse', 'horse=9'])
+        assert.throws(
+          () => cifs(`username=u,password=sec,${rest}`),
+          /^(?!.*(?:Ret9|horse)).*write each comma/,
+        );
       assert.equal(cifs('password=sec,nobrl,vers=3').networkShares[0]!.options, 'nobrl,vers=3');
     });
 

@@ -90,13 +90,16 @@ function mapIdentities(frame: Frame): void {
 
 export function mapProject(loaded: LoadedProject, answers: Answers = {}): Mapped {
   const mapped = runPasses(loaded, answers);
-  const isAboutPwd = mapped.errors.some(
-    ({ path }) => loaded.startsWithPwd(path) || loaded.startsWithPwd([...path, 'source']),
-  );
+  const isAboutPwd = ({ path }: Problem): boolean =>
+    loaded.startsWithPwd(path) || loaded.startsWithPwd([...path, 'source']);
+  if (answers.deployed !== undefined || !mapped.errors.some(isAboutPwd)) return mapped;
   // Until the cluster has been asked, a bind that cannot be local may be one that is deployed on an agent.
-  return isAboutPwd && answers.deployed === undefined
-    ? runPasses(loaded, { ...answers, pwdIsOnAgent: true })
-    : mapped;
+  const assumed = runPasses(loaded, { ...answers, pwdIsOnAgent: true });
+  const doubts = mapped.errors.filter(isAboutPwd).map(({ path }) => ({
+    path,
+    text: 'cannot be used from this computer, so `tepui apply` accepts it only if it is already deployed',
+  }));
+  return { ...assumed, warnings: [...assumed.warnings.filter((one) => !isAboutPwd(one)), ...doubts] };
 }
 
 function runPasses(loaded: LoadedProject, answers: Answers): Mapped {

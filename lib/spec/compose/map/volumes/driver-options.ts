@@ -4,6 +4,7 @@ import type { Mount } from '../../load/index.js';
 import type { Frame, Workload } from '../frame.js';
 import { asLabel } from '../names.js';
 import { OVERRIDES } from '../overrides.js';
+import { isCifsOption } from './cifs-options.js';
 import type { Use } from './use.js';
 
 const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
@@ -14,8 +15,6 @@ const SHARE_TYPES: ReadonlyMap<string, 'nfs' | 'cifs'> = new Map([
 ]);
 /** The kernel reads two commas in a password as one. */
 const PASSWORD = /(?:^|,)\s*pass(?:word)?=((?:[^,]|,,)*)/g;
-/** An option without a value has only lower-case letters, dashes and underscores. */
-const CUT_PASSWORD = new RegExp(String.raw`${PASSWORD.source},(?!\s*(?:[a-z_-]*\s*(?:,|$)|x-|[\w.-]+=))`);
 /** These mean something only in fstab, from which options are often copied. */
 const FSTAB_OPTION = /^(?:bg|nofail|_netdev|defaults|(?:no)?auto|x-systemd\..*)$/;
 /** Has the times at which the passwords were set, so that a corrected one replaces the instances. */
@@ -58,10 +57,10 @@ export function mapShare(frame: Frame, user: Workload, { mount, target, readOnly
     );
   const type = SHARE_TYPES.get(written)!;
   const password = [...o.matchAll(PASSWORD)].at(-1)?.[1]?.replaceAll(',,', ',');
-  if (CUT_PASSWORD.test(o))
+  if (hasCutPassword(o))
     return frame.error(
       [...at, 'o'],
-      'has no option after the password and its comma: write each comma of a password as ,,',
+      'has no known option after the password and its comma: write each comma of a password as ,, or put the password last',
     );
   const all = o
     .replaceAll(PASSWORD, '')
@@ -85,6 +84,17 @@ export function mapShare(frame: Frame, user: Workload, { mount, target, readOnly
     noCopy: nocopy,
   };
   user.draft.add('networkShares', share, at);
+}
+
+function hasCutPassword(options: string): boolean {
+  return [...options.matchAll(PASSWORD)].some((match) => {
+    const next =
+      options
+        .slice(match.index + match[0].length)
+        .split(',')[1]
+        ?.trim() ?? '';
+    return next !== '' && !isCifsOption(next);
+  });
 }
 
 function nfsSource(device: string, address: string | undefined): string {
