@@ -49,10 +49,18 @@ export function runTool(
       resolve({ stdout: '', fault: code === 'ENOENT' ? 'it is not installed' : message }),
     );
     child.on('close', (code, signal) => {
-      const said = output.stderr.trim().split('\n').at(-1) || `it ended with ${code ?? signal}`;
+      const said = lastComplaint(output.stderr) || `it ended with ${code ?? signal}`;
       resolve({ stdout: output.stdout, fault: code === 0 ? null : said });
     });
   });
+}
+
+/** Docker prints its help after an error in the arguments. */
+function lastComplaint(stderr: string): string | undefined {
+  const [beforeHelp = ''] = stderr.split(
+    /^(?:(?:See|Run) '(?:docker|podman|buildah)\b.*--help'|Usage: +docker )/m,
+  );
+  return beforeHelp.trim().split('\n').at(-1);
 }
 
 export class Builder {

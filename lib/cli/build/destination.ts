@@ -121,9 +121,11 @@ function otherRepository(name: string, io: CliIo): Repository {
       const { stdout, fault } = await runTool(io, program, args, { timeoutMs: 60_000 });
       if (fault === null) return stdout;
       if (/manifest unknown|name unknown|\bnot found"?$/i.test(fault)) return null;
-      faults.push(`${program}: ${fault}`);
+      const lacksBuildx =
+        program === 'docker' && /unknown flag: --raw|not a docker command|unknown command/.test(fault);
+      faults.push(`${program}: ${lacksBuildx ? 'its buildx plugin is not installed' : fault}`);
     }
-    const advice = `cannot look up the pushes of ${name}; that needs skopeo or Docker's buildx, and a login. --build does without it`;
+    const advice = `cannot look up the pushes of ${name}; that needs skopeo or Docker's buildx, and a login on this computer, as from \`docker login\`. --build does without it`;
     throw new TepuiError('BUILD_FAILED', [advice, ...faults].join('\n       '));
   };
   return {

@@ -79,6 +79,8 @@ function list(context: Context): Promise<number> {
       manager: 'manager' in one ? one.manager : '',
       updatedMs: one.updated_ms,
       updatedBy: one.updated_by,
+      caStored:
+        'manager' in one ? null : logins.some(({ address, ca }) => address === one.address && ca !== ''),
       logins: logins
         .filter(({ address }) => address === one.address)
         .map(({ username, roles }) => ({ username, roles })),

@@ -143,12 +143,14 @@ describe('a login of tepui registries add', () => {
     const line = `registries add 127.0.0.1:5443 --role red --username tester --password @${cluster.write('password', ACCOUNT.password)}`;
     assert.match(await tepui(line), /--registry-ca/);
     await assert.rejects(run('red', secured), /--registry-ca/);
+    assert.match(await tepui('registries show 127.0.0.1:5443'), /ca stored +no/);
     assert.doesNotMatch(
       await tepui(`${line} --registry-ca ${cluster.write('ca.crt', cluster.ca.cert)}`),
       /warning/,
     );
     const renewal = line.replace(' --role red', '');
     assert.doesNotMatch(await tepui(renewal), /warning/);
+    assert.match(await tepui('registries show 127.0.0.1:5443'), /ca stored +yes/);
     await run('red', secured);
     await assert.rejects(run('blue', secured), /give the role blue a login/);
     await tepui(`${renewal} --all-roles`);
