@@ -180,6 +180,7 @@ export const SERVICES: readonly ServiceRow[] = [
     doctor: 'doctor.read',
     whatIf: 'doctor.read',
     timeline: 'state.read',
+    searchLogs: 'state.read',
     containerSupport: 'service.read',
     logLevel: 'logging.update',
     supportFiles: 'support.read',

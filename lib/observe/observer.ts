@@ -79,6 +79,7 @@ export class Observer {
         examine(this.options, this.peers, this.timeline, this.traffic, access),
       whatIf: (request, caller) => answerWhatIf(this.options, request, caller),
       timeline: (request, { access }) => this.timeline.answer(request, access),
+      searchLogs: () => Promise.reject(new TepuiError('UNSUPPORTED', 'this master cannot search logs')),
       containerSupport: (request) => containerSupport(this.options, request),
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
       supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),

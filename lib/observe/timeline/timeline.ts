@@ -194,5 +194,6 @@ function replyOf(
     }),
     truncated: events.length > limit,
     complete_since_ms: completeSinceMs,
+    gaps: [],
   };
 }
