@@ -24,6 +24,7 @@ import {
   schedulerService,
   registriesService,
   secretsService,
+  seriesService,
   specsService,
   uploadsService,
   viewsService,
