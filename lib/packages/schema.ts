@@ -71,6 +71,8 @@ export const needsSchema = z.strictObject({
   assert: z.array(z.strictObject({ that: z.string(), else: z.string() })).default([]),
   software: z.record(name, software).default({}),
   java: z.strictObject({ min: z.int(), max: z.int().optional() }).optional(),
+  /** The parameters in which a copy by `tepui backups recover --as` differs from its original. */
+  copyWith: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
   allowRoot: z.boolean().default(true),
   zookeeper: z.boolean().default(false),
   programs: z.array(z.strictObject({ name: z.string().regex(/^[\w./-]+$/), else: z.string() })).default([]),

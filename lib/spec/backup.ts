@@ -27,6 +27,16 @@ const section = z.strictObject({
     .optional()
     .describe('How long `dump` may take, up to 7 days. Default: 6 hours.'),
   service: serviceName.optional().describe("Which of a shared volume's users runs `dump`."),
+  archive: z
+    .string()
+    .regex(/^\w[\w.-]{0,63}$/, 'must be the name of a directory at the top of the volume, such as spool')
+    .optional()
+    .describe('A directory of the volume in which a database spools its log, for `tepui backups recover`.'),
+  archiveKeep: seconds
+    .min(1)
+    .max(35 * 86_400)
+    .optional()
+    .describe('How far back `archive` reaches, up to 35 days. Default: 7 days.'),
   files: z.boolean().optional().describe('With `false`, only the dump is saved. Default: true.'),
 });
 
@@ -46,6 +56,10 @@ export const backup = z
         refuse([key], 'has no effect without dump: add the command, or remove it');
     if (dump === undefined && given.files === false)
       refuse(['files'], 'can be false only with dump. To save nothing, write `backup: false`');
+    if (given.archive === undefined && given.archiveKeep !== undefined)
+      refuse(['archiveKeep'], 'has no effect without archive: add the directory, or remove it');
+    if (given.archive !== undefined && given.files === false)
+      refuse(['archive'], 'needs backups of the files to start from: remove `files: false`');
     return given;
   })
   .optional()

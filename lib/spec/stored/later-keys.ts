@@ -154,6 +154,8 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['ports', '*', 'lb', 'acme'], level: 14 },
   { kind: 'job', path: ['ports', '*', 'lb', 'acme'], level: 14 },
   { kind: 'service', path: ['volumes', '*', 'backup', 'dumpTimeout'], level: 15 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'archive'], level: 15 },
+  { kind: 'service', path: ['volumes', '*', 'backup', 'archiveKeep'], level: 15 },
   ...ofContainers(['networkShares'], { default: [], level: 15 }),
   ...['type', 'source', 'path', 'options', 'passwordSecret', 'subpath'].flatMap((key) =>
     ofContainers(['networkShares', '*', key], { level: 15 }),
