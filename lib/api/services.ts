@@ -230,6 +230,7 @@ export const SERVICES: readonly ServiceRow[] = [
   }),
   // The handlers admit an agent for its own host, and ask others for `agent.drain`.
   row(rebootsService, { beginReboot: 'agent.call', cancelReboot: 'agent.call' }),
+  row(seriesService, { querySeries: 'state.read' }),
   row(relayService, { callAgent: 'agent.call' }),
   row(routesService, {
     listRoutes: 'service.read',

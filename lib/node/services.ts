@@ -31,6 +31,7 @@ import {
   rebootsService,
   restoresService,
   routesService,
+  seriesService,
   volumesService,
 } from '../wire/index.js';
 import { AgentGate, type KeyRing } from '../pki/index.js';
@@ -82,6 +83,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
         source.observer.traffic.links,
       ),
     ),
+    serve(seriesService, source.observer.seriesHandlers()),
     serve(routesService, source.observer.routesHandlers()),
     serve(acmeService, acmeHandlers(source.acme)),
     serve(diagnosticsService, source.observer.handlers()),

@@ -4,7 +4,13 @@ import type { SecretStore } from '../master/secrets/index.js';
 import { expose, type Family } from '../metrics/index.js';
 import type { Handlers } from '../net/index.js';
 import { Notifier } from '../notify/index.js';
-import { agentReply, type DiagnosticsMethods, type RoutesMethods, type api } from '../wire/index.js';
+import {
+  agentReply,
+  type DiagnosticsMethods,
+  type RoutesMethods,
+  type SeriesMethods,
+  type api,
+} from '../wire/index.js';
 import { containerSupport } from './container-support.js';
 import { examine, observe } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
@@ -88,6 +94,19 @@ export class Observer {
 
   routesHandlers(): Handlers<RoutesMethods> {
     return routesHandlers(this.options, this.traffic);
+  }
+
+  seriesHandlers(): Handlers<SeriesMethods> {
+    return {
+      querySeries: async () => ({
+        enabled: false,
+        since_ms: 0,
+        until_ms: 0,
+        step_ms: 0,
+        series: [],
+        gaps: [],
+      }),
+    };
   }
 
   /** An agent of 0.2.0 answers UNSUPPORTED. */
