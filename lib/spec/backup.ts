@@ -1,6 +1,6 @@
 /** How a volume differs from the cluster's settings for backups. */
 import { z } from 'zod';
-import { command, line, seconds, serviceName } from './fields.js';
+import { command, line, megabytes, seconds, serviceName } from './fields.js';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
 import { refusing } from './workload.js';
@@ -26,7 +26,25 @@ const section = z.strictObject({
     .max(7 * 86_400)
     .optional()
     .describe('How long `dump` may take, up to 7 days. Default: 6 hours.'),
-  service: serviceName.optional().describe("Which of a shared volume's users runs `dump`."),
+  verify: command
+    .optional()
+    .describe(
+      "A command that checks a restored copy of the newest backup, in the service's image and without a network.",
+    ),
+  verifyEvery: seconds
+    .min(60)
+    .max(366 * 86_400)
+    .optional()
+    .describe('How often `verify` runs. Default: 1 day.'),
+  verifyTimeout: seconds
+    .min(1)
+    .max(7 * 86_400)
+    .optional()
+    .describe('How long `verify` may take, up to 7 days. Default: 1 hour.'),
+  verifyMem: megabytes.min(128).optional().describe("The memory for `verify`. Default: the service's."),
+  service: serviceName
+    .optional()
+    .describe("Which of a shared volume's users runs `dump`, and lends its image to `verify`."),
   archive: z
     .string()
     .regex(/^\w[\w.-]{0,63}$/, 'must be the name of a directory at the top of the volume, such as spool')
@@ -51,9 +69,13 @@ export const backup = z
     if (fault !== null) refuse([zoneFault === null ? 'schedule' : 'timeZone'], fault);
     else if (schedule === undefined && given.timeZone !== undefined)
       refuse(['timeZone'], 'has no effect without schedule: add one, or remove it');
-    for (const key of ['service', 'dumpTimeout'] as const)
-      if (dump === undefined && given[key] !== undefined)
-        refuse([key], 'has no effect without dump: add the command, or remove it');
+    for (const key of ['verifyEvery', 'verifyTimeout', 'verifyMem'] as const)
+      if (given.verify === undefined && given[key] !== undefined)
+        refuse([key], 'has no effect without verify: add the command, or remove it');
+    if ((dump ?? given.verify) === undefined && given.service !== undefined)
+      refuse(['service'], 'has no effect without dump or verify: add the command, or remove it');
+    if (dump === undefined && given.dumpTimeout !== undefined)
+      refuse(['dumpTimeout'], 'has no effect without dump: add the command, or remove it');
     if (dump === undefined && given.files === false)
       refuse(['files'], 'can be false only with dump. To save nothing, write `backup: false`');
     if (given.archive === undefined && given.archiveKeep !== undefined)
