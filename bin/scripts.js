@@ -50,6 +50,7 @@ const SCRIPTS = {
     copies: [[...OWN_MOUNTS, ...mocha('copies')]],
     outages: [built('test/root/images/box-main', ...mocha('outages'))],
     entry: [mocha('entry')],
+    history: [mocha('history')],
     stack: [mocha('stack')],
     'cgroups-v2': [built('test/root/guest/boot-main')],
     shares: [built('test/root/guest/shares/boot-main')],

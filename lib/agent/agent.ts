@@ -339,6 +339,7 @@ function letGo(
     tunnels,
     images,
     shutdownNotices,
+    history,
   }: AgentParts,
   session: Session,
 ): void {
@@ -356,6 +357,7 @@ function letGo(
   void copySets.close();
   tunnels.close();
   images.prefetcher.close();
+  history.close();
 }
 
 /** Resolves when `register`'s callback is called, at the latest after `limitMs`. */

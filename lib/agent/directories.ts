@@ -1,18 +1,32 @@
 // The sandboxes, volumes and disks that an agent finds when it starts.
 import type { Checkpoint } from './checkpoint/checkpoint.js';
 import type { AccessOptions } from './isolation/access.js';
+import { describeExecutor, describeProcess, describeTask, type SandboxDescription } from './logs/describe.js';
+import type { SandboxRecords } from './logs/records.js';
 import { SANDBOX_SETTINGS } from './logs/settings.js';
 import { executorSandboxOf, listSandboxes, sandboxOf, type AgentFolder } from './names.js';
 import type { AgentOptions } from './options.js';
 import { Sandboxes } from './processes/sandboxes.js';
 import type { VolumeStore } from './volumes/store.js';
 
-export function loadSandboxes(options: AgentOptions, folder: AgentFolder, { model }: Checkpoint): Sandboxes {
-  const sandboxes = new Sandboxes(folder, { ...SANDBOX_SETTINGS, ...options.sandboxes }, options);
-  sandboxes.load([
-    ...[...model.tasks.values()].map(({ task }) => sandboxOf(folder, task)),
-    ...[...model.executors.values()].map(({ executor }) => executorSandboxOf(folder, executor)),
-  ]);
+export function loadSandboxes(
+  options: AgentOptions,
+  folder: AgentFolder,
+  { model }: Checkpoint,
+  records: SandboxRecords,
+): Sandboxes {
+  const inUse = new Map<string, () => SandboxDescription>();
+  for (const { task } of model.tasks.values()) inUse.set(sandboxOf(folder, task), () => describeTask(task));
+  for (const { executor } of model.executors.values())
+    inUse.set(executorSandboxOf(folder, executor), () => describeExecutor(executor));
+  records.load(inUse);
+  const owners = { records, describe: describeProcess.bind(null, model) };
+  const sandboxes = new Sandboxes(
+    folder,
+    { ...SANDBOX_SETTINGS, ...options.sandboxes },
+    { ...options, owners },
+  );
+  sandboxes.load(inUse.keys());
   return sandboxes;
 }
 

@@ -29,6 +29,7 @@ export interface Registered {
   readonly servesImages?: boolean;
   readonly servesCopies?: boolean;
   readonly servesShutdown?: boolean;
+  readonly servesHistory?: boolean;
   /** The address that the agent connected from; empty or absent from an older master. */
   readonly ip?: string;
 }

@@ -28,6 +28,7 @@ export function onRegistered(
   parts.copySets.connected(registered.servesCopies === true);
   parts.leases.connected(registered.servesCopies === true);
   parts.catalogue.connected(registered.servesNames === true);
+  parts.history.connected(registered.servesHistory === true);
   parts.shutdownNotices.connected(registered.servesShutdown === true);
 }
 
@@ -39,6 +40,7 @@ export function onDisconnected(parts: AgentParts): void {
   parts.copySets.disconnected();
   parts.leases.disconnected();
   parts.catalogue.disconnected();
+  parts.history.disconnected();
   parts.shutdownNotices.disconnected();
   parts.network.disconnected();
   parts.oversubscription.disconnected();

@@ -19,6 +19,7 @@ import { EXECUTOR_TIMING } from './executors/types.js';
 import { createFetcher, type Fetcher } from './fetcher/index.js';
 import { Barrier } from './gangs/barrier.js';
 import { MpiLaunchers } from './gangs/mpi.js';
+import { HistoryLink } from './history/link.js';
 import type { Holder } from './holder/port.js';
 import { makeFitness } from './host/disk-watch.js';
 import type { Fitness } from './host/fitness.js';
@@ -30,6 +31,7 @@ import type { Container } from './isolation/types.js';
 import { AgentLeases } from './leases/leases.js';
 import { acquireLock, type FolderLock } from './lock.js';
 import { Locator } from './logs/locator.js';
+import { SandboxRecords } from './logs/records.js';
 import { rotationIsolator } from './logs/rotation.js';
 import type { ClusterNetwork } from './network/cluster-network.js';
 import { ClusterNames } from './network/names/cluster-names.js';
@@ -89,6 +91,8 @@ export interface AgentParts {
   readonly nested: NestedContainers;
   readonly locator: Locator;
   readonly sandboxes: Sandboxes;
+  readonly sandboxRecords: SandboxRecords;
+  readonly history: HistoryLink;
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly questions: Questions;
@@ -116,7 +120,8 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     if (platform.switchesUsers) makeSandboxesReachable(folder);
     const { timers, logger } = options;
     const checkpoint = new Checkpoint({ file: folder.checkpoint, timers, logger, onFatal });
-    const sandboxes = loadSandboxes(options, folder, checkpoint);
+    const sandboxRecords = new SandboxRecords(folder, logger);
+    const sandboxes = loadSandboxes(options, folder, checkpoint, sandboxRecords);
     const questions = new Questions();
     const fetcher =
       options.uriFetcher ??
@@ -312,6 +317,8 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       copyCalls: new CopyCalls(copySets, options.clock),
       sandboxes,
       nested,
+      sandboxRecords,
+      history: new HistoryLink(questions, options.clock),
       locator,
       platform,
       lock,

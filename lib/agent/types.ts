@@ -110,6 +110,8 @@ export interface TaskToRun extends TaskRef {
   readonly authorized?: AuthorizedLaunch;
   /** The role that the masters allocated to. Absent if they did not say. */
   readonly role?: string;
+  /** The name and the principal of its framework at the launch. Absent in records of release 0.3.0. */
+  readonly launchedBy?: { readonly framework: string; readonly owner: string };
   /** `FrameworkInfo.checkpoint`. */
   readonly checkpoint?: boolean;
   /** Tells tasks of one id apart. Absent in records of release 0.1.0, and if a kill came first. */
@@ -143,7 +145,10 @@ export function runOfTask({ executor, pod }: TaskToRun): RunRef | undefined {
 export interface ExecutorToRun
   extends
     RunRef,
-    Pick<TaskToRun, 'command' | 'volumes' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role'> {
+    Pick<
+      TaskToRun,
+      'command' | 'volumes' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role' | 'launchedBy'
+    > {
   /** The default executor: the agent runs its tasks, and its process only holds the pod's container. */
   readonly builtin?: true;
   /** Absent: the agent's default. */

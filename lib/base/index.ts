@@ -113,3 +113,4 @@ export { describeCopy, describeCopyAge } from './text/copies.js';
 export { precomputed } from './precomputed.js';
 export { EnclosingRoutes, hostRank, isWithin } from './enclosing-routes.js';
 export { parseCredentials } from './credentials.js';
+export { HISTORY_ROLE, HISTORY_SERVERS_SECRET, isHistoryRole, isHistorySecret } from './history.js';

@@ -10,6 +10,7 @@ import {
   askForLeases,
 } from '../orchestrator/index.js';
 import type { NetworkFeed } from '../master/network/index.js';
+import type { HistoryPlanFeed } from '../observe/index.js';
 import { leaderSilenceMs } from './config/timing.js';
 import type { ServiceSource } from './services.js';
 
@@ -18,6 +19,7 @@ export interface AgentFeeds {
   readonly network: NetworkFeed;
   readonly images: StandbyImageFeed;
   readonly copies: CopyPlanFeed;
+  readonly history: HistoryPlanFeed;
   readonly view: OrchestratorView;
 }
 
@@ -45,13 +47,15 @@ export function makeAgentService(
       servesImages: true,
       servesCopies: true,
       servesShutdown: true,
+      servesHistory: true,
       answer: async (agentId, question) => {
-        const { names, network, images, copies, view } = feeds();
+        const { names, network, images, copies, history, view } = feeds();
         const { kind } = question;
         if (kind === 'catalogue' || kind === 'name') return { names: await names.answer(agentId, question) };
         if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
         if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
         if (kind === 'copies') return { copies: await copies.planAfter(agentId, question.digest) };
+        if (kind === 'history') return { history: await history.planAfter(agentId, question.digest) };
         if (kind === 'leases') return { leases: await askForLeases(replica, agentId, question.requests) };
         if (kind === 'shutdown')
           return { shutdown: await answerShutdown({ ...SYSTEM, replica }, view, agentId, question.stopping) };

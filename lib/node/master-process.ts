@@ -4,7 +4,7 @@ import { Issuer, hostStatuses, type AcmeParts } from '../acme/index.js';
 import { SYSTEM } from '../client/internal/index.js';
 import { NameService } from '../discovery/index.js';
 import { createMaster, type VerdictListener } from '../master/index.js';
-import { MasterTimings, type Observer } from '../observe/index.js';
+import { HistoryPlanFeed, MasterTimings, StoreDirectory, type Observer } from '../observe/index.js';
 import {
   CopyPlanFeed,
   Repositories,
@@ -147,7 +147,7 @@ export class MasterProcess {
     const protection = new Protection({ ...context, replica }, config, master.authority, this.keys.ring);
     const network = new NetworkFeed(replica);
     this.stops.push(network.start(), networkLoop({ ...context, replica }, config).start());
-    const feeds = (): AgentFeeds => ({ names, network, images, copies, view: orchestrator.view });
+    const feeds = (): AgentFeeds => ({ names, network, images, copies, history, view: orchestrator.view });
     const agents = makeAgentService({ config, replica, master, protection, logger }, feeds);
     const repositories = new Repositories(protection.secrets, path.join(config.dataDir, 'restic'));
     const orchestrator = makeOrchestrator(replica, master, agents, repositories, logger);
@@ -160,6 +160,8 @@ export class MasterProcess {
     };
     const images: StandbyImageFeed = new StandbyImageFeed(orchestrator.view);
     const copies: CopyPlanFeed = new CopyPlanFeed(orchestrator);
+    const stores = new StoreDirectory({ ...context, replica }, orchestrator.view, protection.secrets);
+    const history: HistoryPlanFeed = new HistoryPlanFeed({ ...context, replica }, orchestrator.view, stores);
     const names: NameService = new NameService(replica, orchestrator.directory, orchestrator.view);
     this.stops.push(() => names.stop());
     const observer = masterObserver(config, logger, {
@@ -168,6 +170,7 @@ export class MasterProcess {
       agents,
       directory: orchestrator.directory,
       orchestrator: orchestrator.view,
+      history: stores,
       probes,
       timings: this.timings,
       diskIsFull: () => disk.space.growthRefused,
@@ -236,6 +239,7 @@ export class MasterProcess {
     const { secrets, registries } = protection;
     this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
     this.stops.push(new RegistryFollower({ ...orchestrator, secrets, registries }, logger).start());
+    this.stops.push(history.start(), stores.start());
     await door.start();
     this.stops.push(() => door.stop());
     const zookeeper = makeZooKeeperDoor(source);

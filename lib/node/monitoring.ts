@@ -21,6 +21,7 @@ type MasterParts = Pick<
   | 'agents'
   | 'orchestrator'
   | 'directory'
+  | 'history'
   | 'timings'
   | 'probes'
   | 'diskIsFull'

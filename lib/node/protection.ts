@@ -1,6 +1,6 @@
 import { secretsHandlers, serve, ZooKeeperGate, type ServedService } from '../api/index.js';
 import type { Access } from '../auth/index.js';
-import type { AgentId } from '../base/index.js';
+import { HISTORY_SERVERS_SECRET, type AgentId } from '../base/index.js';
 import { certificateWarnings, passwordWarnings, type ServiceDirectory } from '../discovery/index.js';
 import { TreeGuard, judgeAgentClient } from '../master/access/index.js';
 import { AuditLog, AuditRecorder } from '../master/audit/index.js';
@@ -9,6 +9,7 @@ import { PullLoginStore, RegistryStore, SecretStore, checkSecretIsFor } from '..
 import { Throttle } from '../master/throttle/index.js';
 import { UploadStore } from '../master/uploads/index.js';
 import { notificationsHandlers } from '../notify/index.js';
+import { parseOutsideServers } from '../observe/index.js';
 import {
   checkMayChangeSecret,
   checkRoutePasswords,
@@ -83,7 +84,10 @@ export class Protection {
           this.secrets,
           (access, name) => checkSecretIsUnused(view.world(), access, name),
           (access, name) => checkMayChangeSecret(view.world(), access, name),
-          (access, name, value) => checkRoutePasswords(view.world(), access, name, value),
+          (access, name, value) => {
+            if (name === HISTORY_SERVERS_SECRET) parseOutsideServers(value);
+            checkRoutePasswords(view.world(), access, name, value);
+          },
         ),
       ),
       serve(registriesService, {
@@ -129,7 +133,7 @@ export class Protection {
     agentId: AgentId,
     question: Exclude<
       Question,
-      NamesQuestion | { kind: 'network' | 'images' | 'copies' | 'leases' | 'shutdown' }
+      NamesQuestion | { kind: 'network' | 'images' | 'copies' | 'leases' | 'shutdown' | 'history' }
     >,
   ): Promise<Partial<AgentAnswer>> {
     const { replica } = this.context;

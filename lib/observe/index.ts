@@ -4,3 +4,6 @@ export { Observer, type ObserverOptions } from './observer.js';
 export type { AnswerProcess, ProcessQuestion } from './questions.js';
 export { Peers } from './peers.js';
 export type { Finding } from './doctor/finding.js';
+export { StoreDirectory } from './history/directory.js';
+export { parseOutsideServers } from './history/outside-servers.js';
+export { HistoryPlanFeed } from './history/plan-feed.js';

@@ -6,6 +6,7 @@ import type { HostSource } from '../metrics/index.js';
 import type { OrchestratorView, VolumeParts } from '../orchestrator/index.js';
 import type { Duplicate } from '../replica/index.js';
 import type { api } from '../wire/index.js';
+import type { StoreDirectory } from './history/directory.js';
 import type { MasterTimings } from './metrics/timings.js';
 
 export interface BackupFacts {
@@ -22,6 +23,7 @@ export interface ObservedMaster extends MasterContext {
   readonly agents: AgentService;
   readonly orchestrator: OrchestratorView;
   readonly directory: ServiceDirectory;
+  readonly history: StoreDirectory;
   readonly timings: MasterTimings;
   readonly host: HostSource;
   readonly bootId: string;

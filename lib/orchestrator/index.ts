@@ -63,4 +63,4 @@ export { findOwnCopy } from './rights/one-off-copies.js';
 export { answerShutdown } from './shutdown/answer.js';
 export { keptHostName } from './services/host-names.js';
 export { findService } from './api/rights.js';
-export { ROUTE_TRAFFIC_LEVEL, checkAccessLogRights, setMaintenance } from './api/routes.js';
+export { ROUTE_TRAFFIC_LEVEL, accessLogTargets, checkAccessLogRights, setMaintenance } from './api/routes.js';

@@ -149,6 +149,7 @@ describe('stream of an agent over gRPC', () => {
       servesImages: false,
       servesCopies: false,
       servesShutdown: false,
+      servesHistory: false,
       ip: '10.0.0.7',
     };
     assert.deepEqual(await tell(registered), registered);

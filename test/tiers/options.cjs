@@ -20,6 +20,7 @@ const SEPARATE = [
   under('foreign/marathon'),
   under('frameworks'),
   under('gangs'),
+  under('history'),
   under('outages'),
   under('production'),
   under('root'),

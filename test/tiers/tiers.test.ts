@@ -46,6 +46,7 @@ describe('the test tiers', () => {
       'docker',
       'applications',
       'entry',
+      'history',
       'backups',
       'copies',
       'outages',

@@ -261,6 +261,7 @@ describe('messages that carry Mesos', () => {
       servesImages: false,
       servesCopies: false,
       servesShutdown: false,
+      servesHistory: false,
       ip: '10.0.0.7',
     };
     assert.deepEqual(codec.decode(codec.encode(registered)), registered);

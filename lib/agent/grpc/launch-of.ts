@@ -187,7 +187,10 @@ function frameworkPart({
   framework,
   authorized,
   role,
-}: WireLaunch): Pick<TaskToRun, 'frameworkId' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role'> {
+}: WireLaunch): Pick<
+  TaskToRun,
+  'frameworkId' | 'frameworkUser' | 'authorized' | 'checkpoint' | 'role' | 'launchedBy'
+> {
   const checkpoint = framework?.checkpoint ?? false;
   return {
     frameworkId,
@@ -195,6 +198,7 @@ function frameworkPart({
     ...(frameworkUser === '' ? {} : { frameworkUser }),
     ...(authorized && { authorized }),
     ...(role === '' ? {} : { role }),
+    ...(framework && { launchedBy: { framework: framework.name, owner: framework.principal ?? '' } }),
   };
 }
 

@@ -128,6 +128,11 @@ export class OutputTimes {
     return { length, marks };
   }
 
+  /** A name that survives rotation, and sorts after those of older files. The file must not be empty. */
+  fileId(file: OpenFile): string {
+    return `${this.marks(file, 0, 1).find(({ offset }) => offset === 0)?.time_ms ?? 0}-${file.stats.ino}`;
+  }
+
   /** Where the output begins that was written at `sinceMs` or later. Output without times counts if its file has changed since. */
   offsetSince(file: OpenFile, sinceMs: number): number {
     // A file's time is that of the kernel's last tick.

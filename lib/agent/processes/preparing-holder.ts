@@ -59,7 +59,7 @@ export class PreparingHolder implements Holder {
 
   run(order: StartOrder): void {
     try {
-      if (order.again !== true) this.sandboxes.renew(order.sandbox);
+      if (order.again !== true) this.sandboxes.renew(order.sandbox, order);
     } catch (error) {
       return this.events?.onEnded(refOf(order), notPrepared(error));
     }

@@ -3,13 +3,20 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { index, unindex, type Clock, type Logger, type TimerHandle, type Timers } from '../../base/index.js';
 import { removeTree } from '../confined/index.js';
+import type { SandboxDescription } from '../logs/describe.js';
+import type { SandboxRecords } from '../logs/records.js';
 import type { SandboxSettings } from '../logs/settings.js';
 import { foldersIn, listSandboxes, type AgentFolder } from '../names.js';
+import type { TaskRef } from '../types.js';
 
 interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
+  readonly owners?: {
+    readonly records: SandboxRecords;
+    readonly describe: (process: TaskRef) => SandboxDescription | undefined;
+  };
 }
 
 const CHECK_MS = 10_000;
@@ -60,9 +67,16 @@ export class Sandboxes {
   }
 
   /** Makes way for a new process. What an earlier task of that id, or an interrupted fetch, left there is kept beside it. */
-  renew(sandbox: string): void {
+  renew(sandbox: string, process?: TaskRef): void {
+    const { owners } = this.ports;
     this.ended.delete(sandbox);
-    if (fs.existsSync(sandbox)) this.retire(moveAside(sandbox));
+    if (fs.existsSync(sandbox)) {
+      const aside = moveAside(sandbox);
+      owners?.records.moved(sandbox, aside);
+      this.retire(aside);
+    }
+    const description = process && owners?.describe(process);
+    if (description !== undefined) owners?.records.created(sandbox, description);
     index(this.inUse, path.dirname(sandbox), sandbox);
   }
 
@@ -72,6 +86,7 @@ export class Sandboxes {
     unindex(this.inUse, path.dirname(sandbox), sandbox);
     this.ended.delete(sandbox);
     this.ended.set(sandbox, nowMs);
+    this.ports.owners?.records.retired(sandbox);
     try {
       // The next agent process takes this for the time of the end.
       fs.lutimesSync(sandbox, nowMs / 1000, nowMs / 1000);
@@ -122,6 +137,7 @@ export class Sandboxes {
 
   private async delete(sandbox: string): Promise<void> {
     try {
+      this.ports.owners?.records.deleting(sandbox);
       await deleteSandbox(sandbox);
       if (!this.closed && !this.inUse.has(path.dirname(sandbox))) removeIfEmpty(path.dirname(sandbox));
       this.deletions.succeeded++;

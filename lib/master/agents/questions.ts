@@ -14,6 +14,7 @@ export interface AgentAnswers {
   readonly servesImages?: boolean;
   readonly servesCopies?: boolean;
   readonly servesShutdown?: boolean;
+  readonly servesHistory?: boolean;
   answer(agentId: AgentId, question: Question): Promise<Partial<AgentAnswer>>;
 }
 
@@ -27,6 +28,7 @@ const EMPTY: Omit<AgentAnswer, 'id'> = {
   copies: new Uint8Array(0),
   leases: new Uint8Array(0),
   shutdown: new Uint8Array(0),
+  history: new Uint8Array(0),
   upload: new Uint8Array(0),
 };
 

@@ -285,6 +285,7 @@ export class AgentService {
       servesImages: this.answers.servesImages === true,
       servesCopies: this.answers.servesCopies === true,
       servesShutdown: this.answers.servesShutdown === true,
+      servesHistory: this.answers.servesHistory === true,
       ip: stream.sink.ip ?? '',
     });
     for (const update of committed)

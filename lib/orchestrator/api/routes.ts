@@ -1,5 +1,5 @@
 // The maintenance page of a service's routes, and who may read their access log.
-import type { Access } from '../../auth/index.js';
+import type { Access, Target } from '../../auth/index.js';
 import { ORCHESTRATOR_ID, ORCHESTRATOR_PRINCIPAL, TepuiError } from '../../base/index.js';
 import type { Caller } from '../../net/index.js';
 import { hasServicePorts } from '../../spec/index.js';
@@ -40,9 +40,19 @@ export async function setMaintenance(
 }
 
 /** Whoever may read the output of the service's tasks may, also while it has none. */
-export function checkAccessLogRights(machine: Machine, access: Access, { spec }: DesiredService): void {
+export function checkAccessLogRights(machine: Machine, access: Access, desired: DesiredService): void {
+  for (const target of accessLogTargets(machine, desired))
+    access.check('sandbox.read', { ...target, id: desired.spec.name });
+}
+
+export function accessLogTargets(machine: Machine, { spec }: DesiredService): Target[] {
   const framework = machine.frameworks.get(ORCHESTRATOR_ID)?.name ?? '';
-  const task = { id: spec.name, frameworkId: ORCHESTRATOR_ID, framework, owner: ORCHESTRATOR_PRINCIPAL };
-  for (const { role, user, privileged, imageOnly } of usedRights(spec))
-    access.check('sandbox.read', { ...task, role, user, privileged, imageOnly });
+  const task = { frameworkId: ORCHESTRATOR_ID, framework, owner: ORCHESTRATOR_PRINCIPAL };
+  return usedRights(spec).map(({ role, user, privileged, imageOnly }) => ({
+    ...task,
+    role,
+    user,
+    privileged,
+    imageOnly,
+  }));
 }

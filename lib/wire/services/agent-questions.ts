@@ -44,6 +44,7 @@ export type Question =
   | { readonly kind: 'network'; readonly digest: string }
   | { readonly kind: 'images'; readonly digest: string }
   | { readonly kind: 'copies'; readonly digest: string }
+  | { readonly kind: 'history'; readonly digest: string }
   | { readonly kind: 'leases'; readonly requests: Uint8Array }
   | { readonly kind: 'shutdown'; readonly stopping: boolean }
   | { readonly kind: 'registry'; readonly address: string; readonly role?: string }
@@ -68,6 +69,7 @@ export interface AgentAnswer {
   readonly copies?: Uint8Array;
   readonly leases?: Uint8Array;
   readonly shutdown?: Uint8Array;
+  readonly history?: Uint8Array;
   readonly upload?: Uint8Array;
 }
 
@@ -94,6 +96,7 @@ export const agentQuestion: Codec<AgentQuestion> = struct<AgentQuestion>({
     network: nested(struct<{ readonly digest: string }>({ digest: text })),
     images: nested(struct<{ readonly digest: string }>({ digest: text })),
     copies: nested(struct<{ readonly digest: string }>({ digest: text })),
+    history: nested(struct<{ readonly digest: string }>({ digest: text })),
     leases: nested(struct<{ readonly requests: Uint8Array }>({ requests: bytes })),
     shutdown: nested(struct<{ readonly stopping: boolean }>({ stopping: bool })),
     registry: nested(
@@ -117,4 +120,5 @@ export const agentAnswer: Codec<AgentAnswer> = struct<AgentAnswer>({
   copies: bytes,
   leases: bytes,
   shutdown: bytes,
+  history: bytes,
 });

@@ -169,6 +169,7 @@ export interface AgentRegistered {
   readonly servesImages?: boolean;
   readonly servesCopies?: boolean;
   readonly servesShutdown?: boolean;
+  readonly servesHistory?: boolean;
   readonly ip?: string;
 }
 
@@ -342,6 +343,7 @@ const masterMessage: Codec<MasterMessage> = union<MasterMessage>('message', {
       servesImages: bool,
       servesCopies: bool,
       servesShutdown: bool,
+      servesHistory: bool,
       ip: text,
       unknownTasks: repeated(struct<TaskRef>({ frameworkId: branded(), taskId: branded() })),
     }),

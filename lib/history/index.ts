@@ -1,0 +1,4 @@
+export { lineKey, ownerKey, type SourceFields, type StoredLine } from './lines.js';
+export type { HistoryPlan, RouteOwners } from './plan.js';
+export { StoreSet } from './store-set.js';
+export { Store, type StoreAddress, type StoreKind, type StoreState } from './store.js';

@@ -1,0 +1,15 @@
+import type { StoreAddress, StoreState } from './store.js';
+
+/** The services with routes, by the name under which load balancers file their access logs. */
+export type RouteOwners = Readonly<Record<string, { readonly name: string; readonly targets: string }>>;
+
+/** A master's answer to an agent's question `history`, as JSON. Its credentials allow only inserts. */
+export interface HistoryPlan {
+  /** Empty while history is off. */
+  readonly digest: string;
+  /** On the clock of `StoreState.seenMs`. */
+  readonly nowMs: number;
+  readonly stores: readonly { readonly address: StoreAddress; readonly state: StoreState }[];
+  /** Absent if the agent has them already. */
+  readonly routes?: RouteOwners;
+}

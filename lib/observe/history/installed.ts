@@ -1,0 +1,52 @@
+// The stores of the package `history`, as its service describes them.
+import { X509Certificate } from 'node:crypto';
+import { UNRESTRICTED } from '../../auth/index.js';
+import { HISTORY_ROLE, isHistorySecret } from '../../base/index.js';
+import type { StoreAddress } from '../../history/index.js';
+import type { SecretStore } from '../../master/secrets/index.js';
+import type { ServiceRecords } from '../../orchestrator/index.js';
+import type { Capacity } from './budget.js';
+
+export interface LocatedStore {
+  readonly address: StoreAddress;
+  /** Absent for an outside server. */
+  readonly capacity?: Capacity;
+}
+
+/** A name proves nothing. Only an admin can apply a service with this role, this grant and this secret. */
+export function isStoreService(records: ServiceRecords): boolean {
+  const desired = records.desired();
+  if (desired?.spec.role !== HISTORY_ROLE || desired.deleted === true) return false;
+  return desired.grant === UNRESTRICTED && isHistorySecret(desired.spec.secrets['READ_TOKEN'] ?? '');
+}
+
+export async function installedStores(
+  records: ServiceRecords,
+  secrets: SecretStore,
+): Promise<LocatedStore[]> {
+  const { spec } = records.desired()!;
+  const slots = records.slots().filter(({ ordinal }) => ordinal < Number(spec.instances));
+  const read = async (name: string = ''): Promise<string> => (await secrets.valueOf(name)).toString();
+  const credentials = {
+    // The secret has the private key too.
+    ca: new X509Certificate(await read(spec.secretFiles?.['/tls.pem'])).toString(),
+    isPinned: true,
+    insertAuthorization: `Bearer ${await read(spec.secrets['INSERT_TOKEN'])}`,
+    readAuthorization: `Bearer ${await read(spec.secrets['READ_TOKEN'])}`,
+  };
+  return slots.flatMap(({ reservation, host, ip, ports }) =>
+    (['logs', 'metrics'] as const).map((kind) => ({
+      address: {
+        id: `${kind} ${reservation}`,
+        kind,
+        host,
+        url: `https://${ip.includes(':') ? `[${ip}]` : ip}:${ports['https']}/victoria-${kind}`,
+        ...credentials,
+      },
+      capacity: {
+        bytes: (spec.volumes.find(({ path }) => path === kind)?.size ?? 0) * 2 ** 20,
+        days: Number(spec.annotations[`history/${kind}-days`] ?? 1),
+      },
+    })),
+  );
+}
