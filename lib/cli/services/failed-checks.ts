@@ -41,6 +41,12 @@ export async function readFailedChecks(
   return lines.flatMap((line) => safeLines(Buffer.from(line), false)).slice(0, MOST_LINES);
 }
 
+/** A restarted process fails its checks until it exits again, which would distract from the cause. */
+function failedByCrashing(deployment: Service['deployment']): boolean {
+  const cause = deployment?.state === 'failed' ? deployment.message : deployment?.rollbackReason;
+  return /, the last with: (?!The health check failed)/.test(cause ?? '');
+}
+
 interface Watched {
   /** Of the last instance that did not pass. A rollback removes it from the service. */
   taskIds: readonly string[];
@@ -62,6 +68,7 @@ export class CheckWatcher {
   }
 
   async annotate(progress: Progress, service: Service | undefined, nowMs: number): Promise<Progress> {
+    if (failedByCrashing(service?.deployment)) return progress;
     const { name, outcome, failedTaskId } = progress;
     const has = (kind: string): boolean => service?.problems.some((one) => one.kind === kind) === true;
     const isFailing = has('unhealthy') || has('not-ready');
