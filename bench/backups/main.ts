@@ -13,9 +13,9 @@ import { percentile } from '../support/statistics.js';
 
 type System = 'tepui' | 'restic';
 
-/** It keeps changing one page of the large file. */
+/** It keeps changing one page of a file. */
 const WRITER =
-  'while sleep 0.1; do dd if=/dev/urandom of=data/large bs=8k count=1 conv=notrunc status=none; done';
+  'while sleep 0.1; do dd if=/dev/urandom of=data/page bs=8k count=1 conv=notrunc status=none; done';
 const samples: Record<string, Record<System, number[]>> = {};
 
 const { mb, rounds, json } = new Command('npm run bench -- backups')
@@ -61,6 +61,11 @@ async function measureRound(state: 'running' | 'stopped'): Promise<void> {
   const half = `head -c ${mb * 256}K /dev/urandom | basenc --base16 -w0`;
   await sh(volume, `${half} > large; ${half} | split -b 1M -a4`);
   await compare(`backup, service ${state}`, {
+    tepui: () => tepui('backups run db'),
+    restic: () => sh(volume, 'restic backup .'),
+  });
+  await sh(volume, `ls x* | sed -n 1~100p | while read -r f; do head -c 1M /dev/urandom > $f; done`);
+  await compare(`backup of changes, service ${state}`, {
     tepui: () => tepui('backups run db'),
     restic: () => sh(volume, 'restic backup .'),
   });

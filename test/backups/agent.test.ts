@@ -27,7 +27,7 @@ const EVERY_KIND = String.raw`
   truncate -s 5M sparse; echo end >> sparse; touch -h -d 2020-01-01 *
   perl -MIO::Socket::UNIX -e 'IO::Socket::UNIX->new(Local => "socket", Listen => 1)'`;
 const LISTING = `export LC_ALL=C; for f in $(find . -mindepth 1 ! -type s | sort); do
-  stat -c "%N %a %u %g %h %Y" $f; getfattr -h -d -m - -e hex $f; [ ! -f $f ] || cksum $f; done`;
+  stat -c "%N %a %u %g %Y" $f; getfattr -h -d -m - -e hex $f; [ ! -f $f ] || { stat -c %h $f; cksum $f; }; done`;
 
 function sh(directory: string, script: string): string {
   return execFileSync('sh', ['-ec', script], { cwd: directory, encoding: 'latin1' });
@@ -76,12 +76,11 @@ describe("an agent's backup", () => {
     temporary.remove();
   });
 
-  /** Of 200 MB. */
-  function mountDisk(type: 'ext4' | 'btrfs'): string {
+  function mountDisk(type: 'ext4' | 'btrfs', size = '200M'): string {
     const disk = fs.mkdtempSync(`${temporary.path}/disk`);
     sh(
       '/',
-      `truncate -s 200M ${disk}.img; /sbin/mkfs.${type} -q ${disk}.img; mount -o loop ${disk}.img ${disk}`,
+      `truncate -s ${size} ${disk}.img; /sbin/mkfs.${type} -q ${disk}.img; mount -o loop ${disk}.img ${disk}`,
     );
     disks.push(disk);
     return disk;
@@ -148,6 +147,43 @@ describe("an agent's backup", () => {
           [['consistent', { uid: 21, gid: 22, mode: 0o750 }]],
         );
       }
+    });
+
+  for (const type of ['ext4', 'btrfs'] as const)
+    it(`reads only the changed files of a running volume on ${type}`, async () => {
+      const data = volume('a', mountDisk(type, '20G'));
+      const directory = agent.directoryOf(data);
+      await agent.startWriter('db', SLEEP, [data]);
+      fill(data, `${EVERY_KIND}; head -c 100M /dev/zero > large`);
+      // Recently written files are always read again.
+      await eventually(() => Date.now() > fs.statSync(`${directory}/large`).ctimeMs + 6000, WAIT_MS);
+      await consistentCopies(callFor([data]));
+      fill(
+        data,
+        `echo y > file; touch -d 2020-01-01 file; setfattr -x user.note file; setfacl -k dir
+        mkdir dir/new; rmdir dir/empty; mv sparse dir/new; ln -sfn /var link`,
+      );
+      // The count includes the agent's children that have exited.
+      const readBytes = (): number =>
+        Number(sh('/', `grep rchar /proc/${agent.agent!.pid}/io`).split(' ')[1]);
+      const before = readBytes();
+      const [copy] = await consistentCopies(callFor([data]));
+      assert.ok(readBytes() - before < 30 << 20, `${readBytes() - before} bytes`);
+      assert.equal(sh(copy!, LISTING), sh(directory, LISTING));
+    });
+
+  for (const [event, script] of [
+    ['its disk fills', 'fallocate -l 13G other'],
+    ['its volume is gone', 'rm -r volumes/A1/a@1'],
+  ] as const)
+    it(`deletes a kept staging copy when ${event}`, async () => {
+      const data = volume('a', mountDisk('ext4', '20G'));
+      await agent.startWriter('db', SLEEP, [data]);
+      fill(data, 'head -c 20M /dev/zero > large');
+      await consistentCopies(callFor([data]));
+      assert.ok(hasWorkspace(data));
+      sh(data.root, script);
+      await eventually(() => !hasWorkspace(data), WAIT_MS);
     });
 
   it('shows one moment of two volumes that are being written', () => assertOneMoment(a, volume('b')));

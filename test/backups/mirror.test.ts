@@ -28,16 +28,20 @@ for (const [type, mount] of Object.entries(MOUNT))
     beforeEach(() => {
       folder = tempFolder();
       sh(`mkdir tree pool; ${mount}`);
-      // With a clock that is ahead, every file counts as old.
-      mirror = new TreeMirror(at('tree'), at('pool'), {
-        beforeWrite: (bytes) => (writtenBytes += bytes),
-        wallMs: () => Date.now() + 60_000,
-      });
+      open();
     });
     afterEach(() => {
       sh('umount --lazy tree');
       folder.remove();
     });
+
+    function open(): void {
+      // With a clock that is ahead, every file counts as old.
+      mirror = new TreeMirror(at('tree'), at('pool'), {
+        beforeWrite: (bytes) => (writtenBytes += bytes),
+        wallMs: () => Date.now() + 60_000,
+      });
+    }
 
     async function copyAround(change: () => void): Promise<void> {
       const stamp = (): number => {
@@ -64,6 +68,21 @@ for (const [type, mount] of Object.entries(MOUNT))
         memset(page, 2, PAGE);
         munmap(page, PAGE);
       });
+    });
+
+    it('goes on from an earlier copy, follows no link in it, and drops the deleted files', async () => {
+      sh(
+        'mkdir outside; cd tree; mkdir dir; echo a > dir/gone; echo b > file; echo c > same; ln -s ../outside link',
+      );
+      await copyAround(() => {});
+      open();
+      await copyAround(() =>
+        sh(
+          'cd tree; rm -r dir file link; ln -s ../outside dir; mkdir file link; echo d > link/new; ln same file/hard',
+        ),
+      );
+      assert.deepEqual(fs.readdirSync(at('outside')), []);
+      assert.equal(fs.readdirSync(at('pool')).filter((name) => name !== 'index').length, 2);
     });
 
     it('follows renames, new holes and changes that keep mtime, and writes only the changed pages', async () => {

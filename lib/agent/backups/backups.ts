@@ -6,6 +6,7 @@ import type { AgentFolder } from '../names.js';
 import { unlessAborted } from '../volumes/waiting.js';
 import type { BackupRun } from './files.js';
 import { Writers, type WriterParts } from './pause/writers.js';
+import { KeptCopies } from './staging/kept-copies.js';
 import { removeWorkspace, volumesWithWorkspace } from './staging/workspace.js';
 import { backUpVolumes, type VolumeBackupParts } from './volumes.js';
 
@@ -14,7 +15,7 @@ const CANCELLED = 'the backup was cancelled';
 
 type Progress = Given<api.BackupProgress>;
 
-export interface BackupsParts extends Omit<VolumeBackupParts, 'writers'>, WriterParts {
+export interface BackupsParts extends Omit<VolumeBackupParts, 'writers' | 'keptCopies'>, WriterParts {
   readonly folder: AgentFolder;
 }
 
@@ -29,13 +30,13 @@ interface Work {
 
 /** Serves the leader's calls for backups: see `BackupCall` in backups.proto. */
 export class AgentBackups {
-  private readonly parts: BackupsParts & { readonly writers: Writers };
+  private readonly parts: BackupsParts & { readonly writers: Writers; readonly keptCopies: KeptCopies };
   private readonly known: Map<string, Work> = new Map();
   private readonly running: Set<Work> = new Set();
   private recovered: Promise<unknown> = Promise.resolve();
 
   constructor(parts: BackupsParts) {
-    this.parts = { ...parts, writers: new Writers(parts) };
+    this.parts = { ...parts, writers: new Writers(parts), keptCopies: new KeptCopies(parts) };
   }
 
   /** Undoes what the previous agent process has left. The users of volumes must be known. */
@@ -68,6 +69,7 @@ export class AgentBackups {
   }
 
   close(): void {
+    this.parts.keptCopies.close();
     for (const key of this.known.keys()) this.forget(key);
   }
 

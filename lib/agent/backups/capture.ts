@@ -1,10 +1,12 @@
+import fs from 'node:fs';
 import type { Clock, Logger } from '../../base/index.js';
 import { makeRoot, measureTrees } from '../confined/index.js';
 import type { Pause } from './pause/pause.js';
 import type { Writers } from './pause/writers.js';
-import { findInSnapshot, subvolumeOf, takeSnapshot } from './staging/btrfs.js';
+import { findInSnapshot, markUnsettled, subvolumeOf, takeSnapshot } from './staging/btrfs.js';
 import { Copier, type CopyRequest } from './staging/copier.js';
-import { reserveOf, spaceShortage, type SpaceSettings } from './staging/space.js';
+import type { KeptCopies } from './staging/kept-copies.js';
+import { reserveOf, spaceShortage, type Reserve, type SpaceSettings } from './staging/space.js';
 import { removeWorkspace, workspaceOf } from './staging/workspace.js';
 
 /** After a longer first pass, a second one catches up before the pause. */
@@ -18,6 +20,7 @@ const TOO_SLOW =
 
 export interface CaptureParts {
   readonly writers: Pick<Writers, 'whilePaused'>;
+  readonly keptCopies: KeptCopies;
   readonly settings: SpaceSettings;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -49,6 +52,7 @@ export class Capture {
 
   /** Returns a result for each directory. */
   async take(directories: readonly string[]): Promise<ReadonlyMap<string, Captured>> {
+    const startMs = this.parts.clock.wallMs();
     try {
       for (const directory of directories) {
         const subvolume = subvolumeOf(directory);
@@ -61,6 +65,8 @@ export class Capture {
       if (this.passMs.size > 0 || this.subvolumes.size > 1) await this.synchronize();
       for (const directory of this.passMs.keys())
         await this.ask({ verb: 'build', directory, target: workspaceOf(directory).files });
+      for (const directory of [...this.subvolumes.values()].flat())
+        await markUnsettled(this.results.get(directory)!.copy!, startMs);
       return this.results;
     } finally {
       await this.copier.close();
@@ -88,17 +94,20 @@ export class Capture {
   private async stage(directory: string): Promise<void> {
     if (process.platform !== 'linux') return this.giveUp(directory, NOT_LINUX);
     const reserve = reserveOf(directory, this.parts.settings);
-    const shortage = spaceShortage(
-      directory,
-      reserve,
-      (await measureTrees([directory], this.signal)).get(directory),
-    );
-    if (shortage !== null) return this.giveUp(directory, shortage);
     const { top, pool, files } = workspaceOf(directory);
+    const shortage = fs.existsSync(files) ? null : await this.makeSpace(directory, reserve);
+    if (shortage !== null) return this.giveUp(directory, shortage);
     makeRoot(top);
     this.results.set(directory, { copy: files, inconsistency: '' });
     await this.ask({ verb: 'open', directory, pool, reserve });
     if (this.passMs.has(directory)) await this.ask({ verb: 'pass', directory });
+  }
+
+  /** Returns why a whole copy does not fit, or null. */
+  private async makeSpace(directory: string, reserve: Reserve): Promise<string | null> {
+    const bytes = (await measureTrees([directory], this.signal)).get(directory);
+    if (spaceShortage(directory, reserve, bytes) !== null) await this.parts.keptCopies.discardAll();
+    return spaceShortage(directory, reserve, bytes);
   }
 
   private async synchronize(): Promise<void> {

@@ -46,7 +46,7 @@ export class FilesBackup {
   private readonly parts: FilesParts;
   private readonly run: BackupRun;
   private readonly outcomes: Map<api.BackupCallSource, Outcome> = new Map();
-  private unconfined: string | null = null;
+  private unconfined: Promise<string | null> | undefined;
 
   constructor(parts: FilesParts, run: BackupRun) {
     this.parts = parts;
@@ -66,7 +66,6 @@ export class FilesBackup {
         });
     }
     if (subjects.length === 0) return this.outcomes;
-    this.unconfined = await confinementObstacle(subjects[0]!.directory);
     // Each interruption moves a plan one step on, so this ends.
     for (;;) {
       this.run.signal.throwIfAborted();
@@ -81,19 +80,25 @@ export class FilesBackup {
         if (!interruption.signal.aborted) throw error;
       } finally {
         this.run.signal.removeEventListener('abort', cancel);
-        for (const { directory } of subjects) await removeWorkspace(directory);
+        for (const { directory } of subjects) await this.parts.keptCopies.discardUnlessKept(directory);
       }
     }
   }
 
   private async attempt(subjects: readonly Subject[], interruption: AbortController): Promise<void> {
     const { signal } = interruption;
-    for (const one of subjects) if (one.plan === 'in-place' && !this.isIdle(one)) one.plan = 'capture';
+    const idle = subjects.find((one) => this.isIdle(one));
+    const isConfinable = idle !== undefined && (await this.whyUnconfined(idle.directory)) === null;
+    for (const one of subjects)
+      if (one.plan === 'in-place' && !(isConfinable && this.isIdle(one))) one.plan = 'capture';
     const watches = new Map<Subject, () => void>();
     try {
       for (const one of subjects)
         if (one.plan === 'in-place') watches.set(one, this.watchWriters(one, interruption));
-      for (const { directory } of subjects) await removeWorkspace(directory);
+      for (const { directory, plan } of subjects) {
+        await this.parts.keptCopies.take(directory);
+        if (plan !== 'capture') await removeWorkspace(directory);
+      }
       const written = subjects.filter(({ plan }) => plan === 'capture');
       const captured = await new Capture(this.parts, signal).take(written.map(({ directory }) => directory));
       for (const one of written)
@@ -109,7 +114,8 @@ export class FilesBackup {
         signal.throwIfAborted();
         this.outcomes.set(one.source, outcome);
         // A snapshot may hold further volumes.
-        if (view.copy === workspaceOf(one.directory).files) await removeWorkspace(one.directory);
+        if (view.copy === workspaceOf(one.directory).files)
+          await this.parts.keptCopies.offer(one.directory, outcome.bytes ?? 0);
         watches.get(one)?.();
       }
     } finally {
@@ -134,11 +140,15 @@ export class FilesBackup {
     }
   }
 
+  private whyUnconfined(directory: string): Promise<string | null> {
+    return (this.unconfined ??= confinementObstacle(directory));
+  }
+
   private isIdle({ source, directory }: Subject): boolean {
     const { users, guard } = this.parts;
     // A snapshot of a copy set costs nothing, and lets a writer start meanwhile.
     if (findMemberPlaces(directory) !== undefined) return false;
-    return this.unconfined === null && !users.isWritten(directory) && !guard.mayBeUsed(source.volume!);
+    return !users.isWritten(directory) && !guard.mayBeUsed(source.volume!);
   }
 
   /** The writer waits until restic has exited, so nothing that it writes is saved as consistent. */
@@ -171,12 +181,13 @@ export class FilesBackup {
   ): Promise<Outcome> {
     const from = copy ?? directory;
     if (!hasEntries(from)) return { empty: true };
-    if (copy === null && this.unconfined !== null)
+    const unconfined = copy === null ? await this.whyUnconfined(directory) : null;
+    if (unconfined !== null)
       return {
-        failure: `the volume cannot be read safely in place (${this.unconfined}), and ${inconsistency}`,
+        failure: `the volume cannot be read safely in place (${unconfined}), and ${inconsistency}`,
       };
     // restic skips a file whose inode and times are those in the last snapshot of the same path. That is sound only if
-    // nothing wrote during either backup, so the volume's own path is used only then.
+    // nothing wrote during either backup. A copy has no writer, and the volume's own path is used only while it has none.
     const isIdle = copy === null && inconsistency === '';
     const wrapper = copy === null ? confinement(directory, isIdle ? directory : path.dirname(directory)) : [];
     const repository = this.run.repository(signal);
@@ -188,7 +199,7 @@ export class FilesBackup {
       root: fs.statSync(from),
       from,
       wrapper,
-      flags: ['--cleanup-cache', ...(isIdle && wrapper.length > 0 ? [] : ['--force'])],
+      flags: ['--cleanup-cache', ...(copy !== null || (isIdle && wrapper.length > 0) ? [] : ['--force'])],
       progress: (done, total) => this.run.progress(directory, done, total),
     });
     this.run.progress(directory, bytes, bytes);

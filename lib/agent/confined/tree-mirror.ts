@@ -1,12 +1,12 @@
 import fs from 'node:fs';
+import v8 from 'node:v8';
 import { libc } from '../platform/libc.js';
-import { Directory, hasCode, isRoot, pathOfDescriptor, within } from './directory.js';
+import { Directory, hasCode, pathOfDescriptor, within } from './directory.js';
 import { FileSync } from './file-sync.js';
+import { updateTree, type Listed } from './mirror-names.js';
 import { protectsHardLinks } from './read.js';
 import { CHANGED, attributes, refuseForeignLink } from './tree-reader.js';
-import { seconds } from './tree-writer.js';
-import { MAX_TREE_DEPTH, Notes, shown, type Attributes, type Xattrs } from './tree.js';
-import { XattrWriter } from './xattr-writer.js';
+import { MAX_TREE_DEPTH, shown, type Attributes, type Xattrs } from './tree.js';
 import { getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
 /** A second change within the granularity of timestamps, which can be a second, leaves ctime as it is. */
@@ -15,6 +15,7 @@ const SETTLED_MS = 2000;
 const RELIABLE_CTIME = new Set([0xef53, 0x58465342, 0x9123683e]);
 const WRITE_BACK_AND_WAIT = 7;
 const ENTRY_BYTES = 4096;
+const INDEX = 'index';
 
 export interface MirrorOptions {
   /** Called before the copy grows by about so much. It may throw. */
@@ -30,8 +31,11 @@ interface Content {
   readonly ctimeNs: bigint | null;
 }
 
-type Listed = Attributes &
-  ({ readonly type: 'directory' } | { readonly type: 'symlink' | 'file'; readonly target: string });
+/** What one mirror leaves for the next. It is not synced, so a pool must not outlive the agent's process. */
+interface Index {
+  readonly contents: Map<string, Content>;
+  readonly built: readonly Listed[];
+}
 
 interface Pass {
   readonly mountId: string;
@@ -51,16 +55,20 @@ export class TreeMirror {
   private readonly pool: string;
   private readonly options: MirrorOptions;
   private readonly files: FileSync;
-  private readonly contents: Map<string, Content> = new Map();
+  private readonly contents: Map<string, Content>;
+  private readonly built: readonly Listed[];
+  /** The files of the pool that this mirror has written. */
+  private readonly copied: Set<string> = new Set();
   /** Of the last pass. A directory comes before its entries. */
   private listing: Listed[] = [];
 
-  /** `pool` is an empty directory that no task can reach. */
+  /** `pool` is a directory that no task can reach. It is empty, or as `build` has left it. */
   constructor(root: string, pool: string, options: MirrorOptions) {
     this.root = root;
     this.pool = pool;
     this.options = options;
     this.files = new FileSync(options.beforeWrite);
+    ({ contents: this.contents, built: this.built } = readIndex(pool));
   }
 
   /** With `quietSinceMs` it is a final pass, and returns the quoted path of an entry that has changed since then, or null. */
@@ -80,25 +88,19 @@ export class TreeMirror {
     });
   }
 
-  /** Makes the tree of the last pass at a new path beside the pool, and deletes the pool. */
+  /** Makes `target`, beside the pool, the tree of the last pass. A later mirror of the same pool and target goes on from there. */
   build(target: string): void {
-    const xattrs = new XattrWriter({ keepsPrivileges: () => true, maxBytes: Infinity }, new Notes());
-    const placeOf = ({ path }: Listed): Buffer =>
-      Buffer.concat([Buffer.from(`${target}/`), Buffer.from(path, 'latin1')]);
-    for (const entry of this.listing) {
-      this.options.beforeWrite(ENTRY_BYTES);
-      if (entry.type === 'directory') fs.mkdirSync(placeOf(entry));
-      else if (entry.type === 'file') fs.linkSync(entry.target, placeOf(entry));
-      else fs.symlinkSync(Buffer.from(entry.target, 'latin1'), placeOf(entry));
-    }
-    fs.rmSync(this.pool, { recursive: true });
-    for (const entry of this.listing.toReversed()) {
-      const inode = { path: placeOf(entry), isSymlink: entry.type === 'symlink' };
-      if (isRoot()) fs.lchownSync(inode.path, entry.uid, entry.gid);
-      xattrs.writePlain(inode, entry);
-      if (!inode.isSymlink) fs.chmodSync(inode.path, xattrs.writeAcls(inode, entry));
-      fs.lutimesSync(inode.path, seconds(entry), seconds(entry));
-    }
+    const { built, listing, contents, copied } = this;
+    updateTree(target, built, listing, copied, () => this.options.beforeWrite(ENTRY_BYTES));
+    const linked = new Set(listing.map((entry) => entry.type === 'file' && entry.target));
+    for (const [key, { file }] of contents)
+      if (!linked.has(file)) {
+        fs.unlinkSync(file);
+        contents.delete(key);
+      }
+    const index = v8.serialize({ contents, built: listing } satisfies Index);
+    this.options.beforeWrite(index.length);
+    fs.writeFileSync(`${this.pool}/${INDEX}`, index);
   }
 
   private readDirectory(pass: Pass, directory: Directory, path: string, depth: number): void {
@@ -160,6 +162,7 @@ export class TreeMirror {
       };
       this.options.beforeWrite(ENTRY_BYTES);
       copy = fs.openSync(content.file, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+      this.copied.add(content.file);
       this.files.sync(source, copy, Number(stats.size));
       this.contents.set(inodeKey(stats), content);
       this.checkQuiet(pass, path, fs.fstatSync(source, { bigint: true }));
@@ -174,6 +177,13 @@ export class TreeMirror {
   private checkQuiet(pass: Pass, path: string, { ctimeMs }: fs.BigIntStats): void {
     if (ctimeMs > pass.quietSinceMs && ctimeMs <= this.options.wallMs()) pass.changed ??= shown(path);
   }
+}
+
+function readIndex(pool: string): Index {
+  const file = `${pool}/${INDEX}`;
+  return fs.existsSync(file)
+    ? (v8.deserialize(fs.readFileSync(file)) as Index)
+    : { contents: new Map(), built: [] };
 }
 
 /** An inode's number may be used again during a pass. */

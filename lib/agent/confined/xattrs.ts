@@ -57,8 +57,17 @@ export function setXattr({ path, isSymlink }: Inode, name: string, value: Buffer
 }
 
 export function removeAcls(inode: Inode): void {
+  removeXattrs(inode, isAcl);
+}
+
+export function removePortableXattrs(inode: Inode): void {
+  removeXattrs(inode, isPortable);
+}
+
+function removeXattrs(inode: Inode, isChosen: (name: string) => boolean): void {
   if (inode.isSymlink) return;
-  for (const name of listXattrs(inode).filter(isAcl)) libc('removexattr', cString(inode.path), cString(name));
+  for (const name of listXattrs(inode).filter(isChosen))
+    libc('removexattr', cString(inode.path), cString(name));
 }
 
 function cString(text: string | Buffer): Buffer {

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { DISK_WORK, runTool } from '../../../tools/index.js';
 
 const BTRFS = 0x9123683e;
+const SETTLED_MS = 5000;
 /** In a snapshot, an empty directory with the second number stands for each nested subvolume. */
 const INODE = { subvolume: 256, placeholder: 2 } as const;
 
@@ -36,6 +37,15 @@ export async function findInSnapshot(
   if (inodes.split('\n').includes(`${INODE.placeholder} 0`))
     throw new Error('the volume has a nested subvolume');
   return found;
+}
+
+/**
+ * A write sets ctime before it ends, and a second write in the same tick of the clock leaves ctime as it is. So in a
+ * snapshot taken after `sinceMs`, recently written files get another ctime, and restic reads them again in the next backup.
+ */
+export async function markUnsettled(directory: string, sinceMs: number): Promise<void> {
+  const since = `@${Math.floor((sinceMs - SETTLED_MS) / 1000)}`;
+  await run('find', directory, '-type', 'f', '-newerct', since, '-exec', 'touch', '-a', '{}', '+');
 }
 
 export async function deleteSnapshot(snapshot: string): Promise<void> {

@@ -52,3 +52,13 @@ export function spaceShortage(directory: string, reserve: Reserve, bytes: number
   if (bavail * bsize - bytes >= reserve.bytes) return null;
   return `the agent's disk has no space for a staging copy${bytes > 0 ? ` of ${inMb(bytes)}` : ''}: ${inMb(bavail * bsize)} are free, and ${inMb(reserve.bytes)} must stay free. Free some space, or set \`backup.dump\``;
 }
+
+/** Whether a third of the disk and of its inodes is free, and twice the reserve. */
+export function hasSpareSpace(directory: string, settings: SpaceSettings): boolean {
+  const { blocks, bfree, bavail, bsize, files, ffree } = fs.statfsSync(directory);
+  const reserve = reserveOf(directory, settings);
+  return (
+    bavail >= Math.max((blocks - bfree) / 2, (2 * reserve.bytes) / bsize) &&
+    ffree >= Math.max(files / 3, 2 * reserve.inodes)
+  );
+}
