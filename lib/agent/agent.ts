@@ -102,6 +102,7 @@ export class Agent {
     // The supervisor, the resolver and the lease guard would keep the data directory's disk from being unmounted.
     const isHostDone = this.handedOver !== undefined && parts.table.haveAllEnded;
     if (mode === 'end-tasks' || isHostDone) await this.endTasks(parts, session);
+    if (parts.shipping.shipper !== undefined) await parts.shipping.shipper.flush();
     letGo(parts, session);
     if (mode === 'end-tasks') await Promise.all([parts.dns.stop(), parts.copySets.unmount()]);
     else if (isHostDone) {
@@ -232,6 +233,7 @@ export class Agent {
     warnOfShortage(this.options, state.parts.containers.running());
     void state.parts.network.start();
     state.parts.copySets.start();
+    state.parts.shipping.start();
     state.parts.fitness.start();
     state.parts.oversubscription.start();
     this.connect();

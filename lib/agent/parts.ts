@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { TaskId, TepuiError } from '../base/index.js';
+import { ShippingSwitch } from '../history/index.js';
 import { Gate } from './api/access.js';
 import { AdvertisedNames } from './api/advertised.js';
 import { AgentListener } from './api/listener.js';
@@ -93,6 +94,7 @@ export interface AgentParts {
   readonly sandboxes: Sandboxes;
   readonly sandboxRecords: SandboxRecords;
   readonly history: HistoryLink;
+  readonly shipping: ShippingSwitch;
   readonly folder: AgentFolder;
   readonly outbox: Outbox;
   readonly questions: Questions;
@@ -309,6 +311,11 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       timers,
       logger,
     });
+    const history = new HistoryLink(questions, options.clock);
+    const loadShipping = async () => {
+      const { agentShipping } = await import('./history/shipping.js');
+      return () => agentShipping(options, { folder, model: checkpoint.model, sandboxRecords, history });
+    };
     return {
       folder,
       backups,
@@ -318,7 +325,8 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       sandboxes,
       nested,
       sandboxRecords,
-      history: new HistoryLink(questions, options.clock),
+      history,
+      shipping: new ShippingSwitch(history, loadShipping, logger),
       locator,
       platform,
       lock,

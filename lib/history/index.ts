@@ -1,4 +1,5 @@
-export { lineKey, ownerKey, type SourceFields, type StoredLine } from './lines.js';
+export { fileNumber, originOf, ownerKey, type SourceFields, type StoredLine } from './lines.js';
 export type { HistoryPlan, RouteOwners } from './plan.js';
 export { StoreSet } from './store-set.js';
 export { Store, type StoreAddress, type StoreKind, type StoreState } from './store.js';
+export { ShippingSwitch, type Shipping } from './shipping-switch.js';

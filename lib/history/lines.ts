@@ -1,4 +1,5 @@
 // A line as the log stores keep it. They return every value as text, and leave out empty ones.
+import { createHash } from 'node:crypto';
 
 /** What all lines of one log share. */
 export interface SourceFields {
@@ -25,6 +26,8 @@ export interface StoredLine extends SourceFields {
   readonly _msg: string;
   /** The exact bytes, if they are not UTF-8. */
   readonly base64?: string;
+  /** The `originOf` its log. Repeats have the same origin, file and offset. Keep the longest: an unfinished line is sent again once it is whole. */
+  readonly origin: string;
   /** Where its first byte is. The files of one log sort by age. */
   readonly file: string;
   readonly offset: string;
@@ -40,10 +43,14 @@ export interface StoredLine extends SourceFields {
 /** The indexed fields. Task ids are not among them, so that a frequent job makes no new streams. */
 export const STREAM_FIELDS = ['source', 'kind', 'name', 'targets', 'frameworkId', 'agentId', 'host'] as const;
 
-/** Equal for repeats of a line. Keep the longest, since an unfinished line is sent again once it is whole. */
-export function lineKey(line: StoredLine): string {
-  const { source, host, name, task, stream, file, offset, dropped } = line;
-  return [source, host, name, task, stream, file, offset, dropped !== undefined].join('\0');
+/** A number for a log, since the stores sort and compare only numbers alike. */
+export function originOf(...names: readonly string[]): number {
+  return createHash('sha256').update(names.join('\0')).digest().readUIntBE(0, 6);
+}
+
+/** It survives a rotation, and rises from file to file. `firstMs` is the time of the first byte, or 0. */
+export function fileNumber(firstMs: number, ino: number): number {
+  return firstMs === 0 ? ino % 1e15 : (firstMs % 9e12) * 1000 + (ino % 1000);
 }
 
 /** Who shares a rate and a part of the disk, such as `service shop/web`. */

@@ -296,6 +296,7 @@ export class MasterProcess {
 
   private async stopAll(): Promise<void> {
     await this.handedOver;
+    await this.observer?.shipping.shipper?.flush();
     setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
     for (const stop of this.stops.reverse()) await stop();
     this.logger.info({}, 'master stopped');

@@ -1,4 +1,5 @@
 import { TepuiError, utf8Decode, type MemberId } from '../base/index.js';
+import { ShippingSwitch } from '../history/index.js';
 import { PUSH_TOPICS, type MasterProbes } from '../master/index.js';
 import type { SecretStore } from '../master/secrets/index.js';
 import { expose, type Family } from '../metrics/index.js';
@@ -47,6 +48,7 @@ export class Observer {
   readonly reboots: RebootTurns;
   readonly shutdown: MasterShutdown;
   readonly traffic: TrafficSurvey;
+  readonly shipping: ShippingSwitch;
   private readonly options: ObserverOptions;
   private readonly recorder: Recorder;
   private readonly peers: Peers<PeerQuestion>;
@@ -55,6 +57,11 @@ export class Observer {
   constructor(options: ObserverOptions) {
     this.options = options;
     this.recorder = new Recorder(options);
+    const loadShipping = async () => {
+      const { masterShipping } = await import('./history/shipping.js');
+      return () => masterShipping(options, this.recorder);
+    };
+    this.shipping = new ShippingSwitch(options.history, loadShipping, options.logger);
     this.traffic = new TrafficSurvey(options);
     this.metrics = new MasterMetrics(options, this.recorder, this.traffic);
     this.peers = new Peers(options, (question) => this.answer(question));
@@ -72,9 +79,11 @@ export class Observer {
       this.shutdown.start(),
       this.traffic.start(),
     ];
+    this.shipping.start();
     const stopTraces = this.startTraces();
     return async () => {
       for (const stop of stops) stop();
+      this.shipping.stop();
       await stopTraces?.();
     };
   }

@@ -29,6 +29,11 @@ export const AGENT_METRICS = {
     labels: ['check'],
     help: '1 while this health check of the host fails',
   },
+  tepui_agent_history_lines_total: {
+    type: 'counter',
+    labels: ['outcome'],
+    help: 'Lines that were `sent` to a history store or `dropped`, counted once for each store',
+  },
   tepui_task_cpu_seconds_total: {
     type: 'counter',
     labels: TASK,
@@ -80,6 +85,7 @@ export async function exposeAgent(context: CallContext, seen: CallContext | null
       'check',
       Array.from(monitor?.checks.verdicts ?? [], ([name, why]) => [name, Number(why !== null)]),
     ),
+    tepui_agent_history_lines_total: by('outcome', Object.entries(monitor?.shipped ?? {})),
     tepui_task_cpu_seconds_total: perTask(
       (one) => (one.cpus_user_time_secs ?? NaN) + (one.cpus_system_time_secs ?? 0),
     ),

@@ -31,6 +31,8 @@ export class HostMonitor {
   readonly diagnose: HostMonitorOptions['diagnose'];
   /** From the order to start a process until it runs. */
   readonly starts = new Histogram(LONG_MS);
+  /** The lines for the history stores, while there are any. */
+  shipped: { readonly sent: number; readonly dropped: number } | undefined;
   private readonly options: HostMonitorOptions;
   private readonly volumes = new VolumeUse();
   private loopDelay = new Histogram();
@@ -42,6 +44,7 @@ export class HostMonitor {
   private network: Pick<api.HostReport, 'network'> = {};
   private encryption: Pick<api.HostReport, 'encryption'> = {};
   private firewall: Pick<api.HostReport, 'firewall'> = {};
+  private history: Pick<api.HostReport, 'history_problem'> = {};
   private hostRules: Pick<api.HostReport, 'host_rules'> = {};
 
   constructor(options: HostMonitorOptions) {
@@ -82,6 +85,13 @@ export class HostMonitor {
     this.encode();
   }
 
+  setHistory(shipped: HostMonitor['shipped'], problem: string | undefined): void {
+    this.shipped = shipped;
+    if (problem === this.history.history_problem) return;
+    this.history = problem === undefined ? {} : { history_problem: problem };
+    this.encode();
+  }
+
   setCopies(copies: api.CopyHost): void {
     this.copies = { copies };
     this.encode();
@@ -116,6 +126,7 @@ export class HostMonitor {
       ...this.encryption,
       ...this.firewall,
       ...this.hostRules,
+      ...this.history,
       ...this.images,
       ...this.copies,
       volumes: this.volumes.report(),

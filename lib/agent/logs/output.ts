@@ -136,7 +136,7 @@ function latest(...positions: readonly Position[]): Position {
 }
 
 /** Opens the files back to the one for which `isLast` holds. False if a rotation came between, so that their order is in doubt. */
-function openNewestFirst(
+export function openNewestFirst(
   sandbox: Sandbox,
   name: string,
   isLast: (file: OpenFile) => boolean,

@@ -15,7 +15,7 @@ export interface SandboxRecord extends SandboxDescription {
 
 /** Whose output each sandbox has. A record is a file out of the task's reach, which lasts as long as the sandbox. */
 export class SandboxRecords {
-  /** Hears of a record that is new, has moved, has ended, or whose sandbox is about to be deleted. */
+  /** Hears of a record that is new, or whose sandbox is about to be deleted. */
   listener: ((record: SandboxRecord, isDeleted: boolean) => void) | undefined;
   private readonly folder: AgentFolder;
   private readonly directory: string;
@@ -70,9 +70,7 @@ export class SandboxRecords {
 
   retired(sandbox: string): void {
     const record = this.records.get(sandbox);
-    if (record === undefined) return;
-    record.ended = true;
-    this.listener?.(record, false);
+    if (record !== undefined) record.ended = true;
   }
 
   deleting(sandbox: string): void {

@@ -1,6 +1,7 @@
 // When a task's output was written. Each output file has an index beside it, named after its inode, which survives a rotation.
 // A mark has 16 bytes: the offset and the Unix time in ms (6 bytes each, little-endian), the type, and 3 zeros.
 import fs from 'node:fs';
+import { fileNumber } from '../../history/index.js';
 import {
   continueFile,
   openConfined,
@@ -128,9 +129,12 @@ export class OutputTimes {
     return { length, marks };
   }
 
-  /** A name that survives rotation, and sorts after those of older files. The file must not be empty. */
-  fileId(file: OpenFile): string {
-    return `${this.marks(file, 0, 1).find(({ offset }) => offset === 0)?.time_ms ?? 0}-${file.stats.ino}`;
+  /** A number that survives rotation, and sorts after those of older files. The file must not be empty. */
+  fileId(file: OpenFile): number {
+    return fileNumber(
+      this.marks(file, 0, 1).find(({ offset }) => offset === 0)?.time_ms ?? 0,
+      file.stats.ino,
+    );
   }
 
   /** Where the output begins that was written at `sinceMs` or later. Output without times counts if its file has changed since. */

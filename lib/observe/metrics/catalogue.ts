@@ -27,6 +27,12 @@ export const MASTER_METRICS = {
     labels: ['route'],
     help: 'A unary gRPC call, or an HTTP request until its answer ends',
   },
+  tepui_history_store_up: {
+    type: 'gauge',
+    labels: ['kind', 'store'],
+    help: '1 while a history store answers and is not full',
+  },
+  tepui_history_store_bytes: { type: 'gauge', labels: ['kind', 'store'], help: 'The size of its data' },
   tepui_calls_total: {
     type: 'counter',
     labels: ['route', 'outcome'],

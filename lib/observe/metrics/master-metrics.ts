@@ -98,6 +98,9 @@ export class MasterMetrics {
     await nextTurn();
     const { machine } = replica;
     const routes = [...this.calls.routes];
+    const stores = [...this.source.history.stores('logs'), ...this.source.history.stores('metrics')].map(
+      ({ kind, address, state }) => ({ labels: { kind, store: address.url }, ...state }),
+    );
     const own = familiesOf(MASTER_METRICS, {
       tepui_log_sync_duration_seconds: timings.sync,
       tepui_commit_duration_seconds: timings.commit,
@@ -105,6 +108,8 @@ export class MasterMetrics {
       tepui_allocation_duration_seconds: timings.allocation,
       tepui_launch_duration_seconds: timings.launch,
       tepui_call_duration_seconds: routes.map(([route, { durations }]) => [{ route }, durations]),
+      tepui_history_store_up: stores.map((one): Sample => [one.labels, Number(!one.problem && !one.isFull)]),
+      tepui_history_store_bytes: stores.map((one): Sample => [one.labels, one.usedBytes ?? 0]),
       tepui_calls_total: routes.flatMap(([route, { outcomes }]) =>
         Object.entries(outcomes).map(([outcome, count]): Sample => [{ route, outcome }, count]),
       ),

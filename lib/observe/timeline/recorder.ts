@@ -3,6 +3,7 @@ import { NAMESPACE } from '../../orchestrator/index.js';
 import type { LeadershipView } from '../../replica/index.js';
 import type { StateEvent, TaskView } from '../../state/index.js';
 import { ClusterEvents, leaderEvent } from './cluster-events.js';
+import type { Event } from './event.js';
 import { History } from './history.js';
 import { killEvent, launchEvent, updateEvent } from './task-events.js';
 import { WorkloadEvents } from './workload-events.js';
@@ -14,6 +15,7 @@ export type TaskListener = (change: 'task-launched' | 'task-updated', task: Task
 export class Recorder {
   history: History;
   leaderChanges = 0;
+  onEvent: ((event: Event) => void) | undefined;
   readonly taskListeners: TaskListener[] = [];
   private readonly context: MasterContext;
   private cluster = new ClusterEvents();
@@ -50,24 +52,28 @@ export class Recorder {
   }
 
   private record(event: StateEvent): void {
-    const { history } = this;
     const { machine } = this.context.replica;
     if (event.kind === 'task-launched' || event.kind === 'task-updated' || event.kind === 'kill-requested') {
       const task = machine.tasks.peek(event.frameworkId, event.taskId);
       if (task === null) return;
-      if (event.kind === 'kill-requested') return history.add(killEvent(machine, task));
-      history.add(event.kind === 'task-launched' ? launchEvent(task) : updateEvent(task));
+      if (event.kind === 'kill-requested') return this.add(killEvent(machine, task));
+      this.add(event.kind === 'task-launched' ? launchEvent(task) : updateEvent(task));
       for (const listener of this.taskListeners) listener(event.kind, task);
     } else if (event.kind === 'record-changed' && event.namespace === NAMESPACE) {
-      for (const one of this.workloads.changed(machine, event.key)) history.add(one);
+      for (const one of this.workloads.changed(machine, event.key)) this.add(one);
     } else if (
       event.kind !== 'update-acknowledged' &&
       event.kind !== 'resources-freed' &&
       event.kind !== 'task-completed'
     ) {
       const one = this.cluster.changed(machine, event);
-      if (one !== null) history.add(one);
+      if (one !== null) this.add(one);
     }
+  }
+
+  private add(event: Event): void {
+    this.history.add(event);
+    this.onEvent?.(event);
   }
 
   private leadership(view: LeadershipView): void {
@@ -81,6 +87,6 @@ export class Recorder {
     if (this.term > 0) this.leaderChanges++;
     this.term = view.term;
     const leader = view.kind === 'following' ? view.leader : replica.memberId;
-    this.history.add(leaderEvent(leader, detail, clock.wallMs(), 0));
+    this.add(leaderEvent(leader, detail, clock.wallMs(), 0));
   }
 }
