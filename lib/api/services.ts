@@ -198,6 +198,7 @@ export const SERVICES: readonly ServiceRow[] = [
     listVolumes: 'state.read',
     listNamedVolumes: 'state.read',
     placeVolume: 'service.write',
+    resizeVolume: 'service.write',
     removeVolume: 'service.write',
     listImageVolumes: 'spec.parse',
     startExport: 'volume.export',

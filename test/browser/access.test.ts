@@ -76,7 +76,7 @@ describe('the web UI of a secure cluster', () => {
     await pages().first().waitFor();
     assert.deepEqual(
       (await pages().allInnerTexts()).map((text) => text.trim()),
-      ['Overview', 'Tasks', 'Frameworks', 'Masters', 'Agents', 'Znodes', 'Events'],
+      ['Overview', 'Tasks', 'Frameworks', 'Masters', 'Agents', 'Znodes', 'History', 'Events'],
     );
     await tab.follow('red-task');
     await tab.main.getByRole('button', { name: 'Kill' }).waitFor();

@@ -96,7 +96,18 @@ describe('the web UI of a dev cluster', () => {
 
   /** The route, the links to follow, and what the page then shows. */
   const PAGES: readonly [string, (string | RegExp)[], ...(string | RegExp)[]][] = [
-    ['', [], 'All masters are serving', '1 of 3', /of 8 · \d+%/, '2 ready', 'Command exited with status 3'],
+    [
+      '',
+      [],
+      'All masters are serving',
+      '2 of 2 ready',
+      /of 8 · \d+%/,
+      '2 ready',
+      'Command exited with status 3',
+    ],
+    ['projects', [], 'shop', 'queue', 'Not in a project'],
+    ['', ['queue'], 'queue/broker', 'queue/compact'],
+    ['volumes', ['Trash'], 'The trash is empty'],
     ['services', [], 'shop/web', 'Healthy'],
     ['services', ['shop/web'], 'Rollout of version 1', '2 ready'],
     ['services/shop%2Fweb/versions', [], 'Version 1', 'Applied'],

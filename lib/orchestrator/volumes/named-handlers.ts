@@ -20,6 +20,7 @@ import { askEach, callVolumes, type VolumeParts } from './agent-calls.js';
 import { isUnderWay } from './core/move-records.js';
 import { nameSome } from './core/users.js';
 import { checkNotRestoring } from './move-handlers.js';
+import { resizeWrites } from './resize.js';
 import { holderNames, sharedVolume, slotOf, volumesOf, volumesUnder } from './stored.js';
 import { VolumeUsers, volumeView } from './view.js';
 import { instanceVolumeName, parseVolumeName, type Volume } from './volume.js';
@@ -29,7 +30,10 @@ const PROTOCOL_OF_MEASURING = 3;
 /** A list does not wait longer for its agents. They go on measuring, so a later list has their figures. */
 const MEASURE_MS = 3_000;
 
-type NamedMethods = Pick<VolumesMethods, 'listNamedVolumes' | 'placeVolume' | 'removeVolume'>;
+type NamedMethods = Pick<
+  VolumesMethods,
+  'listNamedVolumes' | 'placeVolume' | 'resizeVolume' | 'removeVolume'
+>;
 
 export function namedHandlers(parts: VolumeParts): Handlers<NamedMethods> {
   const { replica, view } = parts;
@@ -58,6 +62,11 @@ export function namedHandlers(parts: VolumeParts): Handlers<NamedMethods> {
       index: await commitWrites(parts, caller, (situation) => placeWrites(situation, request.name), {
         dryRun: request.dry_run,
       }),
+    }),
+    resizeVolume: async ({ name, size_mb: sizeMb }, caller) => ({
+      index: await commitWrites(parts, caller, (situation) =>
+        resizeWrites(situation, findVolumes(situation.world, situation.access, name), sizeMb),
+      ),
     }),
     removeVolume: async (request, caller) => ({
       index: await commitWrites(parts, caller, (situation) => removeWrites(situation, request.name), {

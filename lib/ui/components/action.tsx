@@ -3,9 +3,10 @@ import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { changed } from '../data/connection.js';
 import { message } from '../data/format.js';
 import { asApiError, type ApiError } from '../data/http.js';
+import { ONCE, useLoad } from '../data/query.js';
 import { Store } from '../data/store.js';
 import { Prose } from './basics.js';
-import { Notice } from './page.js';
+import { Loaded, Notice } from './page.js';
 
 /** The outcome of the last action. */
 export const toast = new Store<{ readonly text: string } | null>(null);
@@ -20,6 +21,8 @@ interface ActionProps {
   readonly wide?: boolean;
   /** Gets the values of the inputs among the children. A text that it resolves with is shown after `done`. */
   readonly run: (form: FormData) => Promise<unknown>;
+  /** Asks the masters what would happen. The action cannot be confirmed until that is shown. */
+  readonly plan?: (signal: AbortSignal) => Promise<readonly string[]>;
   /** What will happen, and any inputs. */
   readonly children: ComponentChildren;
 }
@@ -47,6 +50,7 @@ export function Confirm({
   danger,
   wide,
   run,
+  plan,
   children,
   onClose,
 }: ActionProps & { onClose: () => void }) {
@@ -54,6 +58,8 @@ export function Confirm({
   const title = useId();
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError | null>(null);
+  const effects = useLoad(plan ? 'plan' : null, (signal) => plan!(signal), ONCE);
+  const isReady = !busy && (plan === undefined || effects.data !== null);
   useLayoutEffect(() => dialog.current!.showModal(), []);
   const submit = async (form: HTMLFormElement): Promise<void> => {
     setBusy(true);
@@ -77,11 +83,24 @@ export function Confirm({
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (!busy) void submit(event.currentTarget);
+          if (isReady) void submit(event.currentTarget);
         }}
       >
         <h2 id={title}>{question}</h2>
         {children}
+        {plan && (
+          <Loaded query={effects}>
+            {(lines) => (
+              <ul class="evidence">
+                {lines.map((line) => (
+                  <li>
+                    <Prose text={message(line)} />
+                  </li>
+                ))}
+              </ul>
+            )}
+          </Loaded>
+        )}
         {error && (
           <div role="alert">
             <Notice tone="bad">
@@ -98,9 +117,9 @@ export function Confirm({
         )}
         <div class="actions">
           <button type="button" class="button" onClick={() => dialog.current!.close()}>
-            Cancel
+            {busy ? 'Close' : 'Cancel'}
           </button>
-          <button class={`button primary ${danger === true ? 'danger' : ''}`} aria-disabled={busy}>
+          <button class={`button primary ${danger === true ? 'danger' : ''}`} aria-disabled={!isReady}>
             {label}
           </button>
         </div>

@@ -8,9 +8,9 @@ import { Icon } from './icon.js';
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'quiet';
 
 const STATES: Readonly<Record<Tone, string>> = {
-  good: 'running ready connected healthy leader succeeded complete deployed registered good',
+  good: 'running ready connected healthy leader succeeded complete deployed registered good ok',
   busy: 'starting staging preparing prepared deploying not-ready queued waiting awaiting-promotion learner candidate recovering watched',
-  warn: 'killing stopping deleting draining drained shutting-down deactivated disconnected degraded missed warning unknown restarting',
+  warn: 'killing stopping deleting draining drained shutting-down deactivated disconnected degraded missed warning unknown restarting maintenance job-failed overdue inconsistent',
   bad: 'failed down lost error dropped gone gone_by_operator unreachable unhealthy critical crash-looping',
   quiet: '',
 };

@@ -107,6 +107,20 @@ export function Notice({ tone, children }: { tone: Tone; children: ComponentChil
   );
 }
 
+/** What an answer lacks. */
+export function Gaps({ of }: { of: readonly string[] }) {
+  if (of.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      {[...new Set(of)].map((text) => (
+        <p>
+          <Prose text={message(text)} />
+        </p>
+      ))}
+    </Notice>
+  );
+}
+
 export function Empty({ title, hint, command }: { title: string; hint?: string; command?: string }) {
   return (
     <div class="empty">

@@ -1,7 +1,9 @@
+import { useCan } from '../data/identity.js';
 import { links } from '../shell/links.js';
 
 export function RoleLink({ role }: { role: string }) {
-  return <a href={links.role(role)}>{role === '*' ? '* (default)' : role}</a>;
+  const text = role === '*' ? '* (default)' : role;
+  return useCan()('role.read') ? <a href={links.role(role)}>{text}</a> : <>{text}</>;
 }
 
 export function RoleLinks({ roles }: { roles: readonly string[] }) {

@@ -8,11 +8,15 @@ import { Card, Loaded } from './page.js';
 
 const TONES: Readonly<Record<string, Tone>> = { error: 'bad', warning: 'warn' };
 
+export function eventTone({ severity, event }: api.TimelineEvent): Tone {
+  return TONES[severity] ?? toneOf(event);
+}
+
 /** The page of what an event or finding is about. */
 export function subjectLink(kind: string, id: string, frameworkId = ''): string {
   if (kind === 'task')
     return frameworkId === '' ? `#/tasks?show=all&q=${encodeURIComponent(id)}` : links.task(frameworkId, id);
-  if (kind === 'agent' || kind === 'framework' || kind === 'service' || kind === 'job')
+  if (kind === 'agent' || kind === 'framework' || kind === 'service' || kind === 'job' || kind === 'volume')
     return links[kind](id);
   return '#/masters';
 }
@@ -34,7 +38,7 @@ export function Timeline({ title = 'Timeline', aside, of }: TimelineProps) {
           <>
             <ol class="timeline" hidden={events.length === 0}>
               {events.toReversed().map((event) => (
-                <li class={TONES[event.severity] ?? toneOf(event.event)}>
+                <li class={eventTone(event)}>
                   <p>
                     <strong>{words(event.event)}</strong>{' '}
                     {isOther(event) && (

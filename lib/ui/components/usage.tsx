@@ -5,16 +5,16 @@ import { Figure } from './figure.js';
 import { Problem } from './page.js';
 
 interface UsageProps {
-  readonly agentId: string;
+  readonly agentIds: readonly string[];
   readonly wanted: Parameters<typeof useUsage>[1];
   /** What the use is compared with, and a word for that. */
-  readonly limit: api.Amounts;
+  readonly limit: Pick<api.Amounts, 'cpus' | 'mem_mb'>;
   readonly limitName: string;
 }
 
 /** Measured use, as opposed to what is allocated. */
-export function Usage({ agentId, wanted, limit, limitName }: UsageProps) {
-  const { data, error } = useUsage(agentId, wanted);
+export function Usage({ agentIds, wanted, limit, limitName }: UsageProps) {
+  const { data, error } = useUsage(agentIds, wanted);
   if (data === null && error !== null) return <Problem error={error} />;
   const cpus = (data ?? []).flatMap(({ timeMs, cpus }) => (cpus === null ? [] : [[timeMs, cpus] as const]));
   const memory = (data ?? []).map(({ timeMs, memMb }) => [timeMs, memMb] as const);

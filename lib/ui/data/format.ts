@@ -2,7 +2,16 @@ import { formatSize } from '../../base/text/index.js';
 
 const NUMBER = new Intl.NumberFormat('en-US', { maximumFractionDigits: 2 });
 const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+const MOMENT = new Intl.DateTimeFormat(undefined, {
+  month: 'short',
+  day: 'numeric',
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+  hourCycle: 'h23',
+});
 
+export const moment = (ms: number): string => MOMENT.format(ms);
 export const number = (value: number): string => NUMBER.format(value);
 export const dateTime = (ms: number): string => (ms < 8.64e15 ? DATE_TIME.format(ms) : 'never');
 

@@ -7,6 +7,7 @@ export type { api };
 interface Services {
   Audit: api.AuditCalls;
   Auth: api.AuthCalls;
+  Backups: api.BackupsCalls;
   Catalog: api.CatalogCalls;
   Diagnostics: api.DiagnosticsCalls;
   Jobs: api.JobsCalls;
@@ -14,7 +15,10 @@ interface Services {
   Operator: api.OperatorCalls;
   Orchestrator: api.OrchestratorCalls;
   Relay: api.RelayCalls;
+  Restores: api.RestoresCalls;
+  Routes: api.RoutesCalls;
   Secrets: api.SecretsCalls;
+  Series: api.SeriesCalls;
   Specs: api.SpecsCalls;
   Volumes: api.VolumesCalls;
   Views: api.ViewsCalls;

@@ -11,7 +11,7 @@ export const LINE_LENGTH = 4000;
 const REST_MS = 100;
 const RETRY_MS = 1500;
 // oxlint-disable-next-line no-control-regex -- terminal escapes are what it removes
-const ESCAPES = /\u001B\[[0-?]*[ -/]*[@-~]/g;
+export const ESCAPES = /\u001B\[[0-?]*[ -/]*[@-~]/g;
 const PIECES = new RegExp(`[^]{1,${LINE_LENGTH}}`, 'g');
 
 export interface Output {

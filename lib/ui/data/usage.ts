@@ -5,7 +5,7 @@ import { useLoad, type Query } from './query.js';
 const EVERY_MS = 2000;
 const KEPT = 450;
 
-/** What the chosen containers of an agent used together. */
+/** What the chosen containers used together. */
 export interface UsageSample {
   readonly timeMs: number;
   /** Null in the first sample, since it is a rate. */
@@ -18,19 +18,23 @@ interface Counter {
   readonly cpuSeconds: number;
 }
 
-/** Samples the agent while the page is open. `wanted` takes a framework's id, and an executor's or command task's. */
+/** Samples the agents while the page is open. `wanted` takes a framework's id, and an executor's or command task's. */
 export function useUsage(
-  agentId: string,
+  agentIds: readonly string[],
   wanted: (frameworkId: string, id: string) => boolean,
 ): Query<readonly UsageSample[]> {
   const kept = useRef({ samples: [] as UsageSample[], counters: new Map<string, Counter>() });
+  const isWanted = useRef(wanted);
+  isWanted.current = wanted;
   const load = async (signal: AbortSignal): Promise<readonly UsageSample[]> => {
-    const { response } = await call(
-      'Relay/CallAgent',
-      { agent_id: agentId, call: { type: 'GET_CONTAINERS' } },
-      signal,
+    const replies = await Promise.all(
+      agentIds.map((id) =>
+        call('Relay/CallAgent', { agent_id: id, call: { type: 'GET_CONTAINERS' } }, signal),
+      ),
     );
-    const containers = response?.type === 'GET_CONTAINERS' ? (response.get_containers?.containers ?? []) : [];
+    const containers = replies.flatMap(({ response }) =>
+      response?.type === 'GET_CONTAINERS' ? (response.get_containers?.containers ?? []) : [],
+    );
     const counters = new Map<string, Counter>();
     let [cpus, bytes] = [0, 0];
     for (const {
@@ -39,7 +43,7 @@ export function useUsage(
       container_id: container,
       resource_statistics: used,
     } of containers) {
-      if (used === undefined || !wanted(framework?.value ?? '', executor?.value ?? '')) continue;
+      if (used === undefined || !isWanted.current(framework?.value ?? '', executor?.value ?? '')) continue;
       const now = {
         at: used.timestamp,
         cpuSeconds: (used.cpus_user_time_secs ?? 0) + (used.cpus_system_time_secs ?? 0),
@@ -55,5 +59,5 @@ export function useUsage(
     kept.current = { counters, samples: [...samples.slice(1 - KEPT), sample] };
     return kept.current.samples;
   };
-  return useLoad(agentId, load, { live: false, everyMs: EVERY_MS });
+  return useLoad(agentIds.join(), load, { live: false, everyMs: EVERY_MS });
 }

@@ -1,20 +1,82 @@
+import { Action } from '../components/action.js';
 import { Ago, None } from '../components/basics.js';
 import { Filter, matches, useFilter } from '../components/controls.js';
 import { Card, Empty, Loaded, Page } from '../components/page.js';
 import { NoMatch } from '../components/paged-table.js';
 import { Table, type Column } from '../components/table.js';
-import type { api } from '../data/http.js';
+import { call } from '../data/connection.js';
+import { ApiError, base64Of, type api } from '../data/http.js';
+import { useAllowed, useCan } from '../data/identity.js';
 import { useQuery } from '../data/query.js';
+
+/** Without `name`, it asks for one. `taken` are the names that it must not overwrite then. */
+function SetSecret({ name, taken = [] }: { name?: string; taken?: readonly string[] }) {
+  const set = (form: FormData) => {
+    const chosen = name ?? (form.get('name') as string).trim();
+    if (taken.includes(chosen))
+      throw new ApiError({
+        code: 'INVALID_ARGUMENT',
+        message: `The secret ${chosen} exists. To change its value, press Replace in its row.`,
+      });
+    const value = base64Of(new TextEncoder().encode(form.get('value') as string));
+    return call('Secrets/SetSecret', { name: chosen, value });
+  };
+  const isNew = name === undefined;
+  return (
+    <Action
+      small={!isNew}
+      danger={!isNew}
+      label={isNew ? 'Add secret' : 'Replace'}
+      question={isNew ? 'Add a secret' : `Replace the value of ${name}?`}
+      done="The secret is set."
+      run={set}
+    >
+      {isNew ? (
+        <label class="field">
+          Name
+          <input
+            name="name"
+            required
+            autocomplete="off"
+            autocapitalize="off"
+            placeholder="shop/db_password"
+          />
+        </label>
+      ) : (
+        <p>
+          The present value cannot be brought back. Running tasks keep it until they restart, unless their
+          service has <code>onChange.secrets</code>.
+        </p>
+      )}
+      <label class="field">
+        Value
+        <textarea name="value" required rows={3} autocomplete="off" autocapitalize="off" spellcheck={false} />
+      </label>
+    </Action>
+  );
+}
+
+function Replace({ name }: { name: string }) {
+  return useAllowed('secret.write', { secret: name }) ? <SetSecret name={name} /> : null;
+}
+
+const ACTION: Column<api.SecretInfo> = {
+  title: 'Action',
+  right: true,
+  width: 112,
+  cell: ({ name }) => <Replace name={name} />,
+};
 
 const COLUMNS: readonly Column<api.SecretInfo>[] = [
   { title: 'Secret', cell: ({ name }) => <span title={name}>{name}</span> },
   { title: 'Changed by', from: 'medium', width: 160, cell: ({ updated_by: by }) => by || <None /> },
   { title: 'Created', from: 'wide', right: true, width: 116, cell: (one) => <Ago ms={one.created_ms} /> },
-  { title: 'Changed', right: true, width: 116, cell: (one) => <Ago ms={one.updated_ms} /> },
+  { title: 'Changed', from: 'medium', right: true, width: 116, cell: (one) => <Ago ms={one.updated_ms} /> },
 ];
 
 export function SecretsPage() {
   const query = useQuery('Secrets/ListSecrets', {});
+  const mayWrite = useCan()('secret.write');
   const filter = useFilter();
   const empty = (
     <Empty
@@ -24,7 +86,11 @@ export function SecretsPage() {
     />
   );
   return (
-    <Page title="Secrets" about="Only names are shown. No API returns a secret's value.">
+    <Page
+      title="Secrets"
+      about="Only names are shown. No API returns a secret's value."
+      actions={mayWrite && query.data && <SetSecret taken={query.data.secrets.map(({ name }) => name)} />}
+    >
       <Card flush>
         <div class="toolbar">
           <Filter label="Filter secrets" />
@@ -33,7 +99,7 @@ export function SecretsPage() {
           {({ secrets }) => (
             <Table
               label="Secrets"
-              columns={COLUMNS}
+              columns={mayWrite ? [...COLUMNS, ACTION] : COLUMNS}
               rows={secrets.filter(({ name }) => matches(filter, name))}
               keyOf={({ name }) => name}
               empty={secrets.length === 0 ? empty : <NoMatch />}

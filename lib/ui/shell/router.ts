@@ -33,12 +33,17 @@ export function withQuery(link: string, query: Record<string, string>): string {
 
 /** A setting of the page that is part of its link. Changing it adds no history entry. */
 export function useParam(name: string, fallback = ''): [string, (value: string) => void] {
-  const set = (value: string): void => {
-    const { path, query } = read();
-    if (value === fallback) query.delete(name);
-    else query.set(name, value);
-    history.replaceState(null, '', href(...path) + (query.size === 0 ? '' : `?${query.toString()}`));
-    route.set(read());
-  };
+  const set = (value: string): void => setParams({ [name]: value === fallback ? null : value });
   return [useStore(route).query.get(name) ?? fallback, set];
+}
+
+/** Changes several settings at once. Null removes one. */
+export function setParams(values: Readonly<Record<string, string | null>>): void {
+  const { path, query } = read();
+  for (const [name, value] of Object.entries(values)) {
+    if (value === null) query.delete(name);
+    else query.set(name, value);
+  }
+  history.replaceState(null, '', href(...path) + (query.size === 0 ? '' : `?${query.toString()}`));
+  route.set(read());
 }

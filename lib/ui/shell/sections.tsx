@@ -8,6 +8,7 @@ import { EditorPage } from '../pages/editor/editor.js';
 import { EventsPage } from '../pages/events.js';
 import { FrameworkPage } from '../pages/frameworks/framework.js';
 import { FrameworksPage } from '../pages/frameworks/frameworks.js';
+import { HistoryPage, NamedHistoryPage } from '../pages/history/page.js';
 import { JobPage } from '../pages/jobs/job.js';
 import { JobsPage } from '../pages/jobs/jobs.js';
 import { RunPage } from '../pages/jobs/runs.js';
@@ -15,15 +16,19 @@ import { MastersPage } from '../pages/masters.js';
 import { OverviewPage } from '../pages/overview/overview.js';
 import { InstallPage } from '../pages/packages/install.js';
 import { PackagesPage } from '../pages/packages/packages.js';
+import { ProjectPage } from '../pages/projects/project.js';
+import { ProjectsPage } from '../pages/projects/projects.js';
 import { RolePage, RolesPage } from '../pages/roles.js';
 import { SecretsPage } from '../pages/secrets.js';
 import { ServicePage } from '../pages/services/service.js';
 import { ServicesPage } from '../pages/services/services.js';
 import { TaskPage } from '../pages/tasks/task.js';
 import { TasksPage } from '../pages/tasks/tasks.js';
-import { VolumesPage } from '../pages/volumes.js';
+import { TrashPage } from '../pages/volumes/trash.js';
+import { VolumePage } from '../pages/volumes/volume.js';
+import { VolumesPage } from '../pages/volumes/volumes.js';
 import { ZnodesPage } from '../pages/znodes.js';
-import { NEW } from './links.js';
+import { NEW, TRASH } from './links.js';
 
 export interface Section {
   /** The first segment of its routes. */
@@ -51,6 +56,15 @@ export const SECTIONS: readonly Section[] = [
     group: '',
     action: 'cluster.read',
     page: () => <OverviewPage />,
+  },
+  {
+    path: 'projects',
+    title: 'Projects',
+    icon: 'folder',
+    group: 'Workloads',
+    action: 'service.read',
+    page: ([name, tab = '']) =>
+      name === undefined ? <ProjectsPage /> : <ProjectPage key={name} name={name} tab={tab} />,
   },
   {
     path: 'services',
@@ -114,7 +128,10 @@ export const SECTIONS: readonly Section[] = [
     icon: 'volumes',
     group: 'Workloads',
     action: 'role.read',
-    page: () => <VolumesPage />,
+    page: ([name, tab = '']) => {
+      if (name === undefined) return <VolumesPage />;
+      return name === TRASH ? <TrashPage /> : <VolumePage key={name} name={name} tab={tab} />;
+    },
   },
   {
     path: 'secrets',
@@ -163,6 +180,14 @@ export const SECTIONS: readonly Section[] = [
     group: 'Operations',
     action: 'doctor.read',
     page: ([tab = '']) => <DoctorPage tab={tab} />,
+  },
+  {
+    path: 'history',
+    title: 'History',
+    icon: 'history',
+    group: 'Operations',
+    action: 'state.read',
+    page: ([name]) => (name === undefined ? <HistoryPage /> : <NamedHistoryPage key={name} name={name} />),
   },
   {
     path: 'events',

@@ -221,6 +221,10 @@ export const CHANGES: readonly Change[] = [
   command('volumes import', ({ cluster }) => `idle:0/data -f ${cluster.content}`, 'Volumes placeVolume'),
   command('volumes resize', 'files --size 20'),
   command('volumes resize', 'store:0/data --size 20'),
+  ...['files', 'store:0/data'].map((name): Change => ({
+    covers: ['Volumes resizeVolume'],
+    run: (scene) => scene.http('POST', '/api/tepui/v1/Volumes/ResizeVolume', { name, size_mb: 24 }),
+  })),
   command('volumes move', 'files', 'Volumes moveInstance'),
   command('services move', 'store 0'),
   command('services replace', 'store 0'),

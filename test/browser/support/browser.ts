@@ -102,8 +102,23 @@ export class Tab {
     await this.main.getByRole('button', { name, exact: true }).first().click();
     const dialog = this.page.getByRole('dialog');
     if (value !== undefined) await dialog.getByRole('spinbutton').fill(String(value));
+    await this.confirm(name);
+  }
+
+  button(name: string): Locator {
+    return this.main.getByRole('button', { name, exact: true });
+  }
+
+  /** Confirms the open dialog, and waits until its action has succeeded. */
+  async confirm(name: string): Promise<void> {
+    const dialog = this.page.getByRole('dialog');
     await dialog.getByRole('button', { name, exact: true }).click();
     await dialog.waitFor({ state: 'hidden' });
+  }
+
+  async signIn(token: string): Promise<void> {
+    await this.page.getByLabel('Token').fill(token);
+    await this.page.getByRole('button', { name: 'Sign in' }).click();
   }
 
   /** Types a line into the terminal. */

@@ -11,6 +11,7 @@ import { useCan } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
 import { Explanation } from '../frameworks/explanation.js';
+import { History } from '../history/history.js';
 import { HostLosses } from '../host-loss.js';
 import { TaskTable } from '../tasks/tasks.js';
 
@@ -35,6 +36,7 @@ export function AgentPage({ id, tab }: { id: string; tab: string }) {
             <Tabs base={links.agent(id)} current={tab}>
               {{
                 Overview: () => <Overview agent={agent} />,
+                History: () => <History of={{ kind: 'agent', name: id }} />,
                 Offers: () => <Explanation kind="agent" name={id} />,
                 Timeline: () => <Timeline of={{ kind: 'agent', name: id }} />,
                 'What-if': can('doctor.read') && (() => <HostLosses host={id} />),
@@ -61,7 +63,7 @@ function Overview({ agent }: { agent: api.AgentRow }) {
       {agent.warnings.map((warning) => (
         <Notice tone="warn">{sentence(warning)}</Notice>
       ))}
-      {connected && <Usage agentId={agent.id} limit={total} limitName="in total" wanted={() => true} />}
+      {connected && <Usage agentIds={[agent.id]} limit={total} limitName="in total" wanted={() => true} />}
       <Card title="Details">
         <Facts
           of={[

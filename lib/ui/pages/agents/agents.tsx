@@ -11,16 +11,17 @@ import { links } from '../../shell/links.js';
 import { useParam } from '../../shell/router.js';
 import { AgentMap } from './map.js';
 
-const COLUMNS: readonly Column<api.AgentRow>[] = [
+export const AGENT_COLUMNS: readonly Column<api.AgentRow>[] = [
   {
     title: 'Agent',
     sort: 'name',
     cell: ({ id, name, hostname }) => <Named to={links.agent(id)} name={name} detail={hostname} />,
   },
-  { title: 'State', sort: 'state', from: 'medium', width: 140, cell: ({ state }) => <State of={state} /> },
+  { title: 'State', sort: 'state', width: 140, cell: ({ state }) => <State of={state} /> },
   {
     title: 'CPUs allocated',
     sort: 'cpus',
+    from: 'medium',
     cell: ({ allocated, capacity }) => (
       <Meter used={allocated!.cpus} total={capacity!.cpus} format={number} />
     ),
@@ -56,7 +57,7 @@ const COLUMNS: readonly Column<api.AgentRow>[] = [
   },
 ];
 
-const NO_AGENTS = (
+export const NO_AGENTS = (
   <Empty
     title="No agents"
     hint="Start one on each host that should run tasks."
@@ -93,7 +94,7 @@ function AgentTable() {
   return (
     <PagedTable
       label="Agents"
-      columns={COLUMNS}
+      columns={AGENT_COLUMNS}
       query={query}
       paging={paging}
       keyOf={({ id }) => id}

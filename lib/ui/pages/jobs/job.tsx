@@ -9,7 +9,8 @@ import { number, plural, sentence } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { useQuery } from '../../data/query.js';
-import { links } from '../../shell/links.js';
+import { links, projectCrumbs } from '../../shell/links.js';
+import { History } from '../history/history.js';
 import { GangQueue, gangSummary } from './gangs.js';
 import { JobGraph } from './graph.js';
 import { triggerOf } from './jobs.js';
@@ -23,7 +24,7 @@ export function JobPage({ name, tab }: { name: string; tab: string }) {
   return (
     <Page
       title={name}
-      trail={[['Jobs', '#/jobs']]}
+      trail={[['Jobs', '#/jobs'], ...projectCrumbs(name)]}
       state={job && <RunState of={job.state} />}
       actions={job && mayWrite && <Actions job={job} />}
     >
@@ -32,6 +33,7 @@ export function JobPage({ name, tab }: { name: string; tab: string }) {
           <Tabs base={links.job(name)} current={tab}>
             {{
               Overview: () => <Overview job={loaded} />,
+              History: () => <History of={{ kind: 'job', name }} />,
               Timeline: () => <Timeline of={{ kind: 'job', name }} />,
               Spec: () => <Spec kind="job" name={name} json={loaded.spec_json} />,
             }}

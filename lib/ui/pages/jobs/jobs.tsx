@@ -21,7 +21,7 @@ function detailOf(job: api.JobStatus): string {
   return run?.gang ? `${triggerOf(job)} · ${gangSummary(run)}` : triggerOf(job);
 }
 
-const COLUMNS: readonly Column<api.JobStatus>[] = [
+export const JOB_COLUMNS: readonly Column<api.JobStatus>[] = [
   { title: 'Job', cell: (job) => <Named to={links.job(job.name)} name={job.name} detail={detailOf(job)} /> },
   { title: 'State', from: 'medium', width: 130, cell: ({ state }) => <RunState of={state} /> },
   {
@@ -68,7 +68,7 @@ export function JobsPage() {
           {({ jobs }) => (
             <Table
               label="Jobs"
-              columns={COLUMNS}
+              columns={JOB_COLUMNS}
               rows={jobs.filter((job) => matches(filter, job.name, job.state, job.last_run?.state ?? ''))}
               keyOf={({ name }) => name}
               empty={jobs.length === 0 ? empty : <NoMatch />}

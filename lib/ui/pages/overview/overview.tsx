@@ -1,33 +1,46 @@
 import { toneOf } from '../../components/basics.js';
 import { Figure } from '../../components/figure.js';
-import { Card, Loaded, Page } from '../../components/page.js';
+import { Card, Loaded, Page, Problem } from '../../components/page.js';
+import { Table } from '../../components/table.js';
 import { Timeline } from '../../components/timeline.js';
-import { megabytes, number, percent } from '../../data/format.js';
+import { megabytes, number, percent, plural } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { useQuorum } from '../../data/masters.js';
+import { useProjects } from '../../data/projects.js';
 import { useQuery } from '../../data/query.js';
 import { withQuery } from '../../shell/router.js';
+import { AGENT_COLUMNS, NO_AGENTS } from '../agents/agents.js';
 import { FindingsCard } from '../doctor.js';
-import { QuorumCard } from './quorum.js';
+import { ProjectCards } from '../projects/projects.js';
+import { Incidents } from './incidents.js';
+import { QuorumCard, QuorumLink, needsAttention } from './quorum.js';
 
 const RECENT_EVENTS = 9;
+const MOST_PROJECTS = 12;
+const MOST_HOSTS = 8;
 
 export function OverviewPage() {
   const can = useCan();
   const quorum = useQuorum();
   const totals = useQuery('Views/GetTotals', {}, { everyMs: 2500 });
+  const { data: projects, error } = useProjects();
+  const mastersLead = quorum !== null && (needsAttention(quorum) || projects?.length === 0);
   return (
-    <Page title="Overview">
-      {quorum && <QuorumCard quorum={quorum} />}
+    <Page title="Overview" actions={quorum && !mastersLead && <QuorumLink quorum={quorum} />}>
+      {mastersLead && <QuorumCard quorum={quorum} />}
+      {projects === null && error !== null && <Problem error={error} />}
+      {projects !== null && projects.length > 0 && <ProjectCards projects={projects} most={MOST_PROJECTS} />}
+      <div class="columns">
+        <Incidents />
+        {can('doctor.read') && <FindingsCard />}
+      </div>
+      {can('agent.read') && <Hosts />}
       <Loaded query={totals}>
         {(data) => data.capacity && data.history.length > 0 && <Figures totals={data} />}
       </Loaded>
       <div class="columns">
-        <div class="content">
-          {can('doctor.read') && <FindingsCard />}
-          {totals.data && <Counts totals={totals.data} />}
-        </div>
+        <div class="content">{totals.data && <Counts totals={totals.data} />}</div>
         <Timeline
           title="Recent events"
           of={{ limit: RECENT_EVENTS, notable: true }}
@@ -35,6 +48,25 @@ export function OverviewPage() {
         />
       </div>
     </Page>
+  );
+}
+
+function Hosts() {
+  const query = useQuery('Views/QueryAgents', { page: { limit: MOST_HOSTS } });
+  const total = query.data?.page?.total ?? 0;
+  const columns = AGENT_COLUMNS.filter(({ title }) => title !== 'Release');
+  return (
+    <Card
+      flush
+      title="Hosts"
+      aside={total > MOST_HOSTS && <a href="#/agents">All {plural(total, 'agent')}</a>}
+    >
+      <Loaded query={query}>
+        {({ items }) => (
+          <Table label="Hosts" columns={columns} rows={items} keyOf={({ id }) => id} empty={NO_AGENTS} />
+        )}
+      </Loaded>
+    </Card>
   );
 }
 

@@ -23,6 +23,19 @@ function verdictOf({ status, masters, voters, spare }: Quorum): [Tone, string, s
   return ['good', masters.length === 1 ? 'The master is serving' : 'All masters are serving', margin];
 }
 
+export function needsAttention(quorum: Quorum): boolean {
+  return verdictOf(quorum)[0] !== 'good' || quorum.masters.some(({ role }) => role === 'recovering');
+}
+
+export function QuorumLink({ quorum }: { quorum: Quorum }) {
+  const [tone, headline, detail] = verdictOf(quorum);
+  return (
+    <a class={`pulse muted ${tone}`} href="#/masters" title={detail}>
+      {headline}
+    </a>
+  );
+}
+
 export function QuorumCard({ quorum }: { quorum: Quorum }) {
   const { status, masters, voters, spare } = quorum;
   const [tone, headline, detail] = verdictOf(quorum);

@@ -1,9 +1,11 @@
+import { AgentLink } from '../../components/agent-link.js';
 import { Ago, Facts, Prose, State, type Tone } from '../../components/basics.js';
 import { Card, Notice } from '../../components/page.js';
 import { RoleLink } from '../../components/role-link.js';
 import { message, number, plural, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { ORCHESTRATOR, links } from '../../shell/links.js';
+import { historyAround } from '../history/subject.js';
 
 /** Beyond this, the parts are bars rather than one cell for each instance. */
 const MOST_CELLS = 60;
@@ -32,10 +34,8 @@ function partsOf({ instances, desired, version }: api.ServiceStatus): [Tone | 'v
   ];
 }
 
-export function Rollout({ service }: { service: api.ServiceStatus }) {
+export function ServiceNotices({ service }: { service: api.ServiceStatus }) {
   const { deployment, problems, waiting, last_failure: failure } = service;
-  const parts = partsOf(service).filter(([, count], i) => count > 0 || i === 0);
-  const cells = parts.reduce((sum, [, count]) => sum + count, 0) <= MOST_CELLS;
   return (
     <>
       {deployment !== undefined && deployment.rollback_of > 0 && (
@@ -60,53 +60,65 @@ export function Rollout({ service }: { service: api.ServiceStatus }) {
         <Notice tone={service.state === 'healthy' || service.state === 'stopped' ? 'quiet' : 'bad'}>
           <strong>
             An instance of version {failure.version} failed <Ago ms={failure.time_ms} /> on{' '}
-            <a href={links.agent(failure.agent_id)}>{failure.agent_name || failure.agent_id}</a>.
+            <AgentLink id={failure.agent_id} name={failure.agent_name} />.
           </strong>{' '}
           {message(failure.message)}{' '}
           <a href={`${links.task(ORCHESTRATOR, failure.task_id, 'logs')}?stream=stderr`}>Show stderr</a>
+          {' · '}
+          <a href={historyAround(`${links.service(service.name)}/history`, failure.time_ms)}>
+            Show that time
+          </a>
         </Notice>
       )}
-      <Card
-        title={`Rollout of version ${service.version}`}
-        aside={
-          deployment && (
-            <State of={deployment.state} {...(deployment.state === 'running' && { tone: 'busy' })} />
-          )
-        }
-      >
-        <div class={cells ? 'strata tall cells' : 'strata tall'} aria-hidden="true">
-          {parts.flatMap(([tone, count]) =>
-            Array.from({ length: cells ? count : Math.min(1, count) }, () => (
-              <span class={tone} style={{ flexGrow: cells ? 1 : count }} />
-            )),
-          )}
-        </div>
-        <ul class="legend">
-          {parts.map(([tone, count, text]) => (
-            <li class={tone}>
-              <span class="muted">
-                <strong>{number(count)}</strong> {text}
-              </span>
-            </li>
-          ))}
-        </ul>
-        {deployment?.state !== 'failed' && !!deployment?.message && <p>{message(deployment.message)}</p>}
-        {service.watched && <p>The new version is watched, and has yet to prove good.</p>}
-        <Facts
-          of={[
-            ['Strategy', deployment && words(deployment.strategy)],
-            ['Started', deployment && <Ago ms={deployment.started_ms} />],
-            [
-              'Finished',
-              deployment !== undefined && deployment.finished_ms > 0 && <Ago ms={deployment.finished_ms} />,
-            ],
-            ['Restarts', number(service.restarts)],
-            ['Next restart', service.backoff_until_ms > Date.now() && <Ago ms={service.backoff_until_ms} />],
-            ['Role', <RoleLink role={service.role} />],
-            ['Managed by', service.manager],
-          ]}
-        />
-      </Card>
     </>
+  );
+}
+
+export function Rollout({ service }: { service: api.ServiceStatus }) {
+  const { deployment } = service;
+  const parts = partsOf(service).filter(([, count], i) => count > 0 || i === 0);
+  const cells = parts.reduce((sum, [, count]) => sum + count, 0) <= MOST_CELLS;
+  return (
+    <Card
+      title={`Rollout of version ${service.version}`}
+      aside={
+        deployment && (
+          <State of={deployment.state} {...(deployment.state === 'running' && { tone: 'busy' })} />
+        )
+      }
+    >
+      <div class={cells ? 'strata tall cells' : 'strata tall'} aria-hidden="true">
+        {parts.flatMap(([tone, count]) =>
+          Array.from({ length: cells ? count : Math.min(1, count) }, () => (
+            <span class={tone} style={{ flexGrow: cells ? 1 : count }} />
+          )),
+        )}
+      </div>
+      <ul class="legend">
+        {parts.map(([tone, count, text]) => (
+          <li class={tone}>
+            <span class="muted">
+              <strong>{number(count)}</strong> {text}
+            </span>
+          </li>
+        ))}
+      </ul>
+      {deployment?.state !== 'failed' && !!deployment?.message && <p>{message(deployment.message)}</p>}
+      {service.watched && <p>The new version is watched, and has yet to prove good.</p>}
+      <Facts
+        of={[
+          ['Strategy', deployment && words(deployment.strategy)],
+          ['Started', deployment && <Ago ms={deployment.started_ms} />],
+          [
+            'Finished',
+            deployment !== undefined && deployment.finished_ms > 0 && <Ago ms={deployment.finished_ms} />,
+          ],
+          ['Restarts', number(service.restarts)],
+          ['Next restart', service.backoff_until_ms > Date.now() && <Ago ms={service.backoff_until_ms} />],
+          ['Role', <RoleLink role={service.role} />],
+          ['Managed by', service.manager],
+        ]}
+      />
+    </Card>
   );
 }

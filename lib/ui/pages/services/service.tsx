@@ -1,6 +1,6 @@
-import { shownServiceState } from '../../../base/text/index.js';
 import { useRef } from 'preact/hooks';
 import { Action, NumberField } from '../../components/action.js';
+import { AgentLink } from '../../components/agent-link.js';
 import { Ago, Copyable, Facts, Named, None, State } from '../../components/basics.js';
 import { Card, Empty, Loaded, Page, Tabs } from '../../components/page.js';
 import { Spec } from '../../components/spec.js';
@@ -10,12 +10,16 @@ import { call } from '../../data/connection.js';
 import { message } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
+import { serviceState, useRoutes } from '../../data/projects.js';
 import { useQuery } from '../../data/query.js';
-import { ORCHESTRATOR, links } from '../../shell/links.js';
+import { ORCHESTRATOR, links, projectCrumbs } from '../../shell/links.js';
+import { History } from '../history/history.js';
+import { MaintenanceAction, RoutesCard } from '../projects/routes.js';
 import { FailedChecks } from '../tasks/failed-checks.js';
 import { Terminal } from '../tasks/terminal.js';
 import { ServiceLogs } from './logs.js';
-import { Rollout } from './rollout.js';
+import { Rollout, ServiceNotices } from './rollout.js';
+import { ServiceSummary } from './summary.js';
 import { Versions } from './versions.js';
 
 const MAX_INSTANCES = 100_000;
@@ -65,7 +69,7 @@ const COLUMNS: readonly Column<api.InstanceStatus>[] = [
     title: 'Host',
     from: 'medium',
     width: 120,
-    cell: (instance) => <a href={links.agent(instance.agent_id)}>{instance.host}</a>,
+    cell: (instance) => <AgentLink id={instance.agent_id} name={instance.host} />,
   },
   {
     title: 'Ports',
@@ -132,15 +136,16 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
     .filter(({ state }) => state === 'running' || state === 'draining')
     .toSorted((a, b) => Number(b.ready) - Number(a.ready))
     .flatMap(({ task_ids: ids }) => ids.map((id) => ({ framework_id: ORCHESTRATOR, task_id: id })));
+  const listed = useRoutes(name);
   const sample = useSampleTask(service);
   const mayRead = useAllowed('sandbox.read', sample);
   const mayExec = useAllowed('task.exec', sample);
   return (
     <Page
       title={name}
-      trail={[['Services', '#/services']]}
-      state={service && <State of={shownServiceState(service)} />}
-      actions={service && mayWrite && <Actions service={service} />}
+      trail={[['Services', '#/services'], ...projectCrumbs(name)]}
+      state={service && <State of={serviceState(service)} />}
+      actions={service && mayWrite && <Actions service={service} routes={listed.routes} />}
     >
       <Loaded query={query}>
         {() => (
@@ -148,10 +153,13 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
             {{
               Overview: () => (
                 <>
-                  <Rollout service={service!} />
+                  <ServiceNotices service={service!} />
                   {failingTasks(service!).map((id) => (
                     <FailedChecks key={id} task={{ framework_id: ORCHESTRATOR, task_id: id }} />
                   ))}
+                  <RoutesCard {...listed} />
+                  <ServiceSummary service={service!} />
+                  <Rollout service={service!} />
                   {service!.network && <Network of={service!.network} />}
                   <Card flush title="Instances">
                     <Table
@@ -169,6 +177,7 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
                 </>
               ),
               Logs: mayRead && (() => <ServiceLogs service={service!} />),
+              History: () => <History of={{ kind: 'service', name }} />,
               Terminal: mayExec && (() => <Terminal tasks={tasks} />),
               Versions: () => <Versions name={name} mayWrite={mayWrite} />,
               Timeline: () => <Timeline of={{ kind: 'service', name }} />,
@@ -181,11 +190,8 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
   );
 }
 
-function Actions({
-  service: { name, desired, version, deployment, state, stop, spec_json: json },
-}: {
-  service: api.ServiceStatus;
-}) {
+function Actions({ service, routes }: { service: api.ServiceStatus; routes: readonly api.RouteStatus[] }) {
+  const { name, desired, version, deployment, state, stop, spec_json: json } = service;
   if (state === 'deleting') return null;
   const { instances, stateful } = JSON.parse(json) as { instances?: unknown; stateful?: boolean };
   const perAgent = instances === 'per-agent';
@@ -227,6 +233,7 @@ function Actions({
           <p>It gets back the instances that it had, with its current spec.</p>
         </Action>
       )}
+      <MaintenanceAction service={service} routes={routes} />
       {version > 1 && (
         <Action
           danger

@@ -1,6 +1,6 @@
-import { shownServiceState } from '../../../base/text/index.js';
 import { Ago, Bar, Named, State, toneOf } from '../../components/basics.js';
 import { Filter, matches, useFilter } from '../../components/controls.js';
+import { Icon } from '../../components/icon.js';
 import { Card, Empty, Loaded, Page } from '../../components/page.js';
 import { NoMatch } from '../../components/paged-table.js';
 import { RoleLink } from '../../components/role-link.js';
@@ -8,8 +8,10 @@ import { Table, type Column } from '../../components/table.js';
 import { number, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
+import { groupByProject, serviceState, type Project } from '../../data/projects.js';
 import { useQuery } from '../../data/query.js';
 import { links } from '../../shell/links.js';
+import { NO_PROJECT } from '../projects/projects.js';
 
 function Ready({ service: { ready, desired, state } }: { service: api.ServiceStatus }) {
   return (
@@ -48,7 +50,7 @@ export const SERVICE_COLUMNS: readonly Column<api.ServiceStatus>[] = [
       <Named to={links.service(service.name)} name={service.name} detail={noteOf(service)} />
     ),
   },
-  { title: 'State', width: 144, cell: (service) => <State of={shownServiceState(service)} /> },
+  { title: 'State', width: 144, cell: (service) => <State of={serviceState(service)} /> },
   { title: 'Ready', from: 'medium', width: 112, cell: (service) => <Ready service={service} /> },
   { title: 'Restarts', from: 'medium', right: true, width: 88, cell: ({ restarts }) => number(restarts) },
   { title: 'Role', from: 'wide', width: 116, cell: ({ role }) => <RoleLink role={role} /> },
@@ -61,6 +63,29 @@ export const SERVICE_COLUMNS: readonly Column<api.ServiceStatus>[] = [
     cell: (service) => <Ago ms={service.updated_ms} />,
   },
 ];
+
+type Row = Project | api.ServiceStatus;
+
+/** A project's row is the heading of its services. */
+const GROUPED_COLUMNS = SERVICE_COLUMNS.map((column, i): Column<Row> => ({
+  ...column,
+  cell: (row) => {
+    if (!('services' in row)) return column.cell(row);
+    return (
+      i === 0 && (
+        <h2 class="group with-icon">
+          <Icon name="folder" />
+          {row.name === '' ? NO_PROJECT : <a href={links.project(row.name)}>{row.name}</a>}
+        </h2>
+      )
+    );
+  },
+}));
+
+function groupedRows(services: readonly api.ServiceStatus[]): readonly Row[] {
+  const projects = groupByProject(services, []);
+  return projects[0]?.name === '' ? services : projects.flatMap((one) => [one, ...one.services]);
+}
 
 export function ServicesPage() {
   const query = useQuery('Orchestrator/ListServices', { without_volumes: true }, { everyMs: 2000 });
@@ -87,9 +112,11 @@ export function ServicesPage() {
           {({ services }) => (
             <Table
               label="Services"
-              columns={SERVICE_COLUMNS}
-              rows={services.filter((one) => matches(filter, one.name, shownServiceState(one), one.role))}
-              keyOf={({ name }) => name}
+              columns={GROUPED_COLUMNS}
+              rows={groupedRows(
+                services.filter((one) => matches(filter, one.name, serviceState(one), one.role)),
+              )}
+              keyOf={(row) => ('services' in row ? `${row.name}/` : row.name)}
               empty={services.length === 0 ? empty : <NoMatch />}
             />
           )}

@@ -93,7 +93,7 @@ function Overview({ details, mayRead }: { details: api.TaskDetails; mayRead: boo
       )}
       {task.phase === 'running' && (
         <Usage
-          agentId={task.agent_id}
+          agentIds={[task.agent_id]}
           limit={task.resources!}
           limitName={details.executor_id === '' ? 'requested' : 'requested; measured for its whole executor'}
           wanted={(frameworkId, id) =>

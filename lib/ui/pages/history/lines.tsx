@@ -1,0 +1,158 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Choice, Filter, useSettled } from '../../components/controls.js';
+import { Card, Gaps, Problem } from '../../components/page.js';
+import { call } from '../../data/connection.js';
+import { moment } from '../../data/format.js';
+import type { Request, api } from '../../data/http.js';
+import { useCan } from '../../data/identity.js';
+import { ESCAPES } from '../../data/output.js';
+import { ONCE, useLoad } from '../../data/query.js';
+import { useParam } from '../../shell/router.js';
+import type { Period } from './span.js';
+import { lineScope, type Subject } from './subject.js';
+
+const PAGE_LINES = 200;
+const MOST_LINES = 5000;
+/** A page of a rare text can be empty, and still have a next one. */
+const MOST_EMPTY_PAGES = 5;
+const TYPING_MS = 400;
+
+type LineSearch = Request<'Diagnostics/SearchLogs'>;
+
+function requestText(line: string): string {
+  const [, , captured = '', status, ms, path, method, client] = line.split('\t');
+  if (client === undefined) return line;
+  return [status, method, (/^\{([^|}]*)/.exec(captured)?.[1] ?? '') + path, `${ms} ms from ${client}`].join(
+    ' ',
+  );
+}
+
+async function findPage(
+  search: LineSearch,
+  cursor: string,
+  signal: AbortSignal,
+): Promise<api.SearchLogsReply> {
+  const gaps: api.LogGap[] = [];
+  for (let page = 1, next = cursor; ; page++) {
+    const reply = await call(
+      'Diagnostics/SearchLogs',
+      { ...search, cursor: next, backward: true, limit: PAGE_LINES },
+      signal,
+    );
+    gaps.push(...reply.gaps);
+    next = reply.next;
+    if (reply.lines.length > 0 || next === '' || page === MOST_EMPTY_PAGES) return { ...reply, gaps };
+  }
+}
+
+/** The lines stay as they are while the span moves with the present, so that they can be read. */
+function FoundLines({ search }: { search: LineSearch }) {
+  const [fixed] = useState(search);
+  const [cursor, setCursor] = useState('');
+  const loaded = useRef(new Map<string, api.SearchLogsReply>());
+  const load = async (signal: AbortSignal) =>
+    [...loaded.current.set(cursor, await findPage(fixed, cursor, signal)).values()].reverse();
+  const { data: pages, error } = useLoad(cursor, load, ONCE);
+  const lines = pages?.flatMap((page) => page.lines) ?? [];
+  const next = pages?.[0]?.next ?? '';
+  const gaps = pages?.flatMap((page) => page.gaps.map((gap) => gap.message)) ?? [];
+  const view = useRef<HTMLDivElement>(null);
+  const height = useRef(0);
+  // This shows the end at first, and then keeps the reader's place while older lines come in above.
+  useLayoutEffect(() => {
+    view.current!.scrollTop += view.current!.scrollHeight - height.current;
+    height.current = view.current!.scrollHeight;
+  }, [pages]);
+  return (
+    <>
+      {error && <Problem error={error} />}
+      {gaps.length > 0 && (
+        <div class="card-body">
+          <Gaps of={gaps} />
+        </div>
+      )}
+      <div ref={view} class="log wrap found" role="log" aria-live="off" aria-label="Lines" tabIndex={0}>
+        {next !== '' && (
+          <p>
+            {lines.length < MOST_LINES ? (
+              <button class="text-button" disabled={next === cursor} onClick={() => setCursor(next)}>
+                Show older lines
+              </button>
+            ) : (
+              'To see older lines, select an earlier span.'
+            )}
+          </p>
+        )}
+        {lines.map((line) => (
+          <pre key={line.key} class={line.stream}>
+            <span title={`${line.source} ${line.stream}`}>
+              {moment(line.time_ms)} {line.name === search.name ? '' : `${line.name} `}
+              {line.host}{' '}
+            </span>
+            {search.kind === 'access' ? requestText(line.text) : line.text.replaceAll(ESCAPES, '').trimEnd()}
+          </pre>
+        ))}
+        {lines.length === 0 && error === null && (
+          <p>
+            {pages === null
+              ? 'Loading…'
+              : next !== ''
+                ? 'No lines so far.'
+                : search.text === ''
+                  ? 'No lines in this span.'
+                  : 'No line in this span has that text. The search is case-sensitive.'}
+          </p>
+        )}
+      </div>
+    </>
+  );
+}
+
+export function SpanLogs({
+  subject,
+  period: { selected, shown, follows, range },
+}: {
+  subject: Subject;
+  period: Period;
+}) {
+  const can = useCan();
+  const [wanted, setKind] = useParam('log', 'output');
+  const [round, setRound] = useState(0);
+  const text = useParam('q')[0];
+  const kinds: [string, string][] = [];
+  if (can('sandbox.read')) kinds.push(['output', 'Output'], ['stderr', 'Only stderr']);
+  if (can('sandbox.read') && subject.kind !== 'job') kinds.push(['access', 'Requests']);
+  if (can('support.read') && ['cluster', 'agent'].includes(subject.kind)) kinds.push(['system', 'Tepui']);
+  const kind = (kinds.find(([one]) => one === wanted) ?? kinds[0])?.[0];
+  const span = selected ?? (follows ? null : shown);
+  const key = useSettled(JSON.stringify([subject, kind, text, span ?? range.id, round]), TYPING_MS);
+  if (kind === undefined)
+    return (
+      <Card title="Logs">
+        <p class="muted">
+          Reading logs needs the action <code>sandbox.read</code>, which your token lacks.
+        </p>
+      </Card>
+    );
+  const search = {
+    ...lineScope(subject),
+    ...(span ?? { since_ms: shown.since_ms }),
+    text,
+    ...(kind === 'stderr' ? { stream: kind } : { kind }),
+  };
+  return (
+    <Card flush>
+      <div class="toolbar">
+        <div class="actions">
+          <h2>Logs</h2>
+          <Choice label="Kind of log" options={kinds} value={kind} onChange={setKind} />
+        </div>
+        <Filter label="Search the logs" />
+        <button class="button small" onClick={() => setRound(round + 1)}>
+          Refresh
+        </button>
+      </div>
+      <FoundLines key={key} search={search} />
+    </Card>
+  );
+}

@@ -1,0 +1,142 @@
+// What went wrong lately, also if everything is healthy again.
+import { useState } from 'preact/hooks';
+import { Ago } from '../../components/basics.js';
+import { Choice } from '../../components/controls.js';
+import { Card, Loaded } from '../../components/page.js';
+import { message, moment, number } from '../../data/format.js';
+import type { api } from '../../data/http.js';
+import { useLoad } from '../../data/query.js';
+import { useParam } from '../../shell/router.js';
+import { MARKS, findEvents, markOf } from '../history/events.js';
+import { EventGaps } from '../history/history.js';
+import { DAY_MS, MINUTE_MS } from '../history/span.js';
+import { eventLink } from '../history/subject.js';
+
+const SHOWN = 6;
+/** Failures this close to a failed deployment, or to the loss of their host, are a part of that incident. */
+const RELATED_MS = 10 * MINUTE_MS;
+
+const HEADLINES = {
+  host: 'became unreachable',
+  memory: 'ran out of memory',
+  deployment: 'had a deployment that failed',
+  failover: 'failed over',
+  lost: 'lost a task with its host',
+  failure: 'had a task that failed',
+  other: 'reported an error',
+} as const;
+
+interface Incident {
+  readonly cause: keyof typeof HEADLINES;
+  /** Oldest first. */
+  readonly events: api.TimelineEvent[];
+}
+
+function causeOf({ kind, event, detail, severity }: api.TimelineEvent): Incident['cause'] | null {
+  if (event === 'unreachable') return kind === 'agent' ? 'host' : 'lost';
+  if (event === 'rolled-back' || event === 'deployment-failed') return 'deployment';
+  if (event === 'failed-over') return 'failover';
+  if (severity !== 'error') return null;
+  if (kind !== 'task') return 'other';
+  return /memory limit|out of memory|limitation memory/i.test(detail) ? 'memory' : 'failure';
+}
+
+/** One for each subject and cause. Plain failures come last, since they can be many. */
+function groupIncidents(events: readonly api.TimelineEvent[]): Incident[] {
+  const larger = events.filter((one) => ['host', 'deployment'].includes(causeOf(one) ?? ''));
+  const isExplained = ({ time_ms: ms, owner, agent_id: agent }: api.TimelineEvent, cause: string): boolean =>
+    larger.some(({ id, time_ms: atMs }) =>
+      cause === 'lost'
+        ? id === agent && Math.abs(atMs - ms) < RELATED_MS
+        : cause === 'failure' && id === owner && ms <= atMs && atMs - ms < RELATED_MS,
+    );
+  const incidents = new Map<string, Incident>();
+  for (const event of events) {
+    const cause = causeOf(event);
+    if (cause === null || isExplained(event, cause)) continue;
+    const key = `${cause} ${event.owner || event.framework_id || event.id}`;
+    (incidents.get(key) ?? incidents.set(key, { cause, events: [] }).get(key)!).events.push(event);
+  }
+  return [...incidents.values()].sort(
+    (a, b) =>
+      Number(a.cause === 'failure') - Number(b.cause === 'failure') ||
+      b.events.at(-1)!.time_ms - a.events.at(-1)!.time_ms,
+  );
+}
+
+function Row({ incident: { cause, events } }: { incident: Incident }) {
+  const last = events.at(-1)!;
+  const times = events.filter(({ event }) => cause !== 'deployment' || event === last.event).length;
+  const name = `${last.kind === 'agent' ? 'Host ' : ''}${last.owner || last.name || 'The cluster'}`;
+  return (
+    <li class={MARKS[markOf(last) ?? 'restart'].tone}>
+      <div>
+        <a href={eventLink(last)}>
+          <strong>{name}</strong> {last.event === 'rolled-back' ? 'was rolled back' : HEADLINES[cause]}
+        </a>
+        {times > 1 && (
+          <small class="muted">
+            {' '}
+            {number(times)} times since {moment(events[0]!.time_ms)}
+          </small>
+        )}
+        <p class="muted clamped" title={last.detail}>
+          {message(last.detail.replace(/^version \d+, because /, ''))}
+        </p>
+      </div>
+      <Ago ms={last.time_ms} />
+    </li>
+  );
+}
+
+export function Incidents() {
+  const [past, setPast] = useParam('past', 'day');
+  const [showsAll, setShowsAll] = useState(false);
+  const days = past === 'week' ? 7 : 1;
+  const load = async (signal: AbortSignal) => {
+    const { events, gaps } = await findEvents(
+      { troubles: true, notable: true, since_ms: Date.now() - days * DAY_MS },
+      signal,
+    );
+    return { incidents: groupIncidents(events), gaps };
+  };
+  const query = useLoad(past, load, { live: false, everyMs: 15_000 });
+  return (
+    <Card
+      title="Incidents"
+      aside={
+        <Choice
+          label="Time"
+          value={past}
+          onChange={setPast}
+          options={[
+            ['day', '24 hours'],
+            ['week', '7 days'],
+          ]}
+        />
+      }
+    >
+      <Loaded query={query}>
+        {({ incidents, gaps }) => (
+          <>
+            {incidents.length === 0 ? (
+              <p class="pulse good">No failure is on record.</p>
+            ) : (
+              <ol class="timeline" aria-label="Incidents">
+                {incidents.slice(0, showsAll ? undefined : SHOWN).map((one) => (
+                  <Row incident={one} />
+                ))}
+              </ol>
+            )}
+            {!showsAll && incidents.length > SHOWN && (
+              <button class="text-button" onClick={() => setShowsAll(true)}>
+                Show {number(incidents.length - SHOWN)} more
+              </button>
+            )}
+            <EventGaps gaps={gaps} />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
