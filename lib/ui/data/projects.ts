@@ -63,6 +63,13 @@ export function projectState({ services, jobs }: Project): string {
   return STATES.find((state) => states.has(state)) ?? 'healthy';
 }
 
+/** It serves the cluster itself, and is nobody's application. */
+export function isInfrastructure({ services }: Project): boolean {
+  return (
+    services.length > 0 && services.every(({ manager }) => /^package:(lb|history|registry)$/.test(manager))
+  );
+}
+
 /** For sorting: 0 for a state that needs no attention, and lower for worse ones. */
 export function stateRank(state: string): number {
   return STATES.includes(state) ? Math.min(0, STATES.indexOf(state) - STATES.indexOf('maintenance')) : 0;

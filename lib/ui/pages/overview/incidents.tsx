@@ -23,6 +23,7 @@ const HEADLINES = {
   failover: 'failed over',
   lost: 'lost a task with its host',
   failure: 'had a task that failed',
+  drill: 'has a backup that failed its drill',
   other: 'reported an error',
 } as const;
 
@@ -35,6 +36,8 @@ interface Incident {
 function causeOf({ kind, event, detail, severity }: api.TimelineEvent): Incident['cause'] | null {
   if (event === 'unreachable') return kind === 'agent' ? 'host' : 'lost';
   if (event === 'rolled-back' || event === 'deployment-failed') return 'deployment';
+  if (event === 'gone') return 'lost';
+  if (event === 'drill-failed') return 'drill';
   if (event === 'failed-over') return 'failover';
   if (severity !== 'error') return null;
   if (kind !== 'task') return 'other';

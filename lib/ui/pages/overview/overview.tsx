@@ -7,7 +7,7 @@ import { megabytes, number, percent, plural } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { useQuorum } from '../../data/masters.js';
-import { useProjects } from '../../data/projects.js';
+import { isInfrastructure, useProjects } from '../../data/projects.js';
 import { useQuery } from '../../data/query.js';
 import { withQuery } from '../../shell/router.js';
 import { AGENT_COLUMNS, NO_AGENTS } from '../agents/agents.js';
@@ -25,7 +25,8 @@ export function OverviewPage() {
   const quorum = useQuorum();
   const totals = useQuery('Views/GetTotals', {}, { everyMs: 2500 });
   const { data: projects, error } = useProjects();
-  const mastersLead = quorum !== null && (needsAttention(quorum) || projects?.length === 0);
+  const mastersLead =
+    quorum !== null && (needsAttention(quorum) || projects?.every((one) => isInfrastructure(one)) === true);
   return (
     <Page title="Overview" actions={quorum && !mastersLead && <QuorumLink quorum={quorum} />}>
       {mastersLead && <QuorumCard quorum={quorum} />}

@@ -7,6 +7,7 @@ import { History } from '../history/history.js';
 import { JOB_COLUMNS } from '../jobs/jobs.js';
 import { SERVICE_COLUMNS } from '../services/services.js';
 import { BackupActions, RestoreProgress } from '../volumes/backups.js';
+import { RecoverySpans } from '../volumes/proof.js';
 import { VolumeTable, useVolumes } from '../volumes/table.js';
 import { RoutesCard } from './routes.js';
 
@@ -40,6 +41,7 @@ export function ProjectPage({ name, tab }: { name: string; tab: string }) {
                       <VolumeTable volumes={volumes} empty={null} />
                     </Card>
                   )}
+                  <RecoverySpans name={name} volumes={volumes} />
                 </>
               )}
             </Loaded>

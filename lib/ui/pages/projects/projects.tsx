@@ -5,6 +5,7 @@ import { NoMatch } from '../../components/paged-table.js';
 import { number, plural, words } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import {
+  isInfrastructure,
   projectOf,
   projectState,
   serviceState,
@@ -83,7 +84,11 @@ function ProjectCard({ project, routes }: { project: Project; routes: readonly a
 export function ProjectCards({ projects, most }: { projects: readonly Project[]; most: number }) {
   const { routes, gaps } = useRoutes();
   const shown = projects
-    .toSorted((a, b) => stateRank(projectState(a)) - stateRank(projectState(b)))
+    .toSorted(
+      (a, b) =>
+        stateRank(projectState(a)) - stateRank(projectState(b)) ||
+        Number(isInfrastructure(a)) - Number(isInfrastructure(b)),
+    )
     .slice(0, most);
   return (
     <>

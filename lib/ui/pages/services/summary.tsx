@@ -1,6 +1,7 @@
 import { Facts, Tags } from '../../components/basics.js';
 import { Card } from '../../components/page.js';
 import { Usage } from '../../components/usage.js';
+import { megabytes, number } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { ORCHESTRATOR } from '../../shell/links.js';

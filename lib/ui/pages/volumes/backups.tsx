@@ -1,3 +1,4 @@
+import { useRef } from 'preact/hooks';
 import { formatSize } from '../../../base/text/index.js';
 import { Action } from '../../components/action.js';
 import { Ago, Facts, Prose, State } from '../../components/basics.js';
@@ -9,6 +10,7 @@ import type { Request, api } from '../../data/http.js';
 import { useAllowed } from '../../data/identity.js';
 import { ONCE, useLoad, useQuery } from '../../data/query.js';
 import { DAY_MS } from '../history/span.js';
+import { DrillProblem, LastDrill, backupState } from './proof.js';
 
 const ENDED = ['done', 'failed', 'cancelled'];
 
@@ -21,6 +23,7 @@ export function BackupActions({ name, volumes }: { name: string; volumes: readon
   const mayRun = useAllowed('volume.export', target);
   const mayRestore = useAllowed('volume.import', target);
   if (target === undefined) return null;
+  const hasBackup = saved.some(({ backup }) => backup!.last_at_ms > 0 && backup!.state !== 'empty');
   return (
     <>
       {mayRun && (
@@ -36,7 +39,20 @@ export function BackupActions({ name, volumes }: { name: string; volumes: readon
           </p>
         </Action>
       )}
-      {mayRestore && saved.some(({ backup }) => backup!.last_at_ms > 0) && (
+      {mayRun && hasBackup && (
+        <Action
+          label="Verify now"
+          question={`Verify the newest backup of ${name}?`}
+          done={`A drill of ${name} is starting.`}
+          run={() => call('Backups/VerifyBackups', { name })}
+        >
+          <p>
+            The backup is restored into a scratch directory, and checked with <code>backup.verify</code> if
+            the volume has that command. The live data is not touched.
+          </p>
+        </Action>
+      )}
+      {mayRestore && hasBackup && (
         <RestoreAction
           label="Restore latest backup"
           choice={{ name, role: target.roles.length === 1 ? target.roles[0]! : '', backup_id: '' }}
@@ -170,9 +186,11 @@ export function BackupsCard({ volume: { name, role, backup } }: { volume: api.Na
             <Prose text={message(backup.message)} />
           </Notice>
         )}
+        {backup.drill && <DrillProblem name={name} drill={backup.drill} />}
         <Facts
           of={[
             ['Last consistent', <Ago ms={backup.last_consistent_at_ms} />],
+            ['Last proved', <LastDrill drill={backup.drill} />],
             ['Size', backup.bytes > 0 && formatSize(backup.bytes)],
             ['Next', <Ago ms={backup.next_at_ms} />],
           ]}
@@ -191,8 +209,4 @@ export function BackupsCard({ volume: { name, role, backup } }: { volume: api.Na
       </Loaded>
     </Card>
   );
-}
-
-export function backupState({ state, running, requested }: api.BackupSubject): string {
-  return running ? 'running' : requested ? 'queued' : state;
 }

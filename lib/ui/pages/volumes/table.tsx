@@ -7,7 +7,7 @@ import { megabytes } from '../../data/format.js';
 import type { api } from '../../data/http.js';
 import { useQuery, type Query } from '../../data/query.js';
 import { links } from '../../shell/links.js';
-import { backupState } from './backups.js';
+import { LastDrill, backupState } from './proof.js';
 
 const TONES: Readonly<Record<string, 'good' | 'warn' | 'bad'>> = {
   'in-use': 'good',
@@ -99,15 +99,18 @@ function Agents({ volume }: { volume: api.NamedVolume }) {
 const COLUMNS: readonly Column<api.NamedVolume>[] = [
   {
     title: 'Volume',
-    cell: ({ name, copies, waiting: [note = copies?.problem ?? ''] }) => (
-      <Named to={links.volume(name)} name={name} detail={note} />
-    ),
+    cell: ({
+      name,
+      users,
+      copies,
+      waiting: [note = copies?.problem || users.map((one) => one.name).join(', ')],
+    }) => <Named to={links.volume(name)} name={name} detail={note} />,
   },
-  { title: 'Users', from: 'wide', cell: ({ users }) => <VolumeUsers users={users} /> },
   { title: 'State', from: 'medium', width: 128, cell: ({ state }) => <VolumeState of={state} /> },
   { title: 'Agent and copies', from: 'medium', width: 156, cell: (volume) => <Agents volume={volume} /> },
   { title: 'Use and size', from: 'wide', width: 180, cell: (volume) => <VolumeUse volume={volume} /> },
-  { title: 'Backup', width: 156, cell: ({ backup }) => <LastBackup backup={backup} /> },
+  { title: 'Backup', width: 116, cell: ({ backup }) => <LastBackup backup={backup} /> },
+  { title: 'Proved', from: 'medium', width: 148, cell: ({ backup }) => <LastDrill drill={backup?.drill} /> },
 ];
 
 export function VolumeTable({

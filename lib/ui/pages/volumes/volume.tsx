@@ -13,6 +13,7 @@ import { links, projectCrumbs } from '../../shell/links.js';
 import { History } from '../history/history.js';
 import { WHOLE_CLUSTER, type Subject } from '../history/subject.js';
 import { BackupActions, BackupsCard, RestoreProgress } from './backups.js';
+import { RecoverySpans } from './proof.js';
 import { VolumeState, VolumeUse, VolumeUsers, describeCopies, useVolumes } from './table.js';
 import { Trash } from './trash.js';
 
@@ -83,6 +84,7 @@ function Overview({ volume }: { volume: api.NamedVolume }) {
           ]}
         />
       </Card>
+      <RecoverySpans name={volume.holder} volumes={[volume]} />
       <BackupsCard volume={volume} />
     </>
   );
