@@ -189,6 +189,7 @@ export const SERVICES: readonly ServiceRow[] = [
   // Each part of a copy is checked like its start, but only the start and the commit belong in the audit log.
   row(restoresService, {
     restoreBackups: 'volume.import',
+    recoverBackups: 'volume.import',
     listRestores: 'state.read',
     cancelRestores: 'volume.import',
     findDump: 'volume.export',
@@ -224,6 +225,7 @@ export const SERVICES: readonly ServiceRow[] = [
     resumeCluster: 'backup.configure',
     getBackupStatus: 'state.read',
     listBackups: 'state.read',
+    listArchives: 'state.read',
     runBackups: 'volume.export',
     cancelBackups: 'volume.export',
     maintainBackups: 'backup.configure',

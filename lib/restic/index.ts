@@ -1,4 +1,15 @@
 /** Runs restic for masters, agents and `tepui init --from-backup`. */
+export { Archive, isBase, type Gap } from './archive/archive.js';
+export { Chains, type IdleMark } from './archive/chains.js';
+export {
+  ARCHIVE_WORD,
+  archiveName,
+  fileKey,
+  fileTag,
+  parseSpoolName,
+  type ArchiveBatch,
+  type ArchivedFile,
+} from './archive/files.js';
 export { resticCause } from './failures.js';
 export {
   BACKUP_KINDS,
@@ -9,6 +20,8 @@ export {
   roleAccess,
   type BackupKind,
   type BackupLabels,
+  type BasePosition,
+  type RepositoryArea,
   type StoredBackup,
 } from './layout.js';
 export { Repository } from './repository.js';

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { TepuiError } from '../base/index.js';
 import type { api } from '../wire/index.js';
+import { parseBatches, type ArchiveBatch } from './archive/files.js';
 import { resticCause } from './failures.js';
 import {
   backupTags,
@@ -95,12 +96,24 @@ export class Repository {
 
   /** Newest first. */
   async list(): Promise<StoredBackup[]> {
-    let output = '';
-    const read = async (stdout: Readable): Promise<void> => void (output = await text(stdout));
-    await this.run(['snapshots', '--json', '--no-lock'], { ...SHORT, read });
-    return ((JSON.parse(output) as ResticSnapshot[] | null) ?? [])
+    return (await this.query<ResticSnapshot>(['snapshots']))
       .flatMap((one) => parseSnapshot(one) ?? [])
       .sort((a, b) => b.timeMs - a.timeMs);
+  }
+
+  /** For a repository of archives. */
+  async listBatches(archive?: string): Promise<ArchiveBatch[]> {
+    return parseBatches(
+      await this.query(['snapshots', ...(archive === undefined ? [] : [`--host=${archive}`])]),
+    );
+  }
+
+  /** A command that changes nothing, and prints a list. */
+  async query<Item>(args: readonly string[]): Promise<Item[]> {
+    let output = '';
+    const read = async (stdout: Readable): Promise<void> => void (output = await text(stdout));
+    await this.run([...args, '--json', '--no-lock'], { ...SHORT, read });
+    return (JSON.parse(output || 'null') as Item[] | null) ?? [];
   }
 
   async save(options: SaveOptions): Promise<Saved> {

@@ -4,6 +4,7 @@ import { Repository } from '../../restic/index.js';
 import type { Given, api } from '../../wire/index.js';
 import type { AgentFolder } from '../names.js';
 import { unlessAborted } from '../volumes/waiting.js';
+import { Archivers } from './archive/archivers.js';
 import type { BackupRun } from './files.js';
 import { Writers, type WriterParts } from './pause/writers.js';
 import { KeptCopies } from './staging/kept-copies.js';
@@ -30,12 +31,19 @@ interface Work {
 
 /** Serves the leader's calls for backups: see `BackupCall` in backups.proto. */
 export class AgentBackups {
+  readonly archivers: Archivers;
   private readonly parts: BackupsParts & { readonly writers: Writers; readonly keptCopies: KeptCopies };
   private readonly known: Map<string, Work> = new Map();
   private readonly running: Set<Work> = new Set();
   private recovered: Promise<unknown> = Promise.resolve();
 
   constructor(parts: BackupsParts) {
+    const { meta } = parts.folder;
+    this.archivers = new Archivers({
+      ...parts,
+      resticDir: path.join(meta, 'restic'),
+      batchesDir: path.join(meta, 'archive-batches'),
+    });
     this.parts = { ...parts, writers: new Writers(parts), keptCopies: new KeptCopies(parts) };
   }
 
@@ -50,6 +58,7 @@ export class AgentBackups {
         logger.warn({ directory, error: String(error) }, 'cannot clean up after a backup');
       }
     };
+    this.archivers.recover();
     this.recovered = Promise.all(volumesWithWorkspace(store.directories(disks)).map(cleanUp));
   }
 
@@ -71,6 +80,7 @@ export class AgentBackups {
   close(): void {
     this.parts.keptCopies.close();
     for (const key of this.known.keys()) this.forget(key);
+    this.archivers.close();
   }
 
   private start({ id, repository, sources }: api.BackupCall, isProbe: boolean): Work {

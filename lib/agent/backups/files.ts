@@ -2,13 +2,14 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { repeat, type Timers } from '../../base/index.js';
-import { EMPTY_MARKER, resticCause, type Repository } from '../../restic/index.js';
+import { EMPTY_MARKER, resticCause, type BasePosition, type Repository } from '../../restic/index.js';
 import type { api } from '../../wire/index.js';
 import { findMemberPlaces } from '../copies/store/layout.js';
 import type { VolumeGuard } from '../volumes/guard.js';
 import { hasEntries } from '../volumes/first-content.js';
 import type { VolumeStore } from '../volumes/store.js';
 import type { VolumeUsers } from '../volumes/users.js';
+import { Spool } from './archive/spool.js';
 import { Capture, type CaptureParts, type Captured } from './capture.js';
 import { confinement, confinementObstacle } from './confine.js';
 import { reserveOf, spaceShortage } from './staging/space.js';
@@ -37,6 +38,7 @@ export type Outcome = Partial<api.BackupProgressResult>;
 interface Subject {
   readonly source: api.BackupCallSource;
   readonly directory: string;
+  readonly position: (() => BasePosition | undefined) | undefined;
   /** `in-place`: nothing writes to it. An obstacle says why it is read in place all the same. */
   plan: 'in-place' | 'capture' | { readonly obstacle: string };
 }
@@ -58,7 +60,9 @@ export class FilesBackup {
     const subjects: Subject[] = [];
     for (const source of sources) {
       const directory = store.pathOf(source.volume!);
-      if (store.exists(source.volume!)) subjects.push({ source, directory, plan: 'in-place' });
+      const position =
+        source.spool === undefined ? undefined : new Spool(directory, source.spool).watchPosition();
+      if (store.exists(source.volume!)) subjects.push({ source, directory, position, plan: 'in-place' });
       else if (source.unused) this.outcomes.set(source, { empty: true });
       else
         this.outcomes.set(source, {
@@ -175,7 +179,7 @@ export class FilesBackup {
   }
 
   private async upload(
-    { source, directory }: Subject,
+    { source, directory, position }: Subject,
     { copy, inconsistency }: Captured,
     signal: AbortSignal,
   ): Promise<Outcome> {
@@ -196,6 +200,7 @@ export class FilesBackup {
       kind: inconsistency === '' ? 'consistent' : 'inconsistent',
       run: this.run.id,
       sizeMb: source.size_mb,
+      position: position?.(),
       root: fs.statSync(from),
       from,
       wrapper,

@@ -92,6 +92,8 @@ async function serveVolumes(
     return { image_volumes: await context.declaredVolumes.list(call.image, call.image_role, signal) };
   if (call.verb === 'BACK_UP' || call.verb === 'PROBE_REPOSITORY')
     return { backup: await context.backups.serve(call, signal) };
+  if (call.verb === 'ARCHIVE' && call.archive)
+    return { archives: context.backups.archivers.serve(call.archive) };
   if (call.verb === 'COPY') return { copy: await context.copies.serve(call.copy, signal) };
   return context.transfers.serve(call, signal);
 }

@@ -8,6 +8,7 @@ import { required, type api } from '../../wire/index.js';
 import { makeRoot, measureTrees, removeTree } from '../confined/index.js';
 import { copyFailure } from '../volumes/waiting.js';
 import { checkListing } from './listing.js';
+import { stageReplay } from './replay.js';
 import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
 
 /** A measurement is followed by a pause of `restFactor` times its length. */
@@ -74,7 +75,10 @@ export class Download {
     const wrapper = await confinementTo(this.enclosure);
     const restored = new AbortController();
     const watching = this.watchSize(restored.signal);
-    await repository.restore(files.id, this.staging, { wrapper }).finally(() => restored.abort());
+    await repository
+      .restore(files.id, this.staging, { wrapper })
+      .then(() => this.addReplay(wrapper))
+      .finally(() => restored.abort());
     await watching;
     await this.checkSize(signal);
     const marker = path.join(this.staging, EMPTY_MARKER);
@@ -84,6 +88,22 @@ export class Download {
     await syncFileSystem(this.enclosure, signal);
     this.offset = this.totalBytes;
     this.state = 'staged';
+  }
+
+  private async addReplay(wrapper: readonly string[]): Promise<void> {
+    const {
+      files: { replay },
+      resticDir,
+    } = this.options;
+    if (replay === undefined) return;
+    const repository = new Repository(
+      required(replay.repository, 'repository'),
+      resticDir,
+      this.stopped.signal,
+    );
+    const stage = (): Promise<void> => stageReplay({ replay, repository, volume: this.staging, wrapper });
+    // The leader may just have been removing a superseded snapshot.
+    await stage().catch(stage);
   }
 
   /** The sizes in a listing may be false, and restic 0.14 reports no progress. */

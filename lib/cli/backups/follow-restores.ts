@@ -43,6 +43,15 @@ export async function followRestores(
       }
       if (restores.every(isOver))
         return restores.every(({ state }) => state === wanted) ? EXIT.done : EXIT.endedBadly;
+      const left = restores.filter(({ state }) => state !== 'done');
+      if (wanted === 'done' && left.every(({ late, state }) => late === true && state === 'placing')) {
+        bar.clear();
+        for (const { name } of left)
+          io.err(
+            `tepui: warning: ${printable(name)} is restored as soon as its host returns or another agent fits\n`,
+          );
+        return EXIT.done;
+      }
       if (megabytes('total_bytes') > 0)
         bar.update(megabytes('done_bytes'), megabytes('total_bytes'), 'MB downloaded');
       await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));

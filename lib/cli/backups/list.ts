@@ -6,7 +6,7 @@ import { backupsService, type api } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
-import { addShow, fieldLines } from '../nouns.js';
+import { fieldLines } from '../nouns.js';
 import { printable, table, type Column } from '../table.js';
 
 const { methods } = backupsService;
@@ -35,7 +35,6 @@ export function addBackupList(noun: Command, run: Run): void {
       name === undefined ? showStatus(context) : listStored(context, name),
     ),
   );
-  addShow(noun, run, { thing: 'backed-up volume', list: showStatus, by: [['<name>', 'its name', ['name']]] });
 }
 
 export function settingsJson({
@@ -76,6 +75,8 @@ function showStatus(context: Context): Promise<number> {
     const notes = [...subjects, ...repositories.map((one) => ({ ...one, name: maintenanceName(one) }))]
       .filter(({ message }) => message !== '')
       .map(({ name, message }) => `${printable(`${name}: ${message}`)}\n`);
+    for (const { name, archive } of subjects)
+      if (archive?.failure) notes.push(`${printable(`${name}: its archive fails: ${archive.failure}`)}\n`);
     context.print(
       { ...settingsJson(status), items: camel(subjects), repositories: camel(repositories) },
       () =>

@@ -14,6 +14,7 @@ import { printable, table } from '../table.js';
 import { askOnTerminal, type ConfirmFlags } from '../volumes/confirm.js';
 import { describeProgress, followRestores } from './follow-restores.js';
 import { RESTIC_MS } from './list.js';
+import { formatLocalTime } from './times.js';
 
 const { methods } = restoresService;
 
@@ -130,14 +131,20 @@ function describeBackup({ id, name, time_ms: timeMs }: api.Backup): string {
   return `backup ${id.slice(0, 8)} of ${name}, from ${new Date(timeMs).toISOString()} (${formatAge(Date.now() - timeMs)} ago)`;
 }
 
-function describePlan({ restores, warnings }: api.RestoreBackupsReply): string {
-  const lines = restores.flatMap(({ name, backups, agent_name: agent, replaces_on: replacesOn }) => [
-    `${name} is restored on ${agent === '' ? 'an agent that has space' : `agent ${agent}`}:`,
-    ...backups.map((one) => `  ${describeBackup(one)}`),
-    ...(replacesOn === ''
-      ? []
-      : [`  Its users restart, and its present files go to the trash of agent ${replacesOn}.`]),
-  ]);
+export function describePlan({ restores, warnings }: api.RestoreBackupsReply): string {
+  const lines = restores.flatMap(
+    ({ name, backups, agent_name: agent, replaces_on: replacesOn, recovers_to_ms: recoversTo }) => [
+      `${name} is restored on ${agent === '' ? 'an agent that has space' : `agent ${agent}`}:`,
+      ...backups.map((one) =>
+        recoversTo === undefined
+          ? `  ${describeBackup(one)}`
+          : `  backup ${one.id.slice(0, 8)} from ${formatLocalTime(one.time_ms)}, and the archive from there on`,
+      ),
+      ...(replacesOn === ''
+        ? []
+        : [`  Its users restart, and its present files go to the trash of agent ${replacesOn}.`]),
+    ],
+  );
   return [...lines, ...warnings.map((one) => `warning: ${one}`)]
     .map((line) => `${printable(line)}\n`)
     .join('');

@@ -188,7 +188,7 @@ function withSizeAdvice(error: unknown, { params }: Installation): unknown {
   return new TepuiError(error.code, `${error.message}; ask for less with ${flags}`, { cause: error });
 }
 
-async function deploy(deployment: Deployment, upgrading: boolean): Promise<number> {
+export async function deploy(deployment: Deployment, upgrading: boolean): Promise<number> {
   const { context, operator, found, name, before } = deployment;
   const author = before?.author ?? null;
   const { installation, needs } = await prepare(deployment);

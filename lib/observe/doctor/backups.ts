@@ -3,6 +3,7 @@ import { formatAge } from '../../base/index.js';
 import { manualOption, option, optionGiven, type Remedy } from '../../orchestrator/index.js';
 import type { api } from '../../wire/index.js';
 import { argument, counted, listed } from '../words.js';
+import { archiveFindings } from './archives.js';
 import { CLUSTER, advising, type Finding } from './finding.js';
 
 export function repositoryFindings(
@@ -12,6 +13,7 @@ export function repositoryFindings(
   if (!enabled) return unconfiguredFindings(subjects);
   return [
     ...subjects.flatMap((one) => subjectFindings(one, nowMs)),
+    ...archiveFindings(subjects),
     ...repositories.flatMap(maintenanceFindings),
   ];
 }

@@ -131,6 +131,8 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'backup-overdue': backup,
   'backup-inconsistent': backup,
   'backup-repository': ({ backups }) => !backups.enabled,
+  'archive-failed': ({ backups }) => !backups.enabled,
+  'archive-gap': ({ backups }) => !backups.enabled,
   'restore-failed': restore,
   'volume-full': unmeasured,
   'volume-unavailable': outage,

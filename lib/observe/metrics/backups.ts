@@ -8,6 +8,8 @@ interface BackupValues {
   readonly tepui_volume_backups_by_state: Sample[];
   readonly tepui_volume_backup_timestamp_seconds: Sample[];
   readonly tepui_backups_failing: number;
+  readonly tepui_archives_failing: number;
+  readonly tepui_archive_gaps: number;
 }
 
 export function backupValues({ subjects, repositories }: api.BackupStatus): BackupValues {
@@ -22,6 +24,8 @@ export function backupValues({ subjects, repositories }: api.BackupStatus): Back
       .sort((a, b) => a.last_consistent_at_ms - b.last_consistent_at_ms)
       .slice(0, MOST.volumes)
       .map((one) => [{ volume: one.name }, one.last_consistent_at_ms / 1000]),
+    tepui_archives_failing: volumes.filter(({ archive }) => archive?.failure).length,
+    tepui_archive_gaps: volumes.filter(({ archive }) => archive?.gap_from_ms).length,
     tepui_backups_failing: [...subjects, ...repositories].filter(({ state }) => state === 'failed').length,
   };
 }

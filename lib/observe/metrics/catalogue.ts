@@ -117,6 +117,8 @@ export const MASTER_METRICS = {
     type: 'gauge',
     help: 'When the state was last saved, by this master or into the backup repository; 0 if never',
   },
+  tepui_archives_failing: { type: 'gauge', help: 'Volumes whose spool is not being archived' },
+  tepui_archive_gaps: { type: 'gauge', help: 'Volumes whose archive lacks a part of the last day' },
   tepui_backups_failing: {
     type: 'gauge',
     help: 'Backups, checks and removals of old backups whose last attempt failed',

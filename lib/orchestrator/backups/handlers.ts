@@ -4,6 +4,8 @@ import type { Handlers } from '../../net/index.js';
 import { currentState, updateRecords } from '../../replica/index.js';
 import type { BackupsMethods, api } from '../../wire/index.js';
 import { nameSome } from '../volumes/core/users.js';
+import { removeArchives } from './archive/maintenance.js';
+import { describeArchives } from './archive/read.js';
 import { cancelBackups } from './cancel.js';
 import { BackupConfigurer } from './configure.js';
 import { newHistory, updateHistories, withoutResults } from './history.js';
@@ -12,7 +14,7 @@ import { REHEARSAL_KEY, SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } 
 import { accessDeletion, notConfigured } from './repositories.js';
 import { backupStatus, findSubjects } from './status.js';
 import type { CheckParts } from './storage-check.js';
-import { isMaintenance, isWanted, listSubjects, type Subject } from './subjects.js';
+import { hasArchive, isMaintenance, isWanted, listSubjects, type Subject } from './subjects.js';
 
 export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
   const { replica } = parts;
@@ -47,6 +49,10 @@ export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
     async listBackups({ name }, { access }) {
       await currentState(replica);
       return { backups: await storedBackups(parts, await findSubjects(parts, access, name)) };
+    },
+    async listArchives({ name }, { access }) {
+      await currentState(replica);
+      return { archives: await describeArchives(parts, await findSubjects(parts, access, name)) };
     },
     runBackups: ({ name }, { access }) => runBackups(parts, access, name),
     cancelBackups: ({ name }, { access }) => cancelBackups(parts, access, name),
@@ -137,6 +143,7 @@ async function removeBackups(parts: BackupParts, access: Access, name: string): 
     await (
       await parts.repositories.open(role)
     ).forget(backups.flatMap((one) => (one.role === role ? one.id : [])));
+  await removeArchives(parts, subjects.filter(hasArchive));
   return {
     index: await updateHistories(parts.replica, subjects, withoutResults),
     names: subjects.map((one) => one.name),

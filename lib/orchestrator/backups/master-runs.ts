@@ -45,16 +45,38 @@ export async function saveState(
 }
 
 /** The rules count backups and not their age, and each kind by itself. So only a newer backup of its own kind displaces one. */
-export async function prune(repository: Repository, keep: Retention): Promise<void> {
+export async function prune(
+  repository: Repository,
+  keep: Retention,
+  bases?: ReadonlySet<string>,
+): Promise<void> {
   const rules = Object.entries(keep).map(([period, count]) => `--keep-${period}=${count}`);
-  for (const kind of BACKUP_KINDS)
-    await repository.run(['forget', '--group-by=host', `--tag=${kind}`, ...rules]);
+  for (const kind of BACKUP_KINDS) {
+    const forget = ['forget', '--group-by=host', `--tag=${kind}`, ...rules];
+    if (bases === undefined || kind !== 'consistent') await repository.run(forget);
+    else {
+      // An archive needs its bases, whatever the rules say.
+      const groups = await repository.query<{ remove: { id: string }[] | null }>([...forget, '--dry-run']);
+      await repository.forget(
+        groups.flatMap(({ remove }) => remove ?? []).flatMap(({ id }) => (bases.has(id) ? [] : id)),
+      );
+    }
+  }
   await repository.run(['prune']);
 }
 
 /** After a failure it reads everything, since another part could pass while the damage stays. */
-export async function check(repository: Repository, history: History, nowMs: number): Promise<void> {
+export async function check(
+  repository: Repository,
+  history: History,
+  nowMs: number,
+  flags: readonly string[] = [],
+): Promise<void> {
   const part = (Math.floor(nowMs / WEEK_MS) % CHECK_PARTS) + 1;
   const readsAll = (history.failure ?? history.requested ?? history.running?.requested) !== undefined;
-  await repository.run(['check', readsAll ? '--read-data' : `--read-data-subset=${part}/${CHECK_PARTS}`]);
+  await repository.run([
+    'check',
+    ...flags,
+    readsAll ? '--read-data' : `--read-data-subset=${part}/${CHECK_PARTS}`,
+  ]);
 }

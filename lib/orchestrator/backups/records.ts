@@ -1,11 +1,14 @@
 // The records of backups, as JSON in a namespace of their own. The repositories say which backups exist; the records
 // say what is due, and how the last attempt ended.
 import { utf8Decode, utf8Encode } from '../../base/index.js';
+import type { Gap } from '../../restic/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
 
 export const BACKUPS_NAMESPACE = 'backups';
 export const BACKUPS_LEVEL = 14;
 export const PROTOCOL_OF_BACKUPS = 3;
+export const ARCHIVES_LEVEL = 15;
+export const PROTOCOL_OF_ARCHIVES = 4;
 
 export const SETTINGS_KEY = 'settings';
 /** Present in a cluster that was rebuilt from a backup, until the operator resumes it. */
@@ -42,9 +45,18 @@ export interface History {
   readonly requested?: true | undefined;
   readonly running?: Running | undefined;
   readonly last?: Completed | undefined;
+  readonly archive?: ArchiveHistory | undefined;
   readonly lastConsistentMs?: number | undefined;
   /** Of the attempts since `last`. */
   readonly failure?: Failure | undefined;
+}
+
+export interface ArchiveHistory {
+  readonly sinceMs: number;
+  /** The task's last wish for a base that has led to a request. */
+  readonly base?: string | undefined;
+  readonly failure?: string | undefined;
+  readonly gap?: Gap | undefined;
 }
 
 interface Failure {

@@ -1,7 +1,14 @@
 import { TepuiError } from '../../base/index.js';
 import { SECRETS_NAMESPACE, secretWrite, type SecretStore } from '../../master/secrets/index.js';
 import type { KeySet } from '../../pki/index.js';
-import { Repository, resticCause, roleAccess, type StoredBackup } from '../../restic/index.js';
+import {
+  Repository,
+  resticCause,
+  roleAccess,
+  type ArchiveBatch,
+  type RepositoryArea,
+  type StoredBackup,
+} from '../../restic/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
 import { ownCodec, type api } from '../../wire/index.js';
 
@@ -10,6 +17,8 @@ const ACCESS_SECRET = '@backups/repository';
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
 /** A caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
+
+type Listing<Item> = (repository: Repository) => Promise<Item[]>;
 
 export function notConfigured(): TepuiError {
   return new TepuiError(
@@ -36,7 +45,7 @@ export class Repositories {
   private readonly secrets: SecretStore;
   /** Listings run one at a time, since each restic process needs about 100 MB. */
   private lastListing: Promise<unknown> = Promise.resolve();
-  private readonly queuedListings: Map<string, Promise<StoredBackup[]>> = new Map();
+  private readonly queuedListings: Map<string, Promise<unknown[]>> = new Map();
   private readonly creations: Map<string, Promise<void>> = new Map();
 
   constructor(secrets: SecretStore, workDir: string) {
@@ -54,27 +63,28 @@ export class Repositories {
   }
 
   /** Takes about 50 ms off the event loop. An agent may get that of a role, and never that of ''. */
-  async access(role: string): Promise<api.RepositoryAccess> {
+  async access(role: string, area?: RepositoryArea): Promise<api.RepositoryAccess> {
     const stored = await this.secrets.valueOf(ACCESS_SECRET).catch((error: unknown) => {
       throw error instanceof TepuiError && error.code === 'UNKNOWN_SECRET' ? notConfigured() : error;
     });
-    return role === '' ? ACCESS.decode(stored) : roleAccess(ACCESS.decode(stored), role);
+    return role === '' ? ACCESS.decode(stored) : roleAccess(ACCESS.decode(stored), role, area);
   }
 
-  async open(role: string, signal?: AbortSignal): Promise<Repository> {
-    return new Repository(await this.access(role), this.workDir, signal);
+  async open(role: string, signal?: AbortSignal, area?: RepositoryArea): Promise<Repository> {
+    return new Repository(await this.access(role, area), this.workDir, signal);
   }
 
   /** Creates a role's repository if it is missing. Two runs of `restic init` at once would leave two different keys. */
-  create(role: string, signal: AbortSignal): Promise<void> {
+  create(role: string, signal: AbortSignal, area: RepositoryArea = 'volumes'): Promise<void> {
+    const key = `${area}/${role}`;
     const creation =
-      this.creations.get(role) ?? this.createNow(role, signal).finally(() => this.creations.delete(role));
-    this.creations.set(role, creation);
+      this.creations.get(key) ?? this.createNow(role, signal, area).finally(() => this.creations.delete(key));
+    this.creations.set(key, creation);
     return creation;
   }
 
-  private async createNow(role: string, signal: AbortSignal): Promise<void> {
-    const repository = await this.open(role, signal);
+  private async createNow(role: string, signal: AbortSignal, area: RepositoryArea): Promise<void> {
+    const repository = await this.open(role, signal, area);
     if (await repository.exists()) return;
     // Otherwise the backups would go to the local disk below a mount point that has lost its storage.
     if (!(await (await this.open('', signal)).exists()))
@@ -86,8 +96,17 @@ export class Repositories {
   }
 
   /** Newest first, as of a moment after this call. It takes a second or more. */
-  async list(role: string): Promise<StoredBackup[]> {
-    const queued = this.queuedListings.get(role);
+  list(role: string): Promise<StoredBackup[]> {
+    return this.queueListing(role, 'volumes', (repository) => repository.list());
+  }
+
+  listBatches(role: string): Promise<ArchiveBatch[]> {
+    return this.queueListing(role, 'archives', (repository) => repository.listBatches());
+  }
+
+  private async queueListing<Item>(role: string, area: RepositoryArea, list: Listing<Item>): Promise<Item[]> {
+    const key = `${area}/${role}`;
+    const queued = this.queuedListings.get(key) as Promise<Item[]> | undefined;
     if (queued !== undefined) return queued;
     if (this.queuedListings.size >= QUEUED_LISTINGS)
       throw new TepuiError(
@@ -95,17 +114,17 @@ export class Repositories {
         `${QUEUED_LISTINGS} listings of backups wait at this master; try again`,
       );
     const listing = this.lastListing.then(() => {
-      this.queuedListings.delete(role);
-      return this.listNow(role);
+      this.queuedListings.delete(key);
+      return this.listNow(role, area, list);
     });
-    this.queuedListings.set(role, listing);
+    this.queuedListings.set(key, listing);
     this.lastListing = listing.catch(() => {});
     return listing;
   }
 
-  private async listNow(role: string): Promise<StoredBackup[]> {
+  private async listNow<Item>(role: string, area: RepositoryArea, list: Listing<Item>): Promise<Item[]> {
     try {
-      return await (await this.open(role)).list();
+      return await list(await this.open(role, undefined, area));
     } catch (error) {
       // A role gets its repository with its first backup. If that of the cluster is missing too, the storage is at fault.
       if (resticCause(error) === 'missing' && (await (await this.open('')).exists())) return [];

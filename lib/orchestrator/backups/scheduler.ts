@@ -1,14 +1,15 @@
 import { randomHex, type Logger, type Random, type TimerHandle } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
-import { isRestoring, isUnderWay } from '../volumes/core/move-records.js';
+import { awaitsHost, isRestoring, isUnderWay } from '../volumes/core/move-records.js';
 import { awaitsRebuild, isRebuilding } from '../rebuild/records.js';
 import { cancelAgentWork } from './agent-work.js';
+import { ArchiveDirector } from './archive/director.js';
 import { begun, ended, newHistory, updateHistories, type Outcome } from './history.js';
 import { check, prune, saveState } from './master-runs.js';
 import type { BackupParts } from './parts.js';
 import { TURN_MS, chooseBatches, type Batch, type Turns } from './plan.js';
-import { BACKUPS_NAMESPACE, readHistory, type History, type Settings } from './records.js';
-import { activeSettings, dueMs, isWanted, listSubjects, type Subject } from './subjects.js';
+import { BACKUPS_NAMESPACE, readHistory, readSettings, type History, type Settings } from './records.js';
+import { activeSettings, dueMs, hasArchive, isWanted, listSubjects, type Subject } from './subjects.js';
 import { backUpVolumes, mountedTogether, type Run } from './volume-run.js';
 import { lacksDeployedImages } from './registry-volumes.js';
 import type { api } from '../../wire/index.js';
@@ -45,6 +46,7 @@ export class BackupScheduler {
   private stateDueMs: number | null = null;
   private office: Office | null = null;
   private wake: { readonly atMs: number; readonly timer: TimerHandle } | null = null;
+  private archives: ArchiveDirector | undefined;
   private isReviewing = false;
   private stopped = false;
 
@@ -72,6 +74,7 @@ export class BackupScheduler {
     return () => {
       this.stopped = true;
       stopListening();
+      this.archives?.stop();
       this.wake?.timer.cancel();
       this.office?.over.abort();
     };
@@ -105,13 +108,16 @@ export class BackupScheduler {
       this.office = settings === undefined ? null : { term, over: new AbortController() };
     }
     const { office } = this;
-    if (settings === undefined || office === null) return;
+    const archives = this.directArchives();
+    // Tasks must learn that backups are off.
+    if (settings === undefined || office === null) return archives?.follow(await listSubjects(this.parts));
     // One that ends during this review still counts, since its subjects may have been read before that.
     const running = [...this.running.keys()];
     for (const [batch, { id, cancelled }] of this.running)
       if (id !== undefined && batch.every(({ key }) => readHistory(replica.machine, key)?.running?.id !== id))
         cancelled.abort();
     const subjects = await listSubjects(this.parts);
+    archives?.follow(subjects);
     const registries = await this.parts.listRegistries().catch(() => []);
     const nowMs = clock.wallMs();
     const times = await mapInSlices(subjects, (subject) => ({
@@ -136,6 +142,18 @@ export class BackupScheduler {
     await this.recordArrivals(subjects, term);
   }
 
+  private directArchives(): ArchiveDirector | undefined {
+    const { replica } = this.parts;
+    const { kind, term } = replica.leadership();
+    const isNeeded = kind === 'leading' && readSettings(replica.machine) !== undefined;
+    if (isNeeded && this.archives?.term === term) return this.archives;
+    this.archives?.stop();
+    this.archives = isNeeded ? new ArchiveDirector(this.parts, term) : undefined;
+    // A rehearsal shares the repositories with the cluster that it was rebuilt from.
+    if (activeSettings(replica.machine) !== undefined) this.archives?.start();
+    return this.archives;
+  }
+
   private turns(subjects: readonly Subject[]): Turns {
     const overMs = this.parts.clock.monotonicMs() - TURN_MS;
     const slow = [...this.running].flatMap(([[{ key }], { sinceMs }]) => (sinceMs <= overMs ? key : []));
@@ -153,7 +171,12 @@ export class BackupScheduler {
     const atMs = dueMs(subject, settings);
     if (volume?.lastMove !== undefined && isUnderWay(volume.lastMove)) return Infinity;
     // A restore takes no lock, so a prune could delete what it reads.
-    if (kind === 'prune' && all.some((one) => one.role === role && isRestoring(one.volume?.lastMove)))
+    if (
+      kind === 'prune' &&
+      all.some(
+        (one) => one.role === role && isRestoring(one.volume?.lastMove) && !awaitsHost(one.volume?.lastMove),
+      )
+    )
       return Infinity;
     if (kind === 'prune' && isRebuilding(this.parts.replica.machine)) return Infinity;
     // A request fails instead, so that nobody waits for ever.
@@ -169,7 +192,9 @@ export class BackupScheduler {
     // A rebuild finds a new volume's backup only if the saved state has that volume.
     const savedMs = history.last.startedMs;
     const isNew = ({ volume: one, history: its }: Subject): boolean =>
-      one !== undefined && its?.last !== undefined && its.sinceMs > savedMs && its.sinceMs < times.nowMs;
+      one !== undefined &&
+      its?.last !== undefined &&
+      [its.sinceMs, its.archive?.sinceMs ?? 0].some((ms) => ms > savedMs && ms < times.nowMs);
     return all.some(isNew) ? Math.min(atMs, savedMs) : atMs;
   }
 
@@ -275,7 +300,18 @@ export class BackupScheduler {
           },
         },
       ];
-    await (kind === 'prune' ? prune(repository, keep) : check(repository, history!, clock.wallMs()));
+    const archived = (await listSubjects(this.parts)).filter((one) => one.role === role && hasArchive(one));
+    // A master that has lost its office has aborted the run, so it cannot prune without the bases.
+    const maintenance = archived.length > 0 ? this.archives?.maintenance : undefined;
+    if (kind === 'prune') await prune(repository, keep, await maintenance?.expire(role, archived));
+    else {
+      await check(repository, history!, clock.wallMs());
+      // A lock would keep the agents from archiving.
+      await maintenance?.inTurn(
+        role,
+        async (one) => (await one.exists()) && check(one, history!, clock.wallMs(), ['--no-lock']),
+      );
+    }
     return [{ saved: { bytes: 0 } }];
   }
 }

@@ -7,6 +7,7 @@ import type { api } from '../../wire/index.js';
 import type { ApiParts } from '../api/parts.js';
 import { holderNames, volumesUnder } from '../volumes/stored.js';
 import type { Volume } from '../volumes/volume.js';
+import { archiveStatus } from './archive/history.js';
 import {
   CLUSTER_KEY,
   isRehearsal,
@@ -89,6 +90,15 @@ export function isMaintenance({ kind }: Subject): boolean {
   return kind === 'prune' || kind === 'check';
 }
 
+export function spoolOf(volume: Volume | undefined): string | undefined {
+  return volume?.backup ? volume.backup.archive : undefined;
+}
+
+/** Whether the volume has an archive, or has had one. */
+export function hasArchive({ volume, history }: Subject): boolean {
+  return spoolOf(volume) !== undefined || history?.archive !== undefined;
+}
+
 export function isWanted({ kind, volume }: Subject): boolean {
   return kind !== 'volume' || (volume !== undefined && volume.place !== null && volume.backup !== false);
 }
@@ -149,6 +159,9 @@ export function subjectStatus(
     last_at_ms: history?.last?.startedMs ?? 0,
     last_consistent_at_ms: history?.lastConsistentMs ?? 0,
     bytes: history?.last?.bytes ?? 0,
+    ...(hasArchive(subject) && {
+      archive: archiveStatus(spoolOf(subject.volume) === undefined ? {} : active?.archive),
+    }),
     next_at_ms: Number.isFinite(nextMs) ? nextMs : 0,
     requested: active?.requested ?? active?.running?.requested ?? false,
     running: active?.running !== undefined,

@@ -69,12 +69,13 @@ function plan(world: World, agent: AgentView, volume: Volume): Planned {
       'BACKUP_FAILED',
       `the volume ${name} was destroyed. \`tepui backups restore\` brings back its last backup`,
     );
-  const { dump, service, files = true } = volume.backup || {};
+  const { dump, service, archive, files = true } = volume.backup || {};
   const source = {
     name,
     volume: stored,
     size_mb: sizeMb,
     unused: !wasUsed,
+    ...(archive !== undefined && { spool: archive }),
     files,
     dump: [],
     dump_task_id: '',

@@ -24,7 +24,9 @@ import { changeWrites, readRebuild, type LostVolume } from './records.js';
 import { chooseSources, type Saved } from './sources.js';
 
 export interface RebuildOptions
-  extends Pick<Beginning, 'backupMs' | 'registries' | 'masters' | 'nowMs'>, Pick<Saved, 'backups'> {
+  extends
+    Pick<Beginning, 'backupMs' | 'registries' | 'masters' | 'nowMs'>,
+    Pick<Saved, 'backups' | 'recoveries'> {
   readonly keys: KeySet;
   /** The storage may have another address or other credentials than at the backup. */
   readonly access: api.RepositoryAccess;

@@ -1,5 +1,5 @@
 // Chooses what each volume of a saved state gets in the new cluster.
-import type { StoredBackup } from '../../restic/index.js';
+import { archiveName, type StoredBackup } from '../../restic/index.js';
 import type { History } from '../backups/records.js';
 import { chooseBackups } from '../backups/restore/choose.js';
 import { companionHolders } from '../backups/restore/writes.js';
@@ -13,6 +13,8 @@ export interface Saved {
   readonly backupMs: number;
   /** By role, newest first. They may be newer than the state. */
   readonly backups: ReadonlyMap<string, readonly StoredBackup[]>;
+  /** By role: the base of each archive, with its `replay`. */
+  readonly recoveries?: ReadonlyMap<string, readonly StoredBackup[]>;
   readonly historyOf: (volume: Volume) => History | undefined;
 }
 
@@ -71,6 +73,11 @@ function add(
 function usableBackups(volume: Volume, saved: Saved): StoredBackup[] {
   if (volume.backup === false || volume.backup?.files === false) return [];
   const sinceMs = lastEmptyMs(volume, saved) ?? 0;
+  const recovery = saved.recoveries
+    ?.get(volume.role)
+    ?.find(({ name }) => archiveName(name) === archiveName(volume.name));
+  if (recovery !== undefined && volume.backup?.archive !== undefined)
+    return [{ ...recovery, name: volume.name }];
   return (saved.backups.get(volume.role) ?? []).filter(
     ({ name, kind, timeMs }) => name === volume.name && kind !== 'dump' && timeMs > sinceMs,
   );

@@ -5,8 +5,11 @@ import { TepuiError } from '../../base/index.js';
 import { CLUSTER_FILES, type PortableSettings } from '../../node/index.js';
 import { parseKeySet, type KeySet } from '../../pki/index.js';
 import {
+  Archive,
   CLUSTER_SUBJECT,
   Repository,
+  archiveName,
+  isBase,
   resticCause,
   roleAccess,
   type StoredBackup,
@@ -83,6 +86,26 @@ export async function listVolumeBackups(
     byRole.set(
       role,
       all.filter(({ timeMs }) => timeMs <= untilMs),
+    );
+  }
+  return byRole;
+}
+
+/** By role: the latest state of each archive that has a base among `backups`. */
+export async function listRecoveries(
+  { access, untilMs, scratch, signal }: Download,
+  backups: ReadonlyMap<string, readonly StoredBackup[]>,
+): Promise<Map<string, StoredBackup[]>> {
+  const byRole = new Map<string, StoredBackup[]>();
+  for (const [role, all] of backups) {
+    const names = [...new Set(all.filter(isBase).map(({ name }) => archiveName(name)))];
+    if (names.length === 0) continue;
+    const repository = new Repository(await roleAccess(access, role, 'archives'), scratch, signal);
+    const batches = (await repository.exists()) ? await repository.listBatches() : [];
+    const archives = await Promise.all(names.map((name) => Archive.read(name, all, batches)));
+    byRole.set(
+      role,
+      archives.flatMap((one) => one.latestRecovery(untilMs) ?? []),
     );
   }
   return byRole;

@@ -14,7 +14,7 @@ import { currentKey, type KeySet } from '../../pki/index.js';
 import { Repository, clusterAccess } from '../../restic/index.js';
 import type { Machine } from '../../state/index.js';
 import type { Settings } from '../layout.js';
-import { downloadCluster, listVolumeBackups, type Download } from './download.js';
+import { downloadCluster, listRecoveries, listVolumeBackups, type Download } from './download.js';
 import type { RebuildFlags } from './flags.js';
 import { savedPackages } from './packages.js';
 import { volumeReport, writeReport } from './report.js';
@@ -78,6 +78,7 @@ async function inherit(download: Download, { takeOver = false, portOffset }: Fla
     access: download.access,
     backupMs,
     backups,
+    recoveries: await listRecoveries(download, backups),
     keys,
     takeOver,
     nowMs,

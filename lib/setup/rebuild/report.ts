@@ -38,7 +38,7 @@ export function readReport(keysDir: string): RebuildReport | null {
 }
 
 export function volumeReport({ name, source, backup }: LostVolume): VolumeReport {
-  return { name, source, backupMs: backup?.timeMs ?? null };
+  return { name, source, backupMs: backup?.replay?.untilMs ?? backup?.timeMs ?? null };
 }
 
 export function reportText({ backupMs, rehearsal, volumes, notes }: RebuildReport): string {

@@ -22,6 +22,8 @@ export const FINDING_CODES = [
   'backup-overdue',
   'backup-inconsistent',
   'backup-repository',
+  'archive-failed',
+  'archive-gap',
   'restore-failed',
   'volume-full',
   'volume-unavailable',

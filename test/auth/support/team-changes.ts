@@ -236,6 +236,7 @@ export const CHANGES: readonly Change[] = [
   refused('backups run', 'files', /backups configure/, 'Backups runBackups'),
   command('backups cancel', 'files', 'Backups cancelBackups'),
   refused('backups restore', 'files', /backups configure/, 'Restores restoreBackups'),
+  refused('backups recover', 'files', /backups configure/, 'Restores recoverBackups'),
   refused('backups restore', 'files --cancel', /no restore under way/, 'Restores cancelRestores'),
   command('volumes remove', 'files', 'Volumes removeVolume'),
   after(inTrash, command('volumes purge', 'files', 'Volumes purgeVolume')),

@@ -12,8 +12,9 @@ import { checkMayReplaceFiles } from '../../rights/reach.js';
 import { fellowHolders } from '../../volumes/core/move-groups.js';
 import { hasReachedSwap, isRestore, isUnderWay } from '../../volumes/core/move-records.js';
 import { lastMoveOf, moveWrite } from '../../volumes/stored.js';
+import { selectRecovery } from '../archive/recovery.js';
 import type { BackupParts } from '../parts.js';
-import { BACKUPS_LEVEL, readHistory, volumeKey } from '../records.js';
+import { ARCHIVES_LEVEL, BACKUPS_LEVEL, readHistory, volumeKey } from '../records.js';
 import { DumpReaders } from './dumps.js';
 import { invalid, noBackup, select, type Selection } from './named.js';
 import { RestorePlanner } from './plan.js';
@@ -30,6 +31,7 @@ export function restoresHandlers(parts: BackupParts): Handlers<RestoresMethods> 
   };
   return {
     restoreBackups: (request, caller) => begin(parts, caller, request),
+    recoverBackups: (request, caller) => begin(parts, caller, request, true),
     listRestores: list,
     async cancelRestores(request, caller) {
       await commitWrites(parts, caller, (situation) => cancelWrites(situation, request.name));
@@ -44,14 +46,24 @@ async function begin(
   parts: BackupParts,
   caller: Caller,
   request: api.RestoreBackupsRequest,
+  isRecovery = false,
 ): Promise<api.RestoreBackupsReply> {
   const id = request.id || randomUUID();
   if (id.length > LONGEST_ID) invalid(`id must have at most ${LONGEST_ID} characters`);
-  const selections = await select(parts, caller.access, 'volume.import', required(request.choice, 'choice'));
+  const choice = required(request.choice, 'choice');
+  // The error for a time that an archive lacks names the later times too.
+  const named = await select(
+    parts,
+    caller.access,
+    'volume.import',
+    isRecovery ? { ...choice, at_ms: Infinity } : choice,
+  );
+  const selections = isRecovery ? await selectRecovery(parts, named, request) : named;
   let reply: api.RestoreBackupsReply | undefined;
   const writesOf = (situation: Situation): Write[] => {
     const { world, access, nowMs, mastersBelow } = situation;
     checkLevel('restoring a backup', BACKUPS_LEVEL, mastersBelow, 'use restic and `tepui volumes import`');
+    if (isRecovery) checkLevel('a recovery', ARCHIVES_LEVEL, mastersBelow, 'use `tepui backups restore`');
     reply = { restores: listRestores(world, access).filter((one) => one.id === id), warnings: [] };
     if (reply.restores.length > 0) return [];
     const { units, warnings } = plan(parts, situation, request, selections);
@@ -72,7 +84,7 @@ async function begin(
 
 function plan(
   { replica }: BackupParts,
-  { world, access }: Situation,
+  { world, access, mastersBelow }: Situation,
   request: api.RestoreBackupsRequest,
   selections: readonly Selection[],
 ): { units: RestoreUnit[]; warnings: string[] } {
@@ -81,6 +93,7 @@ function plan(
     name: choice.name,
     newName: request.new_name || undefined,
     to: request.to_agent_id || undefined,
+    allowsLate: mastersBelow(ARCHIVES_LEVEL) === null,
     allowEmpty: request.allow_empty,
     isEmpty: (role: string, name: string) =>
       readHistory(replica.machine, volumeKey({ role, name }))?.last?.empty === true,
@@ -110,7 +123,11 @@ function plan(
 
 function restoredFiles({ role, holders }: RestoreUnit): OwnFiles[] {
   return holders.flatMap(({ holder: { name }, volumes }) =>
-    volumes.flatMap(({ backup }) => (backup === undefined ? [] : { name, role, savedMs: backup.timeMs })),
+    volumes.flatMap(({ backup }) =>
+      [backup?.timeMs, backup?.replay?.untilMs].flatMap((savedMs) =>
+        savedMs === undefined ? [] : { name, role, savedMs },
+      ),
+    ),
   );
 }
 

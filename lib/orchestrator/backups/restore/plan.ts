@@ -7,9 +7,9 @@ import { agentName } from '../../services/problems.js';
 import { copySetOf, liveCopies } from '../../volumes/core/copies/records.js';
 import { NO_AGENT } from '../../volumes/core/move-records.js';
 import { nameSome } from '../../volumes/core/users.js';
-import { slotOf } from '../../volumes/stored.js';
+import { slotOf, volumesUnder } from '../../volumes/stored.js';
 import { instanceVolumeName, type Holder } from '../../volumes/volume.js';
-import { PROTOCOL_OF_BACKUPS } from '../records.js';
+import { PROTOCOL_OF_ARCHIVES, PROTOCOL_OF_BACKUPS } from '../records.js';
 import { chooseBackups } from './choose.js';
 import { invalid, type Selection } from './named.js';
 import { checkHolder, namedTargets, targetsOf, type Target } from './targets.js';
@@ -23,6 +23,8 @@ export interface Wish {
   readonly newName: string | undefined;
   readonly to: string | undefined;
   readonly allowEmpty: boolean;
+  /** All masters know `RestoreUnit.isLate`. */
+  readonly allowsLate: boolean;
   /** Whether the volume had no files at its last backup. */
   readonly isEmpty: (role: string, name: string) => boolean;
 }
@@ -46,7 +48,25 @@ export class RestorePlanner {
       this.warnings.push(
         `volumes that were removed are restored only by their own names: ${nameSome(removed)}`,
       );
-    return this.partition(targets).flatMap((named) => this.planUnit(named) ?? []);
+    if (this.isRecovery() && this.wish.newName !== undefined) for (const one of targets) this.checkIsNew(one);
+    const units = this.partition(targets).flatMap((named) => this.planUnit(named) ?? []);
+    const placed = new Set(
+      units.flatMap(({ to, holders }) => (to === undefined ? [] : holders.map(({ holder }) => holder.name))),
+    );
+    return units.map((unit) => {
+      const isLate = unit.to === undefined && unit.holders.every(({ holder }) => placed.has(holder.name));
+      return isLate && this.wish.allowsLate ? { ...unit, isLate } : unit;
+    });
+  }
+
+  private isRecovery(): boolean {
+    return this.selection.backups.some(({ replay }) => replay !== undefined);
+  }
+
+  /** A copy gets only its first instance, which must not join the members of another database. */
+  private checkIsNew({ holder: { name } }: Target): void {
+    if (volumesUnder(this.world, name).some((one) => one.isDeclared || one.holder.ordinal > 0))
+      invalid(`${name} exists; remove it with its volumes, or choose another name with --as`);
   }
 
   /** Those that are mounted together, or were when they were last saved. */
@@ -159,7 +179,7 @@ export class RestorePlanner {
       invalid(
         `cannot restore on agent ${name}, ${whyUnusable(agent)}; wait for it, or name another agent with --to`,
       );
-    if ((agent.protocol ?? 0) < PROTOCOL_OF_BACKUPS)
+    if ((agent.protocol ?? 0) < (this.isRecovery() ? PROTOCOL_OF_ARCHIVES : PROTOCOL_OF_BACKUPS))
       throw new TepuiError(
         'UNSUPPORTED',
         `upgrade agent ${name} to restore a backup on it, or name another with --to`,

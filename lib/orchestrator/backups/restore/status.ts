@@ -49,6 +49,7 @@ export function restoreStatus(world: World, held: HeldRestore): api.RestoreStatu
   const { id, state, message, from, to, restore, copiedBytes = 0, startedMs } = held.move;
   const owner = volumeOwner(held.holder.name);
   const unmet = state === 'placing' ? waitingOf(world, owner).find((one) => one.since_ms > 0) : undefined;
+  const [replay] = restore.sources.flatMap(({ backup }) => backup.replay ?? []);
   return {
     name: nameOf(held),
     role: from.role,
@@ -64,6 +65,8 @@ export function restoreStatus(world: World, held: HeldRestore): api.RestoreStatu
     started_ms: startedMs,
     declared: standingSpec(world, owner) !== null,
     retrying: restore.failure !== undefined,
+    ...(replay && { recovers_to_ms: replay.untilMs }),
+    ...(restore.isLate && { late: true }),
   };
 }
 

@@ -3,7 +3,7 @@ import { TepuiError } from '../../../base/index.js';
 import { sandboxPath, serviceName } from '../../../spec/index.js';
 import type { World } from '../../engine/world.js';
 import { ServiceRecords } from '../../services/records.js';
-import { isUnderWay } from '../../volumes/core/move-records.js';
+import { awaitsHost, isUnderWay } from '../../volumes/core/move-records.js';
 import { checkNotRestoring } from '../../volumes/move-handlers.js';
 import { lastMoveOf, sharedVolume, volumesOf } from '../../volumes/stored.js';
 import { instanceVolumeName, parseVolumeName, type Holder, type Volume } from '../../volumes/volume.js';
@@ -98,6 +98,7 @@ export function checkHolder(
   if (volume === undefined && (desired !== null || volumesOf(world, holder).length > 0))
     invalid(`${holder.name} has no volume ${path}; add it to the spec, or choose another name with --as`);
   const lastMove = lastMoveOf(world, holder);
+  if (awaitsHost(lastMove)) return;
   const all = isShared ? name : instanceVolumeName(holder);
   checkNotRestoring(all, lastMove);
   if (isUnderWay(lastMove))

@@ -25,6 +25,8 @@ export interface RestoreUnit {
   /** Default: the placer chooses. */
   readonly to?: string | undefined;
   readonly holders: readonly RestoredHolder[];
+  /** See `Restore.isLate`. */
+  readonly isLate?: true;
 }
 
 export interface RestoreOptions {
@@ -34,7 +36,7 @@ export interface RestoreOptions {
   readonly retries: boolean;
 }
 
-/** All the units get their files together, or none does. */
+/** All the units get their files together, or none does. A late unit follows the others. */
 export function restoreWrites(world: World, units: readonly RestoreUnit[], options: RestoreOptions): Write[] {
   // An unchanged slot makes this conflict with its removal.
   return plannedMoves(world, units, options).flatMap(({ holder, slot, move }) => [
@@ -48,8 +50,8 @@ export function plannedMoves(
   units: readonly RestoreUnit[],
   { id, nowMs, privileged, retries }: RestoreOptions,
 ): { holder: Holder; slot: Slot; move: RestoreMove }[] {
-  const all = units.flatMap(({ holders }) => holders.map(({ holder }) => holder));
-  return units.flatMap(({ role, to, holders }) => {
+  const all = units.flatMap(({ holders, isLate }) => (isLate ? [] : holders.map(({ holder }) => holder)));
+  return units.flatMap(({ role, to, holders, isLate }) => {
     const group = holders.flatMap(({ holder, isShared }) => (isShared ? holder.name : [])).sort();
     return holders.map((restored) => {
       const { holder, isShared, volumes } = restored;
@@ -70,7 +72,15 @@ export function plannedMoves(
         volumes: volumes.map(({ path, sizeMb }) => ({ path, size: sizeMb })),
         group,
         groupInstances: all.filter(({ name }) => !group.includes(name)),
-        restore: { sources, isShared, inPlace, privileged, retries, ...(keepsOld && { keepsOld }) },
+        restore: {
+          sources,
+          isShared,
+          inPlace,
+          privileged,
+          retries,
+          ...(keepsOld && { keepsOld }),
+          ...(isLate && { isLate }),
+        },
       };
       return { holder, slot, move };
     });

@@ -84,6 +84,8 @@ export interface Restore {
   readonly retries: boolean;
   /** The old agent was silent when the restore was asked for, so nobody has chosen to give up its files. */
   readonly keepsOld?: boolean;
+  /** The instance has lost its host, and its constraints may allow no other. It waits for the service's other instances, but they do not wait for it. */
+  readonly isLate?: true;
   readonly totalBytes?: number;
   /** Why the last attempt failed, while it is tried again. */
   readonly failure?: string | undefined;
@@ -124,6 +126,11 @@ export function isRestore(move: Move | undefined): move is RestoreMove {
 
 export function isRestoring(move: Move | undefined): boolean {
   return isRestore(move) && isUnderWay(move);
+}
+
+/** Such a restore holds nothing yet, and may wait for days. */
+export function awaitsHost(move: Move | undefined): boolean {
+  return isRestore(move) && move.restore.isLate === true && move.state === 'placing';
 }
 
 /** Its volumes are joining or leaving a copy set. */

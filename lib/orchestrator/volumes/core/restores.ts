@@ -1,16 +1,19 @@
 // A restore is a move whose files come from backups. They are downloaded in `staging`, while the users run, and swapped in
 // during `copying`.
 import type { api } from '../../../wire/index.js';
-import { PROTOCOL_OF_BACKUPS } from '../../backups/records.js';
+import { PROTOCOL_OF_ARCHIVES, PROTOCOL_OF_BACKUPS } from '../../backups/records.js';
 import type { Want } from '../../engine/core.js';
 import { isHeard, isLost, type World } from '../../engine/world.js';
 import type { Pass } from '../../services/pass.js';
 import type { Slot } from '../../services/records.js';
-import { declarationOf, isStaleMove, lastMoveOf, releaseWrite, slotWrite } from '../stored.js';
+import { declarationOf, isStaleMove, lastMoveOf, releaseWrite, slotWrite, volumeOwner } from '../stored.js';
+import { parseVolumeName } from '../volume.js';
 import { awaitsFellowCopies, fellowHolders, fellowsOf } from './move-groups.js';
 import { hasReachedSwap, isRestore, isUnderWay, type Move, type RestoreMove } from './move-records.js';
 import { giveUp, over, sharedMover, switchedTo, wantTarget, type Mover } from './move-steps.js';
+import { withRoomFor } from './placing.js';
 import { diskNeeds, holdingOf, type Needs } from './reservations.js';
+import { standingSpec } from './users.js';
 
 const RESULT_KEPT_MS = 86_400_000;
 
@@ -23,10 +26,23 @@ export function stepRestore(
   placing: Move | undefined,
 ): Move {
   const fault = slot === undefined ? 'the volume was replaced or removed' : findFault(pass, mover, move);
-  const own = mover ?? sharedMover(pass, diskNeeds(move.from.role, [], move.restore.isShared));
+  const own = mover ?? moverWithoutSpec(pass, move);
   const next = fault === null ? advance(pass, own, move, slot!, placing) : giveUp(pass, move, fault);
   if (isUnderWay(next)) return next;
   return { ...next, kind: 'restore', restore: { ...move.restore, failure: undefined, endedMs: pass.nowMs } };
+}
+
+/** A recovered copy is about to run like its original, so it needs an agent that would take one of that service's instances. */
+function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover {
+  const mover = sharedMover(pass, diskNeeds(from.role, [], restore.isShared));
+  const base = restore.sources.find(({ backup }) => backup.replay !== undefined)?.backup;
+  const original = base && standingSpec(pass.world, volumeOwner(parseVolumeName(base.name).name));
+  if (original?.kind !== 'service' || original.role !== from.role || restore.isShared || to !== undefined)
+    return mover;
+  return {
+    ...mover,
+    choose: (want) => withRoomFor(pass.world, want, { volumes: [], users: [{ ...original, instances: 1 }] }),
+  };
 }
 
 /** Clients and the doctor must be able to read how the restore or failover of a volume without a spec has ended. */
@@ -69,6 +85,17 @@ function advance(pass: Pass, mover: Mover, move: RestoreMove, slot: Slot, placin
   const { world } = pass;
   const { state, target, restore } = move;
   if (target === undefined) {
+    const hasReturned =
+      isHeard(world.agent(slot.agentId)) && holdingOf(world, slot).volumes.length === move.volumes?.length;
+    if (restore.isLate && hasReturned)
+      return {
+        ...move,
+        state: 'staging',
+        message: '',
+        to: slot.agentId,
+        target: slot,
+        restore: { ...restore, inPlace: true, keepsOld: false },
+      };
     if (placing !== undefined) return { ...move, message: `waits for instance ${placing.ordinal}` };
     wantPlace(pass, mover, move, slot);
     return { ...move, message: '' };
@@ -97,12 +124,13 @@ function lacksFiles(world: World, { state, target }: Move): boolean {
 function wantPlace(pass: Pass, mover: Mover, move: RestoreMove, slot: Slot): void {
   // There the instance's old reservation has its ports, CPUs and memory, which it gets again after the switch.
   const isSameAgent = move.to === slot.agentId;
+  const replays = move.restore.sources.some(({ backup }) => backup.replay !== undefined);
   const needs: Needs = {
     ...mover.needs,
     ...(isSameAgent && { demand: [], ports: [] }),
     request: (ports) => ({
       ...mover.needs.request(ports),
-      needs: { protocol: PROTOCOL_OF_BACKUPS, key: 'backup' },
+      needs: { protocol: replays ? PROTOCOL_OF_ARCHIVES : PROTOCOL_OF_BACKUPS, key: 'backup' },
     }),
   };
   wantTarget(pass, { ...mover, needs, ...(isSameAgent && { choose: (want: Want) => want }) }, move, slot);
@@ -129,7 +157,9 @@ export function maySwap(world: World, name: string, move: RestoreMove): boolean 
   const fellows = fellowHolders(name, move)
     .map((holder) => lastMoveOf(world, holder))
     .map((one) => (one?.id === move.id ? one : undefined));
-  const isReady = fellows.every(hasReachedSwap) || fellows.some((one) => one?.state === 'copied');
+  const isReady =
+    fellows.every(hasReachedSwap) ||
+    fellows.some((one) => one?.state === 'copied' || (move.restore.isLate && one?.state === 'done'));
   return move.state === 'copying' && isReady;
 }
 

@@ -29,6 +29,7 @@ export class RestoreRun {
   private readonly move: RestoreMove;
   private readonly tenure: Tenure;
   private repository: api.RepositoryAccess | undefined;
+  private archives: api.RepositoryAccess | undefined;
   private reportedMs = -Infinity;
   private failingSinceMs: number | undefined;
 
@@ -59,6 +60,8 @@ export class RestoreRun {
   private async step(move: RestoreMove): Promise<void> {
     const { sources } = this.move.restore;
     this.repository ??= await this.tenure.parts.repositories.access(this.move.from.role);
+    if (sources.some(({ backup }) => backup.replay !== undefined))
+      this.archives ??= await this.tenure.parts.repositories.access(this.move.from.role, 'archives');
     const replies = await Promise.all(sources.map((source) => this.download(source)));
     const isStaged = replies.every(({ done }) => done);
     if (!isStaged || !maySwap(this.tenure.parts.view.world(), this.holderName, move))
@@ -89,10 +92,31 @@ export class RestoreRun {
     const leftMb = isOwn ? Infinity : diskLeftMb(replica.machine, view.world(), known.role);
     return this.call(source, {
       verb: 'START_RESTORE',
-      backup_files: { repository: this.repository, id: source.backup.id, root: source.backup.root },
+      backup_files: {
+        repository: this.repository,
+        id: source.backup.id,
+        root: source.backup.root,
+        replay: this.replayOf(source),
+      },
       size_mb: Math.min(limitMbOf(volume, known), known.sizeMb + leftMb),
       privileged: restore.privileged,
     });
+  }
+
+  private replayOf({
+    backup: { replay, position },
+  }: RestoreSource): Given<api.BackupFilesReplay> | undefined {
+    if (replay === undefined) return undefined;
+    const { archive, last, targetMs } = replay;
+    // The instances of a rebuild have restores of their own, which begin together.
+    return {
+      ...position,
+      repository: this.archives,
+      archive,
+      last,
+      target_ms: targetMs,
+      id: `${this.move.startedMs}`,
+    };
   }
 
   private async report(replies: readonly api.TransferReply[], isStaged: boolean): Promise<void> {
@@ -113,7 +137,7 @@ export class RestoreRun {
     await this.tenure.update(this.holderName, this.move, (move) => afterFailure(move, failure, isPassing));
     if (isPassing || this.current() === null) return;
     // The operator may correct the credentials meanwhile.
-    this.repository = undefined;
+    this.repository = this.archives = undefined;
     await this.close();
     await this.tenure.pause(LIMITS.retryMs);
   }

@@ -1,0 +1,80 @@
+/** `tepui backups show`. */
+import type { Command } from 'commander';
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { camel } from '../../client/internal/index.js';
+import { backupsService, type api } from '../../wire/index.js';
+import { withOperator } from '../commands/with-operator.js';
+import { addListingFlags, type ClientFlags, type Context, type Run } from '../context.js';
+import { EXIT } from '../exit.js';
+import { fieldLines } from '../nouns.js';
+import { printable } from '../table.js';
+import { RESTIC_MS, SUBJECT_HELP } from './list.js';
+import { formatLocalTime } from './times.js';
+
+const { methods } = backupsService;
+
+export function addBackupShow(noun: Command, run: Run): void {
+  const verb = noun
+    .command('show')
+    .description('Show the details of backed-up volumes, and the times to which a database can be recovered')
+    .argument('<name>', SUBJECT_HELP);
+  addListingFlags(verb).action((name: string) =>
+    run(verb.optsWithGlobals<ClientFlags>(), (context) =>
+      withOperator(context, (operator) => show(context, operator, name)),
+    ),
+  );
+}
+
+async function show(context: Context, operator: Operator, name: string): Promise<number> {
+  const { enabled, subjects: all } = await operator
+    .invoke(methods.getBackupStatus, { name })
+    .catch((error: unknown) => {
+      if (!(error instanceof TepuiError) || error.code !== 'UNKNOWN_VOLUME') throw error;
+      throw new TepuiError(
+        'USAGE',
+        `no backed-up volume matches ${JSON.stringify(name)}; \`tepui backups list\` shows their ids`,
+      );
+    });
+  const exact = all.filter((one) => one.name === name);
+  const subjects = exact.length > 0 ? exact : all;
+  const archives =
+    enabled && subjects.some((one) => one.archive !== undefined)
+      ? await readSpans(context, operator, name)
+      : undefined;
+  context.print(
+    {
+      ...(exact.length === 1 ? camel(exact[0]!) : { items: camel(subjects) }),
+      archives: archives && camel(archives),
+    },
+    () => [...subjects.map(subjectLines), ...(archives ?? []).map(spanLines)].join('\n'),
+  );
+  return EXIT.done;
+}
+
+/** The other details matter most when the storage is down. */
+async function readSpans(
+  { io }: Context,
+  operator: Operator,
+  name: string,
+): Promise<readonly api.ArchiveSpans[] | undefined> {
+  try {
+    return (await operator.invoke(methods.listArchives, { name }, RESTIC_MS, RESTIC_MS)).archives;
+  } catch (error) {
+    if (!(error instanceof TepuiError) || error.code !== 'BACKUP_FAILED') throw error;
+    io.err(`tepui: warning: cannot read the archive: ${printable(error.message)}\n`);
+    return undefined;
+  }
+}
+
+function subjectLines({ archive, ...subject }: api.BackupSubject): string {
+  return fieldLines({ ...camel(subject), archiveFailure: archive?.failure });
+}
+
+function spanLines({ name, spans }: api.ArchiveSpans): string {
+  if (spans.length === 0) return `The archive ${printable(name)} covers no time yet.\n`;
+  const lines = spans.map(
+    (one) => `  from ${formatLocalTime(one.from_ms)} to ${formatLocalTime(one.until_ms)}\n`,
+  );
+  return `With the archive ${printable(name)}, \`tepui backups recover\` reaches any time\n${lines.join('')}`;
+}
