@@ -104,7 +104,7 @@ groups:
           summary: There is no backup from the last 25 hours
           description: See docs/operations/backup.md.
       - alert: TepuiBackupFailing
-        expr: max by (cluster) (tepui_backups_failing) > 0
+        expr: max by (cluster) (tepui_backups_failing) > 0 or max by (cluster) (tepui_archives_failing) > 0
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -1,7 +1,7 @@
 // What can be recovered from an archive's files and its bases. A base is a consistent backup that has a position.
 import type { StoredBackup } from '../layout.js';
 import { Chains, type ChainEnd, type IdleMark } from './chains.js';
-import { archiveName, fileKey, type ArchiveBatch, type Position } from './files.js';
+import { archiveName, fileKey, type ArchiveBatch, type ArchivedFile, type Position } from './files.js';
 
 export interface Span {
   readonly fromMs: number;
@@ -83,7 +83,12 @@ export class Archive {
   lastGap(): Gap | undefined {
     const best = furthest(this.bases);
     if (best === undefined) return this.batches[0] && { fromMs: this.batches[0].timeMs };
-    if (this.chains.latestMs > reachMs(best)) return { fromMs: reachMs(best) };
+    // A former primary may go on writing to a branch or a stream that was given up.
+    const streams = new Set(this.bases.map(({ position }) => position.stream));
+    const isBeyond = ({ stream, rank, untilMs }: ArchivedFile): boolean =>
+      untilMs > reachMs(best) &&
+      (stream === best.position.stream ? rank >= (best.end.rank ?? 0) : !streams.has(stream));
+    if (this.batches.some(({ files }) => files.some(isBeyond))) return { fromMs: reachMs(best) };
     const own = this.bases.filter(({ position }) => position.stream === best.position.stream);
     const first = own.findLastIndex(({ end }) => end.key === best.end.key);
     const fromMs = Math.max(...own.slice(first + 1).map(reachMs));

@@ -24,8 +24,6 @@ export class Chains {
   private readonly files: Map<string, ArchivedFile> = new Map();
   private readonly times: Map<string, number> = new Map();
   private readonly ends: Map<string, ChainEnd> = new Map();
-  /** The latest time of any file, whether or not a chain leads to it. */
-  latestMs = 0;
 
   static async build(batches: readonly ArchiveBatch[], marks: readonly IdleMark[] = []): Promise<Chains> {
     const chains = new Chains();
@@ -79,7 +77,6 @@ export class Chains {
     const key = fileKey(file);
     this.files.set(key, file);
     this.extend(key, file.untilMs);
-    this.latestMs = Math.max(this.latestMs, file.untilMs);
   }
 
   private extend(key: string, untilMs: number): void {
