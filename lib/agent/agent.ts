@@ -191,6 +191,7 @@ export class Agent {
       locator: parts.locator,
       transfers: parts.transfers,
       backups: parts.backups,
+      drills: parts.drills,
       copies: parts.copyCalls,
       declaredVolumes: parts.images.declaredVolumes,
       tunnels: parts.tunnels,

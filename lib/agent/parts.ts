@@ -14,6 +14,7 @@ import { disksOf, loadSandboxes, privateDirectories } from './directories.js';
 import { BridgeResolver } from './dns/bridge-resolver.js';
 import { AgentCatalogue } from './dns/catalogue.js';
 import { Resolver } from './dns/resolver/resolver.js';
+import { AgentDrills } from './drills/drills.js';
 import { hostEnvironment } from './environment.js';
 import { Evictor } from './eviction/evictor.js';
 import { EXECUTOR_TIMING } from './executors/types.js';
@@ -81,6 +82,7 @@ export interface AgentParts {
   readonly volumeUsers: VolumeUsers;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;
+  readonly drills: AgentDrills;
   readonly copySets: CopySets;
   readonly leases: AgentLeases;
   readonly copyCalls: CopyCalls;
@@ -242,6 +244,16 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       },
       cgroupOf: (one): string | undefined => containers.cgroup(one),
     });
+    const drills: AgentDrills = new AgentDrills({
+      folder,
+      disks: disksOf(options),
+      settings: options,
+      secretsOf: (one) => secrets.directoryOf(one),
+      kill: ({ name }, limitation): void => holder.kill(name, 0, limitation),
+      clock: options.clock,
+      timers,
+      logger,
+    });
     const containers = new Containers({
       isolators: [
         network,
@@ -271,7 +283,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
           images.store,
           names.hostTasks,
           writableVolumes,
-          [launchers, barrier],
+          [launchers, barrier, drills],
         ),
         evictor,
         leases,
@@ -319,6 +331,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     return {
       folder,
       backups,
+      drills,
       copySets,
       leases,
       copyCalls: new CopyCalls(copySets, options.clock),

@@ -227,6 +227,7 @@ export const SERVICES: readonly ServiceRow[] = [
     listBackups: 'state.read',
     listArchives: 'state.read',
     runBackups: 'volume.export',
+    verifyBackups: 'volume.export',
     cancelBackups: 'volume.export',
     maintainBackups: 'backup.configure',
     removeBackups: 'backup.configure',

@@ -197,6 +197,7 @@ export {
   PROTOCOL_OF_SHARING_PODS,
   PROTOCOL_OF_UPLOADED_BUNDLES,
   PROTOCOL_OF_WORKING_DIRS,
+  PROTOCOL_OF_DRILLS,
 } from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';
 export { systemMetrics } from './mesos/system-metrics.js';

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/index.js';
 import type { Subject, mesos, api } from '../../wire/index.js';
 import type { AdvertisedNames } from '../api/advertised.js';
 import type { AgentBackups } from '../backups/backups.js';
+import type { AgentDrills } from '../drills/drills.js';
 import type { AgentModel } from '../checkpoint/model.js';
 import type { Barrier } from '../gangs/barrier.js';
 import type { HostMonitor } from '../host/monitor.js';
@@ -27,6 +28,7 @@ export interface CallContext {
   readonly declaredVolumes: DeclaredVolumes;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;
+  readonly drills: AgentDrills;
   readonly copies: CopyCalls;
   readonly tunnels: Tunnels;
   readonly network?: ClusterNetwork;

@@ -95,6 +95,7 @@ async function serveVolumes(
   if (call.verb === 'ARCHIVE' && call.archive)
     return { archives: context.backups.archivers.serve(call.archive) };
   if (call.verb === 'COPY') return { copy: await context.copies.serve(call.copy, signal) };
+  if (call.verb === 'DRILL') return { drill: context.drills.serve(required(call.drill, 'drill')) };
   return context.transfers.serve(call, signal);
 }
 

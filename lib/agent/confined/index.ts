@@ -11,6 +11,7 @@ export {
   statEntry,
   type Entry,
 } from './entries.js';
+export { encloseFiles, type Enclosure } from './enclosure.js';
 export { measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWithoutLinks } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';

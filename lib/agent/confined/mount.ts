@@ -6,7 +6,15 @@ import { protectsHardLinks } from './read.js';
 // Linux only. Each path is absolute and had no link when the agent checked it; one that has a link now is refused.
 
 const CLONE_NEWNS = 0x20000;
-const MS = { RDONLY: 1, NOSUID: 2, NODEV: 4, REMOUNT: 32, BIND: 0x1000, REC: 0x4000, SLAVE: 0x80000 };
+export const MS = {
+  RDONLY: 1,
+  NOSUID: 2,
+  NODEV: 4,
+  REMOUNT: 32,
+  BIND: 0x1000,
+  REC: 0x4000,
+  SLAVE: 0x80000,
+} as const;
 const MS_NOSYMFOLLOW = 256;
 const MNT_DETACH = 2;
 
@@ -62,7 +70,7 @@ export function mountWithoutLinks(root: string, mountPoint: string): void {
     throw new Error('the kernel is older than Linux 5.10');
 }
 
-function bind(source: string, target: string): void {
+export function bind(source: string, target: string): void {
   libc('mount', source, target, null, MS.BIND | MS.REC, null);
 }
 

@@ -103,7 +103,8 @@ export class DiskIsolator implements Isolator {
   private enforcedLimit(container: Container): number {
     // A task that release 0.1.0 launched has neither field, and keeps running as it did.
     const enforced = this.settings.enforce && (container.task ?? container.executor) !== undefined;
-    return enforced ? this.limitOf(container) : 0;
+    // The disk of a drill is for its restored files, and the drill ends when the host runs short.
+    return enforced && container.launch.drill !== true ? this.limitOf(container) : 0;
   }
 
   /** Undefined before the first measurement. */

@@ -7,6 +7,7 @@ import { addRestores } from './restore.js';
 import { addResume } from './resume.js';
 import { addRuns } from './runs.js';
 import { addBackupShow } from './show.js';
+import { addVerify } from './verify.js';
 
 export function addBackups(program: Command, run: Run): void {
   const noun = program
@@ -17,6 +18,7 @@ export function addBackups(program: Command, run: Run): void {
   addConfigure(noun, run);
   addResume(noun, run);
   addRuns(noun, run);
+  addVerify(noun, run);
   addRestores(noun, run);
   addRecover(noun, run);
 }

@@ -8,6 +8,7 @@ import { addListingFlags, type ClientFlags, type Context, type Run } from '../co
 import { EXIT } from '../exit.js';
 import { fieldLines } from '../nouns.js';
 import { printable, table, type Column } from '../table.js';
+import { DRILL_COLUMNS, drillCells, drillNotes } from './verify.js';
 
 const { methods } = backupsService;
 
@@ -22,6 +23,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'LAST' },
   { title: 'SIZE', right: true },
   { title: 'NEXT' },
+  ...DRILL_COLUMNS,
 ];
 
 export function addBackupList(noun: Command, run: Run): void {
@@ -87,6 +89,7 @@ function showStatus(context: Context): Promise<number> {
             subjects.map((one) => statusRow(one, nowMs)),
           ),
           ...notes,
+          ...subjects.flatMap(drillNotes),
         ].join('\n'),
     );
     return EXIT.done;
@@ -96,7 +99,7 @@ function showStatus(context: Context): Promise<number> {
 function statusRow(subject: api.BackupSubject, nowMs: number): string[] {
   const { name, role, state, last_at_ms: lastMs, bytes } = subject;
   const last = lastMs === 0 ? ['-', '-'] : [`${formatAge(nowMs - lastMs)} ago`, formatSize(bytes)];
-  return [name, role, state, ...last, nextText(subject, nowMs)];
+  return [name, role, state, ...last, nextText(subject, nowMs), ...drillCells(subject, nowMs)];
 }
 
 function nextText(

@@ -156,6 +156,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui backups remove old-shop',
   'tepui backups run shop',
   'tepui backups cancel shop',
+  'tepui backups verify shop',
   'tepui backups check',
   'tepui backups prune',
   'tepui backups resume',

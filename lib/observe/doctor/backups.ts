@@ -4,6 +4,7 @@ import { manualOption, option, optionGiven, type Remedy } from '../../orchestrat
 import type { api } from '../../wire/index.js';
 import { argument, counted, listed } from '../words.js';
 import { archiveFindings } from './archives.js';
+import { drillFindings } from './drills.js';
 import { CLUSTER, advising, type Finding } from './finding.js';
 
 export function repositoryFindings(
@@ -15,6 +16,7 @@ export function repositoryFindings(
     ...subjects.flatMap((one) => subjectFindings(one, nowMs)),
     ...archiveFindings(subjects),
     ...repositories.flatMap(maintenanceFindings),
+    ...subjects.flatMap((one) => drillFindings(one, nowMs)),
   ];
 }
 

@@ -97,6 +97,12 @@ const backup: Rule = ({ backups }, { subject }) =>
       (role === '' ? '' : name) === subject && ['failed', 'overdue', 'stopped', 'none'].includes(state),
   );
 
+const drill: Rule = ({ backups }, { subject }) =>
+  backups.subjects.some(
+    (one) =>
+      one.name === subject && one.drill !== undefined && (one.drill.state !== 'ok' || !backups.enabled),
+  );
+
 const unmeasured: Rule = ({ volume, masters }, { subject }) => {
   const { place, limitMb, isDeclared } = volume(subject) ?? {};
   if (!place || !isDeclared || limitMb === undefined) return false;
@@ -129,6 +135,8 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'no-backup': (sight, problem) => problem.subject_kind === 'cluster' && anyMaster(sight, problem),
   'backup-failed': backup,
   'backup-overdue': backup,
+  'drill-failed': drill,
+  'drill-overdue': drill,
   'backup-inconsistent': backup,
   'backup-repository': ({ backups }) => !backups.enabled,
   'archive-failed': ({ backups }) => !backups.enabled,

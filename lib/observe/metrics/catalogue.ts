@@ -133,6 +133,21 @@ export const MASTER_METRICS = {
     labels: ['volume'],
     help: `When the last consistent backup began, for the ${MOST.volumes} volumes with the oldest; 0 if never`,
   },
+  tepui_volume_drills_by_state: {
+    type: 'gauge',
+    labels: ['state'],
+    help: 'Volumes with drills, by their state',
+  },
+  tepui_volume_drill_timestamp_seconds: {
+    type: 'gauge',
+    labels: ['volume'],
+    help: `When a drill last passed, for the ${MOST.volumes} volumes with the oldest; 0 if never`,
+  },
+  tepui_volume_drill_restore_seconds: {
+    type: 'gauge',
+    labels: ['volume'],
+    help: 'How long the restore of that drill took',
+  },
   tepui_volume_used_bytes: {
     type: 'gauge',
     labels: ['volume'],

@@ -1,9 +1,10 @@
 import type { MasterContext } from '../../master/index.js';
-import { NAMESPACE } from '../../orchestrator/index.js';
+import { BACKUPS_NAMESPACE, NAMESPACE } from '../../orchestrator/index.js';
 import type { LeadershipView } from '../../replica/index.js';
 import type { StateEvent, TaskView } from '../../state/index.js';
 import { ClusterEvents, leaderEvent } from './cluster-events.js';
 import type { Event } from './event.js';
+import { drillEvents } from './drill-events.js';
 import { History } from './history.js';
 import { killEvent, launchEvent, updateEvent } from './task-events.js';
 import { WorkloadEvents } from './workload-events.js';
@@ -61,6 +62,8 @@ export class Recorder {
       for (const listener of this.taskListeners) listener(event.kind, task);
     } else if (event.kind === 'record-changed' && event.namespace === NAMESPACE) {
       for (const one of this.workloads.changed(machine, event.key)) this.add(one);
+    } else if (event.kind === 'record-changed' && event.namespace === BACKUPS_NAMESPACE) {
+      for (const one of drillEvents(machine, event.key)) this.add(one);
     } else if (
       event.kind !== 'update-acknowledged' &&
       event.kind !== 'resources-freed' &&

@@ -8,6 +8,7 @@ import { removeArchives } from './archive/maintenance.js';
 import { describeArchives } from './archive/read.js';
 import { cancelBackups } from './cancel.js';
 import { BackupConfigurer } from './configure.js';
+import { requestDrills } from './drills/request.js';
 import { newHistory, updateHistories, withoutResults } from './history.js';
 import type { BackupParts } from './parts.js';
 import { REHEARSAL_KEY, SETTINGS_KEY, backupsWrite, isRehearsal, readSettings } from './records.js';
@@ -56,6 +57,10 @@ export function backupsHandlers(parts: CheckParts): Handlers<BackupsMethods> {
     },
     runBackups: ({ name }, { access }) => runBackups(parts, access, name),
     cancelBackups: ({ name }, { access }) => cancelBackups(parts, access, name),
+    async verifyBackups({ name }, { access }) {
+      await checkActive(parts);
+      return requestDrills(parts, access, name);
+    },
     async maintainBackups({ check }) {
       await checkActive(parts);
       return request(

@@ -92,7 +92,7 @@ export function volumeKey({ role, name }: { readonly role: string; readonly name
   return `${VOLUME_PREFIX}${role} ${name}`;
 }
 
-function readRecord({ store }: Records, key: string): unknown {
+export function readRecord({ store }: Records, key: string): unknown {
   const record = store.get(BACKUPS_NAMESPACE, key);
   return record === null ? undefined : JSON.parse(utf8Decode(record.value));
 }

@@ -4,6 +4,7 @@ import { awaitsHost, isRestoring, isUnderWay } from '../volumes/core/move-record
 import { awaitsRebuild, isRebuilding } from '../rebuild/records.js';
 import { cancelAgentWork } from './agent-work.js';
 import { ArchiveDirector } from './archive/director.js';
+import { DrillRunner } from './drills/runner.js';
 import { begun, ended, newHistory, updateHistories, type Outcome } from './history.js';
 import { check, prune, saveState } from './master-runs.js';
 import type { BackupParts } from './parts.js';
@@ -41,6 +42,7 @@ interface Attempt {
 /** On the leader, begins the backups and the maintenance that are due. Each run is recorded first, so the next leader goes on with it. */
 export class BackupScheduler {
   private readonly parts: SchedulerParts;
+  private readonly drills: DrillRunner;
   private readonly running: Map<Batch, Attempt> = new Map();
   /** Since when the backup of the state has been due and not running, by the monotonic clock. */
   private stateDueMs: number | null = null;
@@ -52,6 +54,7 @@ export class BackupScheduler {
 
   constructor(parts: SchedulerParts) {
     this.parts = parts;
+    this.drills = new DrillRunner(parts, (delayMs) => this.reviewIn(delayMs));
   }
 
   /** Returns its stop. */
@@ -109,6 +112,7 @@ export class BackupScheduler {
     }
     const { office } = this;
     const archives = this.directArchives();
+    const mayDrill = kind === 'leading' && (await this.drills.sweep(term));
     // Tasks must learn that backups are off.
     if (settings === undefined || office === null) return archives?.follow(await listSubjects(this.parts));
     // One that ends during this review still counts, since its subjects may have been read before that.
@@ -140,6 +144,7 @@ export class BackupScheduler {
       ),
     );
     await this.recordArrivals(subjects, term);
+    if (mayDrill) await this.drills.beginNext(subjects, [...this.running.keys()].flat(), office);
   }
 
   private directArchives(): ArchiveDirector | undefined {
@@ -178,6 +183,7 @@ export class BackupScheduler {
       )
     )
       return Infinity;
+    if (kind === 'prune' && this.drills.role === role) return Infinity;
     if (kind === 'prune' && isRebuilding(this.parts.replica.machine)) return Infinity;
     // A request fails instead, so that nobody waits for ever.
     if (volume && !history?.requested && awaitsRebuild(this.parts.replica.machine, volume.holder))

@@ -29,7 +29,9 @@ export async function backupStatus(parts: Parts, access: Access, name = ''): Pro
   const settings = readSettings(parts.replica.machine);
   const active = activeSettings(parts.replica.machine);
   const statusOf = (some: Subject[]): Promise<api.BackupSubject[]> =>
-    mapInSlices(some, (one) => subjectStatus(one, active, parts.clock.wallMs()));
+    mapInSlices(some, (one) =>
+      withDrillOutput(subjectStatus(one, active, parts.clock.wallMs()), one, access),
+    );
   return {
     enabled: settings?.enabled ?? false,
     location: (access.allows('config.read') && settings?.location) || '',
@@ -44,6 +46,17 @@ export async function backupStatus(parts: Parts, access: Access, name = ''): Pro
 /** When the last backup of the cluster's state began. */
 export function stateSavedMs({ machine }: Parts['replica']): number | undefined {
   return readHistory(machine, CLUSTER_KEY)?.last?.startedMs;
+}
+
+/** The output may quote the volume's data. */
+function withDrillOutput(
+  status: api.BackupSubject,
+  { role, name, drill }: Subject,
+  access: Access,
+): api.BackupSubject {
+  const output = drill?.failure?.output;
+  if (!output || !status.drill || !access.allows('volume.export', { role, id: name })) return status;
+  return { ...status, drill: { ...status.drill, output } };
 }
 
 function sees(access: Access, { kind, role, name }: Subject): boolean {

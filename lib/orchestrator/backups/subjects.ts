@@ -8,6 +8,8 @@ import type { ApiParts } from '../api/parts.js';
 import { holderNames, volumesUnder } from '../volumes/stored.js';
 import type { Volume } from '../volumes/volume.js';
 import { archiveStatus } from './archive/history.js';
+import { drillKey, readDrill, type DrillRecord } from './drills/records.js';
+import { drillStatus } from './drills/status.js';
 import {
   CLUSTER_KEY,
   isRehearsal,
@@ -37,6 +39,7 @@ export interface Subject {
   readonly history: History | undefined;
   /** Absent for other kinds, and for a volume that was removed. */
   readonly volume?: Volume | undefined;
+  readonly drill?: DrillRecord | undefined;
 }
 
 type Records = Pick<Machine, 'store'>;
@@ -52,6 +55,7 @@ export function volumeSubject(machine: Records, volume: Volume): Subject {
     role: volume.role,
     history,
     volume: { ...volume, backup },
+    drill: readDrill(machine, drillKey(volume)),
   };
 }
 
@@ -167,6 +171,7 @@ export function subjectStatus(
     running: active?.running !== undefined,
     done_bytes: active?.running?.doneBytes ?? 0,
     total_bytes: active?.running?.totalBytes ?? 0,
+    ...drillStatus(subject, settings !== undefined, nowMs),
   };
 }
 

@@ -121,16 +121,18 @@ function tenantsBelow(world: Mirror, priority: number): Tenant[] {
   for (const { id, terminal, killRequested } of priority === -Infinity
     ? world.leavingTasks()
     : world.tasks()) {
-    if (terminal || (!killRequested && priority === -Infinity)) continue;
+    if (terminal) continue;
     const record = world.claimOf(id);
     if (record === null || tenants.has(record.key)) continue;
+    const givesWay = record.value.givesWay === true;
+    if (!killRequested && !givesWay && priority === -Infinity) continue;
     const tasks = liveTasks(world, record.value);
     const key = unitKey(record);
     const unit = units.get(key) ?? { isGang: key !== record.key, taskIds: [], priority: 0, stopping: false };
     units.set(key, unit);
     for (const task of tasks) unit.taskIds.push(task.id);
     unit.priority = Math.max(unit.priority, record.value.priority ?? Infinity);
-    unit.stopping ||= tasks.some((task) => task.killRequested);
+    unit.stopping ||= givesWay || tasks.some((task) => task.killRequested);
     tenants.set(record.key, { record, tasks, unit });
   }
   return [...tenants.values()]

@@ -137,6 +137,8 @@ export interface Claim {
   readonly agentId?: string;
   /** Tasks with a higher priority may preempt these. Without it they are never preempted. */
   readonly priority?: number;
+  /** Its tasks are killed for any want that needs their resources, even one that may not preempt. */
+  readonly givesWay?: true;
   /** The ports that its tasks have on the agent's host, and that are no resources. */
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   /** See `Want.hash`. */

@@ -127,7 +127,7 @@ function runningJob(world: World, owner: Owner): Running {
   const { spec, grant } = world.record<Desired<JobSpec>>(owner)!.value;
   const instances = world
     .parts<Claim>(owner, '')
-    .flatMap(({ value }) => liveTasks(world, value).slice(0, 1))
+    .flatMap(({ value }) => (value.givesWay ? [] : liveTasks(world, value).slice(0, 1)))
     .filter(({ state, killRequested }) => state !== 'TASK_UNREACHABLE' && !killRequested)
     .map(({ agentId }) => ({ agentId, ready: true }));
   return { spec, grant, instances, desired: instances.length, tie: jobTie(spec) };

@@ -36,7 +36,8 @@ export const stepJob: Core = (name, world, nowMs) => {
     wants: progress.wants,
     gangs: progress.gangs,
     deliveries: progress.deliveries,
-    outcomes: progress.outcomes,
+    // A failed drill says nothing about its agent.
+    outcomes: desired.drill ? [] : progress.outcomes,
     partial: progress.partial,
     wakeAtMs: earliest([isDeleted ? null : nextSlotMs(draft), ...progress.alarmsMs]),
     watches: [

@@ -1,6 +1,6 @@
 import { commonGrant, toLaunchGrant, type AuthorGrant } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
-import type { mesos } from '../../wire/index.js';
+import { PROTOCOL_OF_DRILLS, type mesos } from '../../wire/index.js';
 import type { Desired, Grant, Want } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { findEndpoints } from '../launch/endpoints.js';
@@ -8,13 +8,14 @@ import { launchOperation, requestOf, usedRights, type Identity } from '../launch
 import type { Endpoint, JobSpec } from '../../spec/index.js';
 import { chronosVariables } from '../../spec/chronos/index.js';
 import { locateNetwork, type SharedNetwork } from '../services/shared-network.js';
-import { taskKey, type Run, type TaskRecord } from './records.js';
+import { renderDrill } from './drill.js';
+import { taskKey, type DesiredJob, type Run, type TaskRecord } from './records.js';
 import type { Located, Unavailable } from '../volumes/core/lookup.js';
 import { borrowedVolumes, type Borrowed } from './volumes.js';
 
 /** Makes the requests, records and launches of a job's tasks. */
 export class Launcher {
-  readonly job: Desired<JobSpec>;
+  readonly job: DesiredJob;
   private readonly world: World;
   private readonly borrowed: Borrowed | null;
   private readonly sharing: Located | Unavailable | null;
@@ -64,6 +65,7 @@ export class Launcher {
     return {
       ...requestOf(this.job.spec, runGrant(this.job, run)),
       ...(agentId !== undefined && { agentId }),
+      ...(this.job.drill && { needs: { protocol: PROTOCOL_OF_DRILLS, key: 'backup.verify' } }),
     };
   }
 
@@ -90,6 +92,7 @@ export class Launcher {
       ...(this.located && { shares: this.located.shares, uses: usedRights(spec) }),
       // Only a job with a retry left has said that its task may be started again.
       ...(retries < spec.retries ? { priority: spec.priority } : {}),
+      ...(this.job.drill && { priority: 0, givesWay: true }),
     };
   }
 
@@ -124,7 +127,8 @@ export class Launcher {
         'the job has changed since the arguments of this run were authorized; run it again',
       );
     if (borrowed && 'fault' in borrowed) throw new TepuiError('UNKNOWN_VOLUME', borrowed.fault);
-    return launchOperation(withArguments(spec, run.arguments), grant, {
+    const rendered = job.drill ? renderDrill(spec, job.drill, grant.renderMs) : spec;
+    return launchOperation(withArguments(rendered, run.arguments), grant, {
       ...identity,
       id,
       env,
@@ -135,6 +139,7 @@ export class Launcher {
       copySets: located?.copySets,
       used: located?.used,
       networkOf: this.network.id,
+      isDrill: job.drill !== undefined,
     });
   }
 }

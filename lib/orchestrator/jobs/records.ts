@@ -5,6 +5,7 @@ import type { Desired } from '../engine/core.js';
 import type { Share } from '../volumes/core/share.js';
 import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
+import type { DrillScope } from './drill.js';
 import type { JobSpec } from '../../spec/index.js';
 
 export interface JobState {
@@ -169,6 +170,8 @@ export interface TaskRecord {
   readonly fault?: string;
   /** Absent for a task that may not be preempted. */
   readonly priority?: number;
+  /** See `Claim`. */
+  readonly givesWay?: true;
 }
 
 interface GangPhase {
@@ -226,6 +229,8 @@ export interface DesiredJob extends Desired<JobSpec> {
   readonly parents?: readonly JobIdentity[];
   /** The hash of a one-off job's work if a service was applied with it: the deployment then starts it in its turn. */
   readonly leftToService?: string | undefined;
+  /** Only the leader sets it, for the job of a backup's drill. */
+  readonly drill?: DrillScope;
 }
 
 export type Records = Pick<World, 'record' | 'parts'>;

@@ -50,6 +50,7 @@ export interface LaunchFacts {
   readonly directPorts?: readonly api.TaskLaunchDirectPort[];
   /** The id of the instance whose network namespace it joins. */
   readonly networkOf?: string | undefined;
+  readonly isDrill?: boolean;
   /** What whoever wrote the spec may launch. */
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
@@ -74,6 +75,7 @@ export function taskLaunch(
     shared = [],
     copySets = [],
     held,
+    isDrill,
     launcherPort,
     networkOf,
     directPorts = [],
@@ -93,6 +95,7 @@ export function taskLaunch(
     ...(isService && isMain && spec.idle === true && { idle: true }),
     ...(container.tty && { tty: true }),
     ...(container.stdinOpen && { stdin_open: true }),
+    ...(isDrill && { drill: true }),
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
     https_check: container.ready?.type === 'https',

@@ -20,7 +20,7 @@ export function checkDumpRights({ world, access, given }: Proposal): void {
       const { kind, name } = splitOwner(one.owner);
       return kind === 'service' && dumps.some(({ service = name }) => service === name);
     });
-    checkReach(access, hosts, `the dump of ${spec.name}`);
+    checkReach(access, hosts, `the ${commandsName(spec)} of ${spec.name}`);
     for (const host of new Set(hosts.map((one) => one.owner)))
       access.check('service.write', { role: spec.role, name: splitOwner(host).name });
   }
@@ -64,10 +64,21 @@ function releasedGrantCovers(author: RestrictedGrant, launched: Version | undefi
   return (author.root || !root) && (author.privileged || !privileged);
 }
 
+/** A drill's command has the rules of a dump. */
 export function dumpsOf(
   spec: Spec | undefined,
 ): { dump: string | readonly string[]; service: string | undefined }[] {
   return (spec?.kind === 'service' ? spec.volumes : []).flatMap(({ backup }) =>
-    backup && backup.dump !== undefined ? { dump: backup.dump, service: backup.service } : [],
+    backup
+      ? [backup.dump, backup.verify].flatMap((dump) =>
+          dump === undefined ? [] : { dump, service: backup.service },
+        )
+      : [],
   );
+}
+
+/** What messages call the commands of `dumpsOf`. */
+export function commandsName(spec: Spec): string {
+  const volumes = spec.kind === 'service' ? spec.volumes : [];
+  return volumes.some(({ backup }) => backup && backup.dump !== undefined) ? 'dump' : 'drill';
 }

@@ -8,7 +8,7 @@ import type { Desired, RestrictedGrant, SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { findDirectPorts, usedRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
-import { dumpAuthorOf, dumpsOf } from './dumps.js';
+import { commandsName, dumpAuthorOf, dumpsOf } from './dumps.js';
 import { mountedHolders, writtenHolders } from './reach.js';
 
 type Granted = Pick<Desired<Spec>, 'spec' | 'grant'>;
@@ -100,7 +100,7 @@ export function grantWarning(before: Granted | null, after: Granted | undefined)
   const author = JSON.stringify(before.grant.principal);
   const parts = [
     ...(kindOf(spec) === 'volume' ? [] : ['tasks']),
-    ...(dumpsOf(spec).length > 0 ? ['dump command'] : []),
+    ...(dumpsOf(spec).length > 0 ? [`${commandsName(spec)} command`] : []),
   ];
   if (parts.length === 0) return {};
   const isReused = (name: string): boolean => mountedHolders(spec).includes(name);

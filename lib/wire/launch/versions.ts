@@ -16,3 +16,4 @@ export const LEVEL_OF_TYPED_LAUNCHES = 14;
 /** An older agent would start the command in the directory of a job's upload. */
 export const PROTOCOL_OF_UPLOADED_BUNDLES = 3;
 export const PROTOCOL_OF_NETWORK_OPTIONS = 4;
+export const PROTOCOL_OF_DRILLS = 4;

@@ -20,6 +20,8 @@ export const FINDING_CODES = [
   'no-backup',
   'backup-failed',
   'backup-overdue',
+  'drill-failed',
+  'drill-overdue',
   'backup-inconsistent',
   'backup-repository',
   'archive-failed',

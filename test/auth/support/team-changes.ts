@@ -234,6 +234,7 @@ export const CHANGES: readonly Change[] = [
   refused('volumes failover', 'files', /cop(?:y|ies)/, 'Volumes failOverVolume'),
   refused('volumes adopt', 'files', /orphan/, 'Volumes adoptVolumes'),
   refused('backups run', 'files', /backups configure/, 'Backups runBackups'),
+  refused('backups verify', 'files', /backups configure/, 'Backups verifyBackups'),
   command('backups cancel', 'files', 'Backups cancelBackups'),
   refused('backups restore', 'files', /backups configure/, 'Restores restoreBackups'),
   refused('backups recover', 'files', /backups configure/, 'Restores recoverBackups'),

@@ -26,6 +26,7 @@ describe('PostgreSQL under pgbench', () => {
   const site = new Site(folder.path, new AbortController().signal);
   let repository: Repository;
   let live: string;
+  let spec: Parameters<Site['apply']>[0];
   let load: ReturnType<typeof inImage> | undefined;
 
   /** A program of the image, outside the cluster. */
@@ -80,7 +81,7 @@ describe('PostgreSQL under pgbench', () => {
       await roleAccess(clusterAccess(s3.storage, PASSWORD), 'services'),
       file('restic'),
     );
-    await site.apply({
+    spec = {
       name: 'db',
       image: await pushImage(),
       network: 'host',
@@ -89,7 +90,8 @@ describe('PostgreSQL under pgbench', () => {
       constraints: ['hostname:IS:host2'],
       volumes: [{ path: 'data', size: 2000 }],
       mounts: ['data:/data'],
-    });
+    };
+    await site.apply(spec);
     live = site.hosts[1]!.address;
     await site.until('PostgreSQL answers', () => isUp(live));
     await inImage('pgbench', '-h', live, '--initialize', '--scale=3');
@@ -157,4 +159,16 @@ describe('PostgreSQL under pgbench', () => {
         fs.rmSync(file('image/data'), { recursive: true });
       }
     });
+
+  it("passes a drill that starts it in its image, without the host's network", async () => {
+    const verify = `set -x; test "$(ls /sys/class/net)" = lo; test -d "$TEPUI_VOLUME/pg"
+      cd /usr/lib/postgresql/15/bin; rm /data/pg/postmaster.pid
+      ./pg_ctl -D /data/pg -o '-k /tmp --jit=off' --timeout=300 start
+      ./pg_amcheck -h 127.0.0.1 -U postgres postgres
+      ./psql -h 127.0.0.1 -U postgres -c 'drop table pgbench_history'`;
+    await site.tepui('backups', 'run', 'db');
+    await site.apply({ ...spec, volumes: [{ path: 'data', size: 2000, backup: { verify } }] });
+    await site.tepui('backups', 'verify', 'db');
+    assert.notEqual((await rowIds(live)).length, 0);
+  });
 });

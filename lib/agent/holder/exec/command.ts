@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import type { Enclosure } from '../../confined/index.js';
 import type { Command, SpawnOrder } from '../port.js';
 
 /** What `main.ts` applies to itself before it executes the command. */
@@ -20,6 +21,8 @@ export type Setup = Pick<
 > & {
   /** Gets a failure as JSON, and is closed by a successful exec. Absent: a failure goes to stderr. */
   readonly reportFd?: number;
+  /** For a drill, whose helper starts in namespaces of its own. */
+  readonly enclosure?: Enclosure;
 };
 
 export const SETUP_VARIABLE = 'TEPUI_SETUP';
@@ -29,7 +32,7 @@ export const VARIABLE_PREFIX = 'T_';
 const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
 
 /** A command that enters the order's cgroups and namespaces, takes its user, and becomes the order's command. */
-export function throughHelper(order: SpawnOrder, reportFd?: number): Command {
+export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: Enclosure): Command {
   const { file, sandbox, uid, gid, groups, mark, rlimits, cgroups, namespaces, mounts, noNewPrivs } = order;
   const setup = {
     file,
@@ -46,6 +49,7 @@ export function throughHelper(order: SpawnOrder, reportFd?: number): Command {
     mounts,
     noNewPrivs,
     reportFd,
+    enclosure,
   };
   const hidden = Object.entries(order.env).map(([name, value]) => [VARIABLE_PREFIX + name, value] as const);
   return {
@@ -59,12 +63,12 @@ export function throughHelper(order: SpawnOrder, reportFd?: number): Command {
  * The same order for a supervisor of an earlier release, which would ignore `noNewPrivs` and `workingDir`, and mount through links. It starts
  * this release's helper as its own user. A command that cannot be executed then exits with 126 or 127.
  */
-export function withOwnHelper(order: SpawnOrder): SpawnOrder {
+export function withOwnHelper(order: SpawnOrder, enclosure?: Enclosure): SpawnOrder {
   const { uid, gid, workingDir: _, ...rest } = order;
   return {
     ...(uid === undefined || gid === undefined ? {} : { owner: { uid, gid } }),
     ...rest,
-    ...throughHelper({ ...order, cgroups: [] }),
+    ...throughHelper({ ...order, cgroups: [] }, undefined, enclosure),
     groups: [],
     rlimits: [],
     namespaces: [],

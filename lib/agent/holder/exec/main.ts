@@ -6,6 +6,7 @@ import { entryOf } from '../../platform/cgroup-files.js';
 import { closeOnExec, libc } from '../../platform/libc.js';
 import { markProcess, setRlimit } from '../../platform/rlimits.js';
 import { SETUP_VARIABLE, VARIABLE_PREFIX, type Setup } from './command.js';
+import { enclose } from './enclose.js';
 import { bindAll } from './mounts.js';
 import { step } from './step.js';
 
@@ -35,6 +36,7 @@ function isolate({
   mark,
   sandbox,
   hostname,
+  enclosure,
 }: Setup): void {
   for (const file of namespaces) step(`enter ${file}`, () => libc('setns', fs.openSync(file, 'r'), 0));
   if (hostname !== undefined) step('set the host name', () => setHostname(hostname));
@@ -42,6 +44,7 @@ function isolate({
   for (const cgroup of cgroups) step(`enter ${cgroup.path}`, () => fs.writeFileSync(entryOf(cgroup), '0'));
   markProcess(mark);
   for (const limit of rlimits) step(`set the rlimit ${limit.name}`, () => setRlimit(limit));
+  if (enclosure !== undefined) step('isolate the drill', () => enclose(enclosure));
 }
 
 function setHostname(name: string): void {

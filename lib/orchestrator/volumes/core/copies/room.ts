@@ -5,7 +5,7 @@ import { resourcesOf } from '../../../engine/amounts.js';
 import type { Write } from '../../../engine/core.js';
 import { liveTasks } from '../../../engine/placement.js';
 import { ownerOfKey } from '../../../engine/records.js';
-import { takesTasks, type AgentFacts, type World } from '../../../engine/world.js';
+import { takesTasks, type AgentFacts, type Claim, type World } from '../../../engine/world.js';
 import {
   findRoom,
   fitsIn,
@@ -85,8 +85,10 @@ export function roomsAmong(world: World, set: CopySet, agentIds: readonly string
   const spaceOf = (facts: AgentFacts): AgentSpace => {
     const { unused = [], withheld = null } = world.rooms?.of(facts.id) ?? {};
     const freed = (agentIds.includes(facts.id) ? world.keysOn(facts.id) : [])
-      .map((key) => world.record<Partial<Instance>>(key)!.value)
-      .flatMap((one) => ((one.killAtMs ?? one.yieldsMs) === undefined ? [] : liveTasks(world, one)));
+      .map((key) => world.record<Partial<Instance> & Pick<Claim, 'givesWay'>>(key)!.value)
+      .flatMap((one) =>
+        (one.killAtMs ?? one.yieldsMs ?? one.givesWay) === undefined ? [] : liveTasks(world, one),
+      );
     return { facts, withheld, unused: freed.reduce((sum, { resources }) => add(sum, resources), unused) };
   };
   const free = demand.sites.filter((one) =>
