@@ -6,14 +6,12 @@ import { TepuiError } from '../base/index.js';
 import { startTool, type RunningTool } from '../tools/index.js';
 import type { api } from '../wire/index.js';
 import { resticFailure } from './failures.js';
+import { RetryWatch } from './retries.js';
 import { checkStorage, storageOptions } from './storage.js';
 
-/** `retryingMs`: from 0.17 on, restic itself would retry a failing request for 15 minutes. */
-const LIMITS = { stderrChars: 16_000, retryingMs: 45_000, interruptMs: 5_000 } as const;
+const LIMITS = { stderrChars: 16_000, interruptMs: 5_000 } as const;
 const INHERITED = /^(?:PATH|SSL_CERT_(?:FILE|DIR)|(?:https?|no)_proxy)$/i;
 const HOPELESS_RETRY = /retrying.*(?:bucket does not exist|access denied|forbidden|signature|access key)/i;
-/** If another process releases its lock just after the listing, restic 0.14 asks for it for about a minute, and then goes on. */
-const RELEASED_LOCK = /Load\(<lock\/.*(?:does not exist|no such file).*/g;
 const EXIT_UNREAD_FILES = 3;
 
 export interface RunOptions {
@@ -25,6 +23,8 @@ export interface RunOptions {
   readonly input?: Readable | undefined;
   /** Consumes standard output. */
   readonly read?: (stdout: Readable) => Promise<void>;
+  /** While this grows, failing requests do not end the command. */
+  readonly doneBytes?: () => number;
   /** For a command that reads little: how long the storage may take. */
   readonly timeoutMs?: number;
 }
@@ -80,10 +80,11 @@ async function supervise(
   tool: RunningTool,
   command: string,
   sshLog: string | undefined,
-  { signal, input, read, timeoutMs }: RunOptions,
+  { signal, input, read, timeoutMs, doneBytes }: RunOptions,
 ): Promise<string | null> {
   const { child } = tool;
-  const timers: Partial<Record<'limit' | 'retrying' | 'kill', NodeJS.Timeout | undefined>> = {};
+  const timers: Partial<Record<'limit' | 'kill', NodeJS.Timeout | undefined>> = {};
+  const retries = new RetryWatch();
   let stderr = '';
   let failure: Error | undefined;
   let abandon: () => void;
@@ -105,12 +106,8 @@ async function supervise(
   if (timeoutMs !== undefined) timers.limit = setTimeout(giveUp, timeoutMs);
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr = (stderr + text).slice(-LIMITS.stderrChars);
-    if (text.replaceAll(RELEASED_LOCK, '').includes('returned error, retrying'))
-      timers.retrying ??= setTimeout(giveUp, LIMITS.retryingMs);
-    if (HOPELESS_RETRY.test(text)) giveUp();
-    if (!text.includes('operation successful after')) return;
-    clearTimeout(timers.retrying);
-    timers.retrying = undefined;
+    const verdict = retries.note(text, doneBytes?.() ?? 0, performance.now());
+    if (verdict === 'stuck' || HOPELESS_RETRY.test(text)) giveUp();
   });
   if (input === undefined) child.stdin.end();
   else input.on('error', stop).pipe(child.stdin);

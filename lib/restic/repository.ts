@@ -119,18 +119,22 @@ export class Repository {
   async save(options: SaveOptions): Promise<Saved> {
     const { name, from, flags = [], progress } = options;
     let summary: BackupMessage = {};
+    let readBytes = 0;
+    const doneBytes = (): number => readBytes;
     const read = async (input: Readable): Promise<void> => {
       for await (const line of createInterface({ input })) {
         const message = line.startsWith('{') ? (JSON.parse(line) as BackupMessage) : {};
+        readBytes = message.bytes_done ?? readBytes;
         if (message.message_type === 'status') progress?.(message.bytes_done ?? 0, message.total_bytes ?? 0);
         if (message.message_type === 'summary') summary = message;
       }
     };
     const args = ['backup', '--json', `--host=${name}`, `--tag=${backupTags(options).join(',')}`, ...flags];
     const unread = await (typeof from === 'string'
-      ? this.run([...args, '.'], { cwd: from, wrapper: options.wrapper, read })
+      ? this.run([...args, '.'], { cwd: from, wrapper: options.wrapper, read, doneBytes })
       : this.run([...args, '--stdin', `--stdin-filename=${options.fileName ?? 'dump'}`], {
           input: from,
+          doneBytes,
           read,
           ...(name === PROBE && SHORT),
         }));
