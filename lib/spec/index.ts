@@ -43,7 +43,13 @@ export {
   withoutAssignedPorts,
   type AssignedPorts,
 } from './marathon/service-ports.js';
-export { isIsoSchedule, lastSlot, parseSchedule, type NextSlot } from './schedules/schedule.js';
+export {
+  isIsoSchedule,
+  lastSlot,
+  parseSchedule,
+  repetitionFault,
+  type NextSlot,
+} from './schedules/schedule.js';
 export { portVariable } from './views.js';
 export { TUNING_KEYS, dockerKeysInUse, ulimitRange } from './docker-options.js';
 export { parseRate } from './route-rules.js';

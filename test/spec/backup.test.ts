@@ -1,5 +1,11 @@
 import assert from 'node:assert/strict';
-import { instanceHash, parseSpec, volumeSpecOf, type ServiceSpec } from '../../lib/spec/index.js';
+import {
+  instanceHash,
+  parseSpec,
+  specRefusals,
+  volumeSpecOf,
+  type ServiceSpec,
+} from '../../lib/spec/index.js';
 
 function withBackup(backup: unknown): ServiceSpec {
   return parseSpec({
@@ -20,11 +26,25 @@ describe("a volume's backup key", () => {
     assert.deepEqual(volumeSpecOf(parseSpec({ kind: 'volume', name: 'data', backup }))?.backup, backup);
   });
 
+  it('is valid as stored, but refused as input, with a schedule that ends or never repeats', () => {
+    const refused = (schedule: string): boolean => specRefusals(withBackup({ schedule })).length > 0;
+    const ending = [
+      '2030-01-01T02:30:00',
+      'R0//P1D',
+      'R5/2030-01-01T00:00:00/P1D',
+      '0 0 3 * * * 2030',
+      'R//P900Y',
+    ];
+    assert.deepEqual(ending.filter(refused), ending);
+    assert.deepEqual(['@yearly', '0 3 29 2 *', 'R//PT1S', 'R/2030-01-31T00:00:00/P1M'].filter(refused), []);
+  });
+
   it('is refused with the key that is wrong', () => {
     for (const [backup, message] of [
       [{ schedule: 'often' }, /backup\.schedule: "often" is not a schedule/],
       [{ schedule: '@daily', timeZone: 'Mars' }, /backup\.timeZone: .*Mars/],
       [{ timeZone: 'UTC' }, /backup\.timeZone: has no effect without schedule/],
+      [{ verifyEvery: 60 }, /backup\.verifyEvery: has no effect without verify/],
       [{ files: false }, /backup\.files: can be false only with dump/],
       [{ dump: 'x', service: 'db' }, /backup\.service: is only for a document with `kind: volume`/],
       [{ timezone: 'UTC' }, /backup: unknown key "timezone": write timeZone/],

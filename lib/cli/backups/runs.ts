@@ -15,6 +15,8 @@ const { methods } = backupsService;
 const POLL_MS = 250;
 /** An election does not end the wait. */
 const PATIENCE_MS = 60_000;
+/** A volume whose schedule has ended is overdue even right after a backup. */
+const SAVED = new Set(['ok', 'overdue']);
 const MAINTENANCE = {
   check: 'Read all data of the backups, and verify it',
   prune: 'Remove the backups that the retention does not keep, and free their space',
@@ -102,7 +104,7 @@ async function follow(
       items.map((one) => `${printable(`${one.name}: ${resultText(one)}`)}\n`).join('') ||
       'there is nothing to do\n',
   );
-  return items.every(({ requested, state }) => requested || state === 'ok' || state === 'empty')
+  return items.every(({ requested, state }) => requested || SAVED.has(state) || state === 'empty')
     ? EXIT.done
     : EXIT.endedBadly;
 }
@@ -116,7 +118,8 @@ function progressText(items: readonly api.BackupSubject[]): string {
 
 function resultText({ requested, state, message, bytes }: api.BackupSubject): string {
   if (requested) return 'requested';
-  if (state === 'ok') return bytes === 0 ? 'done' : `saved ${formatSize(bytes)}${message && `; ${message}`}`;
+  if (SAVED.has(state))
+    return bytes === 0 ? 'done' : `saved ${formatSize(bytes)}${message && `; ${message}`}`;
   if (state === 'empty') return 'has no files to save';
   if (state === 'inconsistent') return `saved, but inconsistent: ${message}`;
   return state === 'failed' ? `failed: ${message}` : 'given up, because the settings of backups were changed';

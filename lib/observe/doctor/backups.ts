@@ -93,6 +93,13 @@ function subjectFindings(
       manualOption('A database may not start from it; see docs/guides/backups.md#databases.'),
     );
   if (state !== 'overdue') return [];
+  if (!running && message !== '' && (nextMs === 0 || nextMs > nowMs))
+    return finding(
+      'backup-overdue',
+      `No further backup of ${what} is planned`,
+      message,
+      manualOption("Change `backup.schedule`, or the cluster's with `tepui backups configure --schedule`."),
+    );
   const cause = running ? 'it is still running' : 'it waits for other backups, a move or a restore';
   return finding(
     'backup-overdue',

@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { TepuiError } from '../../base/index.js';
 import { currentState, updateRecords } from '../../replica/index.js';
 import { Repository, checkStorage, clusterAccess } from '../../restic/index.js';
-import { parseSchedule } from '../../spec/index.js';
+import { parseSchedule, repetitionFault } from '../../spec/index.js';
 import { required, type api } from '../../wire/index.js';
 import { checkLevel, mastersBelowIn } from '../api/levels.js';
 import {
@@ -126,6 +126,8 @@ function mergeSettings(
   const [schedule, timeZone] = [request.schedule || former.schedule, request.time_zone || former.timeZone];
   const next = parseSchedule(schedule, timeZone, 0);
   if (next(next(nowMs) ?? nowMs) === null) refuse('the schedule must repeat; write one such as "0 3 * * *"');
+  const fault = schedule === former.schedule ? null : repetitionFault(schedule, timeZone);
+  if (fault !== null) refuse(`the schedule ${fault}`);
   const {
     last = former.keep.last,
     daily = former.keep.daily,

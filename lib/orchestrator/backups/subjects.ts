@@ -29,6 +29,9 @@ const EVERY_MS = { cluster: HOUR_MS, prune: DAY_MS, check: 7 * DAY_MS } as const
 const FIRST_AFTER_MS = 5 * MINUTE_MS;
 const OVERDUE_MS = { waiting: HOUR_MS, running: 12 * HOUR_MS } as const;
 const FIRST_RETRY_MS = 30_000;
+const LONGEST_WAIT_MS = 367 * DAY_MS;
+const UNSCHEDULED =
+  'its schedule has no further time within a year. Set one that repeats, such as "0 3 * * *"';
 
 export interface Subject {
   readonly kind: 'volume' | 'cluster' | 'prune' | 'check';
@@ -144,6 +147,11 @@ function nextSlotMs({ kind, volume }: Subject, settings: Settings, afterMs: numb
   return parseSchedule(schedule, timeZone, 0)(afterMs) ?? Infinity;
 }
 
+/** Release 0.3.0 accepted schedules that end, and a schedule may begin in a far year. */
+function isUnscheduled(nextMs: number, nowMs: number): boolean {
+  return nextMs > nowMs + LONGEST_WAIT_MS;
+}
+
 export function subjectStatus(
   subject: Subject,
   settings: Settings | undefined,
@@ -159,6 +167,7 @@ export function subjectStatus(
     message:
       active?.failure?.message ??
       active?.last?.inconsistency ??
+      (active && isUnscheduled(nextMs, nowMs) ? UNSCHEDULED : undefined) ??
       (active?.last?.withoutDump ? 'no dump was made, since no instance was running' : ''),
     last_at_ms: history?.last?.startedMs ?? 0,
     last_consistent_at_ms: history?.lastConsistentMs ?? 0,
@@ -193,6 +202,7 @@ function stateOf(subject: Subject, settings: Settings | undefined, nowMs: number
     return 'overdue';
   if (history.last === undefined) return 'none';
   if (history.last.inconsistency !== undefined) return 'inconsistent';
+  if (isWanted(subject) && isUnscheduled(plannedMs, nowMs)) return 'overdue';
   return history.last.empty === true ? 'empty' : 'ok';
 }
 

@@ -47,6 +47,17 @@ export function scheduleFault(schedule: string, timeZone: string): string | null
   }
 }
 
+const FAR_FUTURE_MS = Date.UTC(2200, 0);
+
+/** Why a valid schedule does not do for backups, or null. */
+export function repetitionFault(schedule: string, timeZone: string): string | null {
+  const next = parseSchedule(schedule, timeZone, 0);
+  const second = next(next(0) ?? 0) ?? Infinity;
+  return second < FAR_FUTURE_MS && next(FAR_FUTURE_MS) !== null
+    ? null
+    : 'must repeat, and never end; write one such as "0 3 * * *"';
+}
+
 const LONG_NAME =
   /\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|tues|weds|thurs?|january|february|march|april|june|july|august|sept(?:ember)?|october|november|december)\b/gi;
 

@@ -53,6 +53,25 @@ describe("a volume's backup", () => {
     assert.equal(dueMs(volume('v', { requested: true }, { backup: false }), SETTINGS), Infinity);
   });
 
+  it('is overdue, with the cause, if its stored schedule has ended or begins in a far year', () => {
+    for (const schedule of [
+      '2030-01-01T00:00:00',
+      'R2/2029-01-01T00:00:00/P1D',
+      'R/2050-01-01T00:00:00/P1D',
+    ]) {
+      const { state, message } = subjectStatus(
+        volume('v', SAVED, { backup: { schedule } }),
+        SETTINGS,
+        at('02T04:00'),
+      );
+      assert.match(`${state}: ${message}`, /^overdue: its schedule has no further time/);
+    }
+    assert.equal(
+      subjectStatus(volume('v', SAVED), { ...SETTINGS, schedule: '@yearly' }, at('02T04:00')).state,
+      'ok',
+    );
+  });
+
   it('is tried again after 30 s, and then at least every 30 minutes', () => {
     const delay = (count: number) =>
       dueMs(volume('v', { failure: { atMs: 0, count, message: '' } }), SETTINGS) / 1000;
