@@ -189,6 +189,8 @@ export class Agent {
       containers,
       nested,
       locator: parts.locator,
+      sandboxRecords: parts.sandboxRecords,
+      maxLogFiles: this.options.logs?.maxFiles ?? Infinity,
       transfers: parts.transfers,
       backups: parts.backups,
       drills: parts.drills,

@@ -82,7 +82,15 @@ export type { GangQueue, JobRun, Jobs, JobStatus, JobTask } from './jobs.js';
 export type { ForwardOptions, PortForward } from './forward/port-forward.js';
 export { pickInstance } from './instances.js';
 export type { Logs } from './logs/logs.js';
-export type { LogEvent, LogLine, LogSource, MergeOptions } from './logs/types.js';
+export type {
+  LogEvent,
+  LogGap,
+  LogLine,
+  LogSource,
+  MergeOptions,
+  SearchEvent,
+  SearchOptions,
+} from './logs/types.js';
 export type { Found } from './reads.js';
 export type { LogOptions, TaskFiles } from './task-files.js';
 export type { SnapshotSink } from './snapshot.js';

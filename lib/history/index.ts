@@ -3,3 +3,15 @@ export type { HistoryPlan, RouteOwners } from './plan.js';
 export { StoreSet } from './store-set.js';
 export { Store, type StoreAddress, type StoreKind, type StoreState } from './store.js';
 export { ShippingSwitch, type Shipping } from './shipping-switch.js';
+export {
+  KEY_PATTERN,
+  MOST_TASKS,
+  SEARCH_QUESTION_START,
+  keyAfter,
+  keyBefore,
+  keyTimeMs,
+  mergeMatches,
+  requestKey,
+  sortKey,
+} from './search.js';
+export type { Match, Matches, PageRange, SearchQuestion, TargetsAnswer, TaskSelector } from './search.js';

@@ -23,6 +23,7 @@ import { MasterShutdown } from './reboots/master-shutdown.js';
 import { RebootTurns } from './reboots/turns.js';
 import { routesHandlers } from './routes/handlers.js';
 import { TrafficSurvey } from './routes/traffic-survey.js';
+import { SearchTurns } from './search/turns.js';
 import type { ObservedMaster } from './source.js';
 import { Recorder } from './timeline/recorder.js';
 import { Timeline } from './timeline/timeline.js';
@@ -41,6 +42,7 @@ export interface ObserverOptions extends ObservedMaster {
 const LEVELS = ['debug', 'info', 'warn', 'error', 'default'];
 const LONGEST_LEVEL_MS = 7 * 86_400_000;
 const PROCESS_MS = 4000;
+const [TIMELINE_MS, SEARCH_MS] = [3000, 6000];
 
 /** One master's metrics, history and traces, and its Diagnostics service. */
 export class Observer {
@@ -53,6 +55,7 @@ export class Observer {
   private readonly recorder: Recorder;
   private readonly peers: Peers<PeerQuestion>;
   private readonly timeline: Timeline;
+  private readonly searches: SearchTurns = new SearchTurns();
 
   constructor(options: ObserverOptions) {
     this.options = options;
@@ -93,8 +96,21 @@ export class Observer {
       doctor: (_request, { access }) =>
         examine(this.options, this.peers, this.timeline, this.traffic, access),
       whatIf: (request, caller) => answerWhatIf(this.options, request, caller),
-      timeline: (request, { access }) => this.timeline.answer(request, access),
-      searchLogs: () => Promise.reject(new TepuiError('UNSUPPORTED', 'this master cannot search logs')),
+      timeline: (request, caller) =>
+        this.options.history.stores('logs').length === 0
+          ? this.timeline.answer(request, caller.access)
+          : this.searches.run(caller, TIMELINE_MS, (signal) =>
+              this.timeline.answer(request, caller.access, {
+                stores: this.options.history.stores('logs'),
+                signal,
+              }),
+            ),
+      searchLogs: async (request, caller) => {
+        const { searchLogs } = await import('./search/search.js');
+        return this.searches.run(caller, SEARCH_MS, (signal) =>
+          searchLogs(this.options, this.traffic, request, caller.access, signal),
+        );
+      },
       containerSupport: (request) => containerSupport(this.options, request),
       logLevel: async (request) => this.askProcess(request, levelQuestion(request)),
       supportFiles: (request) => this.askProcess(request, { kind: 'support-files' }),

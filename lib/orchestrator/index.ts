@@ -23,6 +23,7 @@ export { StandbyImageFeed, imageHolders } from './host/standby-images.js';
 export { spawnWorker } from './host/thread.js';
 export { OrchestratorView } from './host/view.js';
 export { jobsHandlers } from './jobs/handlers.js';
+export { desiredOf as desiredJob } from './jobs/records.js';
 export { readLastRuns, type LastRun } from './jobs/last-runs.js';
 export { usesClusterNetwork } from './launch/network.js';
 export {

@@ -243,6 +243,20 @@ describe('the requests of routes, with one load balancer for each version of HAP
     );
   });
 
+  it('--grep and --until select from the same requests, forwards and backwards', async () => {
+    const all = await log('red/shop');
+    const sorted = (entries: readonly MergedEntry[]): string[] =>
+      entries.map((one) => JSON.stringify(one)).sort();
+    assert.deepEqual(sorted(await log('red/shop --until now', tokens.red)), sorted(all));
+    assert.deepEqual(
+      sorted(await log('red/ --grep shop.test -n 1000')),
+      sorted(all.filter(({ url }) => url.includes('shop.test'))),
+    );
+    const { timeMs } = all.at(-1)!;
+    const earlier = await log(`red/shop -n 1000 --until ${new Date(timeMs).toISOString()}`);
+    assert.deepEqual(sorted(earlier), sorted(all.filter((one) => one.timeMs < timeMs)));
+  });
+
   it('--follow prints each request once, across a reload and a takeover', async () => {
     const follower = new TepuiProcess([
       'logs',

@@ -36,6 +36,7 @@ const SEPARATE = [
   built('upgrade/root-in-images'),
   built('upgrade/shutdown'),
   built('upgrade/supervisor'),
+  built('upgrade/log-search'),
   built('upgrade/typed-launches'),
   built('upgrade/volume-xattrs'),
 ];

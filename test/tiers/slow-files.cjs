@@ -125,6 +125,7 @@ const NIGHTLY_ONLY = [
   'processes/restored-cluster',
   'processes/launcher',
   'processes/load-generator',
+  'processes/log-search',
   'processes/marathon-calls',
   'processes/members',
   'processes/mesos-tools',

@@ -4,6 +4,7 @@ const { common, share } = require('./options.cjs');
 const FILES = [
   'commit',
   'grants',
+  'log-search',
   'rollback',
   'rollback-services',
   'rolling',

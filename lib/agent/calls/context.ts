@@ -8,6 +8,7 @@ import type { Barrier } from '../gangs/barrier.js';
 import type { HostMonitor } from '../host/monitor.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Locator } from '../logs/locator.js';
+import type { SandboxRecords } from '../logs/records.js';
 import type { AgentFolder } from '../names.js';
 import type { NestedContainers } from '../nested/containers.js';
 import type { ClusterNetwork } from '../network/cluster-network.js';
@@ -25,6 +26,9 @@ export interface CallContext {
   readonly containers: Containers;
   readonly nested: NestedContainers;
   readonly locator: Locator;
+  readonly sandboxRecords: SandboxRecords;
+  /** How many files of a stream rotation keeps. */
+  readonly maxLogFiles: number;
   readonly declaredVolumes: DeclaredVolumes;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;

@@ -160,7 +160,7 @@ export function openNewestFirst(
 }
 
 /** The inode survives a rename. A digest of the bytes before the offset shows if it was truncated, or reused for a newer file. */
-function cursorOf(file: OpenFile, offset: number): string {
+export function cursorOf(file: OpenFile, offset: number): string {
   const length = Math.min(offset, FINGERPRINT_BYTES);
   const digest = createHash('sha256')
     .update(readAt(file, offset - length, length))

@@ -17,6 +17,8 @@ export interface SandboxRecord extends SandboxDescription {
 export class SandboxRecords {
   /** Hears of a record that is new, or whose sandbox is about to be deleted. */
   listener: ((record: SandboxRecord, isDeleted: boolean) => void) | undefined;
+  /** The latest end of a task whose sandbox is deleted, or has no record. The time of a file keeps it. */
+  deletedUntilMs = 0;
   private readonly folder: AgentFolder;
   private readonly directory: string;
   private readonly logger: Logger;
@@ -41,9 +43,11 @@ export class SandboxRecords {
     this.realTasks = fs.existsSync(tasks) ? fs.realpathSync(tasks) : tasks;
     this.attempt(() => {
       fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 });
+      this.deletedUntilMs = fs.statSync(`${this.directory}.deleted`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
       const unused = new Set(fs.readdirSync(this.directory).map((name) => path.join(this.directory, name)));
       for (const sandbox of listSandboxes(this.folder))
         if (unused.delete(this.fileOf(sandbox))) this.attempt(() => this.read(sandbox, !inUse.has(sandbox)));
+        else if (!inUse.has(sandbox)) this.noteLoss(sandbox);
       for (const file of unused) fs.rmSync(file);
     });
     for (const [sandbox, describe] of inUse)
@@ -79,6 +83,19 @@ export class SandboxRecords {
     this.records.delete(sandbox);
     this.listener?.(record, true);
     this.attempt(() => fs.rmSync(this.fileOf(sandbox), { force: true }));
+    this.noteLoss(sandbox);
+  }
+
+  /** In whole minutes, so that a busy agent seldom writes it. */
+  private noteLoss(sandbox: string): void {
+    this.attempt(() => {
+      const endedMs = fs.lstatSync(sandbox, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+      if (endedMs <= this.deletedUntilMs) return;
+      const until = new Date(Math.ceil(Math.min(endedMs, Date.now()) / 60_000) * 60_000);
+      this.deletedUntilMs = until.getTime();
+      fs.writeFileSync(`${this.directory}.deleted`, '');
+      fs.utimesSync(`${this.directory}.deleted`, until, until);
+    });
   }
 
   private read(sandbox: string, ended: boolean): void {

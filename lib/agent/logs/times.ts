@@ -148,6 +148,13 @@ export class OutputTimes {
     return this.marks(file, at, 1)[0]?.offset ?? file.stats.size;
   }
 
+  /** When the byte at `offset` was written; 0 if that is not known. */
+  timeAt(file: OpenFile, offset: number): number {
+    const after = this.search(file, (mark) => mark.offset > offset);
+    const [mark] = after === 0 ? [] : this.marks(file, after - 1, 1);
+    return mark?.restart === false ? mark.time_ms : 0;
+  }
+
   /** The offsets at which a new process began, the newest first. Ask for newer files first. */
   restarts(file: OpenFile): number[] {
     const index = this.indexOf(file);

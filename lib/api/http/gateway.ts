@@ -30,7 +30,9 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
   const body = await exchange.readBody();
   if (body === null) return;
   const { method, handler } = found;
-  const { caller } = exchange;
+  // A change is made even if its client does not wait for the answer.
+  const isGone = (): boolean => method.readOnly === true && exchange.request.socket.destroyed;
+  const caller = { ...exchange.caller, isGone };
   exchange.takeTime();
   try {
     // With an authority, the handler asks for the request once it has admitted the caller.

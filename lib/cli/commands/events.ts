@@ -1,14 +1,17 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { TepuiError } from '../../base/index.js';
 import type { Operator, OperatorEvent } from '../../client/index.js';
 import { addClientFlags, wholeNumber, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { agentJson, frameworkJson, taskJson } from '../shapes.js';
 import { unreachableError } from '../trouble.js';
+import { showTimeline } from './timeline.js';
 import { withOperator } from './with-operator.js';
 
 interface EventsFlags extends ClientFlags {
   readonly after?: string;
+  readonly since?: string;
+  readonly until?: string;
 }
 
 export function addEvents(program: Command, run: Run): void {
@@ -16,12 +19,17 @@ export function addEvents(program: Command, run: Run): void {
     .command('events')
     .description('Stream changes to agents, frameworks and tasks, across failovers, until Ctrl-C');
   addClientFlags(command)
-    .option('--after <index>', 'start after this index (default: now)')
+    .addOption(
+      new Option('--after <index>', 'start after this index (default: now)').conflicts(['since', 'until']),
+    )
+    .option('--since <time>', 'list the past events from this time on instead, as `tepui timeline` does')
+    .option('--until <time>', 'list the past events before this time instead')
     .action((flags: EventsFlags) => run(flags, showEvents));
 }
 
 function showEvents(context: Context<EventsFlags>): Promise<number> {
-  const { after } = context.flags;
+  const { after, since, until } = context.flags;
+  if ((since ?? until) !== undefined) return showTimeline(context, []);
   const afterIndex = after === undefined ? 0 : wholeNumber('--after', after, 0);
   return withOperator(context, async (operator) => {
     // The feed tries for ever: without this, wrong addresses would look like a cluster where nothing happens.

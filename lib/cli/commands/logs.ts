@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import type { LogEvent, MergeOptions, Operator } from '../../client/index.js';
+import type { Operator, SearchEvent, SearchOptions } from '../../client/index.js';
 import { addClientFlags, wholeNumber, type Context, type Run } from '../context.js';
-import { pastTimeFlag } from '../durations.js';
+import { spanFlags } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { FRAMEWORK_FLAG } from '../find-task.js';
 import { LogPrinter } from '../logs/printer.js';
-import { findLogTarget, sourceOf } from '../logs/target.js';
+import { findLogTarget, sourceOf, type LogTarget } from '../logs/target.js';
 import { printable } from '../table.js';
 import { copyLogs, patienceMs, type LogsFlags } from './files.js';
 import { untilInterrupted, withOperator } from './with-operator.js';
@@ -15,6 +15,10 @@ interface MergeFlags extends LogsFlags {
   readonly access?: boolean;
   readonly stdout?: boolean;
   readonly since?: string;
+  readonly until?: string;
+  readonly grep?: string;
+  readonly agent?: string;
+  readonly system?: boolean;
   readonly previous?: boolean;
   readonly prefix?: boolean;
   readonly timestamps?: boolean;
@@ -22,30 +26,56 @@ interface MergeFlags extends LogsFlags {
 
 export function addLogs(program: Command, run: Run): void {
   addClientFlags(program.command('logs').description('Print the output of a service, job, group or task'))
-    .argument('<name>', 'a service or job, a group such as shop/, or the id or name of a task')
+    .argument('[name]', 'a service or job, a group such as shop/, or the id or name of a task')
     .option(...FRAMEWORK_FLAG)
     .option('-f, --follow', 'keep printing, also after restarts and replacements')
-    .option('-n, --tail <lines>', 'start this many lines before the end of each stream')
-    .option('--since <time>', 'only what was written in the last 10m, or since 2030-01-31T12:00:00Z')
+    .option(
+      '-n, --tail <lines>',
+      'the last lines of each stream; with --grep or --until, of the whole answer',
+    )
+    .option(
+      '--since <time>',
+      'from this time on, with ended tasks: 10m, 02:00, "yesterday 23:00" or 2030-01-31T12:00:00Z',
+    )
+    .option('--until <time>', 'only what was written before this time')
+    .option('--grep <text>', 'only lines that contain this text, literally and with its case')
+    .option('--agent <agent>', 'only lines from this agent or host; the name is then optional')
+    .option(
+      '--system',
+      'print the logs of all masters and agents, or of the one named; needs the package history',
+    )
     .option('-p, --previous', 'the output of the process or instance that failed last')
     .option('--access', 'print the requests to the routes of a service or group, from all load balancers')
     .option('--stdout', 'print only stdout')
     .option('--stderr', 'print only stderr')
     .option('--prefix', 'merge both streams and begin each line with its task, even if there is only one')
     .option('--timestamps', 'begin each line with the time at which it was written')
-    .action((name: string, flags: MergeFlags) => run(flags, (context) => logs(context, name)));
+    .action((name: string | undefined, flags: MergeFlags) =>
+      run(flags, (context) => logs(context, name ?? '')),
+    );
 }
 
 function logs(context: Context<MergeFlags>, name: string): Promise<number> {
   const { flags } = context;
   const options = mergeOptions(flags);
-  if (flags.access === true) return accessLog(context, name, options);
+  if (name === '' && flags.system !== true && flags.agent === undefined)
+    throw new TepuiError('USAGE', "missing required argument 'name': give a service, job, group or task");
+  if (flags.access === true || flags.system === true || flags.agent !== undefined)
+    return otherLog(context, name, options);
   const needsLines =
-    [flags.since, flags.previous, flags.prefix, flags.timestamps].some((one) => one !== undefined) ||
+    [flags.since, flags.until, flags.grep, flags.previous, flags.prefix, flags.timestamps].some(
+      (one) => one !== undefined,
+    ) ||
     (flags.stdout === true && flags.stderr === true);
   return withOperator(context, (operator) =>
     untilInterrupted(context, async (signal) => {
-      const target = await findLogTarget(operator, name, flags);
+      const target = await findLogTarget(operator, name, flags).catch((error: unknown) => {
+        if (error instanceof TepuiError && error.code === 'UNKNOWN_TASK' && flags.previous !== true)
+          return error;
+        throw error;
+      });
+      if (target instanceof TepuiError || (isSearch(flags) && flags.previous !== true))
+        return search(context, operator, name, target, { ...options, signal });
       if (target.kind === 'workload')
         return print(context, name, operator.logs.of(name, { ...options, signal }), () =>
           lastFailure(operator, name),
@@ -70,28 +100,83 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
   );
 }
 
-async function accessLog(context: Context<MergeFlags>, name: string, options: MergeOptions): Promise<number> {
+function isSearch({ since, until, grep }: MergeFlags): boolean {
+  return (since ?? until ?? grep) !== undefined;
+}
+
+/** `target` is an error if the masters do not know the name. It is thrown if no agent or store knows it either. */
+function search(
+  context: Context<MergeFlags>,
+  operator: Operator,
+  name: string,
+  target: LogTarget | TepuiError,
+  options: SearchOptions,
+): Promise<number> {
+  if (!(target instanceof TepuiError) && target.kind !== 'workload') {
+    const tasks = target.kind === 'tasks' ? target.tasks : [target.task];
+    const events = operator.logs.search(
+      name,
+      { ...options, framework: tasks[0]!.frameworkId },
+      tasks.map(sourceOf),
+    );
+    return print(context, tasks[0]!.name, events);
+  }
+  async function* events(): AsyncGenerator<SearchEvent, void> {
+    for await (const event of operator.logs.search(name, options)) {
+      if (event.kind === 'sources' && event.sources.length === 0) {
+        if (target instanceof TepuiError) throw target;
+        if (!(await operator.logs.exists(name)))
+          throw new TepuiError(
+            'UNKNOWN_SERVICE',
+            `no service or job is in the group ${JSON.stringify(name)}`,
+          );
+      }
+      yield event;
+    }
+  }
+  return print(context, name, events(), () => lastFailure(operator, name));
+}
+
+async function otherLog(context: Context<MergeFlags>, name: string, options: SearchOptions): Promise<number> {
+  const { flags } = context;
+  if (flags.access === true && flags.system === true)
+    throw new TepuiError('USAGE', '--access and --system are different logs; give one of them');
+  const kind = flags.access === true ? 'access' : flags.system === true ? 'system' : 'output';
   const other = (['previous', 'stdout', 'stderr', 'framework'] as const).find(
-    (flag) => context.flags[flag] !== undefined,
+    (flag) => flags[flag] !== undefined,
   );
-  if (other !== undefined)
+  if (other !== undefined && kind !== 'output')
     throw new TepuiError(
       'USAGE',
-      `--${other} selects the output of tasks, so it cannot be combined with --access`,
+      `--${other} selects the output of tasks, so it cannot be combined with --${kind}`,
     );
+  if (other === 'previous')
+    throw new TepuiError('USAGE', '--previous cannot be combined with --agent; name the task');
   const { printAccessLog } = await import('../logs/access.js');
+  const { printSearch } = await import('../logs/search.js');
   return withOperator(context, (operator) =>
-    untilInterrupted(context, (signal) => printAccessLog(context, operator, name, { ...options, signal })),
+    untilInterrupted(context, (signal) =>
+      kind === 'access' && !isSearch(flags) && flags.agent === undefined
+        ? printAccessLog(context, operator, name, { ...options, signal })
+        : printSearch(context, operator, { kind, name, host: flags.agent ?? '' }, { ...options, signal }),
+    ),
   );
 }
 
 async function print(
   context: Context<MergeFlags>,
   name: string,
-  events: AsyncIterable<LogEvent>,
+  events: AsyncIterable<SearchEvent>,
   failure?: () => Promise<string | undefined>,
 ): Promise<number> {
-  const printer = new LogPrinter(context.io, name, context.flags);
+  const { flags } = context;
+  // The released JSON of one task has only the text of its stdout.
+  const hasAllFields = context.json && (flags.until ?? flags.grep) !== undefined;
+  const printer = new LogPrinter(context.io, name, {
+    ...flags,
+    showsMissing: isSearch(flags),
+    ...(hasAllFields && { prefix: true }),
+  });
   try {
     for await (const event of events) await printer.print(event);
   } finally {
@@ -112,7 +197,13 @@ function mergeOptions({
   stderr = false,
   tail,
   since,
-}: MergeFlags): MergeOptions {
+  until,
+  grep,
+  framework,
+}: MergeFlags): SearchOptions {
+  if (follow && until !== undefined)
+    throw new TepuiError('USAGE', '--until ends the output, so it cannot be combined with --follow');
+  const tailKey = (until ?? grep) === undefined || previous ? 'tailLines' : 'lastLines';
   if (follow && previous)
     throw new TepuiError(
       'USAGE',
@@ -122,7 +213,9 @@ function mergeOptions({
     follow,
     previous,
     ...(stdout === stderr ? {} : { streams: [stdout ? 'stdout' : 'stderr'] }),
-    ...(tail === undefined ? {} : { tailLines: wholeNumber('--tail', tail, 0) }),
-    ...(since === undefined ? {} : { sinceMs: pastTimeFlag('--since', since) }),
+    ...(tail === undefined ? {} : { [tailKey]: wholeNumber('--tail', tail, 0) }),
+    ...spanFlags(since, until),
+    ...(grep !== undefined && { text: grep }),
+    ...(framework !== undefined && { framework }),
   };
 }

@@ -37,6 +37,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui rollout promote web',
   'tepui logs web -f',
   'tepui logs shop/ --since 10m',
+  'tepui logs web --since 23:00 --until 02:00 --grep timeout',
   'tepui logs web --previous',
   'tepui logs web --access -n 20',
   'tepui routes list',

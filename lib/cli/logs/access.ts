@@ -9,7 +9,7 @@ import { printable } from '../table.js';
 import { AccessMerge, type MergedEntry, type ServicePage } from './access-merge.js';
 
 const POLL_MS = 1000;
-const PASSING_FAULTS: readonly string[] = ['NO_LEADER', 'UNREACHABLE', 'DEADLINE', 'OVERLOADED'];
+export const PASSING_FAULTS: readonly string[] = ['NO_LEADER', 'UNREACHABLE', 'DEADLINE', 'OVERLOADED'];
 
 export async function printAccessLog(
   context: Context,
@@ -76,7 +76,7 @@ async function findServices(operator: Operator, written: string): Promise<string
   return group.length === 0 ? [name] : group.map((one) => one.name);
 }
 
-function formatEntry({
+export function formatEntry({
   timeMs,
   service,
   client,

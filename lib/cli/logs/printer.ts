@@ -1,9 +1,10 @@
 import { TepuiError } from '../../base/index.js';
-import type { LogEvent, LogLine, LogSource } from '../../client/index.js';
+import type { LogEvent, LogLine, LogSource, SearchEvent } from '../../client/index.js';
 import { paint, wantsColours, withColours } from '../colours.js';
 import { EXIT } from '../exit.js';
 import type { CliIo } from '../io.js';
 import { printable } from '../table.js';
+import { printGap } from './gaps.js';
 import { safeLines } from './safe-text.js';
 
 export interface PrintFlags {
@@ -14,10 +15,19 @@ export interface PrintFlags {
   readonly timestamps?: boolean;
   readonly stdout?: boolean;
   readonly stderr?: boolean;
+  /** With `json`: what is missing of a task is a line of the output too. */
+  readonly showsMissing?: boolean;
 }
 
 const BUFFER_BYTES = 64 << 10;
 const PREFIX_COLOURS = ['cyan', 'green', 'yellow', 'magenta', 'blue'] as const;
+const CAUSES = {
+  skipped: 'rotation',
+  untimed: 'untimed',
+  'tail-cut': 'limit',
+  failed: 'agent',
+  retrying: 'agent',
+} as const;
 const NO_TIME = '-'.padEnd(24);
 
 /**
@@ -43,10 +53,13 @@ export class LogPrinter {
     this.flags = flags;
   }
 
-  async print(event: LogEvent): Promise<void> {
+  async print(event: SearchEvent): Promise<void> {
     if (event.kind === 'line') this.line(event);
     else if (event.kind === 'sources') this.sources(event.sources);
-    else this.trouble(event);
+    else if (event.kind === 'gap') {
+      this.flush();
+      printGap(this.io, this.flags.json === true, event);
+    } else this.trouble(event);
     if (this.bufferedBytes >= BUFFER_BYTES) this.flush();
     await this.io.outDrained();
   }
@@ -107,7 +120,7 @@ export class LogPrinter {
     labelled: boolean,
     isResult: boolean,
   ): string {
-    const colour = PREFIX_COLOURS[this.labels.get(taskId)! % PREFIX_COLOURS.length]!;
+    const colour = PREFIX_COLOURS[(this.labels.get(taskId) ?? 0) % PREFIX_COLOURS.length]!;
     const label = `${printable(taskId).padEnd(this.width)} | `;
     const colours = wantsColours(this.io) && (isResult || this.io.terminals?.err === true);
     const painted = colours ? withColours(this.io, () => paint(colour, label)) : label;
@@ -120,33 +133,36 @@ export class LogPrinter {
 
   private trouble(event: Exclude<LogEvent, { kind: 'line' | 'sources' }>): void {
     const { taskId, name } = event.source;
+    const say = (text: string, key?: string): void => this.say(text, key, CAUSES[event.kind]);
     if (event.kind === 'tail-cut')
-      return this.say(
+      return say(
         `the last lines of ${taskId} are too large for --tail, so fewer follow; omit --tail to get all output`,
       );
     if (!('error' in event))
-      return this.say(
+      return say(
         event.kind === 'skipped'
           ? `some output of ${taskId} was deleted by rotation before it was read`
           : `${taskId} has output without times, which is shown in full: its agent or task supervisor is too old, or does not rotate logs`,
         event.kind === 'untimed' ? `untimed ${taskId}` : undefined,
       );
     const { error } = event;
-    if (event.kind === 'retrying') return this.say(`${error.message}; still trying`, error.message);
+    if (event.kind === 'retrying') return say(`${error.message}; still trying`, error.message);
     this.failures.set(taskId, error);
     // Its error ends the command.
     if (this.labels.size === 1 && !this.hasPrinted && this.flags.follow !== true) return;
     const isDenied = error instanceof TepuiError && error.code === 'PERMISSION_DENIED';
     const subject = isDenied ? name : taskId;
-    this.say(`cannot read ${subject}: ${error.message}`, `failed ${subject}`);
+    say(`cannot read ${subject}: ${error.message}`, `failed ${subject}`);
   }
 
   /** Only once for each `key`. */
-  private say(text: string, key?: string): void {
+  private say(text: string, key?: string, cause?: string): void {
     if (key !== undefined && this.said.has(key)) return;
     if (key !== undefined) this.said.add(key);
     this.flush();
-    this.io.err(`tepui: ${printable(text)}\n`);
+    const { json = false, showsMissing = false } = this.flags;
+    if (cause === undefined) this.io.err(`tepui: ${printable(text)}\n`);
+    else printGap(this.io, json && showsMissing, { cause, message: text });
   }
 
   /** Lines that come together are written together. */

@@ -14,3 +14,5 @@ export { Framework } from '../framework.js';
 export { hasEnded } from '../tasks.js';
 export { isRepeatable } from '../refusals.js';
 export { camel } from '../camel.js';
+export { LogPages, logQuery, type LogQuery } from '../logs/pages.js';
+export { LONGEST_LINE_BYTES, endOfLine } from '../logs/lines.js';

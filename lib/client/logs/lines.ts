@@ -1,6 +1,6 @@
 import type { api } from '../../wire/index.js';
 
-const LONGEST_LINE_BYTES = 64 << 10;
+export const LONGEST_LINE_BYTES: number = 64 << 10;
 const LINE_FEED = 0x0a;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
@@ -46,7 +46,7 @@ export class LineSplitter {
 }
 
 /** 0 if the line goes on. A long one is not cut inside a character of UTF-8. */
-function endOfLine(data: Buffer): number {
+export function endOfLine(data: Buffer): number {
   const end = data.indexOf(LINE_FEED) + 1;
   if (end > 0 ? end <= LONGEST_LINE_BYTES : data.length <= LONGEST_LINE_BYTES) return end;
   let cut = LONGEST_LINE_BYTES;

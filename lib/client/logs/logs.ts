@@ -3,9 +3,10 @@ import { present, type AskAgent } from '../task-files.js';
 import type { api } from '../../wire/index.js';
 import { AgentTurns } from './agent-turns.js';
 import { Merge } from './merge.js';
-import { isTemporary, readStream, type Batch, type ReaderParts } from './reader.js';
+import { isTemporary, readStream, type Batch, type ReadOptions, type ReaderParts } from './reader.js';
+import { LogSearch } from './search.js';
 import { findTasks, findWorkloads, selectSources, sourceOf, type Cluster } from './selection.js';
-import type { LogEvent, LogSource, MergeOptions } from './types.js';
+import type { LogEvent, LogSource, MergeOptions, SearchEvent, SearchOptions, Stream } from './types.js';
 
 const LIMITS = {
   /** At the start. Each stream may hold 128 KiB. */
@@ -42,6 +43,36 @@ export class Logs {
 
   /** Of a service, a job, or a group such as `shop/`. Throws UNKNOWN_SERVICE if the caller sees none of that name. */
   async *of(name: string, options: MergeOptions = {}): AsyncGenerator<LogEvent, void> {
+    const { sources, search } = await this.select(name, options);
+    yield* this.merge(sources, options, search);
+  }
+
+  /** Of these tasks, of any framework. */
+  ofTasks(sources: readonly LogSource[], options: MergeOptions = {}): AsyncGenerator<LogEvent, void> {
+    return this.merge(sources, options);
+  }
+
+  /**
+   * Searches what the agents and the stores of `history` have of a service, job, group or task, even a deleted one.
+   * `tasks` are those that the masters know by a name that is not a service's or job's.
+   */
+  async *search(
+    name: string,
+    options: SearchOptions = {},
+    tasks?: readonly LogSource[],
+  ): AsyncGenerator<SearchEvent, void> {
+    const { sources, search } =
+      tasks === undefined && (await this.exists(name))
+        ? await this.select(name, { sinceMs: 0, ...options })
+        : { sources: tasks ?? [], search: undefined };
+    const found = new LogSearch(this.cluster, name, options);
+    yield* found.withGaps(this.merge(await found.start(sources), options, search, found));
+  }
+
+  private async select(
+    name: string,
+    options: MergeOptions,
+  ): Promise<{ sources: LogSource[]; search: Search }> {
     const { cluster } = this;
     const workloads = await findWorkloads(cluster, name);
     if (workloads.services.length + workloads.jobs.length === 0)
@@ -55,29 +86,31 @@ export class Logs {
     const known = [...rows.map(sourceOf).filter(({ ended }) => ended), ...sources].map(
       ({ taskId }) => taskId,
     );
-    yield* this.merge(sources, options, (size, pause) =>
-      newTasks(cluster, name, new Set(known), size, pause),
-    );
-  }
-
-  /** Of these tasks, of any framework. */
-  ofTasks(sources: readonly LogSource[], options: MergeOptions = {}): AsyncGenerator<LogEvent, void> {
-    return this.merge(sources, options);
+    return { sources, search: (size, pause) => newTasks(cluster, name, new Set(known), size, pause) };
   }
 
   private async *merge(
     first: readonly LogSource[],
-    options: MergeOptions,
+    options: SearchOptions,
     search?: Search,
+    past?: LogSearch,
   ): AsyncGenerator<LogEvent, void> {
     const { streams = ['stdout', 'stderr'], follow = false, signal, tailLines: _, ...rest } = options;
-    check(first, options);
+    const left = (source: LogSource, stream: Stream, given: ReadOptions): ReadOptions | null =>
+      past === undefined ? given : past.leftToRead(source, stream, given);
+    check(
+      first.filter((source) => left(source, 'stdout', options) !== null),
+      options,
+    );
     const merge = new Merge();
     const pauses = new Set<() => void>();
     const parts = this.readerParts(merge, pauses);
     const add = (sources: readonly LogSource[], given: MergeOptions): void => {
       for (const source of sources)
-        for (const stream of streams) merge.add(readStream(source, stream, given, parts), true);
+        for (const stream of streams) {
+          const read = left(source, stream, given);
+          if (read !== null) merge.add(readStream(source, stream, read, parts), true);
+        }
     };
     async function* announce(found: ReturnType<Search>): AsyncGenerator<Batch, void> {
       for await (const sources of found) {
@@ -90,6 +123,7 @@ export class Logs {
     try {
       yield { kind: 'sources', sources: first };
       if (signal?.aborted === true) return;
+      if (past !== undefined) merge.add(past.batches(), true);
       add(first, options);
       if (follow && search !== undefined)
         merge.add(announce(search(() => merge.size - 1, parts.pause)), false);
@@ -130,7 +164,9 @@ export class Logs {
   }
 }
 
-function check(sources: readonly LogSource[], { follow, previous }: MergeOptions): void {
+function check(sources: readonly LogSource[], { follow, previous, untilMs }: SearchOptions): void {
+  if (follow === true && untilMs !== undefined)
+    throw new TepuiError('INVALID_ARGUMENT', 'a span with an end cannot be followed');
   if (follow === true && previous === true)
     throw new TepuiError('INVALID_ARGUMENT', 'previous output is complete, so it cannot be followed');
   if (sources.length > LIMITS.tasks)

@@ -2,7 +2,7 @@ import { TepuiError, type ErrorCode } from '../../base/index.js';
 import { isRepeatable } from '../refusals.js';
 import type { api } from '../../wire/index.js';
 import { LineSplitter } from './lines.js';
-import type { LogEvent, LogSource, MergeOptions, Stream } from './types.js';
+import type { LogEvent, LogSource, SearchOptions, Stream } from './types.js';
 
 /** What one read brought. `more`: older output than others have may still come, so the merge waits for it. */
 export interface Batch {
@@ -17,6 +17,11 @@ export interface ReaderParts {
   readonly pause: (ms: number) => Promise<void>;
 }
 
+export interface ReadOptions extends SearchOptions {
+  /** Where to start, from the agent. */
+  readonly cursor?: string;
+}
+
 const RETRY_MS = 1000;
 const GONE: ReadonlySet<ErrorCode> = new Set(['NO_FILE', 'UNKNOWN_TASK', 'UNKNOWN_AGENT']);
 
@@ -24,14 +29,17 @@ const GONE: ReadonlySet<ErrorCode> = new Set(['NO_FILE', 'UNKNOWN_TASK', 'UNKNOW
 export async function* readStream(
   source: LogSource,
   stream: Stream,
-  { follow = false, tailLines, sinceMs = 0, previous = false }: MergeOptions,
+  options: ReadOptions,
   { read, idleMs, pause }: ReaderParts,
 ): AsyncGenerator<Batch, void> {
+  const { follow = false, tailLines, sinceMs = 0, untilMs = Infinity, text = '', previous = false } = options;
   const splitter = new LineSplitter();
   const lines = (found: ReturnType<LineSplitter['flush']>): LogEvent[] =>
-    found.map(({ timeMs, data }) => ({ kind: 'line', source, stream, timeMs, data }));
+    found
+      .filter(({ timeMs, data }) => timeMs < untilMs && (text === '' || Buffer.from(data).includes(text)))
+      .map(({ timeMs, data }) => ({ kind: 'line', source, stream, timeMs, data }));
   const timed = { since_ms: sinceMs, previous: previous && !source.ended };
-  let [cursor, isCaughtUp, isAway, isTimed] = ['', false, false, true];
+  let [cursor, isCaughtUp, isAway, isTimed] = [options.cursor ?? '', false, false, true];
   for (;;) {
     const pauseMs = isCaughtUp ? idleMs() : 0;
     await pause(isAway ? RETRY_MS : pauseMs);
@@ -63,13 +71,18 @@ export async function* readStream(
     const before = output.skipped ? splitter.flush() : [];
     const found = splitter.push(output.data, marks);
     // A prompt or a progress report is shown once nothing has followed it for a while.
-    if (isLast || (isCaughtUp && output.data.length === 0)) found.push(...splitter.flush());
-    if (isTimed && sinceMs > 0 && !isCaughtUp && found.some(({ timeMs }) => timeMs === 0)) {
+    if (isLast || (isCaughtUp && output.data.length === 0 && text === '')) found.push(...splitter.flush());
+    if (
+      isTimed &&
+      (sinceMs > 0 || untilMs < Infinity) &&
+      !isCaughtUp &&
+      found.some(({ timeMs }) => timeMs === 0)
+    ) {
       isTimed = false;
       notices.push({ kind: 'untimed', source });
     }
     yield { events: [...lines(before), ...notices, ...lines(found)], more: output.more };
-    if (isLast) return;
+    if (isLast || found.some(({ timeMs }) => timeMs >= untilMs)) return;
     ({ cursor } = output);
     isAway = false;
     isCaughtUp = !output.more;

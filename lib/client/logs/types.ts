@@ -25,6 +25,17 @@ export interface MergeOptions {
   readonly signal?: AbortSignal;
 }
 
+export interface SearchOptions extends MergeOptions {
+  /** Unix time, exclusive. It excludes `follow`. */
+  readonly untilMs?: number;
+  /** Only lines that contain this text. */
+  readonly text?: string;
+  /** The id or name of a task's framework. */
+  readonly framework?: string;
+  /** Only the last lines of the whole answer, unlike `tailLines`. */
+  readonly lastLines?: number;
+}
+
 export interface LogLine {
   readonly kind: 'line';
   readonly source: LogSource;
@@ -53,3 +64,12 @@ export type LogEvent =
       readonly source: LogSource;
       readonly error: Error;
     };
+
+/** Says what a search's answer lacks. `LogGap` in log_search.proto lists the causes. */
+export interface LogGap {
+  readonly kind: 'gap';
+  readonly cause: string;
+  readonly message: string;
+}
+
+export type SearchEvent = LogEvent | LogGap;

@@ -1,10 +1,17 @@
 import type { Event } from './event.js';
 
 /** Which events are wanted. It is plain data, so that other masters can be asked too. */
-export type Query =
+export type Query = Subjects & {
+  /** Masters of 0.3.0 ignore these three. The end is exclusive. */
+  readonly sinceMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+  readonly troubles?: boolean | undefined;
+};
+
+type Subjects =
   | { readonly of: 'cluster'; readonly notable: boolean }
   | { readonly of: 'task'; readonly name: string; readonly frameworkIds: readonly string[] | null }
-  | { readonly of: 'service' | 'job'; readonly name: string; readonly notable: boolean }
+  | { readonly of: 'service' | 'job' | 'group'; readonly name: string; readonly notable: boolean }
   | { readonly of: 'agent' | 'framework'; readonly ids: readonly string[]; readonly notable: boolean }
   /** What happened around a subject: to the cluster, and to these agents and frameworks. */
   | {
@@ -14,8 +21,15 @@ export type Query =
       readonly toMs: number;
     };
 
+export function passesFilters({ sinceMs = 0, untilMs = Infinity, troubles }: Query, event: Event): boolean {
+  return (
+    event.timeMs >= sinceMs && event.timeMs < untilMs && (troubles !== true || event.severity !== 'info')
+  );
+}
+
 export function matches(query: Query, event: Event): boolean {
   const { kind, id } = event;
+  if (!passesFilters(query, event)) return false;
   if (kind === 'task' && 'notable' in query && query.notable && event.severity === 'info') return false;
   switch (query.of) {
     case 'cluster':
@@ -29,6 +43,8 @@ export function matches(query: Query, event: Event): boolean {
     case 'service':
     case 'job':
       return kind === 'task' ? event.owner === query.name : kind === query.of && id === query.name;
+    case 'group':
+      return (kind === 'service' || kind === 'job' ? id : (event.owner ?? '')).startsWith(query.name);
     case 'agent':
       return kind === 'task'
         ? query.ids.includes(event.agentId!)

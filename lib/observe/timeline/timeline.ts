@@ -1,5 +1,6 @@
 import type { Access } from '../../auth/index.js';
 import { TepuiError } from '../../base/index.js';
+import type { Store } from '../../history/index.js';
 import type { MasterContext } from '../../master/index.js';
 import { TASK_STATE, isTerminal, type Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
@@ -8,7 +9,7 @@ import type { Peers } from '../peers.js';
 import type { PeerQuestion } from '../questions.js';
 import { keyOf, type Event } from './event.js';
 import { inOrder } from './history.js';
-import { matches, type Query } from './query.js';
+import { matches, passesFilters, type Query } from './query.js';
 import type { Recorder } from './recorder.js';
 import { SUBJECT_KINDS, lookUp, storedEventsOfTasksNamed, type SubjectKind } from './subjects.js';
 import { stateWord } from './task-events.js';
@@ -33,7 +34,7 @@ const CATCH_UP_MS = 1000;
 const OVERLAP_MS = 10_000;
 const ENDS: ReadonlySet<string> = new Set(Object.values(TASK_STATE).filter(isTerminal).map(stateWord));
 
-/** Answers from this master's history, from that of masters which have run for longer, and from the state. */
+/** Answers from this master's history, from that of masters which have run for longer, from the log stores, and from the state. */
 export class Timeline {
   private readonly context: MasterContext;
   private readonly recorder: Recorder;
@@ -45,7 +46,11 @@ export class Timeline {
     this.peers = peers;
   }
 
-  async answer(request: api.TimelineRequest, access: Access): Promise<api.TimelineReply> {
+  async answer(
+    request: api.TimelineRequest,
+    access: Access,
+    history?: { readonly stores: readonly Store[]; readonly signal: AbortSignal },
+  ): Promise<api.TimelineReply> {
     const kinds = kindsOf(request);
     const limit = request.limit === 0 ? DEFAULT_LIMIT : request.limit;
     if (limit > MAX_LIMIT)
@@ -53,13 +58,53 @@ export class Timeline {
     await this.catchUp();
     const { machine } = this.context.replica;
     const visible = visibleTo(access, machine);
-    const find = async (query: Query, stored: readonly Event[]): Promise<Recollection> => {
-      const { events, completeSinceMs } = await this.gather(query, limit + 1, visible);
-      const older = stored.filter((event) => event.timeMs < completeSinceMs && visible(event));
+    const filters = {
+      sinceMs: request.since_ms,
+      untilMs: request.until_ms || undefined,
+      troubles: request.troubles,
+    };
+    const gaps: api.LogGap[] = [];
+    const find = async (subjects: Query, stored: readonly Event[]): Promise<Recollection> => {
+      const query = { ...subjects, ...filters };
+      const wanted = (event: Event): boolean => passesFilters(query, event) && visible(event);
+      let { events, completeSinceMs } = await this.gather(query, limit + 1, wanted);
+      const neededMs =
+        events.at(-limit - 1)?.timeMs ?? ('fromMs' in query ? query.fromMs : (query.sinceMs ?? 0));
+      // Other masters fill only the time before this one started, and not what its rings have lost since.
+      if (history !== undefined && neededMs <= this.recorder.history.completeSinceMs) {
+        const { storedEvents } = await import('../search/events.js');
+        const kept = await storedEvents(history.stores, {
+          query,
+          limit: limit + 1,
+          visible,
+          access,
+          signal: history.signal,
+          gaps,
+        });
+        events = merged(events, kept.events);
+        completeSinceMs = Math.min(completeSinceMs, kept.completeSinceMs);
+      }
+      const older = stored.filter((event) => event.timeMs < completeSinceMs && wanted(event));
       return { events: merged(events, older), completeSinceMs };
     };
-    if (request.name === '')
-      return replyOf(machine, access, '', await find({ of: 'cluster', notable: request.notable }, []), limit);
+    const reply = (kind: string, found: Recollection): api.TimelineReply => ({
+      ...replyOf(machine, access, kind, found, limit),
+      gaps: [...new Map(gaps.map((gap) => [gap.message, gap])).values()],
+    });
+    const withContext = async (
+      kind: SubjectKind | 'group',
+      found: Recollection,
+    ): Promise<api.TimelineReply> => {
+      const around =
+        found.events.length === 0
+          ? []
+          : (await find(contextOf(kind, found.events.slice(-limit), request.since_ms), [])).events;
+      return reply(kind, { ...found, events: merged(found.events, around) });
+    };
+    const { name, notable } = request;
+    if (name === '') return reply('', await find({ of: 'cluster', notable }, []));
+    if (name.endsWith('/') && request.kind === '')
+      return withContext('group', await find({ of: 'group', name, notable }, []));
     for (const kind of kinds) {
       const { query, stored } = lookUp(machine, kind, request);
       let found = await find(query, stored);
@@ -67,14 +112,15 @@ export class Timeline {
         found = await find(query, await storedEventsOfTasksNamed(machine, request));
       // The tasks of a job would also pass for those of a service with its name.
       if (!found.events.some((event) => event.kind === kind) && !stored.some(visible)) continue;
-      const around =
-        found.events.length === 0 ? [] : (await find(contextOf(kind, found.events.slice(-limit)), [])).events;
-      return replyOf(machine, access, kind, { ...found, events: merged(found.events, around) }, limit);
+      return withContext(kind, found);
     }
+    // The name may be known only to a store that is down.
+    if (gaps.length > 0 && filters.sinceMs !== undefined)
+      return reply('', { events: [], completeSinceMs: this.recorder.history.completeSinceMs });
     const what = kinds.length === 1 ? kinds[0] : 'task, service, job, agent or framework';
     throw new TepuiError(
       UNKNOWN[kinds.length === 1 ? kinds[0]! : 'task'],
-      `no ${what} is called ${JSON.stringify(request.name.slice(0, 200))}`,
+      `no ${what} is called ${JSON.stringify(request.name.slice(0, 200))}${(filters.sinceMs ?? filters.untilMs) === undefined ? '' : ' in that time'}`,
     );
   }
 
@@ -146,7 +192,11 @@ function merged(some: readonly Event[], others: readonly Event[]): Event[] {
 }
 
 /** Elections explain a pause, and the agents and frameworks of tasks often explain their end. */
-function contextOf(kind: SubjectKind, events: readonly Event[]): Query {
+function contextOf(
+  kind: SubjectKind | 'group',
+  events: readonly Event[],
+  sinceMs: number | undefined,
+): Query {
   const last = events.at(-1)!;
   const isOver =
     kind === 'task' ? ENDS.has(last.event) : last.event === 'removed' || last.event === 'deleted';
@@ -158,8 +208,8 @@ function contextOf(kind: SubjectKind, events: readonly Event[]): Query {
   return {
     of: 'context',
     ids,
-    fromMs: events[0]!.timeMs,
-    toMs: isOver ? last.timeMs : Number.MAX_SAFE_INTEGER,
+    fromMs: sinceMs ?? events[0]!.timeMs,
+    toMs: isOver && kind !== 'group' ? last.timeMs : Number.MAX_SAFE_INTEGER,
   };
 }
 
@@ -169,7 +219,7 @@ function replyOf(
   kind: string,
   { events, completeSinceMs }: Recollection,
   limit: number,
-): api.TimelineReply {
+): Omit<api.TimelineReply, 'gaps'> {
   return {
     kind,
     events: events.slice(-limit).map((one) => {
@@ -190,10 +240,10 @@ function replyOf(
         severity,
         framework_id: frameworkId,
         agent_id: agentId,
+        ...(one.owner && { owner: one.owner }),
       };
     }),
     truncated: events.length > limit,
     complete_since_ms: completeSinceMs,
-    gaps: [],
   };
 }

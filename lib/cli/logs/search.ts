@@ -1,0 +1,78 @@
+/** Searches that are not about the tasks of one name: in access logs, in Tepui's own logs, and on one host. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { TepuiError } from '../../base/index.js';
+import type { Operator, SearchOptions } from '../../client/index.js';
+import { LogPages, logQuery, type LogQuery } from '../../client/internal/index.js';
+import { parseAccessLine } from '../../discovery/balancer/index.js';
+import type { api } from '../../wire/index.js';
+import type { ClientFlags, Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { printable } from '../table.js';
+import { PASSING_FAULTS, formatEntry } from './access.js';
+import { printGap } from './gaps.js';
+import { safeLines } from './safe-text.js';
+
+const POLL_MS = 1000;
+/** Following reads this far back again, for lines that reach a store late. */
+const LATE_MS = 10_000;
+
+type SearchContext = Context<ClientFlags & { readonly timestamps?: boolean }>;
+
+export async function printSearch(
+  context: SearchContext,
+  operator: Operator,
+  subject: Pick<api.SearchLogsRequest, 'kind' | 'name' | 'host'>,
+  options: SearchOptions,
+): Promise<number> {
+  const { follow = false, signal, tailLines, lastLines = tailLines } = options;
+  const query: LogQuery = { ...logQuery(options), ...subject };
+  const pages = new LogPages(operator, (gap) => printGap(context.io, context.json, gap), signal);
+  const newestKeys = new Map<string, string>();
+  let [newestMs, firstKey] = [0, ''];
+  const print = (lines: readonly api.FoundLine[]): Promise<void> => {
+    let text = '';
+    for (const line of lines) {
+      const writer = `${line.source} ${line.name} ${line.stream}`;
+      if (line.key <= (newestKeys.get(writer) ?? firstKey)) continue;
+      newestKeys.set(writer, line.key);
+      newestMs = Math.max(newestMs, line.time_ms);
+      text += formatLine(context, subject.kind, line);
+    }
+    context.io.out(text);
+    return context.io.outDrained();
+  };
+  if (lastLines === undefined) for await (const lines of pages.all(query)) await print(lines);
+  else {
+    const lines = await pages.last(query, lastLines + 1);
+    if (lines.length > lastLines) ({ key: firstKey, time_ms: newestMs } = lines[0]!);
+    await print(lines);
+  }
+  if (!follow) return EXIT.done;
+  while (signal?.aborted !== true) {
+    await delay(POLL_MS);
+    try {
+      const sinceMs = Math.max(query.since_ms ?? 0, newestMs - LATE_MS);
+      for await (const lines of pages.all({ ...query, since_ms: sinceMs })) await print(lines);
+    } catch (error) {
+      if (!(error instanceof TepuiError && PASSING_FAULTS.includes(error.code))) throw error;
+      pages.report({ cause: 'agent', message: `${error.message}; still trying` });
+    }
+  }
+  return EXIT.done;
+}
+
+function formatLine({ json, flags }: SearchContext, kind: string, line: api.FoundLine): string {
+  const { time_ms: timeMs, text, name, source, host, stream } = line;
+  if (kind === 'access') {
+    const parsed = parseAccessLine(text);
+    if (parsed === null) return '';
+    const entry = { service: name, balancer: host, ...parsed };
+    return `${json ? JSON.stringify(entry) : formatEntry(entry)}\n`;
+  }
+  const writer = kind === 'system' ? { process: source } : { task: source, stream };
+  if (json) return `${JSON.stringify({ text: `${text}\n`, ...writer, name, host, timeMs })}\n`;
+  const time = flags.timestamps === true || kind === 'system' ? `${new Date(timeMs).toISOString()} ` : '';
+  return safeLines(Buffer.from(`${text}\n`), false)
+    .map((one) => `${printable(source)} | ${time}${one}\n`)
+    .join('');
+}

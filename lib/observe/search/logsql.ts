@@ -1,0 +1,59 @@
+// Queries of VictoriaLogs. Every value enters one through `quote`.
+import type { Access } from '../../auth/index.js';
+import type { Store } from '../../history/index.js';
+import { inSlice } from '../../offload/index.js';
+import type { api } from '../../wire/index.js';
+
+const ANSWER_BYTES = 4 << 20;
+/** For a store that failed its last probe. It may be back, but must not hold up every page. */
+const DOUBTFUL_MS = 1000;
+
+/** LogsQL reads Go's string literals, which include JSON's but for lone surrogates. UTF-8 has none of those. */
+export function quote(text: string): string {
+  return JSON.stringify(Buffer.from(text).toString());
+}
+
+export function oneOf(field: string, values: readonly string[]): string {
+  return `${field}:in(${values.map(quote).join(',')})`;
+}
+
+/** The end is exclusive. */
+export function during(fromMs: number, toMs: number): string {
+  return `_time:[${new Date(fromMs).toISOString()},${new Date(toMs).toISOString()})`;
+}
+
+/** `isCut`: the answer was too large, and these are its first rows. */
+export async function queryRows<Row>(
+  store: Store,
+  query: string,
+  signal: AbortSignal,
+): Promise<{ rows: Row[]; isCut: boolean }> {
+  const patience = store.state.problem === undefined ? {} : { timeoutMs: DOUBTFUL_MS };
+  const response = await store.open('/select/logsql/query', { query }, { signal, ...patience });
+  const rows: Row[] = [];
+  let [rest, length] = ['', 0];
+  for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop()!;
+    await inSlice(() => lines.forEach((line) => rows.push(JSON.parse(line) as Row)));
+    if ((length += chunk.length) > ANSWER_BYTES) return { rows, isCut: true };
+  }
+  return { rows, isCut: false };
+}
+
+/** The time of the store's oldest event, which is about where its history begins. */
+export async function historyStartMs(store: Store, signal: AbortSignal): Promise<number> {
+  const query = '{source=~"event|master"} | stats min(_time) oldest';
+  const { rows } = await queryRows<{ oldest?: string }>(store, query, signal);
+  return Date.parse(rows[0]?.oldest ?? '') || Date.now();
+}
+
+/** The error may have the store's address, which only admins get. */
+export function storeGap(store: Store, error: unknown, access: Access, signal: AbortSignal): api.LogGap {
+  const subject = access.allows('agent.read', {}) ? `the log store on ${store.host}` : 'a log store';
+  const detail = access.allows('support.read')
+    ? ` (${(error as Error).message.replace(/^the logs store on \S+ (does not answer: )?/, '')})`
+    : '';
+  const fault = signal.aborted ? 'did not answer in time' : `does not answer${detail}`;
+  return { cause: 'store', message: `${subject} ${fault}, so what only it has is missing` };
+}

@@ -1,0 +1,75 @@
+import { processIo } from '../../lib/cli/io.js';
+import { main } from '../../lib/cli/program/index.js';
+import type { Operator } from '../../lib/client/index.js';
+import { diagnosticsService, type api } from '../../lib/wire/index.js';
+import type { SecuredCluster } from '../auth/support/secured-cluster.js';
+import type { Ending } from './tepui-process.js';
+
+const io = processIo();
+
+export const SMALL_SERVICE = { cpus: 0.01, mem: 32, update: { stableFor: 0.1, watchFor: 0 }, stopGrace: 0.1 };
+
+/** All pages, oldest line first. */
+export async function searchAll(
+  operator: Operator,
+  query: Partial<api.SearchLogsRequest>,
+): Promise<{ texts: string[]; gaps: api.LogGap[] }> {
+  const pages: api.SearchLogsReply[] = [];
+  do
+    pages.push(
+      await operator.invoke(
+        diagnosticsService.methods.searchLogs,
+        { ...query, cursor: pages.at(-1)?.next ?? '' },
+        60_000,
+        60_000,
+      ),
+    );
+  while (pages.at(-1)!.next !== '');
+  if (query.backward === true) pages.reverse();
+  return {
+    texts: pages.flatMap(({ lines }) => lines.map(({ text }) => text)),
+    gaps: pages.flatMap(({ gaps }) => gaps),
+  };
+}
+
+export function cliEnv(cluster: SecuredCluster, token: string): Record<string, string> {
+  const ca = cluster.write('ca.pem', cluster.ca.cert);
+  return { TEPUI_MASTERS: cluster.grpc.join(), TEPUI_TLS_CA: ca, TEPUI_TOKEN: token, TEPUI_TIMEOUT: '60' };
+}
+
+/** In this process, which is cheaper. */
+export async function runCli(cluster: SecuredCluster, token: string, ...args: string[]): Promise<Ending> {
+  let [stdout, stderr] = ['', ''];
+  const out = (data: string | Uint8Array): void => void (stdout += Buffer.from(data).toString());
+  const err = (data: string | Uint8Array): void => void (stderr += Buffer.from(data).toString());
+  const terminals = { out: false, err: false };
+  const code = await main(args, {
+    ...io,
+    out,
+    outBytes: out,
+    err,
+    errBytes: err,
+    env: cliEnv(cluster, token),
+    terminals,
+  });
+  return { code, stdout, stderr };
+}
+
+/** It may read what is in the role of its own name, and no agents. */
+export async function teamToken(cluster: SecuredCluster, team: string): Promise<string> {
+  const actions = ['service.read', 'job.read', 'task.read', 'sandbox.read'];
+  await cluster.put({ name: team, rules: [{ actions, roles: [team] }] });
+  return cluster.token(team, [team]);
+}
+
+export function numbers(first: number, last: number): string[] {
+  return Array.from({ length: last - first + 1 }, (_, i) => String(first + i));
+}
+
+/** Without their prefixes. */
+export function printedLines(output: string): string[] {
+  return output
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => line.replace(/^\S+ +\| /, ''));
+}
