@@ -44,7 +44,10 @@ daemon() {
       ;;
     secondary) hadoop org.apache.hadoop.hdfs.server.namenode.SecondaryNameNode ;;
     datanode) hadoop org.apache.hadoop.hdfs.server.datanode.DataNode ;;
-    resourcemanager) hadoop org.apache.hadoop.yarn.server.resourcemanager.ResourceManager ;;
+    resourcemanager)
+      sh forget-applications.sh
+      hadoop org.apache.hadoop.yarn.server.resourcemanager.ResourceManager
+      ;;
     nodemanager)
       bind_to_agent
       hadoop "$HADOOP_BIND_OPTIONS" org.apache.hadoop.yarn.server.nodemanager.NodeManager

@@ -1,5 +1,5 @@
 name: hadoop
-version: 1.0.0
+version: 1.0.1
 description: Apache Hadoop's HDFS and YARN
 unauthenticated: true
 
@@ -45,6 +45,7 @@ software:
 
 x-files: &files
   - { path: hadoop.sh, from: hadoop.sh, template: false }
+  - { path: forget-applications.sh, from: forget-applications.sh, template: false }
   - { path: logged.sh, from: logged.sh, template: false }
   - { path: BindAddress.java, from: BindAddress.java, template: false }
   - { path: conf/log4j.properties, from: log4j.properties, template: false }
