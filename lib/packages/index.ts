@@ -16,7 +16,7 @@ export {
   type Installation,
 } from './installation.js';
 export { catalogNames, loadPackage, type Package } from './package.js';
-export { pairsOf, parametersOf, valuesOf } from './parameters.js';
+export { dependsOnHosts, pairsOf, parametersOf, valuesOf } from './parameters.js';
 export {
   entriesOf,
   needsOf,

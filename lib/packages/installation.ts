@@ -6,7 +6,7 @@ import { TepuiError } from '../base/index.js';
 import { Unquoted } from '../documents/index.js';
 import type { FindEndpoints } from './expressions.js';
 import type { Package, Section } from './package.js';
-import { valuesOf, type Settings, type Values } from './parameters.js';
+import { dependsOnHosts, valuesOf, type Settings, type Values } from './parameters.js';
 import type { Needs } from './schema.js';
 
 export const ANNOTATION = 'tepui.package';
@@ -70,9 +70,10 @@ export function installationId(clusterId: string, name: string): string {
 
 /** Installing the same again completes an installation that was interrupted. */
 export function isSameInstallation(before: Installation, found: Package, settings: Settings): boolean {
-  const kept = Object.entries(before.params).filter(
-    ([key]) => found.parameters[key]?.upgradeDefault !== undefined,
-  );
+  const kept = Object.entries(before.params).filter(([key]) => {
+    const parameter = found.parameters[key];
+    return parameter !== undefined && (parameter.upgradeDefault !== undefined || dependsOnHosts(parameter));
+  });
   return (
     before.package === found.name &&
     before.version === found.version &&

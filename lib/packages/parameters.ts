@@ -10,6 +10,8 @@ export type Settings = Readonly<Record<string, string>>;
 
 /** Text that means nothing special to a shell, to Liquid or in a quoted value of a configuration file. */
 const PLAIN = '[\\w.,:/@+=-]*';
+/** For a cluster whose hosts cannot be counted. */
+const ASSUMED_HOSTS = 3;
 
 const common = (description: string, more: Partial<Parameter> = {}): Parameter => ({
   type: 'string',
@@ -101,10 +103,19 @@ export function pairsOf(flag: string, pairs: readonly string[], known: readonly 
   );
 }
 
-/** A default may use the parameters above it. `before` has the values of the running installation. */
-export function valuesOf(found: Package, settings: Settings, before?: Values): Values {
+export function dependsOnHosts({ default: text = '' }: Parameter): boolean {
+  return /\$\{[{%][^}]*\bhosts\b/.test(text);
+}
+
+/** A default may use the parameters above it, and the number of `hosts`. `before` has the values of the running installation. */
+export function valuesOf(
+  found: Package,
+  settings: Settings,
+  before?: Values,
+  hosts: number = ASSUMED_HOSTS,
+): Values {
   const params: Record<string, Value> = {};
-  const expressions = new Expressions({ params });
+  const expressions = new Expressions({ params, hosts });
   for (const [key, parameter] of Object.entries(parametersOf(found))) {
     const { change, upgradeDefault } = parameter;
     const fallback = (before && upgradeDefault) ?? parameter.default;

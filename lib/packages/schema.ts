@@ -87,6 +87,7 @@ const step = z
     command: z.string().optional(),
     on: z.enum(['one', 'each']).default('one'),
     stdin: z.boolean().default(false),
+    secret: name.optional(),
     run: z.string().optional(),
     restart: z.string().optional(),
     replace: z.string().optional(),
@@ -95,7 +96,11 @@ const step = z
     ({ exec, run, restart, replace }) => [exec, run, restart, replace].filter(Boolean).length === 1,
     'needs exactly one of exec, run, restart and replace',
   )
-  .refine(({ exec, command }) => (exec === undefined) === (command === undefined), 'exec goes with command');
+  .refine(({ exec, command }) => (exec === undefined) === (command === undefined), 'exec goes with command')
+  .refine(
+    ({ secret, exec, on }) => secret === undefined || (exec !== undefined && on === 'one'),
+    'secret goes with exec in one instance',
+  );
 
 const steps = z.array(step).default([]);
 
@@ -107,6 +112,7 @@ export const operationsSchema = z.strictObject({
   commands: z.record(name, z.strictObject({ description: z.string(), steps })).default({}),
   frameworks: z.array(z.string()).default([]),
   endpoints: z.record(z.string(), z.string()).default({}),
+  note: z.string().default(''),
   client: z.string().default(''),
 });
 

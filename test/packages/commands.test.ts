@@ -117,6 +117,21 @@ describe('the package commands', () => {
     assert.doesNotMatch(await output(run('secrets', 'list')), /packages\/made/);
   });
 
+  it("store a step's output as a secret, only if the step succeeds", async () => {
+    const step = `{exec: app, secret: logins, command: 'echo "url-of-$1"; test "$1" != bad'}`;
+    const yaml = `${GENERATING}  login: {description: Makes one, steps: [${step}]}\n`;
+    await output(run('install', writePackage(folder.path, yaml), '--name', 'logins'));
+    const login = (...args: string[]) => run('catalog', 'run', 'logins', 'login', ...args);
+    assert.equal(await output(login('shop')), 'Stored the secret packages/logins/logins/shop.\n');
+    await output(login('a $b', '--secret', 'team/url'));
+    await output(run('run', '--secret', 'URL=team/url', '--', 'sh', '-c', `test "$URL" = 'url-of-a $b'`));
+    assert.equal((await login('bad')).code, 1);
+    assert.doesNotMatch(await output(run('secrets', 'list')), /logins\/bad/);
+    assert.match((await login('a b')).stderr, /which --secret sets/);
+    assert.match((await login('a', '--secret', 'packages/logins/password')).stderr, /itself uses/);
+    await output(run('uninstall', 'logins'));
+  });
+
   it("run a service's job before it starts, with the address of a service above it", async () => {
     const log = path.join(folder.path, 'order');
     const yaml = `

@@ -9,6 +9,7 @@ import {
   type Installation,
   type Operations,
 } from '../../packages/index.js';
+import { withoutRight } from '../compose/role.js';
 import type { Context } from '../context.js';
 import { printable } from '../table.js';
 
@@ -30,4 +31,13 @@ export function operationsIn(services: readonly Service[], installation: Install
 
 export function report(context: Context, message: string): void {
   context.print({ message }, () => `${printable(message)}\n`);
+}
+
+/** The hosts whose agents are not lost. Undefined if the caller sees none. */
+export async function countHosts(operator: Operator): Promise<number | undefined> {
+  const agents = await operator.agents().then(({ items }) => items, withoutRight);
+  return (
+    new Set(agents.filter(({ state }) => state !== 'unreachable').map((one) => one.hostname)).size ||
+    undefined
+  );
 }

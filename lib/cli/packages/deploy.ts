@@ -14,7 +14,7 @@ import { warningLines } from '../services/warnings.js';
 import { apiAccessOf, grantApiAccess } from './api-access.js';
 import { withAuthor, type Installed, type TrustFlags } from './author.js';
 import { checkAgents, checkBalancerAddresses } from './check-agents.js';
-import { allServices, installed, operationsIn, report } from './cluster.js';
+import { allServices, countHosts, installed, operationsIn, report } from './cluster.js';
 import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
 import { checkDeployment, checkDownload, recordedOrigin, recordedSoftwareDir } from './redeploy-checks.js';
 import { checkMayTrust, prepareRegistry, trustRegistry } from './registry.js';
@@ -45,12 +45,12 @@ interface Deployment {
   readonly isIncidental?: boolean;
 }
 
-function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Installation) {
+function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Installation, hosts?: number) {
   const { set = [], floatingAddress } = flags;
   const pairs = floatingAddress === undefined ? set : [...set, `floatingAddress=${floatingAddress}`];
   const given = packages.pairsOf('--set', pairs, Object.keys(packages.parametersOf(found)));
   const settings = { ...before?.settings, ...given };
-  const params = packages.valuesOf(found, settings, before?.params);
+  const params = packages.valuesOf(found, settings, before?.params, hosts);
   return { given, settings, params, needs: packages.needsOf(found, params) };
 }
 
@@ -136,8 +136,11 @@ export function upgrade(context: Context<DeployFlags>, name: string): Promise<nu
 
 async function prepare({ context, operator, found, name, before: record }: Deployment) {
   const before = record?.installation;
-  const { settings, params, needs } = choicesOf(context, found, before);
   const status = await operator.statusOnceLed();
+  const hosts = Object.values(found.parameters).some(packages.dependsOnHosts)
+    ? await countHosts(operator)
+    : undefined;
+  const { settings, params, needs } = choicesOf(context, found, before, hosts);
   const zookeeper = needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined;
   if (needs.registry !== undefined) await checkMayTrust(operator);
   const installation: Installation = {

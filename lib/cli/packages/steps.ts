@@ -11,6 +11,7 @@ import { follow } from '../services/follow.js';
 import { confirmReplacement, type ConfirmFlags } from '../volumes/confirm.js';
 import { checkRights, rightsUsedBy, withAuthor, type Installed, type TrustFlags } from './author.js';
 import { allServices, installed, operationsIn, report } from './cluster.js';
+import { chooseSecret, storeOutput, type SecretFlags } from './output-secret.js';
 import { replace } from './replace.js';
 
 const FRAMEWORK_ID = 'tepui-orchestrator';
@@ -72,7 +73,7 @@ async function restart(context: Context, operator: Operator, name: string): Prom
 
 /** Stops at the first step that fails, and returns its exit code. */
 export async function runSteps(
-  context: Context,
+  context: Context<SecretFlags>,
   operator: Operator,
   record: Installed,
   steps: readonly Step[],
@@ -90,7 +91,15 @@ export async function runSteps(
     if (step.replace !== undefined) return replace(context, operator, record, name, args);
     // An instance of an earlier version may have more rights than the spec that was checked.
     const instances = service.instances.filter(({ current }) => current || record.author === null);
-    return exec(context, operator, { ...service, instances }, step, args);
+    const run = (within: Context): Promise<number> =>
+      exec(within, operator, { ...service, instances }, step, args);
+    if (step.secret === undefined) return run(context);
+    return storeOutput(
+      context,
+      operator,
+      await chooseSecret(context, operator, record, step.secret, args),
+      run,
+    );
   };
   for (const step of steps) {
     const code = await runStep(step);
@@ -100,7 +109,7 @@ export async function runSteps(
 }
 
 export function runCommand(
-  context: Context<ConfirmFlags & TrustFlags>,
+  context: Context<ConfirmFlags & TrustFlags & SecretFlags>,
   name: string,
   command: string,
   args: readonly string[],
@@ -117,6 +126,8 @@ export function runCommand(
     const { steps } = commands[command]!;
     if (args.length > 0 && steps.every((step) => (step.exec ?? step.replace) === undefined))
       throw new TepuiError('USAGE', `${command} takes no arguments`);
+    if (context.flags.secret !== undefined && steps.every((step) => step.secret === undefined))
+      throw new TepuiError('USAGE', `${command} stores no secret; leave out --secret`);
     // Before the first step, which may already prepare the replacement.
     for (const step of /^\d+$/.test(args.join(' ')) ? steps : [])
       if (step.replace !== undefined)

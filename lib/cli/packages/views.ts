@@ -88,7 +88,7 @@ export function printInstallation(
 ): void {
   const unauthenticated = found && openPortsOf(found, installation.name, services);
   const summary = summaryOf(services, installation);
-  const { endpoints, client, commands } = operationsIn(services, installation);
+  const { endpoints, client, commands, note } = operationsIn(services, installation);
   const described = Object.entries(commands).map(([name, { description }]) => ({ name, description }));
   const section = (titles: string[], rows: string[][]): string[] =>
     rows.length === 0 ? [] : [table(columns(...titles), rows)];
@@ -107,12 +107,13 @@ export function printInstallation(
       ['COMMAND', 'DOES'],
       described.map((one) => [`tepui catalog run ${summary.name} ${one.name}`, one.description]),
     ),
+    ...(note === '' ? [] : [`${printable(note)}\n`]),
     ...(client === ''
       ? []
       : [`Try it:\n${client.trimEnd().replace(/^.*$/gm, (line) => `  ${printable(line)}`)}\n`]),
     ...(found && unauthenticated?.length ? [openPortsText(found, unauthenticated)] : []),
   ];
-  context.print({ ...summary, endpoints, commands: described, client, unauthenticated }, () =>
+  context.print({ ...summary, endpoints, commands: described, client, note, unauthenticated }, () =>
     parts.join('\n'),
   );
 }

@@ -1,0 +1,67 @@
+/** Steps whose output is stored as a secret. */
+import { TepuiError } from '../../base/index.js';
+import type { Operator } from '../../client/index.js';
+import { generatedSecret } from '../../packages/index.js';
+import { authService, secretName } from '../../wire/index.js';
+import type { ClientFlags, Context } from '../context.js';
+import { EXIT } from '../exit.js';
+import { beyondAuthor, type Installed } from './author.js';
+import { storeSecret } from './credentials.js';
+
+const MAX_OUTPUT_BYTES = 512 * 1024;
+
+export interface SecretFlags extends ClientFlags {
+  readonly secret?: string;
+}
+
+/** Throws unless the caller may write that secret, so that the step does not run in vain. */
+export async function chooseSecret(
+  { flags }: Context<SecretFlags>,
+  operator: Operator,
+  { installation, author }: Installed,
+  key: string,
+  args: readonly string[],
+): Promise<string> {
+  if (args.length !== 1)
+    throw new TepuiError('USAGE', 'the command takes exactly one name; put --secret before any --');
+  if (author !== null && flags.secret === undefined)
+    throw beyondAuthor(author, 'choose a secret to write', 'Name one with --secret');
+  const secret = secretName(
+    flags.secret ?? generatedSecret(installation.name, `${key}/${args[0]}`),
+    'the name of the secret, which --secret sets,',
+  );
+  if (installation.generatedSecrets?.includes(secret))
+    throw new TepuiError('USAGE', `${installation.name} itself uses ${secret}; choose another --secret`);
+  const { mode, answers } = await operator.invoke(authService.methods.whoAmI, {
+    questions: [{ action: 'secret.write', target: { secret } }],
+  });
+  if (mode === 'enforce' && answers[0] !== true)
+    throw new TepuiError(
+      'PERMISSION_DENIED',
+      `you lack secret.write for ${secret}; name a secret of your team with --secret`,
+    );
+  return secret;
+}
+
+/** Returns the exit code of `run`. If that succeeds, its output without the last newline becomes the secret. */
+export async function storeOutput(
+  context: Context,
+  operator: Operator,
+  secret: string,
+  run: (context: Context) => Promise<number>,
+): Promise<number> {
+  let output = Buffer.alloc(0);
+  const outBytes = (bytes: Uint8Array): void => {
+    output = Buffer.concat([output, bytes]);
+    if (output.length > MAX_OUTPUT_BYTES)
+      throw new TepuiError(
+        'USAGE',
+        "the package's command printed more than the 512 KiB that a secret holds",
+      );
+  };
+  const code = await run({ ...context, json: false, io: { ...context.io, outBytes } });
+  if (code !== EXIT.done) return code;
+  await storeSecret(operator, secret, output.toString().replace(/\n$/, ''));
+  context.print({ secret }, () => `Stored the secret ${secret}.\n`);
+  return code;
+}
