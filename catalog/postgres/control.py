@@ -66,6 +66,8 @@ def members() -> str:
 
 
 def switchover() -> str:
+    if len(settings.MEMBERS) == 1:
+        sys.exit("There is no standby. Add members with `tepui upgrade NAME --set members=3`.")
     for member in list_members():
         if member["role"] == "leader":
             return call("POST", "/switchover", {"leader": member["name"]})

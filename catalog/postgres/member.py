@@ -8,14 +8,16 @@ import subprocess
 import sys
 import threading
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 
 import admission
+import archive
 import control
 import psutil
 import psycopg2
 import settings
 import volume
+from sql import connect, query, set_passwords
 
 SWITCHOVER_SECONDS = 15
 REPAIR_SECONDS = 5
@@ -39,31 +41,29 @@ def is_running(process: psutil.Process) -> bool:
     return False
 
 
-def connect(host: str = settings.SOCKETS):
-    # A change of passwords cannot wait for standbys, which need the new ones to connect.
-    options = "-c synchronous_commit=local -c statement_timeout=30s"
-    password = settings.PASSWORDS["postgres"]
-    connection = psycopg2.connect(
-        host=host, user="postgres", password=password, connect_timeout=5, options=options
-    )
-    connection.autocommit = True
-    return closing(connection)
+def follow_configured_size(primary: dict) -> bool:
+    """Returns whether strict mode is as configured. A single server that grows keeps accepting commits
+    until its first standby has copied it. Nothing but the parameter `members` turns strict mode off.
+    """
+    if settings.IS_STRICT and not any(one["sync_state"] == "sync" for one in primary.get("replication", [])):
+        return False
+    control.call("PATCH", "/config", {"synchronous_mode_strict": settings.IS_STRICT})
+    return True
 
 
-def query(statement: str, *values: str, host: str = settings.SOCKETS):
-    """Returns the first value of the result, if there is one."""
-    with connect(host) as connection, connection.cursor() as cursor:
-        cursor.execute(statement, values)
-        row = cursor.description and cursor.fetchone()
-        return row[0] if row else None
+def is_superseded() -> bool:
+    """Whether the database was restored while this member was away."""
+    current = volume.shared_settings().get("stream")
+    # While the server is stopped, Patroni may be replacing the files.
+    return (settings.PGDATA / "postmaster.pid").exists() and current not in (None, volume.stream())
 
 
-def set_passwords() -> None:
-    """The data may come from an installation that had other secrets."""
-    with connect() as connection, connection.cursor() as cursor:
-        for role, password in settings.PASSWORDS.items():
-            verifier = psycopg2.extensions.encrypt_password(password, role, connection, "scram-sha-256")
-            cursor.execute(f"ALTER ROLE {role} PASSWORD %s", [verifier])
+def keep_reporting() -> None:
+    reporter = archive.Reporter()
+    while True:
+        time.sleep(REPAIR_SECONDS)
+        with suppress(OSError, psycopg2.Error):
+            reporter.report()
 
 
 def stranded_location() -> str | None:
@@ -80,23 +80,29 @@ def stranded_location() -> str | None:
 
 def keep_repairing() -> None:
     """Does what Patroni leaves to an operator."""
-    has_set_passwords = False
+    has_set_passwords = has_set_mode = False
     stranded_at = None
     while True:
         time.sleep(REPAIR_SECONDS)
         # Servers come and go, and Patroni logs that.
         with suppress(OSError, psycopg2.Error):
-            if control.primary_status() is None:
+            primary = control.primary_status()
+            if primary is None:
                 before, stranded_at = stranded_at, stranded_location()
                 if stranded_at is not None and stranded_at == before:
                     log.info(
                         "The primary no longer has the WAL from %s on. Copying the database again",
                         stranded_at,
                     )
+                    volume.ARCHIVE_STATE.unlink(missing_ok=True)
                     control.call("POST", "/reinitialize", {})
-            elif not has_set_passwords:
-                set_passwords()
+                continue
+            if not has_set_passwords:
+                # The secrets may have changed.
+                with connect() as connection, connection.cursor() as cursor:
+                    set_passwords(cursor, settings.PASSWORDS)
                 has_set_passwords = True
+            has_set_mode = has_set_mode or follow_configured_size(primary)
 
 
 def switch_over() -> None:
@@ -134,11 +140,17 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     settings.PRIVATE.mkdir(mode=0o700, exist_ok=True)
     control.PROMOTION_REQUEST.unlink(missing_ok=True)
+    volume.SPOOL.mkdir(mode=0o700, exist_ok=True)
+    volume.ARCHIVE_STATE.unlink(missing_ok=True)
     is_founder = False if volume.is_original() else admission.wait_for_admission()
     patroni = start_patroni(may_bootstrap=is_founder)
     threading.Thread(target=keep_repairing, daemon=True).start()
+    threading.Thread(target=keep_reporting, daemon=True).start()
     try:
         while is_running(patroni):
+            if is_superseded():
+                volume.MARKER.unlink()
+                sys.exit("The database was restored without this member, which restarts to copy it")
             time.sleep(0.5)
         sys.exit("Patroni has exited")
     finally:

@@ -1,10 +1,9 @@
 name: postgres
-version: 1.0.1
-description: PostgreSQL 17 with synchronous replication and automatic failover, by Patroni
+version: 1.1.0
+description: PostgreSQL 17 with synchronous replication, automatic failover and recovery to a point in time
 
 parameters:
   version: { default: '17.10', pattern: '17\.\d+', description: The version of PostgreSQL. }
-  members: { type: integer, default: 3, min: 3, max: 9, change: grow, description: The number of servers. }
   cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs that are set aside for each member. }
   mem: { type: size, default: 1G, min: 384, description: The memory of each member. }
   disk: { type: size, default: 5G, min: 1024, change: grow, description: The volume of each member. }
@@ -19,6 +18,18 @@ parameters:
     default: hostname UNIQUE
     pattern: '[^{}]*'
     description: The rules that choose the agents. Members on one host can lose acknowledged rows with that host.
+  members:
+    type: integer
+    default: "${% if hosts < 3 and params.constraints contains 'hostname UNIQUE' %}1${% else %}3${% endif %}"
+    min: 1
+    max: 9
+    change: grow
+    description: The number of servers. The default is 3, or 1 on fewer than three hosts.
+  backupSchedule:
+    default: ''
+    pattern: '[\w @*/,:+-]*'
+    description: "When the volumes are backed up, such as @hourly. Default: the cluster's schedule."
+  archiveKeep: { default: 7d, description: How far back the database can be recovered to any time. }
 
 allowRoot: false
 zookeeper: true
@@ -74,12 +85,22 @@ services:
       - { name: patroni, containerPort: 8008 }
     subsets:
       - { name: primary, port: patroni, path: /primary }
-      - { name: replicas, port: patroni, path: '/replica?lag=16MB' }
-    volumes: [{ path: data, size: '${{ params.disk }}' }]
+      - name: replicas
+        port: patroni
+        path: '${% if params.members == 1 %}/primary${% else %}/replica?lag=16MB${% endif %}'
+    volumes:
+      - path: data
+        size: ${{ params.disk }}
+        backup:
+          schedule: ${{ params.backupSchedule }}
+          archive: spool
+          archiveKeep: ${{ params.archiveKeep }}
+          verify: ./run verify
     env:
       MEMBERS: ${{ params.members }}
       MEM_MB: ${{ params.mem }}
       DISK_MB: ${{ params.disk }}
+      PRIMARY_ADDRESS: primary.${{ name }}:5432
       ZOOKEEPER_SERVERS: ${{ zookeeper.servers }}
       ZOOKEEPER_PATH: ${{ zookeeper.path }}
     secrets:
@@ -96,6 +117,14 @@ services:
       - { path: volume.py, from: volume.py, template: false }
       - { path: settings.py, from: settings.py, template: false }
       - { path: control.py, from: control.py, template: false }
+      - { path: sql.py, from: sql.py, template: false }
+      - { path: databases.py, from: databases.py, template: false }
+      - { path: wal.py, from: wal.py, template: false }
+      - { path: spool.py, from: spool.py, template: false }
+      - { path: archive.py, from: archive.py, template: false }
+      - { path: offline.py, from: offline.py, template: false }
+      - { path: recovery.py, from: recovery.py, template: false }
+      - { path: verify.py, from: verify.py, template: false }
     command: exec ./run member
     # New and restored members wait for each other.
     startOrder: parallel
@@ -105,6 +134,10 @@ services:
     update: { deadline: 30m }
 
 commands:
+  create-database:
+    description: Creates the database NAME with a user of its own, and stores its URL as a secret
+    steps:
+      - { exec: server, secret: databases, command: 'exec ./run create-database "$1"' }
   psql:
     description: Runs psql on the primary, with your arguments and standard input
     steps:
@@ -134,4 +167,9 @@ commands:
 endpoints:
   primary: primary.${{ name }}:5432
   replicas: replicas.${{ name }}:5432
+note: >-
+  ${% if params.members == 1 %}With one member, the database is down while its host is, and only backups survive the loss of that host.
+  On three hosts, run `tepui upgrade ${{ name }} --set members=3`.${% elsif params.members == 2 %}With two members on two hosts,
+  no commit is lost with one host, but writes wait while either member is down.${% else %}With ${{ params.members }} members on separate hosts,
+  the database survives the loss of one host, and loses no commit.${% endif %}
 client: tepui catalog run ${{ name }} psql -- -c 'select version()'

@@ -4,17 +4,22 @@ import os
 import socket
 from pathlib import Path
 
+from sql import PRIVATE, SOCKETS
+from volume import PGDATA
+
 NAME = f"server-{os.environ['TEPUI_ORDINAL']}"
 MEMBERS = [f"server-{ordinal}" for ordinal in range(int(os.environ["MEMBERS"]))]
 ROOT_ZNODE = os.environ["ZOOKEEPER_PATH"]
 SCOPE = "patroni"
-PGDATA = Path("data/pgdata").absolute()
+IS_STRICT = len(MEMBERS) > 1
+MEM_MB, DISK_MB = (int(float(os.environ[name])) for name in ("MEM_MB", "DISK_MB"))
+SPOOL_MB = DISK_MB // 8
 PASSWORDS = {"postgres": os.environ["SUPERUSER_PASSWORD"], "replicator": os.environ["REPLICATION_PASSWORD"]}
 REST_LOGIN = {"username": "patroni", "password": os.environ["REST_PASSWORD"]}
-# Only the task's user can enter it.
-PRIVATE = Path("private")
-# A socket's path may have 107 bytes, and that of a sandbox is longer.
-SOCKETS = f"/proc/{os.getpid()}/cwd/{PRIVATE}"
+# The users in this role can enter only the database of their own name.
+APPLICATIONS = "tepui_applications"
+# Standbys archive too, so that the spool of a lost primary leaves no gap.
+ARCHIVING = {"archive_mode": "always", "archive_command": f'python3 -S "$HOME/spool.py" {SPOOL_MB} "%p"'}
 
 # ZooKeeper keeps these from the first start on. A ttl of 20 s is Patroni's minimum.
 SHARED = {
@@ -23,7 +28,7 @@ SHARED = {
     "retry_timeout": 5,
     "primary_start_timeout": 20,
     "synchronous_mode": True,
-    "synchronous_mode_strict": True,
+    "synchronous_mode_strict": IS_STRICT,
     "failsafe_mode": True,
     # The synchronous standby has every acknowledged commit, whatever its lag.
     "maximum_lag_on_failover": 2**60,
@@ -42,13 +47,12 @@ def zookeeper() -> dict:
 
 
 def local_parameters() -> dict:
-    mem_mb, disk_mb = (int(float(os.environ[name])) for name in ("MEM_MB", "DISK_MB"))
     return {
         "unix_socket_directories": SOCKETS,
-        "shared_buffers": f"{mem_mb // 4}MB",
-        "max_wal_size": f"{disk_mb // 8}MB",
+        "shared_buffers": f"{MEM_MB // 4}MB",
+        "max_wal_size": f"{DISK_MB // 8}MB",
         # A member that is away must not fill the volumes of the others.
-        "max_slot_wal_keep_size": f"{disk_mb // 4}MB",
+        "max_slot_wal_keep_size": f"{DISK_MB // 4}MB",
     }
 
 
@@ -88,10 +92,12 @@ def patroni(may_bootstrap: bool) -> dict:
             "pg_hba": [
                 "local all postgres trust",
                 "local replication replicator trust",
+                f"host sameuser +{APPLICATIONS} all scram-sha-256",
+                f"host all +{APPLICATIONS} all reject",
                 "host all all all scram-sha-256",
                 "host replication replicator all scram-sha-256",
             ],
-            "parameters": local_parameters(),
+            "parameters": local_parameters() | ARCHIVING,
             "basebackup": {"checkpoint": "fast"},
             "remove_data_directory_on_rewind_failure": True,
         },

@@ -1,16 +1,46 @@
-"""What a member's volume holds, while PostgreSQL is stopped."""
+"""What a member's volume holds."""
 
+import json
 import os
 import re
 import shutil
 import struct
 import subprocess
+from pathlib import Path
 
-from settings import PGDATA
+import wal
 
+SANDBOX = Path(__file__).absolute().parent
+DATA = SANDBOX / "data"
+PGDATA = DATA / "pgdata"
+WAL = PGDATA / "pg_wal"
 CONTROL_FILE = PGDATA / "global/pg_control"
-MARKER = PGDATA.with_name("original")
-SEGMENT_BYTES = 16 << 20
+# Patroni's copy of the settings in ZooKeeper, from which it also fills empty znodes.
+SHARED_SETTINGS = PGDATA / "patroni.dynamic.json"
+# Inside PGDATA, so that a standby copies it with the database.
+STREAM = PGDATA / "tepui-stream"
+MARKER = DATA / "original"
+SPOOL = DATA / "spool"
+ARCHIVE_STATE = SPOOL / "state.json"
+
+
+def write_durably(path: Path, content: bytes) -> None:
+    draft = path.with_name(".draft")
+    with draft.open("wb") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
+    draft.rename(path)
+    directory = os.open(path.parent, os.O_RDONLY)
+    os.fsync(directory)
+    os.close(directory)
+
+
+def read_text(path: Path) -> str:
+    try:
+        return path.read_text()
+    except FileNotFoundError:
+        return ""
 
 
 def marker_identity() -> str:
@@ -36,20 +66,56 @@ def database_id() -> str | None:
     return str(struct.unpack("=Q", start)[0]) if len(start) == 8 else None
 
 
+def stream() -> str | None:
+    """The database's identity in the archive. A restore changes it, since the WAL's names then repeat."""
+    return read_text(STREAM) or database_id()
+
+
+def shared_settings() -> dict:
+    try:
+        return json.loads(read_text(SHARED_SETTINGS))
+    except ValueError:
+        # Patroni does not sync the file, and writes it again.
+        return {}
+
+
+def configured_parameters() -> dict:
+    """Those of the command `configure`."""
+    return shared_settings().get("postgresql", {}).get("parameters", {})
+
+
+def segments() -> list[Path]:
+    return [one for one in sorted(WAL.iterdir()) if wal.is_segment(one.name) and wal.is_begun(one)]
+
+
 def wal_position() -> tuple[int, int]:
     """The timeline and the location of the last record."""
-    for segment in sorted(PGDATA.glob("pg_wal/" + "[0-9A-F]" * 24), reverse=True):
-        timeline, high, low = (int(segment.name[i : i + 8], 16) for i in (0, 8, 16))
-        start = (high << 32) + low * SEGMENT_BYTES
-        with segment.open("rb") as file:
-            # A segment that awaits reuse still has its old address in its header.
-            if file.read(16)[8:] != struct.pack("=Q", start):
-                continue
-        # It always ends with an error, where the records end.
-        records = subprocess.run(["pg_waldump", segment], capture_output=True, check=False).stdout
-        locations = re.findall(rb"^rmgr: .*?, lsn: (\w+)/(\w+),", records, re.MULTILINE)
-        return timeline, max(((int(high, 16) << 32) + int(low, 16) for high, low in locations), default=start)
-    return 0, 0
+    found = segments()
+    return (wal.file_timeline(found[-1].name), wal.last_record(found[-1])) if found else (0, 0)
+
+
+def remove_parameters(pattern: str) -> None:
+    for file in PGDATA.glob("postgresql*.conf*"):
+        write_durably(file, re.sub(rf"(?m)^({pattern}) *=.*\n".encode(), b"", file.read_bytes()))
+
+
+def detach() -> None:
+    """Removes from restored files what names the processes, paths and peers of their source."""
+    for name in ("postmaster.pid", "postmaster.opts", "standby.signal"):
+        (PGDATA / name).unlink(missing_ok=True)
+    remove_parameters(
+        r"primary_\w+|recovery_target\w*|synchronous_standby_names|(hba|ident|external_pid)_file"
+    )
+    PGDATA.chmod(0o700)
+
+
+def empty_directory(directory: Path, keep: str = "") -> None:
+    # Files go first, so that a request for a recovery never outlasts its WAL.
+    for entry in sorted(directory.iterdir(), key=Path.is_dir):
+        if entry.is_dir():
+            shutil.rmtree(entry)
+        elif entry.name != keep:
+            entry.unlink(missing_ok=True)
 
 
 def discard() -> None:

@@ -84,9 +84,13 @@ export class Database {
     );
   }
 
+  writes(): Write[] {
+    return structuredClone(this.writers.flatMap((writer) => writer.writes));
+  }
+
   async lostWrites(): Promise<Write[]> {
     // Before the read, since the writers go on.
-    const writes = structuredClone(this.writers.flatMap((writer) => writer.writes));
+    const writes = this.writes();
     return lostWrites(writes, (await this.sql(SELECT_ROWS)).split('\n'));
   }
 

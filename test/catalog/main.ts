@@ -3,9 +3,11 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { HOST_PACKAGES } from '../../chaos/host-loss/command.js';
+import { rclone } from '../backups/support/tools.js';
 import { runInBox } from '../root/images/box.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
+import { buildRelease03 } from '../upgrade/release.js';
 import { SOFTWARE_DIR } from './cluster.js';
 
 /** Arguments of `tepui catalog fetch` for tests that need more than their own package with its defaults. */
@@ -16,7 +18,6 @@ const DOWNLOADS: Readonly<Record<string, readonly string[]>> = {
     'cassandra',
     'spark --set libraries=org.apache.spark:spark-sql-kafka-0-10_2.12:3.5.7,com.datastax.spark:spark-cassandra-connector-assembly_2.12:3.5.1',
   ],
-  'postgres-restore-hosts': ['postgres'],
   samza: ['kafka', 'samza --set jar=/job.jar --set class=Job'],
 };
 
@@ -29,7 +30,7 @@ function succeeds(command: string, args: readonly string[]): boolean {
 }
 
 async function passes(name: string, flags: readonly string[]): Promise<boolean> {
-  const fetched = (DOWNLOADS[name] ?? [name.replace(ON_HOSTS, '')]).every((one) =>
+  const fetched = (DOWNLOADS[name] ?? [name.split('-')[0]!]).every((one) =>
     succeeds(process.execPath, [
       TEPUI,
       'catalog',
@@ -55,8 +56,10 @@ async function passes(name: string, flags: readonly string[]): Promise<boolean> 
   if (ON_HOSTS.test(name)) {
     debianPackages('iproute2');
     if (name.startsWith('postgres')) debianPackages(...Object.keys(HOST_PACKAGES), 'restic');
-    const { HOME, USER, TEST_REPORT } = process.env;
-    return (await runInBox(mocha, { HOME, USER, TEST_REPORT })) === 0;
+    if (name === 'postgres-recovery-hosts') rclone();
+    if (name === 'postgres-upgrade-hosts') buildRelease03();
+    const { HOME, USER, TEST_REPORT, TEPUI_RELEASE_0_3 } = process.env;
+    return (await runInBox(mocha, { HOME, USER, TEST_REPORT, TEPUI_RELEASE_0_3 })) === 0;
   }
   // The shell stays as process 1, which collects the orphans.
   const shell = ['sh', '-c', 'ip link set lo up && "$@"; exit $?', 'sh'];

@@ -15,17 +15,26 @@ import { until } from './host-loss.js';
 export const SERVICE = 'postgres/server';
 const PRIMARY = 'primary.postgres';
 
+interface Span {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
 /** Three hosts with the package, and a writer on each. */
 export class PostgresSite extends Site {
   readonly database: Database = new Database(this, SERVICE, PRIMARY);
 
-  constructor(firstNumber: number = 1) {
-    super(mkdtempSync('/var/tmp/tepui-postgres-'), new AbortController().signal, { firstNumber });
+  constructor(firstNumber: number = 1, size: number = 3) {
+    super(mkdtempSync('/var/tmp/tepui-postgres-'), new AbortController().signal, { firstNumber, size });
+  }
+
+  async startEmpty(): Promise<void> {
+    createBridge();
+    await super.start();
   }
 
   override async start(): Promise<void> {
-    createBridge();
-    await super.start();
+    await this.startEmpty();
     await Promise.all([this.tepui('install', 'registry', '--set', 'disk=500M'), this.installPackage()]);
     await deployClients(this, fetchSoftware('--software-dir', SOFTWARE_DIR));
     await this.untilReplicating();
@@ -38,18 +47,7 @@ export class PostgresSite extends Site {
   async close(hasFailed: boolean): Promise<void> {
     await this.database.stopWriters();
     for (const { dir } of hasFailed ? this.hosts : []) {
-      const args = [
-        dir,
-        '-path',
-        '*postgres*server*',
-        '-name',
-        'stderr',
-        '-exec',
-        'tail',
-        '-vn500',
-        '{}',
-        '+',
-      ];
+      const args = [dir, '-path', '*server*', '-name', 'stderr', '-exec', 'tail', '-vn500', '{}', '+'];
       const found = await promisify(execFile)('find', args, { maxBuffer: 2 ** 26 }).catch(() => null);
       appendFileSync(`${dir}-postgres.log`, found?.stdout ?? '');
     }
@@ -58,16 +56,19 @@ export class PostgresSite extends Site {
     else rmSync(this.dir, { recursive: true });
   }
 
-  installPackage(): Promise<string> {
-    return this.tepui('install', 'postgres', '--software-dir', SOFTWARE_DIR, '--set', 'disk=2G');
+  installPackage(...flags: readonly string[]): Promise<string> {
+    return this.tepui('install', 'postgres', '--software-dir', SOFTWARE_DIR, '--set', 'disk=2G', ...flags);
   }
 
   /** Turns backups on, and returns the repository and the flag for its password. */
-  async configureBackups(): Promise<string[]> {
-    const [repository, passwordFile] = [`${this.dir}/backups`, `${this.dir}/password`];
-    mkdirSync(repository);
+  async configureBackups(
+    repository: string = `${this.dir}/backups`,
+    ...flags: readonly string[]
+  ): Promise<string[]> {
+    const passwordFile = `${this.dir}/password`;
+    if (repository.startsWith('/')) mkdirSync(repository);
     writeFileSync(passwordFile, 'the password of these backups', { mode: 0o600 });
-    const access = [repository, '--password', `@${passwordFile}`];
+    const access = [repository, '--password', `@${passwordFile}`, ...flags];
     await this.tepui('backups', 'configure', '--schedule', '@yearly', '--repository', ...access);
     return access;
   }
@@ -80,6 +81,31 @@ export class PostgresSite extends Site {
   async inMember(ordinal: number, ...command: readonly string[]): Promise<string> {
     const { id } = (await this.instances(SERVICE)).find((one) => one.ordinal === ordinal)!;
     return this.tepui('exec', id, '--', ...command);
+  }
+
+  /** Runs statements on the primary of an installation, without the clients. */
+  async psql(name: string, ...statements: readonly string[]): Promise<string> {
+    const run = (...args: string[]) =>
+      this.tepui('catalog', 'run', name, 'psql', '--', '-qAt', '--set=ON_ERROR_STOP=1', ...args);
+    await until(
+      `${name} has a primary`,
+      async () => (await run('-c', 'SELECT pg_is_in_recovery()')) === 'f\n',
+    );
+    return (await run(...statements.flatMap((one) => ['-c', one]))).trim();
+  }
+
+  /** The times to which the database can be recovered, oldest first. */
+  async spans(): Promise<Span[]> {
+    const { archives } = JSON.parse(await this.tepui('backups', 'show', SERVICE, '--json')) as {
+      archives: { spans: Span[] }[];
+    };
+    return archives.flatMap(({ spans }) => spans).toSorted((a, b) => a.untilMs - b.untilMs);
+  }
+
+  async untilArchived(timeMs: number = Date.now()): Promise<void> {
+    await until('the archive has caught up', async () =>
+      (await this.spans()).some(({ untilMs }) => untilMs >= timeMs),
+    );
   }
 
   async untilReplicating(): Promise<void> {
@@ -104,11 +130,14 @@ export class PostgresSite extends Site {
 }
 
 /** Starts the site before the suite's tests, which build on each other. */
-export function usePostgresSite(suite: Mocha.Suite): PostgresSite {
-  const site = new PostgresSite();
+export function usePostgresSite(
+  suite: Mocha.Suite,
+  site: PostgresSite = new PostgresSite(),
+  start: () => Promise<unknown> = () => site.start(),
+): PostgresSite {
   let hasFailed = true;
   suite.bail(true);
-  before(() => site.start());
+  before(start);
   afterEach(function () {
     hasFailed = this.currentTest?.state === 'failed';
   });

@@ -51,6 +51,18 @@ describe('a package', () => {
     assert.throws(() => render('postgres', {}, '127.0.0.1:2181'), /cannot reach the ZooKeeper port/);
   });
 
+  it('postgres has three members unless the hosts are too few, and an upgrade keeps the number', () => {
+    const found = packages.loadPackage('postgres');
+    const members = (hosts?: number, settings = {}, before?: { members: number }) =>
+      packages.valuesOf(found, settings, before, hosts)['members'];
+    assert.deepEqual(
+      [1, 2, 3, 50, undefined].map((hosts) => members(hosts)),
+      [1, 1, 3, 3, 3],
+    );
+    assert.equal(members(1, { constraints: '' }), 3);
+    assert.deepEqual([members(3, {}, { members: 1 }), members(1, {}, { members: 3 })], [1, 3]);
+  });
+
   it('lb passes each of its groups to the load balancer, quoted', () => {
     assert.match(
       String(render('lb', { groups: 'external,*' })[0]!.command),
