@@ -32,6 +32,7 @@ parameters:
   archiveKeep: { default: 7d, description: How far back the database can be recovered to any time. }
 
 allowRoot: false
+copyWith: { members: 1 }
 zookeeper: true
 generatedSecrets: { password: token, replication-password: token, patroni-password: token }
 software:

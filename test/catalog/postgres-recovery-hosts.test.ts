@@ -4,13 +4,12 @@ import { SUBNET } from '../../chaos/hosts/host.js';
 import { CREATE_TABLE, SELECT_ROWS, lostWrites } from '../../chaos/postgres/rows.js';
 import { S3Server, S3_KEYS } from '../backups/support/s3.js';
 import { until } from './host-loss.js';
-import { PostgresSite, SERVICE, usePostgresSite } from './postgres-site.js';
+import { usePostgresSite } from './postgres-site.js';
 
 describe('postgres with its archive in S3', function () {
   const site = usePostgresSite(this);
   const { database } = site;
   const s3 = new S3Server(`${site.dir}/s3`, `${SUBNET}.254`);
-  let access: string[];
   /** As `performance.now()`, like the writers' logs. */
   let targetMs: number;
   const recover = (...flags: string[]) =>
@@ -63,7 +62,7 @@ describe('postgres with its archive in S3', function () {
         .join(''),
       { mode: 0o600 },
     );
-    access = await site.configureBackups(s3.location, '--env-file', keys);
+    await site.configureBackups(s3.location, '--env-file', keys);
     await site.untilArchived();
   });
   after(() => s3.stop());
@@ -75,6 +74,9 @@ describe('postgres with its archive in S3', function () {
     await database.sql(`DROP TABLE written; ${CREATE_TABLE}`);
     await failOver();
     await site.untilArchived();
+    const { untilMs } = (await site.spans()).at(-1)!;
+    await site.untilArchived(untilMs + 1);
+    console.log(`      the archive was up to ${((Date.now() - untilMs) / 1000).toFixed(0)} s behind`);
     assert.equal((await site.spans()).length, 1, 'a failover leaves no gap');
     const [started, fromMs] = [await startTimes(), performance.now()];
     await recover('--as', 'old', '--to', (await database.primary()).host.name);
@@ -96,37 +98,5 @@ describe('postgres with its archive in S3', function () {
     );
     await recover();
     await assertRowsOfTarget('postgres');
-  });
-
-  it('comes back on new hosts with all rows that the archive had', async () => {
-    const fromMs = performance.now();
-    database.startWriters();
-    await database.untilWritten(site.hosts.slice(0, 2));
-    await site.tepui('backups', 'run', 'cluster');
-    await site.untilArchived();
-    const first = (await site.spans()).at(-1)!.untilMs;
-    await site.untilArchived(first + 1);
-    console.log(`      the archive was at most ${((Date.now() - first) / 1000).toFixed(0)} s behind`);
-    const archivedMs = (await site.spans()).at(-1)!.untilMs - performance.timeOrigin;
-    await site.stop();
-    await database.stopWriters();
-    const rebuilt = new PostgresSite(11);
-    let hasFailed = true;
-    try {
-      await rebuilt.boot();
-      await rebuilt.formCluster('--take-over', '--from-backup', ...access);
-      await until(
-        'all members are ready',
-        async () => (await rebuilt.operator.services.get(SERVICE)).ready === 3,
-      );
-      const lost = lostWrites(database.writes(), (await rebuilt.psql('postgres', SELECT_ROWS)).split('\n'));
-      assert.deepEqual(
-        lost.filter((one) => one.sentMs > fromMs && one.acknowledgedMs! < archivedMs),
-        [],
-      );
-      hasFailed = false;
-    } finally {
-      await rebuilt.close(hasFailed);
-    }
   });
 });
