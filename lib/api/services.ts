@@ -25,6 +25,7 @@ import {
   registriesService,
   secretsService,
   seriesService,
+  softwareService,
   specsService,
   uploadsService,
   viewsService,
@@ -138,6 +139,7 @@ export const SERVICES: readonly ServiceRow[] = [
     announceAcmeHosts: 'certificate.serve',
   }),
   row(uploadsService, { writeUpload: 'upload.write', deleteUpload: 'upload.write' }),
+  row(softwareService, { getSoftware: 'upload.write', writeSoftware: 'upload.write' }),
   row(auditService, { listEntries: 'audit.read' }),
   row(jobsService, {
     listJobs: 'job.read',

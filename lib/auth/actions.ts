@@ -84,7 +84,7 @@ const ROWS = {
   'task.kill': { grant: 'operator', on: 'task', audited: true, does: 'Kill a task through the operator API' },
   'task.exec': { grant: 'operator', on: 'task', audited: true, does: 'Run commands inside a task' },
   'task.forward': { grant: 'operator', on: 'task', audited: true, does: 'Connect to the ports that a task declares, through the masters' },
-  'upload.write': { grant: 'operator', on: 'none', does: 'Send a directory to the masters, as `tepui run --upload` does; `task.launch` includes it' },
+  'upload.write': { grant: 'operator', on: 'none', does: 'Send files to the masters, as `tepui run --upload` and `tepui install` do; `task.launch` includes it' },
   'sandbox.read': { grant: 'operator', on: 'task', does: "Read a task's logs and files" },
 
   'service.read': { grant: 'read-only', on: 'workload', does: 'See a service with its spec and deployments' },

@@ -292,6 +292,16 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: 'The framework has no task with this id.',
     remedy: 'Reconcile to learn which tasks exist.',
   },
+  SOFTWARE_MISSING: {
+    certainty: 'not-done',
+    meaning: "Masters lack a package's archive.",
+    remedy: 'Run `tepui doctor`. `tepui upgrade NAME` sends the archive again.',
+  },
+  SOFTWARE_FULL: {
+    certainty: 'not-done',
+    meaning: "A package's archive exceeds a `software` limit of the masters.",
+    remedy: 'Free some disk, raise the limit, or give `--software-dir`.',
+  },
   UNKNOWN_UPLOAD: {
     certainty: 'not-done',
     meaning: 'The masters have no complete upload with this id.',

@@ -58,6 +58,8 @@ export type ErrorCode =
   | 'SECRET_IN_USE'
   | 'UNKNOWN_UPLOAD'
   | 'UPLOADS_FULL'
+  | 'SOFTWARE_MISSING'
+  | 'SOFTWARE_FULL'
   | 'UNKNOWN_SERVICE'
   | 'UNKNOWN_VOLUME'
   | 'NOT_IN_TRASH'

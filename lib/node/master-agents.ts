@@ -11,8 +11,10 @@ import {
 } from '../orchestrator/index.js';
 import type { NetworkFeed } from '../master/network/index.js';
 import type { HistoryPlanFeed } from '../observe/index.js';
+import { SOFTWARE_CHECKSUM } from '../wire/index.js';
 import { leaderSilenceMs } from './config/timing.js';
 import type { ServiceSource } from './services.js';
+import type { SoftwareStore } from './software/store.js';
 
 export interface AgentFeeds {
   readonly names: NameService;
@@ -20,6 +22,7 @@ export interface AgentFeeds {
   readonly images: StandbyImageFeed;
   readonly copies: CopyPlanFeed;
   readonly history: HistoryPlanFeed;
+  readonly software: SoftwareStore;
   readonly view: OrchestratorView;
 }
 
@@ -49,13 +52,15 @@ export function makeAgentService(
       servesShutdown: true,
       servesHistory: true,
       answer: async (agentId, question) => {
-        const { names, network, images, copies, history, view } = feeds();
+        const { names, network, images, copies, software, history, view } = feeds();
         const { kind } = question;
         if (kind === 'catalogue' || kind === 'name') return { names: await names.answer(agentId, question) };
         if (kind === 'network') return { network: await network.planAfter(agentId, question.digest) };
         if (kind === 'images') return { images: await images.listAfter(agentId, question.digest) };
         if (kind === 'copies') return { copies: await copies.planAfter(agentId, question.digest) };
         if (kind === 'history') return { history: await history.planAfter(agentId, question.digest) };
+        if (kind === 'upload' && SOFTWARE_CHECKSUM.test(question.id))
+          return { upload: await software.read(question.id, question.offset) };
         if (kind === 'leases') return { leases: await askForLeases(replica, agentId, question.requests) };
         if (kind === 'shutdown')
           return { shutdown: await answerShutdown({ ...SYSTEM, replica }, view, agentId, question.stopping) };

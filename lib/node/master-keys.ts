@@ -6,6 +6,7 @@ import type { Replica } from '../replica/index.js';
 import { channelCredentials, type GrpcServer, type TlsMaterial } from '../net/index.js';
 import { peerKeysService } from '../wire/index.js';
 import type { MasterConfig } from './config/schema.js';
+import type { PeerDialing } from './software/peers.js';
 
 const RETRY_MS = 2_000;
 
@@ -16,6 +17,7 @@ export function keysDirOf({ keysDir, dataDir }: Pick<MasterConfig, 'keysDir' | '
 /** The key ring of a running master, kept in step with those of the others. */
 export class MasterKeys {
   readonly ring: KeyRing;
+  readonly dialing: PeerDialing;
   private readonly exchange: KeyExchange;
   private readonly logger: Logger;
   private replica!: Replica;
@@ -24,11 +26,11 @@ export class MasterKeys {
   constructor(config: MasterConfig, tls: TlsMaterial | null, logger: Logger) {
     this.tls = tls;
     this.logger = logger;
-    this.exchange = new KeyExchange({
-      replica: () => this.replica,
+    this.dialing = {
       security: tls === null ? null : () => channelCredentials(this.tls, true)!,
       addresses: config.membersOnly ? config.members : {},
-    });
+    };
+    this.exchange = new KeyExchange({ ...this.dialing, replica: () => this.replica });
     this.ring = new KeyRing(new KeyFile(keysDirOf(config)), this.exchange, SYSTEM.clock);
   }
 

@@ -12,6 +12,7 @@ import {
   cachedUnreservedDiskMb,
   checkDiskOfReservation,
   checkMayDestroy,
+  softwareInUse,
   storedConflicts,
   storedWarnings,
   visibleVolumes,
@@ -19,6 +20,7 @@ import {
 import { RebuildLoop, rebuildWarnings } from '../orchestrator/rebuild/index.js';
 import { DEFAULT_LIMITS, LONGEST_PATH_BYTES, type Refusal } from '../state/index.js';
 import { NetworkTransport, type TransportHandlers } from '../transport/index.js';
+import { peerSoftwareService } from '../wire/index.js';
 import { NetworkFeed } from '../master/network/index.js';
 import { authSettingsOf } from './auth-settings.js';
 import { startBackups } from './backups/index.js';
@@ -45,6 +47,7 @@ import { writePid } from './process-folder.js';
 import { Protection } from './protection.js';
 import type { Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
+import { SoftwareStore } from './software/store.js';
 import { SpaceWatch, absentWithoutRoom } from './space-watch.js';
 import { RegistryFollower } from './registry-follower.js';
 import { every } from './every.js';
@@ -109,8 +112,9 @@ export class MasterProcess {
       disk,
       members: peers.founders(disk.isFormed),
       timings: this.timings,
-      transport: (handlers) => (this.transport = this.makeTransport(handlers)),
+      transport: (handlers) => (this.transport = this.makeTransport(handlers, () => software)),
     });
+    const software: SoftwareStore = new SoftwareStore({ ...context, replica }, config, this.keys.dialing);
     this.stops.push(every(PEERS_INTERVAL_MS, () => peers.remember(replica.status())));
     this.stops.push(this.keys.start(replica));
     const machineLimits = {
@@ -147,7 +151,15 @@ export class MasterProcess {
     const protection = new Protection({ ...context, replica }, config, master.authority, this.keys.ring);
     const network = new NetworkFeed(replica);
     this.stops.push(network.start(), networkLoop({ ...context, replica }, config).start());
-    const feeds = (): AgentFeeds => ({ names, network, images, copies, history, view: orchestrator.view });
+    const feeds = (): AgentFeeds => ({
+      names,
+      network,
+      images,
+      copies,
+      software,
+      history,
+      view: orchestrator.view,
+    });
     const agents = makeAgentService({ config, replica, master, protection, logger }, feeds);
     const repositories = new Repositories(protection.secrets, path.join(config.dataDir, 'restic'));
     const orchestrator = makeOrchestrator(replica, master, agents, repositories, logger);
@@ -195,7 +207,7 @@ export class MasterProcess {
       relay: agents.relay,
       listRegistries: () => protection.registries.list(),
       writeClusterFiles: (directory) =>
-        writeClusterFiles(directory, { config, source: backups, ring: this.keys.ring }),
+        writeClusterFiles(directory, { config, source: backups, ring: this.keys.ring, software }),
     });
     const source: ListenerSource = {
       config,
@@ -208,6 +220,7 @@ export class MasterProcess {
       agents,
       orchestrator,
       protection,
+      software,
       acme,
       observer,
       ring: this.keys.ring,
@@ -235,6 +248,7 @@ export class MasterProcess {
     agents.start();
     this.stops.push(() => agents.stop());
     this.stops.push(orchestrator.start(), repositoryBackups.start());
+    this.stops.push(software.start(() => softwareInUse(orchestrator.view.world())));
     this.stops.push(observer.notifier(protection.secrets).start(), new Issuer(acme).start());
     const { secrets, registries } = protection;
     this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
@@ -302,12 +316,17 @@ export class MasterProcess {
     this.logger.info({}, 'master stopped');
   }
 
-  private makeTransport(handlers: TransportHandlers): NetworkTransport {
+  private makeTransport(handlers: TransportHandlers, software: () => SoftwareStore): NetworkTransport {
     return new NetworkTransport({
       ...parseAddress(this.listen.peer),
       tls: this.secrets.tls?.material ?? null,
       handlers,
-      addServices: (server) => this.keys.serve(server),
+      addServices: (server) => {
+        this.keys.serve(server);
+        server.add(peerSoftwareService, {
+          read: (request, caller) => software().peerHandlers().read(request, caller),
+        });
+      },
       ...SYSTEM,
     });
   }

@@ -25,6 +25,7 @@ import {
   encryptionService,
   jobsService,
   orchestratorService,
+  softwareService,
   specsService,
   viewsService,
   keysService,
@@ -38,6 +39,7 @@ import { AgentGate, type KeyRing } from '../pki/index.js';
 import type { MasterConfig } from './config/schema.js';
 import { keysServiceOf } from './keys-service.js';
 import type { Protection } from './protection.js';
+import type { SoftwareStore } from './software/store.js';
 import type { Orchestrator } from './orchestrator.js';
 
 /** The parts of a master that services work with. */
@@ -47,6 +49,7 @@ export interface ServiceSource {
   readonly master: Master;
   readonly agents: AgentService;
   readonly protection: Protection;
+  readonly software: SoftwareStore;
   readonly acme: AcmeParts;
   readonly backups: ServedService;
   readonly orchestrator: Orchestrator;
@@ -71,6 +74,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId! })),
     serve(volumesService, volumesHandlers(withAgents)),
     source.backups,
+    serve(softwareService, source.software.handlers()),
     serve(encryptionService, encryptionHandlers(replica, source.agents.relay)),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),

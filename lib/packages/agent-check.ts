@@ -2,6 +2,7 @@
 import { shellQuote } from '../base/index.js';
 import type { ServiceInput } from '../spec/index.js';
 import type { Installation } from './installation.js';
+import { LINUX_MACHINES } from './platforms.js';
 import { commonKeys } from './render.js';
 import type { Needs } from './schema.js';
 
@@ -38,11 +39,17 @@ function checksOf({ archives, params }: Installation, { java, allowRoot, program
       test: '[ "$(id -u)" != 0 ]',
       fault: 'would run it as root, which it refuses. Add --set user=NAME',
     });
+  for (const [platform, machine] of LINUX_MACHINES)
+    if (Object.values(archives).some((one) => one.platform === platform))
+      checks.push({
+        test: `[ "$(uname -sm)" = 'Linux ${machine}' ]`,
+        fault: `cannot run software for ${platform}. Name the agents' platform with --platform, or choose other agents with --set constraints=RULE`,
+      });
   for (const { uri } of Object.values(archives).filter((one) => one.uri.startsWith('/'))) {
     const file = uri.slice(0, uri.lastIndexOf('#'));
     checks.push({
       test: `[ -r ${shellQuote(file)} ]`,
-      fault: `cannot read ${file}. Give a --software-dir that the task's user can read there, or serve it over HTTP and give --software-url`,
+      fault: `cannot read ${file}. Give a --software-dir that the task's user can read there, or let the masters serve it with --software-in-cluster`,
     });
   }
   return checks;

@@ -2,12 +2,14 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { chmod, copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import path from 'node:path';
 import { create } from 'tar';
 import { TepuiError } from '../base/index.js';
+import { softwareChecksum } from '../wire/index.js';
+import { cacheDirectory, type DownloadTools } from './download-tools.js';
 import type { Archive } from './installation.js';
-import { coordinatesOf, download, type Environment } from './registries.js';
+import type { Environment } from './micromamba.js';
+import { coordinatesOf, download } from './registries.js';
 import type { Software } from './schema.js';
 
 export interface ArchiveOptions {
@@ -16,6 +18,9 @@ export interface ArchiveOptions {
   /** Where agents find that directory. Default: at the same path. */
   readonly url: string | undefined;
   readonly env: Environment;
+  readonly tools: DownloadTools;
+  /** Default: this host's. */
+  readonly platform: string | undefined;
   /** Builds the Java driver for a directory of jars, and returns its path. */
   readonly buildDriver: (jars: string) => Promise<string>;
   readonly report: (text: string) => void;
@@ -53,9 +58,29 @@ export async function givenArchive(software: Software, given: string): Promise<A
       'USAGE',
       '--archive takes a tar or zip file, with nothing but #sha256=CHECKSUM after its name',
     );
-  if (/^(https?:\/\/|\/).*#sha256=/.test(given)) return { id, uri: given };
+  if (/^(https?:\/\/|\/).*#sha256=/.test(given) || softwareChecksum(given) !== undefined)
+    return { id, uri: given };
   if (given.includes('://')) throw new TepuiError('USAGE', '--archive: end the URL with #sha256=CHECKSUM');
   return { id, uri: `${path.resolve(given)}#sha256=${await checksumOf(given).catch(asUsage('--archive'))}` };
+}
+
+/** The archive as an intact file of this host: at its own path, or in `directory`. */
+export async function findLocalCopy(
+  archive: Archive,
+  directory: string | undefined,
+): Promise<Archive | undefined> {
+  const [place = '', sha256] = archive.uri.split('#sha256=');
+  const files = [place, path.join(directory ?? '', path.basename(place))].filter((one) =>
+    path.isAbsolute(one),
+  );
+  for (const file of files)
+    if ((await checksumOf(file).catch(() => null)) === sha256)
+      return { ...archive, uri: `${file}#sha256=${sha256}` };
+  return undefined;
+}
+
+function namePrefix(key: string, software: Software, platform: string | undefined): string {
+  return `${key}${platform === undefined ? '' : `.${platform}`}-${softwareId(software)}-`;
 }
 
 /** The file's name has its checksum, so that an archive which agents rely on is never overwritten. */
@@ -63,11 +88,11 @@ async function pack(
   key: string,
   software: Software,
   directory: string,
-  { env, buildDriver }: ArchiveOptions,
+  { tools, platform, buildDriver }: ArchiveOptions,
 ): Promise<string> {
   const scratch = await mkdtemp(path.join(directory, '.download-'));
   try {
-    await download(key, software, scratch, env);
+    await download(key, software, scratch, tools, platform);
     const inside = (name: string): string => path.join(scratch, key, name);
     if (software.javaDriver !== undefined)
       await copyFile(await buildDriver(inside(software.javaDriver)), inside('tepui-driver.jar'));
@@ -78,7 +103,7 @@ async function pack(
     const file = path.join(scratch, 'software.tar');
     await create({ file, cwd: scratch, portable: true, mtime: new Date('2020-01-01T00:00:00Z') }, [key]);
     await chmod(file, 0o644);
-    const name = `${key}-${softwareId(software)}-${await checksumOf(file)}.tar`;
+    const name = `${namePrefix(key, software, platform)}${await checksumOf(file)}.tar`;
     await rename(file, path.join(directory, name));
     return name;
   } finally {
@@ -93,19 +118,19 @@ export async function resolveArchive(
   options: ArchiveOptions,
 ): Promise<Archive> {
   const { env, url, report } = options;
-  const cache = env['XDG_CACHE_HOME'] || path.join(homedir(), '.cache');
-  const directory = options.directory ?? path.join(cache, 'tepui/software');
+  const directory = options.directory ?? path.join(cacheDirectory(env), 'software');
+  const prefix = namePrefix(key, software, options.platform);
   const id = softwareId(software);
   const find = async (): Promise<string> => {
     await mkdir(directory, { recursive: true });
     const kept = (await readdir(directory))
       .sort()
-      .find((name) => name.startsWith(`${key}-${id}-`) && name.endsWith('.tar'));
+      .find((name) => name.startsWith(prefix) && name.endsWith('.tar'));
     if (kept !== undefined) return kept;
     report(`downloading ${coordinatesOf(software).join(', ')}`);
     return pack(key, software, directory, options);
   };
   const name = await find().catch(asUsage(`cannot keep software in ${directory}`));
-  const checksum = name.slice(`${key}-${id}-`.length, -'.tar'.length);
+  const checksum = name.slice(prefix.length, -'.tar'.length);
   return { id, uri: `${(url ?? directory).replace(/\/$/, '')}/${name}#sha256=${checksum}` };
 }

@@ -1,6 +1,8 @@
 /** Packages: directories that become services and jobs. Masters load only `form/`, unless a registry has copies. */
 export { agentCheckName, agentCheckOf, type AgentCheck } from './agent-check.js';
-export { givenArchive, resolveArchive, softwareId } from './archives.js';
+export { DownloadTools } from './download-tools.js';
+export { ANY_PLATFORM, LINUX_MACHINES, softwarePlatform } from './platforms.js';
+export { findLocalCopy, givenArchive, resolveArchive, softwareId } from './archives.js';
 export {
   apiSecrets,
   endpointsIn,
@@ -27,5 +29,5 @@ export {
   stagesOf,
 } from './render.js';
 export { findRecord, recordsIn, type HeldRecord } from './records.js';
-export { NAME, type Needs, type Operations, type Step } from './schema.js';
+export { NAME, type Needs, type Operations, type Software, type Step } from './schema.js';
 export { openPortsOf, type OpenPort } from './open-ports.js';

@@ -16,6 +16,8 @@ export interface Archive {
   readonly id: string;
   /** Where agents fetch it, with its checksum. */
   readonly uri: string;
+  /** What it was downloaded for, if the masters keep it or that was not the downloading host. */
+  readonly platform?: string | undefined;
 }
 
 export interface Installation {

@@ -21,7 +21,10 @@ const recordSchema = z.object({
   id: z.string().regex(/^[\da-f]{32}$/),
   settings: z.record(z.string(), z.string()),
   params: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.array(z.string())])),
-  archives: z.record(z.string(), z.object({ id: z.string(), uri: z.string() })),
+  archives: z.record(
+    z.string(),
+    z.object({ id: z.string(), uri: z.string(), platform: z.string().optional() }),
+  ),
   softwareDir: z.string().optional(),
   softwareUrl: z.string().optional(),
   zookeeper: z

@@ -20,10 +20,12 @@ const uri = withShortForm(
   z.strictObject({
     uri: line
       .regex(
-        /^(?:https?:\/\/|file:\/\/|\/)/i,
+        /^(?:https?:\/\/|file:\/\/|\/|software:\/\/\w[\w.-]*#sha256=[\da-f]{64}$)/i,
         'must be an http, https or file URI, or an absolute path on the agent',
       )
-      .describe('An `http:`, `https:` or `file:` URI, or an absolute path on the agent.'),
+      .describe(
+        'An `http:`, `https:` or `file:` URI, or an absolute path on the agent. `tepui install` writes `software:` URIs.',
+      ),
     path: sandboxPath.optional().describe("The file's path in the sandbox. Default: the URI's last part."),
     extract: z.boolean().default(true).describe('Whether an archive is unpacked.'),
     executable: z.boolean().default(false).describe('Whether the file is made executable.'),

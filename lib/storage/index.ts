@@ -26,3 +26,4 @@ export type {
   StateStore,
 } from './types.js';
 export type { LogSyncs } from './types.js';
+export { syncFolder } from './disk/file-system.js';

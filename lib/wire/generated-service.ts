@@ -97,6 +97,7 @@ const OTHER_OPTIONS: Readonly<Record<string, readonly [CodecOptions, CodecOption
   'tepui.v1.Relay': [{ limitBytes: 2 * RELAY_CHUNK_BYTES, isInput: true }, REQUEST],
   'tepui.peer.v1.Peer': [PEER, PEER],
   'tepui.peer.v1.PeerKeys': [PEER, PEER],
+  'tepui.peer.v1.PeerSoftware': [PEER, PEER],
 };
 
 /** `file` is the service's schema, below protos. */

@@ -196,6 +196,8 @@ export {
   PROTOCOL_OF_NETWORK_OPTIONS,
   PROTOCOL_OF_SHARING_PODS,
   PROTOCOL_OF_UPLOADED_BUNDLES,
+  PROTOCOL_OF_SOFTWARE,
+  LEVEL_OF_SOFTWARE,
   PROTOCOL_OF_WORKING_DIRS,
   PROTOCOL_OF_DRILLS,
 } from './launch/versions.js';
@@ -224,6 +226,13 @@ export { checkFieldCount } from './message/field-count.js';
 export { methodLayouts } from './protos.js';
 export { earlyExitStatus } from './mesos/early-exit-status.js';
 export { isHostFileUri } from './mesos/host-file-uri.js';
+export {
+  SOFTWARE_CHECKSUM,
+  SOFTWARE_PART_BYTES,
+  platformName,
+  softwareChecksum,
+  softwareUri,
+} from './mesos/software-uri.js';
 export { UPLOAD_DIRECTORY, UPLOAD_ID, UPLOAD_LIMITS, hasUpload, uploadUri } from './mesos/upload-uri.js';
 export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';

@@ -89,6 +89,7 @@ const NIGHTLY_ONLY = [
   'orchestrator/lookups-live',
   'orchestrator/services',
   'packages/commands',
+  'packages/software',
   'processes/agent-authority',
   'processes/agent-barrier',
   'processes/agent-lifeline',

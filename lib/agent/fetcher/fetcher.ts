@@ -17,7 +17,7 @@ export interface FetcherOptions {
   readonly cacheDir: string;
   readonly limits?: Partial<FetcherLimits> | undefined;
   readonly logger: Logger;
-  /** Asks the masters for the part of an upload that begins at `offset`. It is empty at the end. */
+  /** Asks the masters for the part of an upload, or of a package's archive, that begins at `offset`. It is empty at the end. */
   readonly readUpload?: (id: string, offset: number, signal: AbortSignal) => Promise<Uint8Array>;
 }
 
@@ -117,13 +117,14 @@ class ProcessFetcher implements Fetcher {
       const placements: Placement[] = [];
       for (const item of items) {
         const { source } = item;
-        if (source.kind !== 'upload' && (!item.cache || limits.cacheMb === 0)) {
+        const isOnMasters = source.kind === 'upload' || source.kind === 'software';
+        if (!isOnMasters && (!item.cache || limits.cacheMb === 0)) {
           placements.push({ item, cached: null });
           continue;
         }
         onStarted(item.label);
-        const file = await (source.kind === 'upload'
-          ? this.openUpload(source.id, signal)
+        const file = await (isOnMasters
+          ? this.openFromMasters(source.kind, source.id, signal)
           : this.openCached(item, user ?? null, signal));
         placements.push({ item, cached: { fd: FIRST_CACHE_FD + files.length, mode: file.mode } });
         files.push(file);
@@ -135,19 +136,26 @@ class ProcessFetcher implements Fetcher {
     }
   }
 
-  /** Tasks that start together share one copy, which is deleted once they have unpacked it. */
-  private openUpload(id: string, signal: AbortSignal): Promise<CachedFile> {
-    const { readUpload } = this;
+  /** Tasks that start together share one copy. An upload's copy is deleted once they have unpacked it. The id of software is its checksum. */
+  private openFromMasters(kind: 'upload' | 'software', id: string, signal: AbortSignal): Promise<CachedFile> {
+    const { readUpload, limits } = this;
     if (readUpload === undefined) throw new Error('this agent cannot read uploads');
     const download: Download = async (fd, signal) => {
+      const hash = kind === 'software' ? createHash('sha256') : null;
       for (let offset = 0; ;) {
         const part = await readUpload(id, offset, signal);
-        if (part.length === 0) return 0o644;
-        await promisify(fs.writeFile)(fd, part);
+        if (part.length === 0) break;
         offset += part.length;
+        if (kind === 'software' && offset > limits.maxDownloadMb * MEGABYTE)
+          throw new Error(`it is larger than ${limits.maxDownloadMb} MB (fetcher.maxDownloadMb)`);
+        hash?.update(part);
+        await promisify(fs.writeFile)(fd, part);
       }
+      const actual = hash?.digest('hex') ?? id;
+      if (actual !== id) throw new Error(`its SHA-256 checksum is ${actual}, not ${id}`);
+      return 0o644;
     };
-    return this.cache.open(`upload ${id}`, download, signal, true);
+    return this.cache.open(`${kind} ${id}`, download, signal, kind === 'upload');
   }
 
   private openCached(item: Item, user: User | null, signal: AbortSignal): Promise<CachedFile> {

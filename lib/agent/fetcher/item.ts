@@ -7,6 +7,7 @@ type Location =
   | { readonly kind: 'file'; readonly path: string }
   | { readonly kind: 'http'; readonly url: string }
   | { readonly kind: 'upload'; readonly id: string }
+  | { readonly kind: 'software'; readonly id: string }
   | { readonly kind: 'data'; readonly base64: string };
 
 /** `sha256` is what the content must hash to, in hexadecimal. */
@@ -58,7 +59,7 @@ export function itemOf(uri: Uri): Item {
     .slice(0, sha256 === undefined ? undefined : -`#sha256=${sha256}`.length);
   const label = labelOf(/^data:/i.test(value) ? `data:… for ${uri.output_file ?? 'no file'}` : value);
   try {
-    const source = { ...sourceOf(value), ...(sha256 !== undefined && { sha256 }) };
+    const source = { ...sourceOf(value, sha256), ...(sha256 !== undefined && { sha256 }) };
     if (source.kind === 'data' && uri.output_file === undefined) throw new Error('it needs an output_file');
     const basename = value.slice(value.lastIndexOf('/') + 1);
     const output = uri.output_file === undefined ? defaultOutput(value, basename) : outputOf(uri.output_file);
@@ -80,7 +81,7 @@ function labelOf(value: string): string {
   return JSON.stringify(shown.length > LONGEST_LABEL ? `${shown.slice(0, LONGEST_LABEL)}…` : shown);
 }
 
-function sourceOf(value: string): Source {
+function sourceOf(value: string, sha256: string | undefined): Source {
   if (value.includes('\0')) throw new Error('it contains a NUL character');
   if (/^https?:\/\//i.test(value)) {
     if (!URL.canParse(value)) throw new Error('it is not a valid URL');
@@ -88,6 +89,10 @@ function sourceOf(value: string): Source {
   }
   const id = /^upload:\/\/([\da-f]{32})$/.exec(value)?.[1];
   if (id !== undefined) return { kind: 'upload', id };
+  if (value.startsWith('software://')) {
+    if (sha256 === undefined) throw new Error('it must end with #sha256=CHECKSUM');
+    return { kind: 'software', id: sha256 };
+  }
   if (/^data:/i.test(value)) {
     const base64 = /^data:[^,]*;base64,([\w+/=-]*)$/i.exec(value)?.[1];
     if (base64 === undefined) throw new Error('a data URI must have the form data:;base64,CONTENT');

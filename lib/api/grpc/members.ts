@@ -1,4 +1,5 @@
 import { TepuiError, type MemberId } from '../../base/index.js';
+import { checkSoftwareOutlives } from '../../master/uploads/index.js';
 import type { MemberChange, Replica } from '../../replica/index.js';
 import type { api } from '../../wire/index.js';
 
@@ -8,7 +9,9 @@ export function changeMembers(
   request: api.ChangeMembersRequest,
 ): Promise<api.ChangeMembersReply> {
   return new Promise((resolve, reject) => {
-    replica.changeMembers(changeOf(request), (reply) => {
+    const change = changeOf(request);
+    if (change.kind === 'remove' || change.kind === 'replace') checkSoftwareOutlives(replica, change.member);
+    replica.changeMembers(change, (reply) => {
       if (!reply.ok) return reject(errorOf(reply.code, reply.message, reply.unknown));
       const { revision, voters, learners, upkeep, token, tokenExpiresMs } = reply.answer;
       resolve({

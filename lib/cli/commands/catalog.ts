@@ -20,7 +20,8 @@ const deploy = () => import('../packages/deploy.js');
 function addSoftwareFlags(command: Command): Command {
   return command
     .option('--set <key=value>', 'a parameter; may be repeated', collect)
-    .option('--software-dir <dir>', 'where downloaded archives are kept (default: ~/.cache/tepui/software)');
+    .option('--platform <name>', "the agents' platform, such as linux-64 or linux-aarch64")
+    .option('--software-dir <dir>', 'keep the archives in this directory, and not in the cluster');
 }
 
 function addDeployFlags(command: Command): Command {
@@ -29,6 +30,7 @@ function addDeployFlags(command: Command): Command {
       '--software-url <url>',
       'the URL or path at which agents find that directory (default: the same path)',
     )
+    .option('--software-in-cluster', "move an installation's archives to the masters, and so into backups")
     .option('--archive <key=file|url>', 'an archive to use in place of a download; may be repeated', collect)
     .option('--floating-address <ip>', 'for the package lb: short for --set floatingAddress=IP')
     .option('--dry-run', 'download the software and show the changes, and make none')

@@ -1,36 +1,33 @@
 /** `tepui install` and `tepui upgrade`. */
-import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, Service } from '../../client/index.js';
 import type { Spec } from '../../spec/index.js';
 import * as packages from '../../packages/index.js';
-import type { Archive, Installation, Needs, Package } from '../../packages/index.js';
+import type { Installation, Needs, Package } from '../../packages/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import type { Context } from '../context.js';
-import { driverJar } from '../driver/jar.js';
 import { EXIT } from '../exit.js';
 import { follow } from '../services/follow.js';
 import { warningLines } from '../services/warnings.js';
 import { apiAccessOf, grantApiAccess } from './api-access.js';
 import { withAuthor, type Installed, type TrustFlags } from './author.js';
 import { checkAgents, checkBalancerAddresses } from './check-agents.js';
-import { allServices, countHosts, installed, operationsIn, report } from './cluster.js';
+import { allServices, countHosts, installed, operationsIn } from './cluster.js';
 import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
-import { checkDeployment, checkDownload, recordedOrigin, recordedSoftwareDir } from './redeploy-checks.js';
+import { checkDeployment, recordedOrigin } from './redeploy-checks.js';
 import { checkMayTrust, prepareRegistry, trustRegistry } from './registry.js';
+import { sendSoftware } from './send-software.js';
+import { planSoftware, type SoftwareFlags } from './software.js';
 import { runSteps } from './steps.js';
 import { printInstallation } from './views.js';
 import { installationWarnings } from './warnings.js';
 import { grantZooKeeper, zooKeeperOf } from './zookeeper.js';
 
-export interface DeployFlags extends TrustFlags {
+export interface DeployFlags extends TrustFlags, SoftwareFlags {
   readonly name?: string;
   readonly from?: string;
   readonly set?: readonly string[];
   readonly floatingAddress?: string;
-  readonly archive?: readonly string[];
-  readonly softwareDir?: string;
-  readonly softwareUrl?: string;
   readonly dryRun?: boolean;
   readonly abandonVolumes?: boolean;
 }
@@ -54,40 +51,9 @@ function choicesOf({ flags }: Context<DeployFlags>, found: Package, before?: Ins
   return { given, settings, params, needs: packages.needsOf(found, params) };
 }
 
-async function softwareOf(context: Context<DeployFlags>, found: Package, record?: Installed) {
-  const before = record?.installation;
-  const { needs, given: ownSettings } = choicesOf(context, found, before);
-  const { flags, io } = context;
-  if (flags.softwareUrl !== undefined && !/^(https?:\/\/|\/)/.test(flags.softwareUrl))
-    throw new TepuiError('USAGE', '--software-url must be an http or https URL, or an absolute path');
-  const softwareDir =
-    flags.softwareDir === undefined ? record && recordedSoftwareDir(record) : path.resolve(flags.softwareDir);
-  const softwareUrl = flags.softwareUrl ?? before?.softwareUrl;
-  const moved = softwareDir !== before?.softwareDir || softwareUrl !== before?.softwareUrl;
-  const given = packages.pairsOf('--archive', flags.archive ?? [], Object.keys(needs.software));
-  const options = {
-    directory: softwareDir,
-    url: softwareUrl,
-    env: io.env,
-    buildDriver: async (jars: string) => (await driverJar(jars, io.env)).jar,
-    report: report.bind(null, context),
-  };
-  const archives: Record<string, Archive> = {};
-  for (const [key, software] of Object.entries(needs.software)) {
-    const [named, kept] = [given[key], before?.archives[key]];
-    if (named !== undefined) archives[key] = await packages.givenArchive(software, named);
-    else if (!moved && kept?.id === packages.softwareId(software)) archives[key] = kept;
-    else {
-      if (record?.author)
-        checkDownload(record.author, found, ownSettings, key, packages.softwareId(software));
-      archives[key] = await packages.resolveArchive(key, software, options);
-    }
-  }
-  return { archives, softwareDir, softwareUrl };
-}
-
 export async function fetchSoftware(context: Context<DeployFlags>, given: string): Promise<number> {
-  const { archives } = await softwareOf(context, packages.loadPackage(given));
+  const found = packages.loadPackage(given);
+  const { archives } = await planSoftware({ context, found, ...choicesOf(context, found) });
   const items = Object.entries(archives).map(([key, { uri }]) => ({ key, uri }));
   context.print({ items }, () => items.map(({ key, uri }) => `${key}=${uri}\n`).join(''));
   return EXIT.done;
@@ -140,9 +106,10 @@ async function prepare({ context, operator, found, name, before: record }: Deplo
   const hosts = Object.values(found.parameters).some(packages.dependsOnHosts)
     ? await countHosts(operator)
     : undefined;
-  const { settings, params, needs } = choicesOf(context, found, before, hosts);
+  const { given, settings, params, needs } = choicesOf(context, found, before, hosts);
   const zookeeper = needs.zookeeper ? await zooKeeperOf(context, operator, status, name) : undefined;
   if (needs.registry !== undefined) await checkMayTrust(operator);
+  const { shipments, ...software } = await planSoftware({ context, operator, found, needs, given, record });
   const installation: Installation = {
     name,
     package: found.name,
@@ -156,9 +123,9 @@ async function prepare({ context, operator, found, name, before: record }: Deplo
     registry: needs.registry,
     generatedSecrets: generatedSecretNames(name, needs, before),
     operations: packages.operationsSection(found),
-    ...(await softwareOf(context, found, record)),
+    ...software,
   };
-  return { installation, needs };
+  return { installation, needs, shipments };
 }
 
 async function checkOwnership(
@@ -194,7 +161,7 @@ function withSizeAdvice(error: unknown, { params }: Installation): unknown {
 export async function deploy(deployment: Deployment, upgrading: boolean): Promise<number> {
   const { context, operator, found, name, before } = deployment;
   const author = before?.author ?? null;
-  const { installation, needs } = await prepare(deployment);
+  const { installation, needs, shipments } = await prepare(deployment);
   const services = await allServices(operator);
   const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
   if (author !== null) checkDeployment(author, installation, needs, preview);
@@ -226,6 +193,10 @@ export async function deploy(deployment: Deployment, upgrading: boolean): Promis
   };
   const stages = [
     () => checkAgents(context, operator, installation, needs, author?.holder),
+    async () => {
+      for (const shipment of shipments) await sendSoftware(context, operator, shipment);
+      return EXIT.done;
+    },
     ...(upgrading ? [() => hook('beforeUpgrade')] : []),
     () => applyInOrder(deployment, installation, needs),
     () => trustRegistry(context, operator, installation),

@@ -3,6 +3,8 @@ import path from 'node:path';
 import { formatKeySet, replaceFile, type KeySet } from '../../pki/index.js';
 import type { BackupSource } from '../../replica/index.js';
 import type { MasterConfig } from '../config/schema.js';
+import { SOFTWARE_DIRECTORY } from '../software/files.js';
+import type { SoftwareStore } from '../software/store.js';
 import { saveVerified } from './folder.js';
 import { portableSettings } from './portable-settings.js';
 import { verifyInChild } from './verify.js';
@@ -13,18 +15,21 @@ export const CLUSTER_FILES = {
   /** As from `tepui keys export`. */
   keys: 'keys.json',
   settings: 'settings.json',
+  /** As in a master's data directory. Absent without packages' archives. */
+  software: SOFTWARE_DIRECTORY as string,
 } as const;
 
 export interface ClusterFilesSource {
   readonly config: MasterConfig;
   readonly source: Pick<BackupSource, 'begin'>;
+  readonly software: Pick<SoftwareStore, 'linkInto'>;
   readonly ring: { readonly keys: KeySet };
 }
 
 /** Fills `dir`, which must be empty and private: the keys are not encrypted there. The caller deletes it. */
 export async function writeClusterFiles(
   dir: string,
-  { config, source, ring }: ClusterFilesSource,
+  { config, source, ring, software }: ClusterFilesSource,
 ): Promise<void> {
   const earlierKeys = ring.keys;
   const backup = await source.begin({ linearizable: true });
@@ -40,4 +45,5 @@ export async function writeClusterFiles(
   replaceFile(path.join(dir, CLUSTER_FILES.keys), formatKeySet(keys));
   const settings = JSON.stringify(portableSettings(config), null, 2);
   replaceFile(path.join(dir, CLUSTER_FILES.settings), `${settings}\n`);
+  await software.linkInto(path.join(dir, CLUSTER_FILES.software));
 }

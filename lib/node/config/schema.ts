@@ -16,6 +16,7 @@ import type { ExecutorTiming, FetcherLimits } from '../../agent/index.js';
 import { address, localPath, secret, target } from './fields.js';
 import type { ThrottleSettings } from '../../master/throttle/index.js';
 import { auditSchema, limitsSchema, type AuditConfig } from './protection.js';
+import { softwareSchema, type SoftwareConfig } from './software.js';
 import { authSchema, type AuthConfig } from './auth.js';
 import { agentDnsAddress, agentDnsSchema, dnsSchema, type DnsConfig } from './dns.js';
 import { domainSchema, type DomainConfig } from './domain.js';
@@ -100,6 +101,7 @@ export interface MasterConfig {
   readonly insecure: boolean;
   readonly auth?: AuthConfig | undefined;
   readonly audit: AuditConfig;
+  readonly software: SoftwareConfig;
   readonly limits: ThrottleSettings;
   readonly timing: Timing;
   readonly zookeeper: ZooKeeperConfig;
@@ -242,6 +244,9 @@ const masterKeys = z.strictObject({
     .describe(
       'Turns authentication and authorization on. Without it, whoever reaches a listener may do everything.',
     ),
+  software: softwareSchema
+    .prefault({})
+    .describe('The archives of packages. Give all masters the same values.'),
   audit: auditSchema.prefault({}).describe('The audit log.'),
   limits: limitsSchema
     .prefault({})

@@ -142,6 +142,8 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'archive-failed': ({ backups }) => !backups.enabled,
   'archive-gap': ({ backups }) => !backups.enabled,
   'restore-failed': restore,
+  'software-missing': anyMaster,
+  'software-not-backed-up': ({ backups }) => !backups.enabled,
   'volume-full': unmeasured,
   'volume-unavailable': outage,
   'failover-needed': outage,

@@ -18,6 +18,7 @@ import type { Finding } from './finding.js';
 import { leftoverFindings, orphanFindings } from './leftovers.js';
 import { rebuildFindings } from './rebuild.js';
 import { serviceFindings, volumesInDoubt } from './services.js';
+import { softwareFindings } from './software.js';
 import { restoreFindings } from './volume-restores.js';
 
 export interface Workloads {
@@ -46,6 +47,7 @@ export async function examineWorkloads(parts: VolumeParts, access: Access): Prom
     ...repositoryFindings(backups, nowMs),
     ...ofRebuild,
     ...restoreFindings(world, access),
+    ...softwareFindings(parts.replica, services, backups.enabled),
     ...copyFindings(copied, volumes),
     ...keptWritesFindings(kept),
     ...leftovers,

@@ -2,6 +2,8 @@ import { TepuiError } from '../../base/index.js';
 import type { Replica } from '../../replica/index.js';
 import { containersOf, firstRuleKey, laterKeysInUse, requiredJobs, type Spec } from '../../spec/index.js';
 import { COMMAND_LEVEL } from '../../state/index.js';
+import { LEVEL_OF_SOFTWARE } from '../../wire/index.js';
+import { softwareNamedBy } from '../launch/software.js';
 
 /** A leader below it would wait for a service named `job:NAME`. */
 const JOB_DEPENDENCY_LEVEL = 13;
@@ -36,6 +38,8 @@ export function checkKeysKnown(spec: Spec, mastersBelow: MastersBelow): void {
   if (mastersBelow(COMMAND_LEVEL) === null) return;
   for (const { key, level } of laterKeysInUse(spec))
     checkLevel(`${spec.kind} ${spec.name}: ${key}`, level, mastersBelow, 'remove the key');
+  if (softwareNamedBy(spec).length > 0)
+    checkLevel(`${spec.kind} ${spec.name}: uris`, LEVEL_OF_SOFTWARE, mastersBelow, 'use no software: URI');
   if (spec.ports.length > MANY_PORTS.above)
     checkLevel(
       `${spec.kind} ${spec.name}: ports`,

@@ -32,6 +32,8 @@ export async function saveState(
       run,
       lineage,
       from,
+      // A new hard link changes the ctime of a package's archive, which restic would then read again.
+      flags: ['--ignore-ctime'],
     });
     if (unread === null) return bytes;
     await repository.forget([id]);

@@ -11,6 +11,7 @@ import type { BackupParts } from './parts.js';
 import { TURN_MS, chooseBatches, type Batch, type Turns } from './plan.js';
 import { BACKUPS_NAMESPACE, readHistory, readSettings, type History, type Settings } from './records.js';
 import { activeSettings, dueMs, hasArchive, isWanted, listSubjects, type Subject } from './subjects.js';
+import { hasUnsavedSoftware } from './unsaved-software.js';
 import { backUpVolumes, mountedTogether, type Run } from './volume-run.js';
 import { lacksDeployedImages } from './registry-volumes.js';
 import type { api } from '../../wire/index.js';
@@ -201,7 +202,10 @@ export class BackupScheduler {
       one !== undefined &&
       its?.last !== undefined &&
       [its.sinceMs, its.archive?.sinceMs ?? 0].some((ms) => ms > savedMs && ms < times.nowMs);
-    return all.some(isNew) ? Math.min(atMs, savedMs) : atMs;
+    const { replica, view } = this.parts;
+    const isOutdated =
+      all.some(isNew) || hasUnsavedSoftware(replica.machine, view.world(), savedMs, times.nowMs);
+    return isOutdated ? Math.min(atMs, savedMs) : atMs;
   }
 
   /** Gives new subjects a record, notes which opt out, and drops the records of removed volumes that have no backup. */

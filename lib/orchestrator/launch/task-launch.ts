@@ -23,6 +23,7 @@ import {
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_SHARING_PODS,
   PROTOCOL_OF_TERMINALS,
+  PROTOCOL_OF_SOFTWARE,
   PROTOCOL_OF_UPLOADED_BUNDLES,
   PROTOCOL_OF_IDLE_CONTAINERS,
   PROTOCOL_OF_WORKING_DIRS,
@@ -34,6 +35,7 @@ import { healthCheckOf, type PortOf } from './checks.js';
 import { usesHost } from './host-access.js';
 import { sharesAndDevices } from './shares.js';
 import { isInClusterNetwork, networkLaunch } from './network.js';
+import { softwareNamedBy } from './software.js';
 
 /** What a TaskLaunch says of an instance or run that its spec does not. */
 export interface LaunchFacts {
@@ -174,6 +176,8 @@ export function podLaunch(
 export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request'], 'needs'> {
   const tuned = TUNING_KEYS.find((name) => containersOf(spec).some((one) => one[name] !== undefined));
   if (tuned !== undefined) return { needs: { protocol: PROTOCOL_OF_TUNING, key: tuned } };
+  if (softwareNamedBy(spec).length > 0)
+    return { needs: { protocol: PROTOCOL_OF_SOFTWARE, key: 'uris with software:' } };
   const [networkKey] = networkKeysInUse(spec);
   if (networkKey !== undefined) return { needs: { protocol: PROTOCOL_OF_NETWORK_OPTIONS, key: networkKey } };
   for (const key of ['tty', 'stdinOpen'] as const)

@@ -1,5 +1,5 @@
 // Reads a cluster's backups. It writes nothing to the repositories, and takes no lock.
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import { CLUSTER_FILES, type PortableSettings } from '../../node/index.js';
@@ -29,6 +29,8 @@ export interface ClusterBackup extends PortableSettings {
   readonly timeMs: number;
   readonly snapshotFile: string;
   readonly keys: KeySet;
+  /** The packages' archives may not fit into the scratch directory. */
+  readonly restoreSoftware: (dataDir: string) => Promise<void>;
 }
 
 /** Throws BACKUP_FAILED. */
@@ -59,13 +61,26 @@ export async function downloadCluster({
         : `the oldest backup of the cluster is from ${new Date(all.at(-1)!.timeMs).toISOString()}; give a later time with --at`,
     );
   const dir = path.join(scratch, 'files');
-  await repository.restore(backup.id, dir);
+  const restore = (target: string, filter: 'include' | 'exclude'): Promise<unknown> =>
+    repository.run([
+      'restore',
+      '--no-lock',
+      `--target=${target}`,
+      `--${filter}=/${CLUSTER_FILES.software}`,
+      '--',
+      backup.id,
+    ]);
+  await restore(dir, 'exclude');
   const textOf = (name: string): string => readFileSync(path.join(dir, name), 'utf8');
   return {
     ...(JSON.parse(textOf(CLUSTER_FILES.settings)) as PortableSettings),
     timeMs: backup.timeMs,
     snapshotFile: path.join(dir, CLUSTER_FILES.state),
     keys: parseKeySet(textOf(CLUSTER_FILES.keys), "the backup's keys"),
+    async restoreSoftware(dataDir) {
+      mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+      await restore(dataDir, 'include');
+    },
   };
 }
 

@@ -7,6 +7,7 @@ import { checkCredentials, readStorageFlags, type CliIo } from '../../cli/index.
 import { SYSTEM } from '../../client/internal/index.js';
 import { chooseNetwork, hostNetworks } from '../../dev/index.js';
 import { networkSettings } from '../../master/network/index.js';
+import { listSoftware } from '../../master/uploads/index.js';
 import type { MasterConfig } from '../../node/config/index.js';
 import { keysDirOf } from '../../node/index.js';
 import { planRebuild, savedRoles, savedWorld } from '../../orchestrator/rebuild/index.js';
@@ -66,7 +67,14 @@ export async function withBackup<T>(
 
 async function inherit(download: Download, { takeOver = false, portOffset }: Flags): Promise<Inheritance> {
   const { loadArchive } = await import('../../offline/load-archive.js');
-  const { keys, settings, omitted, snapshotFile, timeMs: backupMs } = await downloadCluster(download);
+  const {
+    keys,
+    settings,
+    omitted,
+    snapshotFile,
+    restoreSoftware,
+    timeMs: backupMs,
+  } = await downloadCluster(download);
   const archive = await loadArchive(snapshotFile);
   const { machine } = archive;
   const world = savedWorld(machine);
@@ -85,6 +93,10 @@ async function inherit(download: Download, { takeOver = false, portOffset }: Fla
   });
   const notes = [
     ...plan.notes,
+    ...packages.withoutSoftware.map(
+      (name) =>
+        `The backup lacks the software of ${name}. If the new agents cannot fetch it, run \`tepui upgrade ${name} --software-in-cluster\`.`,
+    ),
     ...(currentKey(keys, 'ca') === undefined ? [NEW_CA] : []),
     ...omitted.map(
       (key) => `The old master's setting ${key} depends on its host, and was not saved. Set it again.`,
@@ -97,6 +109,7 @@ async function inherit(download: Download, { takeOver = false, portOffset }: Fla
       const { restoreAsNewCluster } = await import('../../offline/restore.js');
       const target = { memberId: config.id as MemberId, folder: config.dataDir };
       const changes = { commands: plan.commands, writes: [...plan.writes, ...packages.writes] };
+      if (listSoftware(machine).length > 0) await restoreSoftware(config.dataDir);
       await restoreAsNewCluster(snapshotFile, archive, target, {
         ...changes,
         wallMs: nowMs,

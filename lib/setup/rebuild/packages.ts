@@ -5,6 +5,7 @@ import type { MasterAddresses, PackagedRegistry } from '../../orchestrator/rebui
 import { fullName, managerOf, recordsIn, registrySecrets } from '../../packages/index.js';
 import type { KeySet } from '../../pki/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
+import { softwareChecksum } from '../../wire/index.js';
 
 const ADDRESS = /^[\w.:[\]-]+:\d+$/;
 
@@ -12,6 +13,8 @@ export interface SavedPackages {
   readonly masters: Map<Owner, MasterAddresses>;
   readonly registries: PackagedRegistry[];
   readonly writes: RecordWrite[];
+  /** The installations with archives that the masters did not keep. */
+  readonly withoutSoftware: string[];
 }
 
 export function savedPackages(machine: Machine, world: World, keys: KeySet): SavedPackages {
@@ -21,9 +24,11 @@ export function savedPackages(machine: Machine, world: World, keys: KeySet): Sav
     const { spec, manager, versionMs } = desired;
     return { name, spec, manager, versionMs, role: spec.role, state: 'stopped', desired: 0, instances: [] };
   });
-  const saved: SavedPackages = { masters: new Map(), registries: [], writes: [] };
+  const saved: SavedPackages = { masters: new Map(), registries: [], writes: [], withoutSoftware: [] };
   for (const { installation, holder } of recordsIn(services).usable) {
     const { name, api, zookeeper, registry } = installation;
+    if (Object.values(installation.archives).some(({ uri }) => softwareChecksum(uri) === undefined))
+      saved.withoutSoftware.push(name);
     const manager = managerOf(name);
     // Any user can write a record, so it counts only for services of its own role.
     const own = services.filter((one) => one.manager === manager && one.role === holder.role);

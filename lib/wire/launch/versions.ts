@@ -9,6 +9,8 @@ export const PROTOCOL_OF_IDLE_CONTAINERS = 3;
 export const PROTOCOL_OF_TUNING = 4;
 export const PROTOCOL_OF_SUBSETS = 3;
 export const PROTOCOL_OF_TYPED_LAUNCHES = 3;
+export const PROTOCOL_OF_SOFTWARE = 4;
+export const LEVEL_OF_SOFTWARE = 15;
 export const PROTOCOL_OF_TERMINALS = 4;
 
 /** Masters below this command level read only the formats of `release-0-2.ts`. */

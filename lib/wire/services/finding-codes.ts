@@ -27,6 +27,8 @@ export const FINDING_CODES = [
   'archive-failed',
   'archive-gap',
   'restore-failed',
+  'software-missing',
+  'software-not-backed-up',
   'volume-full',
   'volume-unavailable',
   'failover-needed',

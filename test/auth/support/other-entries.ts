@@ -104,6 +104,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     }),
     ...entries('Coordination', 'openSession closeSession write'),
     ...entries('Secrets', 'setSecret deleteSecret deleteUnusedSecret'),
+    ...entries('Software', 'writeSoftware'),
     ...entries('Uploads', 'writeUpload deleteUpload'),
     'Backups removeBackups',
   ],

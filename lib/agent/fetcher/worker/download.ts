@@ -45,7 +45,8 @@ export async function download(source: Source, limits: FetcherLimits): Promise<C
 async function open(source: Source, limits: FetcherLimits): Promise<Opened> {
   if (source.kind === 'file') return openFile(source.path);
   if (source.kind === 'http') return openUrl(source.url, limits.stallTimeoutMs);
-  if (source.kind === 'upload') throw new Error('only the agent can read an upload');
+  if (source.kind === 'upload' || source.kind === 'software')
+    throw new Error('only the agent can read from the masters');
   const content = Buffer.from(source.base64, 'base64');
   return { mode: 0o644, bytes: content.length, chunks: Readable.from([content]) };
 }

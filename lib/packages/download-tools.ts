@@ -1,0 +1,86 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import path from 'node:path';
+import { TepuiError } from '../base/index.js';
+import { fetchMicromamba, type Environment } from './micromamba.js';
+
+type Tool = 'mvn' | 'pip' | 'micromamba';
+
+interface Program {
+  readonly file: string;
+  readonly args?: readonly string[];
+  /** Defaults for the user's variables. */
+  readonly env?: Environment;
+}
+
+const PIP_PACKAGES = ['python=3.12.15', 'pip=26.2.1'];
+const CA_BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
+const LINES_SHOWN = 12;
+
+export function cacheDirectory(env: Environment): string {
+  return path.resolve(env['XDG_CACHE_HOME'] || path.join(homedir(), '.cache'), 'tepui');
+}
+
+/** Runs the user's own tools, whose settings choose the registry. A missing micromamba or pip is fetched, and stays until `close`. */
+export class DownloadTools {
+  private readonly env: Environment;
+  private readonly report: (text: string) => void;
+  private readonly programs: Partial<Record<Tool, Program>> = {};
+  private scratch: string | undefined;
+
+  constructor(env: Environment, report: (text: string) => void) {
+    this.env = env;
+    this.report = report;
+  }
+
+  /** Throws USAGE. */
+  async run(tool: Tool, args: readonly string[], coordinates: readonly string[]): Promise<void> {
+    const program = (this.programs[tool] ??= this.findOnPath(tool) ?? (await this.fetch(tool)));
+    const options = { env: { ...program.env, ...this.env }, maxBuffer: 64 << 20 };
+    await new Promise<void>((resolve, reject) => {
+      execFile(program.file, [...(program.args ?? []), ...args], options, (cause, stdout, stderr) => {
+        if (cause === null) return resolve();
+        const output = (stdout + stderr).trim().split('\n').slice(-LINES_SHOWN).join('\n') || cause.message;
+        reject(
+          new TepuiError('USAGE', `${tool} could not download ${coordinates.join(', ')}:\n${output}`, {
+            cause,
+          }),
+        );
+      });
+    });
+  }
+
+  async close(): Promise<void> {
+    if (this.scratch !== undefined) await rm(this.scratch, { recursive: true, force: true });
+  }
+
+  private findOnPath(tool: Tool): Program | undefined {
+    const directories = (this.env['PATH'] ?? '/usr/bin:/bin').split(path.delimiter);
+    return directories.some((one) => existsSync(path.join(one, tool))) ? { file: tool } : undefined;
+  }
+
+  private async fetch(tool: Tool): Promise<Program> {
+    if (tool === 'mvn')
+      throw new TepuiError(
+        'USAGE',
+        'the download needs mvn, which is not on PATH. Run `apt-get install maven`, `dnf install maven` or `brew install maven`, or give --archive KEY=FILE',
+      );
+    this.report(`fetching ${tool}, which is not on PATH`);
+    // Not in /tmp, which may be small or forbid programs.
+    await mkdir(cacheDirectory(this.env), { recursive: true });
+    const scratch = (this.scratch ??= await mkdtemp(path.join(cacheDirectory(this.env), '.tools-')));
+    if (tool === 'micromamba')
+      return {
+        file: await fetchMicromamba(scratch, this.env),
+        env: { MAMBA_ROOT_PREFIX: path.join(scratch, 'mamba') },
+      };
+    const prefix = path.join(scratch, 'python');
+    const flags = ['--quiet', '--yes', '--no-pyc', '--channel', 'conda-forge', '--prefix', prefix];
+    await this.run('micromamba', ['create', ...flags, ...PIP_PACKAGES], PIP_PACKAGES);
+    // This Python would trust only the certificate authorities that came with it.
+    const env = { SSL_CERT_FILE: CA_BUNDLES.find((file) => existsSync(file)) };
+    return { file: path.join(prefix, 'bin/python'), args: ['-I', '-m', 'pip'], env };
+  }
+}
