@@ -5,6 +5,8 @@ import path from 'node:path';
 import { create } from 'tar';
 import { softwareId } from '../../lib/packages/index.js';
 import { InitCluster } from '../support/init-cluster.js';
+import type { Role } from '../support/loopback-cluster.js';
+import { tepui, type Ending, type TepuiProcess } from '../support/tepui-process.js';
 import { writePackage } from './support.js';
 
 const DEMO = `
@@ -24,6 +26,20 @@ export function checksumOf(data: Uint8Array): string {
 export class SoftwareCluster extends InitCluster {
   readonly demo: string = writePackage(this.dir, DEMO);
   readonly cache: string = path.join(this.dir, 'cache/tepui/software');
+
+  /** By id, the processes that run another release. */
+  readonly programs: Map<string, string> = new Map();
+
+  override start(role: Role, id: string): TepuiProcess {
+    return this.run(role, id, ['--config', this.configOf(role, id)], {
+      env: this.env,
+      program: this.programs.get(id),
+    });
+  }
+
+  override cli(...args: string[]): Promise<Ending> {
+    return tepui(args, { env: this.env, cwd: this.dir, program: this.programs.get('cli') });
+  }
 
   async form(...initFlags: string[]): Promise<void> {
     this.env['XDG_CACHE_HOME'] = path.join(this.dir, 'cache');

@@ -35,6 +35,7 @@ const SEPARATE = [
   built('upgrade/rolling-volumes'),
   built('upgrade/root-in-images'),
   built('upgrade/shutdown'),
+  built('upgrade/software'),
   built('upgrade/supervisor'),
   built('upgrade/log-search'),
   built('upgrade/typed-launches'),

@@ -12,6 +12,7 @@ const FILES = [
   'rolling-volumes',
   'root-in-images',
   'shutdown',
+  'software',
   'supervisor',
   'typed-launches',
   'volume-xattrs',

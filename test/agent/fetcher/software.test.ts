@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { createFetcher } from '../../../lib/agent/fetcher/index.js';
+import { softwareUri } from '../../../lib/wire/index.js';
+import { quiet } from '../../support/quiet.js';
+import { tempFolder } from '../../support/temp-folder.js';
+
+describe('software from the masters', () => {
+  let folder: ReturnType<typeof tempFolder>;
+  before(() => void (folder = tempFolder()));
+  after(() => folder.remove());
+
+  it('is cached only if it has its checksum', async () => {
+    const value = softwareUri('app', createHash('sha256').update('intact').digest('hex'));
+    let served = '';
+    const fetcher = createFetcher({
+      cacheDir: `${folder.path}/cache`,
+      logger: quiet,
+      readUpload: async (_, offset) => Buffer.from(served.slice(offset, offset + 4)),
+    });
+    async function fetchWhileServing(text: string): Promise<string> {
+      served = text;
+      const sandbox = `${folder.path}/${text}`;
+      await fetcher.fetch({ uris: [{ value }], sandbox, signal: new AbortController().signal });
+      return readFileSync(`${sandbox}/app`, 'utf8');
+    }
+    await assert.rejects(fetchWhileServing('damaged'), /checksum is/);
+    assert.equal(await fetchWhileServing('intact'), 'intact');
+    assert.equal(await fetchWhileServing('later'), 'intact');
+  });
+});
