@@ -70,6 +70,7 @@ export class Agent {
       this.settleStart = { resolve, reject };
       const parts = openParts(this.options, (error) => this.fail(error));
       this.state = { kind: 'starting', parts, session: this.makeSession(parts) };
+      parts.usage.start();
       this.listen(parts).then(
         () => {
           if (this.state.kind === 'starting') parts.holder.start(this.holderEvents(parts));
@@ -338,6 +339,7 @@ function letGo(
     oversubscription,
     holder,
     fitness,
+    usage,
     transfers,
     copySets,
     backups,
@@ -351,6 +353,7 @@ function letGo(
   session.stop();
   shutdownNotices.disconnected();
   fitness.close();
+  usage.close();
   oversubscription.close();
   table.close();
   listener.close();

@@ -63,6 +63,7 @@ import { taskEndpoint } from './tunnels/endpoint.js';
 import { Tunnels } from './tunnels/tunnels.js';
 import type { AttachedVolume } from './types.js';
 import { Outbox } from './updates/outbox.js';
+import { UsageWatch } from './usage/watch.js';
 import { VolumeIsolator } from './volumes/isolator.js';
 import { VOLUME_SETTINGS } from './volumes/settings.js';
 import { VolumeStore } from './volumes/store.js';
@@ -77,6 +78,7 @@ export interface AgentParts {
   readonly holder: Holder;
   readonly fetcher: Fetcher;
   readonly fitness: Fitness;
+  readonly usage: UsageWatch;
   readonly containers: Containers;
   readonly volumes: VolumeStore;
   readonly volumeUsers: VolumeUsers;
@@ -254,6 +256,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       timers,
       logger,
     });
+    const usage: UsageWatch = new UsageWatch(options, folder, () => containers);
     const containers = new Containers({
       isolators: [
         network,
@@ -290,6 +293,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
         { recover: (): void => backups.recover(disksOf(options)) },
       ],
       records,
+      onMemoryKill: (...kill) => usage.killedForMemory(...kill),
       onLimitation: (name, limitation) => supervisor.kill(name, 0, limitation),
       clock: options.clock,
       timers,
@@ -347,6 +351,7 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       holder,
       fetcher,
       fitness,
+      usage,
       containers,
       volumes,
       volumeUsers,

@@ -13,3 +13,13 @@ export {
 } from './host.js';
 export { PROCESS_METRICS, processFamilies, sampleLoopDelay } from './process.js';
 export { rebootDueSinceMs } from './reboot-due.js';
+export { ShortageLog } from './shortages/log.js';
+export { defaultMinFreeMemMb, judgeMemory, measureDisks } from './shortages/measure.js';
+export {
+  noteKill,
+  noteMeasurements,
+  type HostMemory,
+  type Measurements,
+  type MetLimit,
+} from './shortages/shortages.js';
+export { SAMPLE_MS, everySample } from './sample-times.js';

@@ -2,7 +2,7 @@ import { TepuiError, utf8Decode, type MemberId } from '../base/index.js';
 import { ShippingSwitch } from '../history/index.js';
 import { PUSH_TOPICS, type MasterProbes } from '../master/index.js';
 import type { SecretStore } from '../master/secrets/index.js';
-import { expose, type Family } from '../metrics/index.js';
+import { ShortageLog, expose, type Family } from '../metrics/index.js';
 import type { Handlers } from '../net/index.js';
 import { Notifier } from '../notify/index.js';
 import {
@@ -24,6 +24,7 @@ import { RebootTurns } from './reboots/turns.js';
 import { routesHandlers } from './routes/handlers.js';
 import { TrafficSurvey } from './routes/traffic-survey.js';
 import { SearchTurns } from './search/turns.js';
+import { watchOwnHost } from './shortages.js';
 import type { ObservedMaster } from './source.js';
 import { Recorder } from './timeline/recorder.js';
 import { Timeline } from './timeline/timeline.js';
@@ -52,6 +53,7 @@ export class Observer {
   readonly traffic: TrafficSurvey;
   readonly shipping: ShippingSwitch;
   private readonly options: ObserverOptions;
+  private readonly shortages: ShortageLog;
   private readonly recorder: Recorder;
   private readonly peers: Peers<PeerQuestion>;
   private readonly timeline: Timeline;
@@ -59,6 +61,7 @@ export class Observer {
 
   constructor(options: ObserverOptions) {
     this.options = options;
+    this.shortages = new ShortageLog(options.host.dataDir);
     this.recorder = new Recorder(options);
     const loadShipping = async () => {
       const { masterShipping } = await import('./history/shipping.js');
@@ -79,6 +82,7 @@ export class Observer {
       this.recorder.start(),
       this.peers.start(),
       this.reboots.start(),
+      watchOwnHost(this.options, this.shortages),
       this.shutdown.start(),
       this.traffic.start(),
     ];
@@ -177,7 +181,7 @@ export class Observer {
   private async answer(question: PeerQuestion): Promise<unknown> {
     const { clock, answerProcess, basicMetrics } = this.options;
     if (question.kind === 'time') return clock.wallMs();
-    if (question.kind === 'report') return ownReport(this.options);
+    if (question.kind === 'report') return ownReport(this.options, this.shortages.report());
     if (question.kind === 'history') return this.timeline.recall(question);
     return answerProcess(question, async () =>
       expose([...basicMetrics(), ...(await this.metrics.families())]),

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { totalmem } from 'node:os';
+import { defaultMinFreeMemMb, type HostMemory } from '../../metrics/index.js';
 import { memoryLimitOf } from '../isolation/cgroups/controls.js';
 import { directoryIn, hierarchiesIn, lineage } from '../isolation/cgroups/hierarchies.js';
 import { requestOf } from '../isolation/demand.js';
@@ -7,16 +8,10 @@ import type { Container } from '../isolation/types.js';
 import { readControl, readCounters } from '../platform/cgroup-files.js';
 import { anonymousBytes, familyOf, processUsage } from '../platform/process-usage.js';
 import type { Holding } from './history.js';
-import { defaultMinFreeMemMb, type EvictionSettings } from './settings.js';
+import type { EvictionSettings } from './settings.js';
 import type { Gauge } from './watch.js';
 
 const MEGABYTE = 2 ** 20;
-
-interface Memory {
-  readonly totalBytes: number;
-  /** With the page cache, which the kernel frees by itself. */
-  readonly availableBytes: number;
-}
 
 export interface MemoryUser {
   readonly container: Container;
@@ -24,12 +19,15 @@ export interface MemoryUser {
 }
 
 /** One for the host, and one for each cgroup that limits the agent together with its tasks, as that of a container does. */
+export function memoryReaders(): (() => HostMemory)[] {
+  return [hostMemory, ...limitingCgroups().map((cgroup) => () => cgroupMemory(cgroup))];
+}
+
 export function memoryGauges(
   settings: EvictionSettings,
   users: () => readonly MemoryUser[],
 ): Gauge<Container>[] {
-  const readers = [hostMemory, ...limitingCgroups().map((cgroup) => () => cgroupMemory(cgroup))];
-  return readers.map((read) => ({
+  return memoryReaders().map((read) => ({
     resource: 'memory',
     fastestPerSecond: 4096 * MEGABYTE,
     level() {
@@ -58,7 +56,7 @@ function measure(users: readonly MemoryUser[]): Map<string, Holding<Container>> 
   return holdings;
 }
 
-function hostMemory(): Memory {
+function hostMemory(): HostMemory {
   const kilobytes = /^MemAvailable:\s+(\d+)/m.exec(fs.readFileSync('/proc/meminfo', 'latin1'))?.[1];
   if (kilobytes === undefined) throw new Error('/proc/meminfo has no MemAvailable');
   return { totalBytes: totalmem(), availableBytes: 1024 * Number(kilobytes) };
@@ -73,7 +71,7 @@ function limitingCgroups(): string[] {
   return lineage(hierarchy, own).filter((cgroup) => memoryLimitOf(cgroup) < totalmem());
 }
 
-function cgroupMemory(cgroup: string): Memory {
+function cgroupMemory(cgroup: string): HostMemory {
   const totalBytes = Math.min(memoryLimitOf(cgroup), totalmem());
   const used = readControl(cgroup, 'memory.current') ?? readControl(cgroup, 'memory.usage_in_bytes') ?? 0;
   const counters = readCounters(cgroup, 'memory.stat');

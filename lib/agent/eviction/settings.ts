@@ -6,10 +6,6 @@ export interface EvictionSettings {
   readonly minFreeInodes?: number | undefined;
 }
 
-export function defaultMinFreeMemMb(totalMb: number): number {
-  return Math.floor(Math.min(Math.max(totalMb / 20, 256), 2048, totalMb / 8));
-}
-
 /** Well above the 384 MB that a master on the same disk needs to accept new work. */
 export function defaultMinFreeDiskMb(totalMb: number): number {
   return Math.floor(Math.min(Math.max(totalMb / 10, 1024), 4096, totalMb / 3));

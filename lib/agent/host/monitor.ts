@@ -33,12 +33,13 @@ export class HostMonitor {
   readonly starts = new Histogram(LONG_MS);
   /** The lines for the history stores, while there are any. */
   shipped: { readonly sent: number; readonly dropped: number } | undefined;
+  readonly volumes: VolumeUse = new VolumeUse();
   private readonly options: HostMonitorOptions;
-  private readonly volumes = new VolumeUse();
   private loopDelay = new Histogram();
   private facts: HostFacts | null = null;
   /** Null until it is known, so that an agent at fault does not start as a sound one. */
   private fault: string | null = null;
+  private shortages: Pick<api.HostReport, 'shortages'> = {};
   private images: Pick<api.HostReport, 'images'> = {};
   private copies: Pick<api.HostReport, 'copies'> = {};
   private network: Pick<api.HostReport, 'network'> = {};
@@ -92,6 +93,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setShortages(shortages: api.Shortages | undefined): void {
+    this.shortages = shortages === undefined ? {} : { shortages };
+    this.encode();
+  }
+
   setCopies(copies: api.CopyHost): void {
     this.copies = { copies };
     this.encode();
@@ -127,6 +133,7 @@ export class HostMonitor {
       ...this.firewall,
       ...this.hostRules,
       ...this.history,
+      ...this.shortages,
       ...this.images,
       ...this.copies,
       volumes: this.volumes.report(),

@@ -4,11 +4,14 @@ const MOST_VOLUMES = 500;
 
 /** The last measurements of volumes. They outlast the tasks, since a full volume gets its task killed. */
 export class VolumeUse {
+  /** The last round of measurements, not rounded. */
+  latest: readonly api.MeasuredVolume[] = [];
   /** The one that was measured last comes last. */
   private readonly volumes: Map<string, api.MeasuredVolume> = new Map();
 
   /** Returns whether the report has changed, which takes a percent of a volume's size. */
   note(measured: readonly api.MeasuredVolume[]): boolean {
+    this.latest = measured;
     let hasChanged = false;
     for (const one of measured) {
       const key = `${one.instance} ${one.id}`;

@@ -10,17 +10,18 @@ import {
 import type { mesos } from '../../wire/index.js';
 import { throughHelper } from '../holder/exec/command.js';
 import { fitsHostTools, mountsOverLink, throughHostTools } from '../holder/exec/host-tools.js';
-import type { Command, HeldTask, Limitation, SpawnOrder } from '../holder/port.js';
+import type { Command, HeldTask, Limitation, Outcome, SpawnOrder } from '../holder/port.js';
 import { isRoot } from '../processes/identity.js';
 import { taskKey, type TaskRef } from '../types.js';
 import type { ContainerRecords } from './records.js';
-import type { Container, InnerCommand, Isolator } from './types.js';
+import type { Container, InnerCommand, Isolator, Load } from './types.js';
 
 export interface ContainersOptions {
   readonly isolators: readonly Isolator[];
   readonly records: Pick<ContainerRecords, 'describe' | 'orderOf' | 'restartable'>;
   /** Kills a container that has exceeded a limit. */
   readonly onLimitation: (name: TaskRef, limitation: Limitation) => void;
+  readonly onMemoryKill?: (container: Container, message: string, atMs: number) => void;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -63,6 +64,12 @@ export class Containers {
     const usage = { timestamp: this.options.clock.wallMs() / 1000 };
     this.each(container, (isolator) => Object.assign(usage, isolator.usage?.(container)));
     return usage;
+  }
+
+  load(container: Container): Load {
+    const load = {};
+    this.each(container, (isolator) => Object.assign(load, isolator.load?.(container)));
+    return load;
   }
 
   /** Empty for a container in the host's network. */
@@ -187,6 +194,7 @@ export class Containers {
 
   /** A supervisor is connected, and these are all the processes that it has or is about to get. */
   align(held: readonly HeldTask[]): void {
+    for (const task of held) if (task.state.kind === 'ended') this.noteOutcome(task, task.state.outcome);
     const alive = held.filter(({ state }) => state.kind !== 'ended');
     for (const task of alive) {
       const container = this.get(task) ?? this.track(task);
@@ -204,6 +212,12 @@ export class Containers {
     container.pid = pid;
     this.update(name);
     this.schedule();
+  }
+
+  noteOutcome(name: TaskRef, outcome: Outcome): void {
+    if (outcome.kind !== 'exited' || outcome.limitation?.reason !== 'CONTAINER_LIMITATION_MEMORY') return;
+    const container = this.get(name) ?? this.options.records.describe(name);
+    if (container) this.options.onMemoryKill?.(container, outcome.limitation.message, outcome.exit.atMs);
   }
 
   /** Its process is gone, or was never started. */

@@ -35,6 +35,18 @@ export interface Container {
 
 export type Usage = Omit<mesos.ResourceStatistics, 'timestamp'>;
 
+/** The few numbers that are read all the time. All but `memoryBytes` count from the start of the container's process. */
+export interface Load {
+  readonly cpuSeconds?: number;
+  /** The length of the scheduler's periods in which it used up its CPU quota. */
+  readonly throttledSeconds?: number;
+  /** Without the page cache. */
+  readonly memoryBytes?: number;
+  /** How long all its processes waited for memory. Only cgroups v2 knows that. */
+  readonly stalledSeconds?: number;
+  readonly majorFaults?: number;
+}
+
 /** One aspect of a container's isolation. The isolators of the chain are called in order, and destroyed in reverse. */
 export interface Isolator {
   /** The resources to which it holds containers on this host. */
@@ -69,6 +81,7 @@ export interface Isolator {
   check?(container: Container): Limitation | undefined;
   /** Later isolators overwrite the fields of earlier ones. */
   usage?(container: Container): Usage;
+  load?(container: Container): Load;
   /** The networks in which the container has an address of its own. */
   networks?(container: Container): mesos.NetworkInfo[];
   /** Further directories that count as part of its sandbox. */

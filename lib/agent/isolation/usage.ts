@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/index.js';
 import { familyOf, processUsage, type ProcessUsage } from '../platform/process-usage.js';
 import { limitOf, requestOf } from './demand.js';
-import type { Container, Isolator, Usage } from './types.js';
+import type { Container, Isolator, Load, Usage } from './types.js';
 
 const MEGABYTE = 2 ** 20;
 /** One look through the host's processes serves all containers that are asked about together. */
@@ -29,6 +29,15 @@ export class UsageIsolator implements Isolator {
         ? { mem_limit_bytes: String(Math.round(mem * MEGABYTE)) }
         : {}),
       ...(container.pid === null || this.hasCgroups(container) ? {} : this.measure(container.pid)),
+    };
+  }
+
+  load(container: Container): Load {
+    if (container.pid === null || this.hasCgroups(container)) return {};
+    const usage = this.measure(container.pid);
+    return {
+      cpuSeconds: usage.cpus_user_time_secs! + usage.cpus_system_time_secs!,
+      memoryBytes: Number(usage.mem_rss_bytes),
     };
   }
 

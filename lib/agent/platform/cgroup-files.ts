@@ -76,6 +76,8 @@ export function removeCgroup(cgroup: string): boolean {
   return remove(cgroup) || subtree(cgroup).every(remove);
 }
 
+export const OVER_MEMORY_LIMIT = 'Memory limit exceeded';
+
 /** What to report if the kernel has killed a process of the cgroup for lack of memory. */
 export function oomMessage(cgroup: string): string | undefined {
   const limit = readControl(cgroup, 'memory.max') ?? readControl(cgroup, 'memory.limit_in_bytes');
@@ -86,6 +88,6 @@ export function oomMessage(cgroup: string): string | undefined {
     subtree(cgroup).filter((one) => (readCounters(one, 'memory.oom_control')['oom_kill'] ?? 0) > 0).length;
   if (kills === 0) return undefined;
   return Number(limit) < Number.MAX_SAFE_INTEGER
-    ? `Memory limit exceeded: the limit is ${Math.round(Number(limit) / 2 ** 20)} MB`
+    ? `${OVER_MEMORY_LIMIT}: the limit is ${Math.round(Number(limit) / 2 ** 20)} MB`
     : 'Killed because the host ran out of memory';
 }

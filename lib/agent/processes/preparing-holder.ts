@@ -142,6 +142,7 @@ export class PreparingHolder implements Holder {
     const neverRan = outcome.kind === 'exited' && startFailure !== undefined;
     if (neverRan) this.settingUp.delete(taskKey(name));
     else this.reportStart(name);
+    this.containers.noteOutcome(name, outcome);
     this.containers.exited(name);
     this.events?.onEnded(name, neverRan ? { ...outcome, startFailure } : outcome);
   }

@@ -23,6 +23,7 @@ import { blameFullVolume, fullVolumeFindings } from './full-volumes.js';
 import { isHidden, type Sight } from './hidden.js';
 import { hostLockFindings } from './host-lock.js';
 import { jobFindings } from './jobs.js';
+import { limitFindings } from './limits.js';
 import {
   duplicateFindings,
   isUp,
@@ -38,6 +39,7 @@ import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
 import { routeFindings } from './routes.js';
+import { fillingVolumeFindings } from './shortages.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
@@ -133,6 +135,12 @@ async function examineFully(
   const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
   const measured = masters.flatMap(({ report }) => report?.volumes ?? []);
   const ofFullVolumes = await fullVolumeFindings(source.orchestrator.world(), measured, access);
+  const shortages = masters.flatMap(({ report }) => report?.shortages ?? []);
+  const [filling, metLimits] = [
+    shortages.flatMap((one) => one.volumes),
+    shortages.flatMap((one) => one.limits),
+  ];
+  const ofFillingVolumes = await fillingVolumeFindings(source.orchestrator.world(), filling, access);
   const ofHostLock = await hostLockFindings(readLock(replica.machine), clock.wallMs(), async () =>
     replica.leadership().kind === 'none' ? null : readCondition(source, masters, access).catch(() => null),
   );
@@ -161,6 +169,8 @@ async function examineFully(
     ...encryptionFindings(replica.machine),
     ...network.findings,
     ...ofFullVolumes,
+    ...ofFillingVolumes,
+    ...limitFindings(source.orchestrator.world(), metLimits, access, nowMs),
     ...ofHostLock,
     ...drainFindings(machine, services, nowMs),
     ...workloads.findings,

@@ -120,6 +120,8 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'slow-disk': ownHost,
   'clock-skew': hostReport,
   'low-disk': hostReport,
+  'disk-filling': hostReport,
+  'low-memory': hostReport,
   // A master with a full disk announces no budget.
   'memory-budget': ({ findings }) =>
     findings.some(
@@ -145,6 +147,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'software-missing': anyMaster,
   'software-not-backed-up': ({ backups }) => !backups.enabled,
   'volume-full': unmeasured,
+  'volume-filling': unmeasured,
   'volume-unavailable': outage,
   'failover-needed': outage,
   'failover-declined': outage,
@@ -169,6 +172,8 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'network-encryption': anyAgent,
   'drain-stuck': ownHost,
   'crash-loop': (sight, problem) => (({ service, job })[problem.subject_kind] ?? anyAgent)(sight, problem),
+  'memory-limit': either(anyAgent, reporter),
+  'cpu-limit': either(anyAgent, reporter),
   'service-degraded': service,
   'deployment-failed': service,
   'deployment-stuck': service,

@@ -6,6 +6,7 @@ import { hostFacts } from '../../metrics/index.js';
 import type { Duplicate } from '../../replica/index.js';
 import type { api } from '../../wire/index.js';
 import { agentName, frameworkName } from '../names.js';
+import { workloadShortages, type WorkloadShortages } from '../shortages.js';
 import type { BackupFacts, ObservedMaster } from '../source.js';
 import { ownMeasurements, type Measurement } from '../volume-use.js';
 import { argument } from '../words.js';
@@ -14,6 +15,7 @@ import { firewallFindings } from './firewall.js';
 import { hostRulesFindings } from './host-rules.js';
 import { certificateFindings, clockFindings, diskFindings, rebootFindings, type Host } from './hosts.js';
 import { agentAheadFindings } from './restores.js';
+import { fillingDiskFindings, lowMemoryFindings } from './shortages.js';
 import { quantile, slowDiskFindings } from './slow-disk.js';
 import { isNearExpiry } from './tokens.js';
 
@@ -24,6 +26,7 @@ export interface MasterReport {
   /** Those that its clients use. */
   readonly expiringTokens?: readonly api.TokenInfo[];
   readonly volumes?: readonly Measurement[];
+  readonly shortages?: WorkloadShortages;
   readonly bootId?: string;
   readonly appliedIndex: number;
   /** On the leader: the masters that keep up with its log. */
@@ -42,7 +45,10 @@ const HEARTBEAT_ERROR_MS = 1000;
 /** Agents of that release send no report. */
 const BEFORE_REPORTS = '0.1.0 or older';
 
-export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
+export async function ownReport(
+  source: ObservedMaster,
+  shortages: api.Shortages | undefined,
+): Promise<MasterReport> {
   const { replica, clock, master, agents, timings, host } = source;
   const [facts, backups] = await Promise.all([hostFacts(host), source.backups()]);
   const self: Host = { kind: 'master', id: replica.memberId, name: replica.memberId };
@@ -55,6 +61,8 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
     ...diskFindings(self, facts, host.dataDir, source.diskIsFull()),
     ...certificateFindings(self, facts, clock.wallMs()),
     ...(hasAgent ? [] : rebootFindings(self, facts, clock.wallMs())),
+    ...(hasAgent ? [] : lowMemoryFindings(self, shortages)),
+    ...fillingDiskFindings(self, shortages),
     ...hoarding(source),
     ...agentAheadFindings(source),
   ];
@@ -69,6 +77,8 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
     if (report !== null)
       findings.push(
         ...diskFindings(agent, report, null, false),
+        ...lowMemoryFindings(agent, report.shortages),
+        ...fillingDiskFindings(agent, report.shortages),
         ...rebootFindings(agent, report, clock.wallMs()),
         ...firewallFindings(agent, report.firewall),
         ...hostRulesFindings(agent, report.host_rules, cluster),
@@ -84,6 +94,7 @@ export async function ownReport(source: ObservedMaster): Promise<MasterReport> {
       .filter((one) => isNearExpiry(one, clock.wallMs()))
       .slice(0, MOST_TOKENS),
     volumes: ownMeasurements(source),
+    shortages: workloadShortages(source),
     bootId: source.bootId,
     appliedIndex,
     synced: role === 'leader' ? synced : null,

@@ -1,5 +1,5 @@
 import { readControl, readCounters, type Cgroup } from '../../platform/cgroup-files.js';
-import type { Usage } from '../types.js';
+import type { Load, Usage } from '../types.js';
 import { lineage, type Parent } from './hierarchies.js';
 
 /** The limits of one container. Infinity: none. */
@@ -106,6 +106,29 @@ export function usageOf(
     threads: threads === undefined ? undefined : Number(threads),
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}
+
+export function readLoad(
+  { version, controllers }: Pick<Parent, 'version' | 'controllers'>,
+  cgroup: string,
+  inner: readonly string[],
+): Load {
+  const cpu = controllers.includes('cpu') ? cpuCounters(cgroup, inner) : {};
+  const memory = controllers.includes('memory') ? readCounters(cgroup, 'memory.stat') : {};
+  const [anon = NaN, shared = 0, majorFaults] = (
+    version === 1 ? ['total_rss', 'total_shmem', 'total_pgmajfault'] : ['anon', 'shmem', 'pgmajfault']
+  ).map((name) => memory[name]);
+  const pressure = version === 2 ? readControl(cgroup, 'memory.pressure') : undefined;
+  const fields = {
+    cpuSeconds: controllers.includes('cpuacct')
+      ? Number(readControl(cgroup, 'cpuacct.usage')) / 1e9
+      : per(cpu['usage_usec'], 1e6),
+    throttledSeconds: per(cpu['nr_throttled'], 1e6 / PERIOD_US),
+    memoryBytes: anon + shared,
+    stalledSeconds: Number(/^full .*total=(\d+)/m.exec(pressure ?? '')?.[1]) / 1e6,
+    majorFaults,
+  };
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => Number.isFinite(value)));
 }
 
 /** Throttling is counted where the quota ran out, which may be an inner cgroup with a copy of it. */

@@ -6,8 +6,8 @@ import type { Limitation, SpawnOrder } from '../../holder/port.js';
 import { oomMessage, processesIn, readControl, writeControl } from '../../platform/cgroup-files.js';
 import { hasOwnLimit, isRevocable, limitOf, requestOf } from '../demand.js';
 import type { IsolationSettings } from '../settings.js';
-import type { Container, Isolator, Usage } from '../types.js';
-import { memoryLimitOf, settingsOf, usageOf, type Limits } from './controls.js';
+import type { Container, Isolator, Load, Usage } from '../types.js';
+import { memoryLimitOf, readLoad, settingsOf, usageOf, type Limits } from './controls.js';
 import {
   DEFAULT_V2_PARENT,
   directoryIn,
@@ -140,6 +140,13 @@ export class CgroupsIsolator implements Isolator {
       if (limit < Infinity) usage = { ...usage, mem_limit_bytes: String(limit) };
     }
     return usage;
+  }
+
+  load(container: Container): Load {
+    const load = {};
+    for (const { parent, cgroup } of this.placementsOf(container))
+      Object.assign(load, readLoad(parent, cgroup, innerCgroups(cgroup, container.id)));
+    return load;
   }
 
   recover(containers: readonly Container[]): void {

@@ -1,0 +1,145 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { TimerHandle } from '../../base/index.js';
+import {
+  SAMPLE_MS,
+  ShortageLog,
+  everySample,
+  judgeMemory,
+  measureDisks,
+  noteKill,
+  noteMeasurements,
+  type HostMemory,
+  type Measurements,
+} from '../../metrics/index.js';
+import { disksOf } from '../directories.js';
+import { memoryReaders } from '../eviction/memory.js';
+import type { Containers } from '../isolation/containers.js';
+import type { Container, Load } from '../isolation/types.js';
+import type { AgentFolder } from '../names.js';
+import type { AgentOptions } from '../options.js';
+import { OVER_MEMORY_LIMIT } from '../platform/cgroup-files.js';
+import { metLimit, metLimits, useBetween, workloadOf, type TaskUse, type Workload } from './task-use.js';
+
+export interface MeasuredTask {
+  readonly container: Container;
+  readonly workload: Workload;
+  readonly use: TaskUse;
+}
+
+export interface Round {
+  readonly timeMs: number;
+  readonly memory: HostMemory;
+  readonly disks: Measurements['spaces'];
+  readonly volumes: Measurements['spaces'];
+  readonly tasks: readonly MeasuredTask[];
+}
+
+export interface UsageRecorder {
+  record(round: Round): void;
+  killed(container: Container, workload: Workload, isAtLimit: boolean): void;
+}
+
+const CONTAINERS_PER_TURN = 20;
+
+/** Measures the host and its services and jobs, and reports what is about to run out. */
+export class UsageWatch {
+  /** Set while the cluster keeps a history. */
+  recorder: UsageRecorder | undefined;
+  private readonly options: AgentOptions;
+  private readonly containers: () => Containers;
+  private readonly directories: readonly string[];
+  private readonly log: ShortageLog;
+  private memoryReaders: (() => HostMemory)[] | undefined;
+  /** Of the last round, by process. Null for a process that was not read. */
+  private loads: Map<string, Load | null> = new Map();
+  private lastRoundMs = NaN;
+  private timer: TimerHandle | undefined;
+
+  constructor(options: AgentOptions, folder: AgentFolder, containers: () => Containers) {
+    this.options = options;
+    this.containers = containers;
+    this.directories = [folder.root, folder.tasks, `${folder.root}/volumes`, ...disksOf(options)];
+    this.log = new ShortageLog(folder.meta);
+  }
+
+  /** Call it before the task supervisor reports, and so before the agent's first report. */
+  start(): void {
+    if (this.options.monitor === undefined) return;
+    this.log.load();
+    this.options.monitor.setShortages(this.log.report());
+    this.timer = everySample(this.options, (timeMs) => this.measure(timeMs));
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    this.timer = undefined;
+  }
+
+  killedForMemory(container: Container, message: string, atMs: number): void {
+    const [workload, isAtLimit] = [workloadOf(container), message.startsWith(OVER_MEMORY_LIMIT)];
+    if (workload) this.recorder?.killed(container, workload, isAtLimit);
+    const limit = isAtLimit ? workload && metLimit(container, workload, 'oom') : null;
+    if (limit !== undefined) this.update((state) => noteKill(state, limit, Math.round(atMs)));
+  }
+
+  private async measure(timeMs: number): Promise<void> {
+    const tasks = await this.measureTasks();
+    const disks = await measureDisks(this.directories);
+    const memory = this.measureMemory();
+    const volumes = this.options.monitor!.volumes.latest.map((one) => ({
+      place: { directory: '', volume_id: one.id, volume_instance: one.instance },
+      usedBytes: one.used_bytes,
+      capacityBytes: one.limit_bytes,
+    }));
+    const limits = tasks
+      .filter(({ container }) => this.isLimited(container))
+      .flatMap(({ container, workload, use }) => metLimits(container, workload, use));
+    this.update((state) =>
+      noteMeasurements(state, { memory, limits, spaces: [...disks, ...volumes] }, timeMs, SAMPLE_MS),
+    );
+    this.recorder?.record({ timeMs, memory, disks, volumes, tasks });
+  }
+
+  private async measureTasks(): Promise<MeasuredTask[]> {
+    const [earlier, nowMs] = [this.loads, this.options.clock.monotonicMs()];
+    const seconds = (nowMs - this.lastRoundMs) / 1000;
+    this.lastRoundMs = nowMs;
+    this.loads = new Map();
+    const tasks: MeasuredTask[] = [];
+    for (const container of this.containers().running()) {
+      const workload = workloadOf(container);
+      if (workload === undefined || container.pid === null) continue;
+      // Without a cgroup, a reading costs a look at all of the host's processes.
+      const load = this.recorder || this.isLimited(container) ? this.containers().load(container) : null;
+      const key = `${container.id} ${container.pid}`;
+      this.loads.set(key, load);
+      if (load === null) continue;
+      const before = earlier.get(key);
+      tasks.push({
+        container,
+        workload,
+        use: useBetween(before ?? {}, load, before === null ? NaN : seconds),
+      });
+      if (tasks.length % CONTAINERS_PER_TURN === 0) await nextTurn();
+    }
+    return tasks;
+  }
+
+  private measureMemory(): Measurements['memory'] {
+    this.memoryReaders ??= process.platform === 'linux' ? memoryReaders() : [];
+    const [tightest] = this.memoryReaders
+      .map((read) => read())
+      .sort((a, b) => a.availableBytes - b.availableBytes);
+    return judgeMemory(tightest, this.options.eviction?.minFreeMemMb);
+  }
+
+  private isLimited(container: Container): boolean {
+    return this.containers().cgroup(container) !== undefined;
+  }
+
+  private update(change: Parameters<ShortageLog['update']>[0]): void {
+    if (this.timer === undefined) return;
+    void this.log.update(change);
+    this.options.monitor?.setShortages(this.log.report());
+  }
+}

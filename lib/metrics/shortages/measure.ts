@@ -1,0 +1,39 @@
+import { stat, statfs } from 'node:fs/promises';
+import { freemem, totalmem } from 'node:os';
+import type { HostMemory, Measurements } from './shortages.js';
+
+const MEGABYTE = 2 ** 20;
+/** The warning comes well before the first eviction. */
+const MARGIN = 1.5;
+
+export function defaultMinFreeMemMb(totalMb: number): number {
+  return Math.floor(Math.min(Math.max(totalMb / 20, 256), 2048, totalMb / 8));
+}
+
+/** Only on Linux does `freemem` include the page cache, so other systems are never low. */
+export function judgeMemory(
+  memory: HostMemory = { totalBytes: totalmem(), availableBytes: freemem() },
+  evictsBelowMb: number = 0,
+): Measurements['memory'] {
+  const thresholdMb = evictsBelowMb || defaultMinFreeMemMb(memory.totalBytes / MEGABYTE);
+  return {
+    ...memory,
+    isLow: process.platform === 'linux' && memory.availableBytes < MARGIN * thresholdMb * MEGABYTE,
+  };
+}
+
+/** Each file system once, under the first of its directories. Those that cannot be read are left out. */
+export async function measureDisks(directories: readonly string[]): Promise<Measurements['spaces']> {
+  const disks = new Map<number, Measurements['spaces'][number]>();
+  for (const directory of directories) {
+    const found = await Promise.all([stat(directory), statfs(directory)]).catch(() => null);
+    if (found === null || disks.has(found[0].dev)) continue;
+    const [{ dev }, { blocks, bfree, bavail, bsize }] = found;
+    disks.set(dev, {
+      place: { directory, volume_id: '', volume_instance: 0 },
+      usedBytes: (blocks - bfree) * bsize,
+      capacityBytes: (blocks - bfree + bavail) * bsize,
+    });
+  }
+  return [...disks.values()];
+}
