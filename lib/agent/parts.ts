@@ -256,7 +256,14 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       timers,
       logger,
     });
-    const usage: UsageWatch = new UsageWatch(options, folder, () => containers);
+    const history = new HistoryLink(questions, options.clock);
+    const usage: UsageWatch = new UsageWatch(options, {
+      folder,
+      history,
+      writableVolumes,
+      containers: () => containers,
+      podExecutorOf: (one) => pods.executorOfTask(one),
+    });
     const containers = new Containers({
       isolators: [
         network,
@@ -327,7 +334,6 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       timers,
       logger,
     });
-    const history = new HistoryLink(questions, options.clock);
     const loadShipping = async () => {
       const { agentShipping } = await import('./history/shipping.js');
       return () => agentShipping(options, { folder, model: checkpoint.model, sandboxRecords, history });

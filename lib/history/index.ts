@@ -15,3 +15,12 @@ export {
   sortKey,
 } from './search.js';
 export type { Match, Matches, PageRange, SearchQuestion, TargetsAnswer, TaskSelector } from './search.js';
+export { SampleSender } from './sample-sender.js';
+export {
+  formatSamples,
+  sampleName,
+  volumeLabel,
+  type SampleLabels,
+  type SampleSource,
+  type SampleValues,
+} from './samples.js';

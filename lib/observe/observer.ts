@@ -24,6 +24,8 @@ import { RebootTurns } from './reboots/turns.js';
 import { routesHandlers } from './routes/handlers.js';
 import { TrafficSurvey } from './routes/traffic-survey.js';
 import { SearchTurns } from './search/turns.js';
+import { seriesHandlers } from './series/handlers.js';
+import { RouteRecorder } from './series/route-recorder.js';
 import { watchOwnHost } from './shortages.js';
 import type { ObservedMaster } from './source.js';
 import { Recorder } from './timeline/recorder.js';
@@ -82,6 +84,7 @@ export class Observer {
       this.recorder.start(),
       this.peers.start(),
       this.reboots.start(),
+      new RouteRecorder(this.options, this.traffic).start(),
       watchOwnHost(this.options, this.shortages),
       this.shutdown.start(),
       this.traffic.start(),
@@ -126,16 +129,7 @@ export class Observer {
   }
 
   seriesHandlers(): Handlers<SeriesMethods> {
-    return {
-      querySeries: async () => ({
-        enabled: false,
-        since_ms: 0,
-        until_ms: 0,
-        step_ms: 0,
-        series: [],
-        gaps: [],
-      }),
-    };
+    return seriesHandlers(this.options);
   }
 
   /** An agent of 0.2.0 answers UNSUPPORTED. */

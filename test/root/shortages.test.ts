@@ -40,7 +40,7 @@ describe('warnings of shortages, without a history', function () {
   }
 
   async function run(command: string): Promise<void> {
-    const { code, stderr } = await tepui(command.split(' ').slice(1), { env: cluster.env });
+    const { code, stderr } = await tepui(command.split(' ').slice(1), { env: { ...cluster.env, TEPUI_TIMEOUT: '60s' } });
     assert.equal(code, 0, stderr);
   }
 

@@ -19,6 +19,14 @@ export interface TaskUse {
   readonly isThrashing: boolean;
 }
 
+export interface MeasuredTask {
+  readonly container: Container;
+  readonly workload: Workload;
+  readonly use: TaskUse;
+  /** The last round did not see its process. */
+  readonly isNew?: boolean;
+}
+
 /** Undefined for the tasks of other frameworks, and for a pod's executor. */
 export function workloadOf({ launch: { service, job }, role = '', task }: Container): Workload | undefined {
   const name = service ?? job;

@@ -18,25 +18,12 @@ import type { Container, Load } from '../isolation/types.js';
 import type { AgentFolder } from '../names.js';
 import type { AgentOptions } from '../options.js';
 import { OVER_MEMORY_LIMIT } from '../platform/cgroup-files.js';
-import { metLimit, metLimits, useBetween, workloadOf, type TaskUse, type Workload } from './task-use.js';
+import type { RecordedParts, UsageRecorder } from './recorder.js';
+import { metLimit, metLimits, useBetween, workloadOf, type MeasuredTask } from './task-use.js';
 
-export interface MeasuredTask {
-  readonly container: Container;
-  readonly workload: Workload;
-  readonly use: TaskUse;
-}
-
-export interface Round {
-  readonly timeMs: number;
-  readonly memory: HostMemory;
-  readonly disks: Measurements['spaces'];
-  readonly volumes: Measurements['spaces'];
-  readonly tasks: readonly MeasuredTask[];
-}
-
-export interface UsageRecorder {
-  record(round: Round): void;
-  killed(container: Container, workload: Workload, isAtLimit: boolean): void;
+interface WatchedParts extends RecordedParts {
+  readonly folder: AgentFolder;
+  readonly containers: () => Containers;
 }
 
 const CONTAINERS_PER_TURN = 20;
@@ -44,9 +31,9 @@ const CONTAINERS_PER_TURN = 20;
 /** Measures the host and its services and jobs, and reports what is about to run out. */
 export class UsageWatch {
   /** Set while the cluster keeps a history. */
-  recorder: UsageRecorder | undefined;
+  private recorder: UsageRecorder | undefined;
   private readonly options: AgentOptions;
-  private readonly containers: () => Containers;
+  private readonly parts: WatchedParts;
   private readonly directories: readonly string[];
   private readonly log: ShortageLog;
   private memoryReaders: (() => HostMemory)[] | undefined;
@@ -55,9 +42,10 @@ export class UsageWatch {
   private lastRoundMs = NaN;
   private timer: TimerHandle | undefined;
 
-  constructor(options: AgentOptions, folder: AgentFolder, containers: () => Containers) {
+  constructor(options: AgentOptions, parts: WatchedParts) {
+    const { folder } = parts;
     this.options = options;
-    this.containers = containers;
+    this.parts = parts;
     this.directories = [folder.root, folder.tasks, `${folder.root}/volumes`, ...disksOf(options)];
     this.log = new ShortageLog(folder.meta);
   }
@@ -68,6 +56,12 @@ export class UsageWatch {
     this.log.load();
     this.options.monitor.setShortages(this.log.report());
     this.timer = everySample(this.options, (timeMs) => this.measure(timeMs));
+    this.parts.history.listen(
+      () =>
+        void this.followHistory().catch((error) =>
+          this.options.logger.warn({ error: String(error) }, 'cannot record metrics'),
+        ),
+    );
   }
 
   close(): void {
@@ -77,9 +71,20 @@ export class UsageWatch {
 
   killedForMemory(container: Container, message: string, atMs: number): void {
     const [workload, isAtLimit] = [workloadOf(container), message.startsWith(OVER_MEMORY_LIMIT)];
-    if (workload) this.recorder?.killed(container, workload, isAtLimit);
+    this.recorder?.killed(container, isAtLimit);
     const limit = isAtLimit ? workload && metLimit(container, workload, 'oom') : null;
     if (limit !== undefined) this.update((state) => noteKill(state, limit, Math.round(atMs)));
+  }
+
+  private async followHistory(): Promise<void> {
+    if (this.parts.history.stores('metrics').length === 0) {
+      this.recorder?.close();
+      this.recorder = undefined;
+      return;
+    }
+    const loaded = await import('./recorder.js');
+    this.recorder ??= new loaded.UsageRecorder(this.options, this.parts);
+    await this.recorder.sender.send();
   }
 
   private async measure(timeMs: number): Promise<void> {
@@ -97,7 +102,14 @@ export class UsageWatch {
     this.update((state) =>
       noteMeasurements(state, { memory, limits, spaces: [...disks, ...volumes] }, timeMs, SAMPLE_MS),
     );
-    this.recorder?.record({ timeMs, memory, disks, volumes, tasks });
+    this.recorder?.record({
+      timeMs,
+      memory,
+      disks,
+      volumes,
+      tasks,
+      containers: this.parts.containers().all(),
+    });
   }
 
   private async measureTasks(): Promise<MeasuredTask[]> {
@@ -106,11 +118,12 @@ export class UsageWatch {
     this.lastRoundMs = nowMs;
     this.loads = new Map();
     const tasks: MeasuredTask[] = [];
-    for (const container of this.containers().running()) {
+    for (const container of this.parts.containers().running()) {
       const workload = workloadOf(container);
       if (workload === undefined || container.pid === null) continue;
       // Without a cgroup, a reading costs a look at all of the host's processes.
-      const load = this.recorder || this.isLimited(container) ? this.containers().load(container) : null;
+      const load =
+        this.recorder || this.isLimited(container) ? this.parts.containers().load(container) : null;
       const key = `${container.id} ${container.pid}`;
       this.loads.set(key, load);
       if (load === null) continue;
@@ -118,6 +131,7 @@ export class UsageWatch {
       tasks.push({
         container,
         workload,
+        isNew: before === undefined,
         use: useBetween(before ?? {}, load, before === null ? NaN : seconds),
       });
       if (tasks.length % CONTAINERS_PER_TURN === 0) await nextTurn();
@@ -134,7 +148,7 @@ export class UsageWatch {
   }
 
   private isLimited(container: Container): boolean {
-    return this.containers().cgroup(container) !== undefined;
+    return this.parts.containers().cgroup(container) !== undefined;
   }
 
   private update(change: Parameters<ShortageLog['update']>[0]): void {

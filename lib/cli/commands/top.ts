@@ -3,13 +3,17 @@ import { UNITS, TepuiError } from '../../base/index.js';
 import type { AgentSummary, Operator } from '../../client/index.js';
 import type { agent } from '../../wire/index.js';
 import { addListingFlags, positive, type ClientFlags, type Context, type Run } from '../context.js';
+import { spanFlags } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { agentsCalled } from '../names.js';
 import { count, printable, table, type Column } from '../table.js';
+import { printPastUsage } from './top-history.js';
 import { withOperator } from './with-operator.js';
 
 interface TopFlags extends ClientFlags {
   readonly agent?: string;
+  readonly since?: string;
+  readonly until?: string;
   readonly interval: string;
 }
 
@@ -48,7 +52,22 @@ export function addTop(program: Command, run: Run): void {
   )
     .option('--agent <agent>', 'only the agents with this id, name or host name')
     .option('--interval <duration>', 'the time over which CPU use is measured', '1s')
-    .action((flags: TopFlags) => run(flags, top));
+    .option(
+      '--since <time>',
+      'from the history: the typical and peak use of one task of each service and job, such as over 1d',
+    )
+    .option('--until <time>', 'with --since: the end of that time')
+    .action((flags: TopFlags) => run(flags, (flags.since ?? flags.until) === undefined ? top : pastTop));
+}
+
+function pastTop(context: Context<TopFlags>): Promise<number> {
+  const { since, until, agent } = context.flags;
+  if (since === undefined) throw new TepuiError('USAGE', '--until needs --since');
+  const span = spanFlags(since, until);
+  return withOperator(context, async (operator) => {
+    const hosts = agent === undefined ? [''] : (await agentsCalled(operator, agent)).map(({ name }) => name);
+    return printPastUsage(context, operator, span, [...new Set(hosts)]);
+  });
 }
 
 function top(context: Context<TopFlags>): Promise<number> {

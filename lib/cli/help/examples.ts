@@ -60,6 +60,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui explain web',
   'tepui timeline web',
   'tepui top --agent a1',
+  'tepui top --since 1d',
   'tepui tasks list --agent a1',
   'tepui tasks show driver-0',
   'tepui tasks kill spark driver-0',

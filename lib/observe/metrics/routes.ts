@@ -1,5 +1,6 @@
 import { DURATION_BOUNDS_MS, STATUS_CLASSES } from '../../discovery/index.js';
 import { Histogram, by, type Sample } from '../../metrics/index.js';
+import type { api } from '../../wire/index.js';
 import type { HostReport } from '../routes/traffic-survey.js';
 import { MOST } from './catalogue.js';
 
@@ -22,8 +23,7 @@ export function routeValues(reports: readonly HostReport[]): RouteValues {
     .sort((a, b) => (b.route.recent?.requests ?? 0) - (a.route.recent?.requests ?? 0))
     .slice(0, MOST.routes);
   for (const { balancer, route } of busiest) {
-    const { service, host, shared, port, path } = route;
-    const labels = { service, route: `${host || '*'}${shared ? '' : `:${port}`}${path}`, balancer };
+    const labels = { service: route.service, route: routeLabel(route), balancer };
     const key = JSON.stringify(labels);
     const sum = series.get(key) ?? {
       labels,
@@ -43,4 +43,8 @@ export function routeValues(reports: readonly HostReport[]): RouteValues {
     tepui_route_response_duration_seconds: all.map(({ labels, durations }) => [labels, durations]),
     tepui_access_log_dropped_lines_total: by('balancer', dropped),
   };
+}
+
+export function routeLabel({ host, shared, port, path }: api.RouteTraffic): string {
+  return `${host || '*'}${shared ? '' : `:${port}`}${path}`;
 }
