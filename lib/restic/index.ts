@@ -1,14 +1,16 @@
 /** Runs restic for masters, agents and `tepui init --from-backup`. */
 export { Archive, isBase, type Gap } from './archive/archive.js';
-export { Chains, type IdleMark } from './archive/chains.js';
+export { Chains } from './archive/chains.js';
 export {
   ARCHIVE_WORD,
   archiveName,
   fileKey,
   fileTag,
+  idleTag,
   parseSpoolName,
   type ArchiveBatch,
   type ArchivedFile,
+  type IdleMark,
 } from './archive/files.js';
 export { resticCause } from './failures.js';
 export {

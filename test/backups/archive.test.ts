@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { Operator } from '../../lib/client/index.js';
 import { Repository, clusterAccess, roleAccess, type ArchiveBatch } from '../../lib/restic/index.js';
+import { authService, backupsService, restoresService } from '../../lib/wire/index.js';
+import { PATIENCE_MS } from '../support/volume-cluster.js';
 import { PASSWORD, until } from './support/backup-cluster.js';
 import { Ledger, writeLedgerPackage } from './support/ledger.js';
 import { RestoreCluster } from './support/restore-cluster.js';
@@ -92,6 +95,26 @@ describe('the archive of a database', function () {
     assert.equal(await live.read(), 'abc');
   });
 
+  it('is neither shown to another team nor recovered by it', async () => {
+    const { putPolicies, createToken } = authService.methods;
+    await cluster.operator.invoke(putPolicies, {
+      policies: [{ name: 'web', rules: [{ actions: ['operator'], roles: ['web'] }] }],
+    });
+    const { token } = await cluster.operator.invoke(createToken, { principal: 'web', policies: ['web'] });
+    const team = new Operator({ ...cluster.connection, token, timeoutMs: PATIENCE_MS });
+    try {
+      await assert.rejects(team.invoke(backupsService.methods.listArchives, { name: 'live' }), {
+        code: 'UNKNOWN_VOLUME',
+      });
+      const request = { choice: { name: 'live', role: 'db' }, new_name: 'mine' };
+      await assert.rejects(team.invoke(restoresService.methods.recoverBackups, request), {
+        code: 'PERMISSION_DENIED',
+      });
+    } finally {
+      team.close();
+    }
+  });
+
   it('keeps a file in the spool while the storage is down, and reports that', async () => {
     await cluster.s3.stop();
     times.set('d', new Date(live.write('d', [0])).toISOString());
@@ -125,12 +148,15 @@ describe('the archive of a database', function () {
     );
   });
 
-  it('takes all members back in place, and forward again', async () => {
+  it('takes all members back in place, and forward again to a time at which the database was idle', async () => {
+    const idle = new Date();
+    live.writeState({ untilMs: idle.getTime() });
     await cluster.succeeds(`backups recover live --at ${times.get('a')} --yes`);
     assert.deepEqual([await live.read(), await live.read('rows', 1)], ['a', 'a']);
     await live.begin('second', [0, 1]);
     await live.commit('x');
-    await cluster.succeeds(`backups recover live --at ${times.get('g')} --yes`);
+    await until(async () => (await spanEnds()).includes(idle.toISOString()));
+    await cluster.succeeds(`backups recover live --at ${idle.toISOString()} --yes`);
     assert.deepEqual([await live.read(), await live.read('rows', 1)], ['abcdefg', 'abcdefg']);
   });
 
@@ -138,15 +164,19 @@ describe('the archive of a database', function () {
     const { agentName } = await cluster.volumeOf(live.service, 1);
     cluster.signal(agentName, 'SIGSTOP');
     try {
- await until(async () => (await cluster.operator.agents()).items.some(({ state }) => state === 'unreachable'));
-    assert.match(
-      (await cluster.succeeds('backups restore live --yes')).err,
-      /server:1 is restored as soon as/,
-    );
-    assert.equal(await live.read(), 'a');
-    await cluster.succeeds(`backups recover live --at ${times.get('c')} --yes`);
-    assert.equal(await live.read(), 'abc');
-} finally { cluster.signal(agentName, 'SIGCONT'); }
+      await until(async () =>
+        (await cluster.operator.agents()).items.some(({ state }) => state === 'unreachable'),
+      );
+      assert.match(
+        (await cluster.succeeds('backups restore live --yes')).err,
+        /server:1 is restored as soon as/,
+      );
+      assert.equal(await live.read(), 'a');
+      await cluster.succeeds(`backups recover live --at ${times.get('c')} --yes`);
+      assert.equal(await live.read(), 'abc');
+    } finally {
+      cluster.signal(agentName, 'SIGCONT');
+    }
     await until(async () => (await live.read('rows', 1)) === 'abc');
     await cluster.healthy(live.service);
   });

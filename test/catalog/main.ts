@@ -56,7 +56,7 @@ async function passes(name: string, flags: readonly string[]): Promise<boolean> 
   if (ON_HOSTS.test(name)) {
     debianPackages('iproute2');
     if (name.startsWith('postgres')) debianPackages(...Object.keys(HOST_PACKAGES), 'restic');
-    if (name === 'postgres-recovery-hosts') rclone();
+    if (['postgres-recovery-hosts', 'postgres-rebuild-hosts'].includes(name)) rclone();
     if (name === 'postgres-upgrade-hosts') buildRelease03();
     const { HOME, USER, TEST_REPORT, TEPUI_RELEASE_0_3 } = process.env;
     return (await runInBox(mocha, { HOME, USER, TEST_REPORT, TEPUI_RELEASE_0_3 })) === 0;

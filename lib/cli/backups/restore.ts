@@ -145,6 +145,10 @@ export function describePlan({ restores, warnings }: api.RestoreBackupsReply): s
         : [`  Its users restart, and its present files go to the trash of agent ${replacesOn}.`]),
     ],
   );
+  if (restores.some((one) => one.skips_archive))
+    lines.push(
+      'Writes since the backup are left out. `tepui backups recover` replays them from the archive.',
+    );
   return [...lines, ...warnings.map((one) => `warning: ${one}`)]
     .map((line) => `${printable(line)}\n`)
     .join('');

@@ -1,7 +1,14 @@
 // What can be recovered from an archive's files and its bases. A base is a consistent backup that has a position.
 import type { StoredBackup } from '../layout.js';
-import { Chains, type ChainEnd, type IdleMark } from './chains.js';
-import { archiveName, fileKey, type ArchiveBatch, type ArchivedFile, type Position } from './files.js';
+import { Chains, type ChainEnd } from './chains.js';
+import {
+  archiveName,
+  fileKey,
+  type ArchiveBatch,
+  type ArchivedFile,
+  type IdleMark,
+  type Position,
+} from './files.js';
 
 export interface Span {
   readonly fromMs: number;

@@ -1,12 +1,7 @@
 // Each archived file names its predecessor. After a failover two files may name the same one, so they form trees.
 import { index } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
-import { fileKey, type ArchiveBatch, type ArchivedFile, type Position } from './files.js';
-
-/** A database has committed nothing between the position and the time. */
-export interface IdleMark extends Position {
-  readonly untilMs: number;
-}
+import { fileKey, type ArchiveBatch, type ArchivedFile, type IdleMark, type Position } from './files.js';
 
 /** Where the unbroken chain from a position leads. */
 export interface ChainEnd {
@@ -28,7 +23,8 @@ export class Chains {
   static async build(batches: readonly ArchiveBatch[], marks: readonly IdleMark[] = []): Promise<Chains> {
     const chains = new Chains();
     await mapInSlices(batches, ({ files }) => files.map((file) => chains.add(file)));
-    for (const mark of marks) chains.extend(positionKey(mark), mark.untilMs);
+    for (const mark of [...marks, ...batches.flatMap(({ idle }) => idle ?? [])])
+      chains.extend(positionKey(mark), mark.untilMs);
     await chains.link();
     return chains;
   }

@@ -4,6 +4,7 @@ import type { ResticSnapshot } from '../layout.js';
 
 const WORD = String.raw`[A-Za-z\d][\w.-]{0,63}`;
 const SPOOL_NAME = new RegExp(String.raw`^(${WORD}),(${WORD}),(${WORD}),(\d{1,10}),(\d{1,15})$`);
+const IDLE_TAG = new RegExp(String.raw`^idle=(${WORD}):(${WORD}):(\d{1,15})$`);
 const FILE_TAG = 'file=';
 
 export const ARCHIVE_WORD = new RegExp(`^${WORD}$`);
@@ -12,6 +13,11 @@ export const ARCHIVE_WORD = new RegExp(`^${WORD}$`);
 export interface Position {
   readonly stream: string;
   readonly after: string;
+}
+
+/** A database has committed nothing between the position and the time. */
+export interface IdleMark extends Position {
+  readonly untilMs: number;
 }
 
 export interface ArchivedFile extends Position {
@@ -28,6 +34,8 @@ export interface ArchiveBatch {
   readonly archive: string;
   readonly timeMs: number;
   readonly files: readonly ArchivedFile[];
+  /** Such a batch has no files. It records how a stream has ended. */
+  readonly idle?: IdleMark;
   /** The ids of the batch's other snapshots. */
   readonly superseded: readonly string[];
 }
@@ -53,6 +61,10 @@ export function fileTag({ stream, name, after, rank, untilMs }: ArchivedFile): s
   return FILE_TAG + [stream, name, after, rank, untilMs].join(':');
 }
 
+export function idleTag({ stream, after, untilMs }: IdleMark): string {
+  return `idle=${stream}:${after}:${untilMs}`;
+}
+
 export function parseBatches(snapshots: readonly ResticSnapshot[]): Promise<ArchiveBatch[]> {
   const byBatch = new Map<string, Required<ResticSnapshot>[]>();
   for (const { id, time, hostname = '', tags = [] } of snapshots) {
@@ -66,6 +78,15 @@ export function parseBatches(snapshots: readonly ResticSnapshot[]): Promise<Arch
     const files = tags
       .filter((tag) => tag.startsWith(FILE_TAG))
       .flatMap((tag) => parseSpoolName(tag.slice(FILE_TAG.length).replaceAll(':', ',')) ?? []);
-    return { id, archive: hostname, timeMs: Date.parse(time), files, superseded: all.map((one) => one.id) };
+    const [, stream, after, untilMs] = IDLE_TAG.exec(tags.find((tag) => tag.startsWith('idle=')) ?? '') ?? [];
+    const idle = stream !== undefined && { idle: { stream, after: after!, untilMs: Number(untilMs) } };
+    return {
+      id,
+      archive: hostname,
+      timeMs: Date.parse(time),
+      files,
+      ...idle,
+      superseded: all.map((one) => one.id),
+    };
   });
 }

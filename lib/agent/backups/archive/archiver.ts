@@ -1,5 +1,7 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { TepuiError, type Clock, type Logger } from '../../../base/index.js';
-import { Repository, archiveName, resticCause } from '../../../restic/index.js';
+import { Repository, archiveName, idleTag, resticCause, type IdleMark } from '../../../restic/index.js';
 import type { Given, api } from '../../../wire/index.js';
 import type { VolumeStore } from '../../volumes/store.js';
 import { Batch } from './batch.js';
@@ -28,6 +30,7 @@ export class Archiver {
   private readonly source: api.ArchiveCallSource;
   private readonly stopped: AbortController = new AbortController();
   private batch: Batch | undefined;
+  private idle: IdleMark | undefined;
   private work: Promise<void> | undefined;
   private notBeforeMs = 0;
   private savedAtMs = 0;
@@ -84,26 +87,44 @@ export class Archiver {
     this.waitingSinceMs = files[0] && spool.writtenMs(files[0]);
     if (this.batch?.isOver(this.parts.clock.wallMs())) await this.endBatch();
     if (files.length > 0) await inTurn(() => this.upload(spool, files));
+    const state = spool.readState();
+    if (state && this.idle && state.stream !== this.idle.stream)
+      await inTurn(() => this.saveIdleMark(this.idle!));
+    if (state?.until_ms)
+      this.idle = { ...state, untilMs: Math.min(state.until_ms, this.parts.clock.wallMs()) };
     this.stopped.signal.throwIfAborted();
     spool.announce(true);
     this.failure = this.waitingSinceMs = undefined;
   }
 
   private async upload(spool: Spool, files: readonly SpooledFile[]): Promise<void> {
-    const { clock, resticDir, batchesDir } = this.parts;
+    const { clock, batchesDir } = this.parts;
     const batch = (this.batch ??= new Batch(batchesDir, clock.wallMs()));
     const taken: SpooledFile[] = [];
     for (const file of files) {
       this.stopped.signal.throwIfAborted();
       if (await batch.add(spool, file, clock.wallMs())) taken.push(file);
     }
-    const signal = AbortSignal.any([this.stopped.signal, AbortSignal.timeout(LIMITS.uploadMs)]);
-    await batch.save(
-      new Repository(this.source.repository!, resticDir, signal),
-      archiveName(this.source.name),
-    );
+    await batch.save(this.repository(), archiveName(this.source.name));
     this.savedAtMs = clock.wallMs();
     for (const file of taken) spool.remove(file);
+  }
+
+  /** The database was replaced, so no later file will cover the time for which it had been idle. */
+  private async saveIdleMark(mark: IdleMark): Promise<void> {
+    await this.repository().save({
+      name: archiveName(this.source.name),
+      kind: 'consistent',
+      run: randomUUID(),
+      from: Readable.from([idleTag(mark)]),
+      flags: [`--tag=${idleTag(mark)}`],
+    });
+    this.idle = undefined;
+  }
+
+  private repository(): Repository {
+    const signal = AbortSignal.any([this.stopped.signal, AbortSignal.timeout(LIMITS.uploadMs)]);
+    return new Repository(this.source.repository!, this.parts.resticDir, signal);
   }
 
   private async noteFailure(error: Error): Promise<void> {

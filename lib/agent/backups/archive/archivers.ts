@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { repeat, type TimerHandle, type Timers } from '../../../base/index.js';
 import type { Given, api } from '../../../wire/index.js';
+import { removeTree } from '../../confined/index.js';
 import { Archiver, type ArchiverParts } from './archiver.js';
 
 /** Each restic process needs about 100 MB. */
@@ -19,7 +20,11 @@ export class Archivers {
 
   /** Deletes the batches of the previous agent process. Their files are in the repository, or still in a spool. */
   recover(): void {
-    fs.rmSync(this.parts.batchesDir, { recursive: true, force: true });
+    const { batchesDir, logger } = this.parts;
+    for (const name of fs.existsSync(batchesDir) ? fs.readdirSync(batchesDir) : [])
+      removeTree(`${batchesDir}/${name}`).catch((error: unknown) =>
+        logger.warn({ error: String(error) }, "cannot delete an archive's batch"),
+      );
   }
 
   serve({ sources, only_report: onlyReport }: api.ArchiveCall): Given<api.ArchiveReport>[] {

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { fileKey, fileTag, type ArchivedFile, type Repository } from '../../../restic/index.js';
+import { removeTree } from '../../confined/index.js';
 import type { Spool, SpooledFile } from './spool.js';
 
 export const BATCH_LIMITS = { files: 120, bytes: 128 * 2 ** 20, ageMs: 3_600_000 } as const;
@@ -59,7 +60,7 @@ export class Batch {
   }
 
   discard(): Promise<void> {
-    return fs.promises.rm(this.directory, { recursive: true, force: true });
+    return removeTree(this.directory);
   }
 
   private isFull(): boolean {

@@ -66,6 +66,7 @@ export function restoreStatus(world: World, held: HeldRestore): api.RestoreStatu
     declared: standingSpec(world, owner) !== null,
     retrying: restore.failure !== undefined,
     ...(replay && { recovers_to_ms: replay.untilMs }),
+    ...(!replay && restore.sources.some(({ backup }) => backup.position) && { skips_archive: true }),
     ...(restore.isLate && { late: true }),
   };
 }
