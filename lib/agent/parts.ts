@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import type { TaskId, TepuiError } from '../base/index.js';
+import { HISTORY_ROLE, type TaskId, type TepuiError } from '../base/index.js';
 import { ShippingSwitch } from '../history/index.js';
 import { Gate } from './api/access.js';
 import { AdvertisedNames } from './api/advertised.js';
@@ -313,7 +313,9 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes, containers, fitness });
     load(options, platform, checkpoint, table);
     const nested = new NestedContainers(containers, options);
-    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) => [
+// A caller who may read all sandboxes names no task, and must not get the files of the history stores.
+const isStoreSandbox = (sandbox: string): boolean => containers.all().some((one) => one.role === HISTORY_ROLE && one.sandbox === sandbox);
+    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) => isStoreSandbox(sandbox) ? [] : [
       ...realPaths(volumeIsolator.directoriesIn(sandbox)),
       ...containers
         .running()

@@ -45,3 +45,4 @@ export {
 } from './launch.js';
 export { countsAsRoot, userFault, writtenUid } from './unix-users.js';
 export { REBOOT_HOLDER_PREFIX, describeLockHolder, namesLockHolder } from './host-lock.js';
+export { ADMIN_LAUNCH, isKeptForAdmins } from './history-guard.js';

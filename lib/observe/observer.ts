@@ -16,6 +16,7 @@ import { containerSupport } from './container-support.js';
 import { examine, observe } from './doctor/doctor.js';
 import { ownReport } from './doctor/report.js';
 import { survey } from './doctor/survey.js';
+import { replaceLostStores } from './history/replacement.js';
 import { MasterMetrics } from './metrics/master-metrics.js';
 import { Peers } from './peers.js';
 import type { AnswerProcess, PeerQuestion, ProcessQuestion } from './questions.js';
@@ -88,6 +89,7 @@ export class Observer {
       watchOwnHost(this.options, this.shortages),
       this.shutdown.start(),
       this.traffic.start(),
+replaceLostStores(this.options),
     ];
     this.shipping.start();
     const stopTraces = this.startTraces();

@@ -1,6 +1,8 @@
 import {
   ACTIONS,
+  ADMIN_LAUNCH,
   describeTarget,
+  isKeptForAdmins,
   rootInImagesHint,
   type Access,
   type Action,
@@ -114,7 +116,7 @@ export class CallerAccess implements Access {
     if (ACTIONS[action].grant === 'public') return true;
     const permissions = this.current();
     if (permissions === null || this.hasExpired()) return false;
-    const allowed = permissions.allows(action, target);
+    const allowed = permissions.allows(action, target) && (target === undefined || !isKeptForAdmins(action, target) || permissions.allows('task.launch', ADMIN_LAUNCH));
     const { authorize } = this.source;
     if (authorize === null || this.principal.kind === 'system') return allowed;
     return authorize(this.principal, action, target ?? null, allowed);
@@ -128,7 +130,7 @@ export class CallerAccess implements Access {
     const described = target === undefined ? '' : describeTarget(target);
     const on = described !== '' ? ` for ${described}` : target === undefined ? '' : ' without restrictions';
     const permissions = this.current();
-    const hint = permissions && target && rootInImagesHint(permissions, action, target);
+    const hint = target && isKeptForAdmins(action, target) ? 'only admins may change or enter the history stores' : permissions && target && rootInImagesHint(permissions, action, target);
     const message = `${this.principal.name} has no policy that allows ${action}${on}`;
     return this.lapse() ?? new TepuiError('PERMISSION_DENIED', hint ? `${message}; ${hint}` : message);
   }

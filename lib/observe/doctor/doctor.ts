@@ -21,6 +21,7 @@ import { drainFindings } from './drains.js';
 import { ranked, type Finding } from './finding.js';
 import { blameFullVolume, fullVolumeFindings } from './full-volumes.js';
 import { isHidden, type Sight } from './hidden.js';
+import { historyFindings } from './history.js';
 import { hostLockFindings } from './host-lock.js';
 import { jobFindings } from './jobs.js';
 import { limitFindings } from './limits.js';
@@ -130,6 +131,7 @@ async function examineFully(
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
   const { events } = await timeline.gather({ of: 'cluster', notable: true }, EVENTS, visible, answering);
   const warnings = await source.specWarnings(access);
+  const ofHistory = await historyFindings(source, access);
   const conflicts = await source.claimConflicts(access);
   const acmeHosts = await source.acmeHosts(access);
   const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
@@ -180,6 +182,7 @@ async function examineFully(
     ...jobFindings(lastRuns, nowMs),
     ...acmeFindings(acmeHosts, nowMs),
     ...routeFindings(routes, services, source.directory.services),
+...ofHistory,
     ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),

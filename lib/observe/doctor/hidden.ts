@@ -72,6 +72,8 @@ const job: Rule = ({ lastRuns }, { subject }) =>
 const certificate: Rule = ({ acmeHosts }, { subject }) =>
   acmeHosts.some((one) => one.service === subject && one.state !== 'valid');
 
+const anyStore: Rule = ({ findings }) => findings.some(({ code }) => code === 'history-down');
+
 const anyBalancer: Rule = ({ routes }) => routes.gaps.length > 0;
 
 const copies: Rule = ({ copied }, { subject }) =>
@@ -184,6 +186,11 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'route-failing': either(anyBalancer, replacedBy('route-without-balancer')),
   'route-without-balancer': anyBalancer,
   'acme-record-left': certificate,
+'history-down': never,
+'history-full': anyStore,
+'history-blocked': either(hostReport, anyStore),
+'history-dropping': anyStore,
+'history-single-host': anyAgent,
   'receiver-failing': never,
   'offer-hoarding': reporter,
   'spec-warning': never,

@@ -12,6 +12,7 @@ import { ownMeasurements, type Measurement } from '../volume-use.js';
 import { argument } from '../words.js';
 import { ranked, type Finding } from './finding.js';
 import { firewallFindings } from './firewall.js';
+import { shippingFindings } from './history.js';
 import { hostRulesFindings } from './host-rules.js';
 import { certificateFindings, clockFindings, diskFindings, rebootFindings, type Host } from './hosts.js';
 import { agentAheadFindings } from './restores.js';
@@ -80,6 +81,7 @@ export async function ownReport(
         ...lowMemoryFindings(agent, report.shortages),
         ...fillingDiskFindings(agent, report.shortages),
         ...rebootFindings(agent, report, clock.wallMs()),
+...shippingFindings(agent, report.history_problem),
         ...firewallFindings(agent, report.firewall),
         ...hostRulesFindings(agent, report.host_rules, cluster),
         ...certificateFindings(agent, report, clock.wallMs()),

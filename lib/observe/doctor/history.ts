@@ -1,0 +1,140 @@
+import type { Access, Target } from '../../auth/index.js';
+import { HISTORY_SERVERS_SECRET, formatSize } from '../../base/index.js';
+import { ownerKey, type SourceFields, type Store } from '../../history/index.js';
+import { ServiceRecords } from '../../orchestrator/index.js';
+import { hasSpareHost } from '../history/replacement.js';
+import type { ObservedMaster } from '../source.js';
+import { argument } from '../words.js';
+import { CLUSTER, type Finding } from './finding.js';
+import type { Host } from './hosts.js';
+
+const DROPS = '_time:15m dropped:* | stats by (source, kind, name, frameworkId, targets) sum(dropped) lines | limit 200';
+
+type Drop = SourceFields & { readonly lines: string };
+
+export async function historyFindings(source: ObservedMaster, access: Access): Promise<Finding[]> {
+  const { history } = source;
+  const [installation] = [...history.services].map(installationOf);
+  const logs = history.stores('logs');
+  const drops = (await Promise.all(logs.map(recentDrops))).flat().filter((one) => maySee(access, one));
+  const largestLast = drops.sort((a, b) => Number(a.lines) - Number(b.lines));
+  return [
+    ...(history.problem === undefined ? [] : [unusable(history.problem)]),
+    ...[...logs, ...history.stores('metrics')].flatMap((store) => storeFindings(store, store.address.isPinned ? installation : undefined)),
+    ...[...history.services].flatMap((name) => singleStoreFindings(source, name)),
+    ...[...new Map(largestLast.map((one) => [ownerKey(one), one])).values()].map(dropFinding),
+  ];
+}
+
+export function shippingFindings({ id, name }: Host, problem: string | undefined): Finding[] {
+  if (problem === undefined) return [];
+  return [
+    {
+      code: 'history-blocked',
+      severity: 'warning',
+      subject_kind: 'agent',
+      subject: id,
+      summary: `Agent ${name} cannot send to a history store that the masters reach`,
+      evidence: [problem],
+      remedy: "Open the store's port to this host. For an outside server, also check `insertAuthorization`.",
+      command: '',
+    },
+  ];
+}
+
+function installationOf(service: string): string {
+  return argument(service.split('/')[0]!);
+}
+
+function unusable(problem: string): Finding {
+  return {
+    code: 'history-down',
+    severity: 'warning',
+    ...CLUSTER,
+    summary: 'The credentials of the history stores cannot be read',
+    evidence: [problem],
+    remedy: 'Set the secret again, or uninstall and install the package, which keeps its volumes.',
+    command: '',
+  };
+}
+
+function storeFindings({ id, kind, host, state }: Store, installation: string | undefined): Finding[] {
+  const about = { ...CLUSTER, severity: 'warning', identity: id } as const;
+  if (state.problem !== undefined)
+    return [
+      {
+        ...about,
+        code: 'history-down',
+        summary: `The ${kind} store on ${host} does not answer`,
+        evidence: [state.problem],
+        remedy: installation
+          ? 'Check its host, and that the masters reach its port. It is replaced once its agent is removed, or after `replaceAfterMinutes`.'
+          : `Start the server, or correct the secret ${HISTORY_SERVERS_SECRET}.`,
+        command: installation ? `tepui catalog status ${installation}` : '',
+      },
+    ];
+  if (state.isFull !== true) return [];
+  return [
+    {
+      ...about,
+      code: 'history-full',
+      summary: `The ${kind} store on ${host} is full, and takes nothing new`,
+      evidence: [`it holds ${formatSize(state.usedBytes ?? 0)}`],
+      remedy: 'It resumes by itself when old data expires. To resume now, give it more disk or a shorter retention.',
+      command: installation ? `tepui upgrade ${installation} --set ${kind}Disk=SIZE` : '',
+    },
+  ];
+}
+
+function singleStoreFindings({ orchestrator, replica }: ObservedMaster, name: string): Finding[] {
+  const records = new ServiceRecords(orchestrator.world(), name);
+  const spec = records.desired()?.spec;
+  const wantsMore = spec?.instances === 1 && Number(spec.annotations['history/hosts']) > 1;
+  if (!wantsMore || records.slots().length === 0 || !hasSpareHost(replica.machine, records)) return [];
+  return [
+    {
+      code: 'history-single-host',
+      severity: 'warning',
+      ...CLUSTER,
+      summary: 'History is kept on one host, and would be lost with that host',
+      evidence: ['the cluster has more hosts now'],
+      remedy: 'Upgrade the package to add stores on a second host, or add `--set hosts=1` to keep one.',
+      command: `tepui upgrade ${installationOf(name)}`,
+    },
+  ];
+}
+
+async function recentDrops(store: Store): Promise<Drop[]> {
+  if (store.state.problem !== undefined) return [];
+  try {
+    const answer = await store.read('/select/logsql/query', { query: DROPS }, { timeoutMs: 2000 });
+    return answer.toString().split('\n').slice(0, -1).map((line) => JSON.parse(line) as Drop);
+  } catch {
+    return [];
+  }
+}
+
+function maySee(access: Access, { targets = '' }: Drop): boolean {
+  if (access.allowsAll('task.read')) return true;
+  try {
+    return (JSON.parse(targets) as Target[]).every((target) => access.allows('task.read', target));
+  } catch {
+    return false;
+  }
+}
+
+function dropFinding(drop: Drop): Finding {
+  const { source, kind = '', name, lines } = drop;
+  const owner = ownerKey(drop);
+  const log = source === 'access' ? `the access log of ${name}` : source === 'task' ? owner : `the ${source} log`;
+  return {
+    code: 'history-dropping',
+    severity: 'warning',
+    ...(name ? { subject_kind: kind, subject: name } : CLUSTER),
+    identity: owner,
+    summary: `History lacks lines of ${log}`,
+    evidence: [`about ${lines} lines were dropped in the last 15 minutes`],
+    remedy: "Make it log less, or raise the package's `logsDisk`. The log has a notice with the cause at each gap.",
+    command: name ? `tepui logs ${argument(name)}${source === 'access' ? ' --access' : ''} --since 15m` : '',
+  };
+}
