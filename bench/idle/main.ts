@@ -1,6 +1,7 @@
 // What a cluster costs while nothing happens.
 import { runInBox } from '../../chaos/hosts/box.js';
 import { installDocker } from '../../test/docker/engine.js';
+import { buildStoreImages } from '../../test/history/support/images.js';
 import { dropNodeVariables } from '../support/environment.js';
 import { parseSettings } from './settings.js';
 import { installHostTools } from './tepui.js';
@@ -13,5 +14,9 @@ if (settings.masters !== undefined) await measureWithoutTasks(settings);
 else if (process.env['IN_BOX'] === '1') await measureWithContainers(settings);
 else {
   installHostTools();
-  process.exitCode = (await runInBox(process.argv, settings.only === 'tepui' ? {} : installDocker())) ?? 1;
+  const variables = {
+    ...(settings.only !== 'tepui' && installDocker()),
+    ...(settings.history && { IMAGES: buildStoreImages() }),
+  };
+  process.exitCode = (await runInBox(process.argv, variables)) ?? 1;
 }

@@ -7,6 +7,7 @@ export interface Settings {
   readonly hosts: number;
   readonly containers: number;
   readonly only?: 'tepui' | 'swarm';
+  readonly history?: true;
   readonly masters?: number;
   readonly after: number;
   readonly seconds: number;
@@ -14,7 +15,7 @@ export interface Settings {
   readonly json: boolean;
 }
 
-const WITH_CONTAINERS = ['hosts', 'containers', 'only'];
+const WITH_CONTAINERS = ['hosts', 'containers', 'only', 'history'];
 
 function count(text: string): number {
   if (!/^[1-9]\d{0,2}$/.test(text)) throw new InvalidArgumentError('a number from 1 to 999 is needed');
@@ -35,6 +36,7 @@ export function parseSettings(): Settings {
         .argParser(count)
         .conflicts(WITH_CONTAINERS),
     )
+    .option('--history', 'also measure a cluster with the package history, at the same time; needs Go')
     .option('--after <seconds>', 'how long to wait first, while the systems settle', count, 60)
     .option('--seconds <n>', 'how long to measure', count, 60)
     .option('--compare <program>', "also measure another release's bin/tepui, at the same time")

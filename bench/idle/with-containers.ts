@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { createBridge } from '../../chaos/hosts/host.js';
 import { Site } from '../../chaos/hosts/site.js';
 import { table } from '../../lib/cli/index.js';
+import { serveStoreImages } from '../../test/history/support/images.js';
 import { tempFolder } from '../../test/support/temp-folder.js';
 import { report } from '../support/report.js';
 import { round } from '../support/statistics.js';
@@ -118,7 +119,10 @@ function print(
         `${name}: ${ratio('cpuPercent')} times Swarm's CPU time, ${ratio('memoryMb')} times its memory`,
       );
     }
-  const results = ours.map(({ daemons }, i) => ({ program: programs[i]!, processes: daemons }));
+  const results = ours.map(({ daemons }, i) => ({
+    program: programs[i] ?? programs[0]!,
+    processes: daemons,
+  }));
   const systems = all.map((result) => ({ ...result, daemons: undefined }));
   report(lines, { masters: hosts, containers, after, seconds, load, results, systems }, json);
 }
@@ -139,12 +143,18 @@ export async function measureWithContainers(settings: Settings): Promise<void> {
     });
     return new IdleTepui(i === 0 ? 'Tepui' : program, site);
   });
+  const withHistory =
+    settings.history && new Site(newDirectory(), new AbortController().signal, { size, firstNumber: 41 });
+  if (withHistory) systems.push(new IdleTepui('Tepui with history', withHistory));
   if (only !== 'tepui') systems.push(new IdleSwarm(newDirectory(), size));
   createBridge();
+  const registry = withHistory && (await serveStoreImages(process.env['IMAGES']!, newDirectory()));
   try {
     await Promise.all(systems.map((system) => system.start(containers)));
+    await withHistory?.tepui('install', 'history');
     print(await Promise.all(systems.map((system) => measure(system, settings))), settings);
   } finally {
+    registry?.child.kill();
     await Promise.all(systems.map((system) => system.stop()));
     for (const folder of folders) folder.remove();
   }

@@ -3,19 +3,52 @@ version: 1.0.0
 description: Keeps logs, events and metrics in VictoriaLogs and VictoriaMetrics, for `tepui logs`, `tepui top` and the web UI
 
 parameters:
-  hosts: { type: integer, default: 2, min: 1, max: 3, description: 'How many hosts keep everything, if the cluster has so many agents.' }
-  logsDays: { type: integer, default: 14, min: 1, max: 3650, description: For how many days logs and events are kept. }
-  metricsDays: { type: integer, default: 31, min: 1, max: 3650, description: For how many days metrics are kept. }
+  hosts:
+    {
+      type: integer,
+      default: 2,
+      min: 1,
+      max: 3,
+      description: 'How many hosts keep everything, if the cluster has so many agents.',
+    }
+  logsDays:
+    {
+      type: integer,
+      default: 14,
+      min: 1,
+      max: 3650,
+      description: For how many days logs and events are kept.,
+    }
+  metricsDays:
+    { type: integer, default: 31, min: 1, max: 3650, description: For how many days metrics are kept. }
   logsDisk: { type: size, default: 2G, min: 50, change: grow, description: The volume for logs on each host. }
-  metricsDisk: { type: size, default: 1G, min: 50, change: grow, description: The volume for metrics on each host. }
-  mem: { type: size, default: 128M, min: 64, description: The memory that is set aside for each server. It may use eight times that. }
+  metricsDisk:
+    { type: size, default: 1G, min: 50, change: grow, description: The volume for metrics on each host. }
+  mem:
+    {
+      type: size,
+      default: 128M,
+      min: 64,
+      description: The memory that is set aside for each server. It may use eight times that.,
+    }
   replaceAfterMinutes:
     type: integer
     default: 60
     min: 0
     description: How long a host may be unreachable before empty stores start on another. With 0, until its agent is removed.
-  port: { type: integer, default: 0, min: 0, max: 65535, description: "Among the agents' `ports`, or 0 for any free one." }
-  images: { default: docker.io/victoriametrics, description: 'The repository of `victoria-logs`, `victoria-metrics` and `vmauth`.' }
+  port:
+    {
+      type: integer,
+      default: 0,
+      min: 0,
+      max: 65535,
+      description: "Among the agents' `ports`, or 0 for any free one.",
+    }
+  images:
+    {
+      default: docker.io/victoriametrics,
+      description: 'The repository of `victoria-logs`, `victoria-metrics` and `vmauth`.',
+    }
   role: { default: tepui-history, values: [tepui-history], description: Only admins may use this role. }
 
 generatedSecrets:
@@ -55,9 +88,8 @@ services:
     onChange: { secrets: restart }
     files:
       - { path: gateway.yml, from: gateway.yml, template: false }
-    mounts: ['gateway.yml:/gateway.yml:ro']
     args:
-      - -auth.config=/gateway.yml
+      - -auth.config=/mnt/mesos/sandbox/gateway.yml
       - -httpListenAddr=:8427
       - -httpInternalListenAddr=127.0.0.1:8426
       - -tls

@@ -313,14 +313,19 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
     const table = makeTable(options, { context, checkpoint, holder, outbox, sandboxes, containers, fitness });
     load(options, platform, checkpoint, table);
     const nested = new NestedContainers(containers, options);
-// A caller who may read all sandboxes names no task, and must not get the files of the history stores.
-const isStoreSandbox = (sandbox: string): boolean => containers.all().some((one) => one.role === HISTORY_ROLE && one.sandbox === sandbox);
-    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) => isStoreSandbox(sandbox) ? [] : [
-      ...realPaths(volumeIsolator.directoriesIn(sandbox)),
-      ...containers
-        .running()
-        .flatMap((one) => (one.sandbox === sandbox ? pods.linkedDirectoriesOf(one) : [])),
-    ]);
+    // A caller who may read all sandboxes names no task, and must not get the files of the history stores.
+    const isStoreSandbox = (sandbox: string): boolean =>
+      containers.all().some((one) => one.role === HISTORY_ROLE && one.sandbox === sandbox);
+    const locator = new Locator(folder, checkpoint.model, containers, (sandbox) =>
+      isStoreSandbox(sandbox)
+        ? []
+        : [
+            ...realPaths(volumeIsolator.directoriesIn(sandbox)),
+            ...containers
+              .running()
+              .flatMap((one) => (one.sandbox === sandbox ? pods.linkedDirectoriesOf(one) : [])),
+          ],
+    );
     const backups: AgentBackups = new AgentBackups({
       platform,
       folder,

@@ -89,7 +89,7 @@ export class Observer {
       watchOwnHost(this.options, this.shortages),
       this.shutdown.start(),
       this.traffic.start(),
-replaceLostStores(this.options),
+      replaceLostStores(this.options),
     ];
     this.shipping.start();
     const stopTraces = this.startTraces();

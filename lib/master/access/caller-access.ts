@@ -116,7 +116,11 @@ export class CallerAccess implements Access {
     if (ACTIONS[action].grant === 'public') return true;
     const permissions = this.current();
     if (permissions === null || this.hasExpired()) return false;
-    const allowed = permissions.allows(action, target) && (target === undefined || !isKeptForAdmins(action, target) || permissions.allows('task.launch', ADMIN_LAUNCH));
+    const allowed =
+      permissions.allows(action, target) &&
+      (target === undefined ||
+        !isKeptForAdmins(action, target) ||
+        permissions.allows('task.launch', ADMIN_LAUNCH));
     const { authorize } = this.source;
     if (authorize === null || this.principal.kind === 'system') return allowed;
     return authorize(this.principal, action, target ?? null, allowed);
@@ -130,7 +134,10 @@ export class CallerAccess implements Access {
     const described = target === undefined ? '' : describeTarget(target);
     const on = described !== '' ? ` for ${described}` : target === undefined ? '' : ' without restrictions';
     const permissions = this.current();
-    const hint = target && isKeptForAdmins(action, target) ? 'only admins may change or enter the history stores' : permissions && target && rootInImagesHint(permissions, action, target);
+    const hint =
+      target && isKeptForAdmins(action, target)
+        ? 'only admins may change or enter the history stores'
+        : permissions && target && rootInImagesHint(permissions, action, target);
     const message = `${this.principal.name} has no policy that allows ${action}${on}`;
     return this.lapse() ?? new TepuiError('PERMISSION_DENIED', hint ? `${message}; ${hint}` : message);
   }

@@ -182,7 +182,7 @@ async function examineFully(
     ...jobFindings(lastRuns, nowMs),
     ...acmeFindings(acmeHosts, nowMs),
     ...routeFindings(routes, services, source.directory.services),
-...ofHistory,
+    ...ofHistory,
     ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),

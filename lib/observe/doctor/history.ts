@@ -8,7 +8,8 @@ import { argument } from '../words.js';
 import { CLUSTER, type Finding } from './finding.js';
 import type { Host } from './hosts.js';
 
-const DROPS = '_time:15m dropped:* | stats by (source, kind, name, frameworkId, targets) sum(dropped) lines | limit 200';
+const DROPS =
+  '_time:15m dropped:* | stats by (source, kind, name, frameworkId, targets) sum(dropped) lines | limit 200';
 
 type Drop = SourceFields & { readonly lines: string };
 
@@ -20,7 +21,9 @@ export async function historyFindings(source: ObservedMaster, access: Access): P
   const largestLast = drops.sort((a, b) => Number(a.lines) - Number(b.lines));
   return [
     ...(history.problem === undefined ? [] : [unusable(history.problem)]),
-    ...[...logs, ...history.stores('metrics')].flatMap((store) => storeFindings(store, store.address.isPinned ? installation : undefined)),
+    ...[...logs, ...history.stores('metrics')].flatMap((store) =>
+      storeFindings(store, store.address.isPinned ? installation : undefined),
+    ),
     ...[...history.services].flatMap((name) => singleStoreFindings(source, name)),
     ...[...new Map(largestLast.map((one) => [ownerKey(one), one])).values()].map(dropFinding),
   ];
@@ -80,7 +83,8 @@ function storeFindings({ id, kind, host, state }: Store, installation: string | 
       code: 'history-full',
       summary: `The ${kind} store on ${host} is full, and takes nothing new`,
       evidence: [`it holds ${formatSize(state.usedBytes ?? 0)}`],
-      remedy: 'It resumes by itself when old data expires. To resume now, give it more disk or a shorter retention.',
+      remedy:
+        'It resumes by itself when old data expires. To resume now, give it more disk or a shorter retention.',
       command: installation ? `tepui upgrade ${installation} --set ${kind}Disk=SIZE` : '',
     },
   ];
@@ -108,7 +112,11 @@ async function recentDrops(store: Store): Promise<Drop[]> {
   if (store.state.problem !== undefined) return [];
   try {
     const answer = await store.read('/select/logsql/query', { query: DROPS }, { timeoutMs: 2000 });
-    return answer.toString().split('\n').slice(0, -1).map((line) => JSON.parse(line) as Drop);
+    return answer
+      .toString()
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as Drop);
   } catch {
     return [];
   }
@@ -126,7 +134,8 @@ function maySee(access: Access, { targets = '' }: Drop): boolean {
 function dropFinding(drop: Drop): Finding {
   const { source, kind = '', name, lines } = drop;
   const owner = ownerKey(drop);
-  const log = source === 'access' ? `the access log of ${name}` : source === 'task' ? owner : `the ${source} log`;
+  const log =
+    source === 'access' ? `the access log of ${name}` : source === 'task' ? owner : `the ${source} log`;
   return {
     code: 'history-dropping',
     severity: 'warning',
@@ -134,7 +143,8 @@ function dropFinding(drop: Drop): Finding {
     identity: owner,
     summary: `History lacks lines of ${log}`,
     evidence: [`about ${lines} lines were dropped in the last 15 minutes`],
-    remedy: "Make it log less, or raise the package's `logsDisk`. The log has a notice with the cause at each gap.",
+    remedy:
+      "Make it log less, or raise the package's `logsDisk`. The log has a notice with the cause at each gap.",
     command: name ? `tepui logs ${argument(name)}${source === 'access' ? ' --access' : ''} --since 15m` : '',
   };
 }

@@ -81,7 +81,7 @@ export async function ownReport(
         ...lowMemoryFindings(agent, report.shortages),
         ...fillingDiskFindings(agent, report.shortages),
         ...rebootFindings(agent, report, clock.wallMs()),
-...shippingFindings(agent, report.history_problem),
+        ...shippingFindings(agent, report.history_problem),
         ...firewallFindings(agent, report.firewall),
         ...hostRulesFindings(agent, report.host_rules, cluster),
         ...certificateFindings(agent, report, clock.wallMs()),

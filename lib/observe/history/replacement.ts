@@ -31,8 +31,15 @@ async function replaceOnce(source: ObservedMaster): Promise<void> {
     });
     if (lost === undefined) continue;
     const request = { name, instance: String(lost.ordinal), replace: true, scale: false };
-    await orchestratorHandlers(volumeParts(source)).killInstance(request, { access: FULL_ACCESS, peer: '', certificate: null });
-    logger.warn({ service: name, host: lost.host }, 'the host of a history store is lost: starting an empty store');
+    await orchestratorHandlers(volumeParts(source)).killInstance(request, {
+      access: FULL_ACCESS,
+      peer: '',
+      certificate: null,
+    });
+    logger.warn(
+      { service: name, host: lost.host },
+      'the host of a history store is lost: starting an empty store',
+    );
   }
 }
 

@@ -43,6 +43,9 @@ export async function serveStoreImages(layout: string, directory: string): Promi
     runTool('skopeo', ['copy', '-q', '--dest-tls-verify=false', `oci:${layout}:${name}`, target]);
   }
   runTool('mount', ['-t', 'tmpfs', 'tmpfs', MIRRORS]);
-  fs.writeFileSync(`${MIRRORS}/hub.conf`, `[[registry]]\nprefix="docker.io"\nlocation="${addr}"\ninsecure=true\n`);
+  fs.writeFileSync(
+    `${MIRRORS}/hub.conf`,
+    `[[registry]]\nprefix="docker.io"\nlocation="${addr}"\ninsecure=true\n`,
+  );
   return registry;
 }

@@ -12,17 +12,28 @@ import { queryLines } from './stores.js';
 describe('history on one host', () => {
   const site = useHistorySite(1);
   const host = site.hosts[0]!;
-  const processOf = (program: string) => [...processesOn(host).values()].find(({ name }) => name.startsWith(program))!;
+  const processOf = (program: string) =>
+    [...processesOn(host).values()].find(({ name }) => name.startsWith(program))!;
 
   /** With a token from the gateway's own variables, for inserts and reads alike. */
   async function client(token: 'READ' | 'INSERT' | 'NO', kind: StoreKind = 'logs'): Promise<Store> {
     const { directory } = processOf('vmauth');
-    const [, value] = new RegExp(`${token}_TOKEN=(\\w+)`).exec(fs.readFileSync(`${directory}/environ`, 'utf8')) ?? [];
+    const [, value] =
+      new RegExp(`${token}_TOKEN=(\\w+)`).exec(fs.readFileSync(`${directory}/environ`, 'utf8')) ?? [];
     const [instance] = await site.instances('history/store');
     const url = `https://${host.address}:${instance!.ports[0]!.port}/victoria-${kind}`;
     const ca = new X509Certificate(fs.readFileSync(`${directory}/root/tls.pem`)).toString();
     const header = value && `Bearer ${value}`;
-    return new Store({ id: url, kind, host: host.name, url, ca, isPinned: true, insertAuthorization: header, readAuthorization: header });
+    return new Store({
+      id: url,
+      kind,
+      host: host.name,
+      url,
+      ca,
+      isPinned: true,
+      insertAuthorization: header,
+      readAuthorization: header,
+    });
   }
 
   const stored = async (query: string) => distinctLines(await queryLines(await client('READ'), query));
@@ -31,7 +42,10 @@ describe('history on one host', () => {
   async function assertQuietIsWhole(): Promise<void> {
     const count = await written();
     await until('the quiet service has all its lines', async () => {
-      assert.deepEqual((await stored('source:=task name:=quiet')).slice(0, count).map(({ _msg }) => _msg), numbered(count));
+      assert.deepEqual(
+        (await stored('source:=task name:=quiet')).slice(0, count).map(({ _msg }) => _msg),
+        numbered(count),
+      );
       return true;
     });
   }
@@ -46,28 +60,51 @@ describe('history on one host', () => {
   });
 
   it("keeps short jobs, requests, events, and Tepui's own logs", async () => {
-    await Promise.all([site.tepui('install', 'lb'), site.apply({ kind: 'job', name: 'short', command: 'printf done' })]);
+    await Promise.all([
+      site.tepui('install', 'lb'),
+      site.apply({ kind: 'job', name: 'short', command: 'printf done' }),
+    ]);
     await fetch(`http://${host.address}/wanted`);
-    const queries = ['name:=short done', 'source:=event id:=quiet', 'source:=master', 'source:=agent', 'source:=access targets:shop wanted'];
+    const queries = [
+      'name:=short done',
+      'source:=event id:=quiet',
+      'source:=master',
+      'source:=agent',
+      'source:=access targets:shop wanted',
+    ];
     for (const query of queries) await until(query, async () => (await stored(query)).length > 0);
   });
 
   it("lets an agent's token only insert, and others nothing", async () => {
     const refused = /status 40[01]/;
-    for (const [kind, path] of [['logs', '/select/logsql/query'], ['metrics', '/api/v1/query']] as const) {
+    for (const [kind, path] of [
+      ['logs', '/select/logsql/query'],
+      ['metrics', '/api/v1/query'],
+    ] as const) {
       await (await client('READ', kind)).read(path, { query: 'up' });
       await (await client('INSERT', kind)).insert('\n');
       await assert.rejects((await client('NO', kind)).insert('\n'), refused);
-      for (const token of ['INSERT', 'NO'] as const) await assert.rejects((await client(token, kind)).read(path, { query: 'up' }), refused);
+      for (const token of ['INSERT', 'NO'] as const)
+        await assert.rejects((await client(token, kind)).read(path, { query: 'up' }), refused);
     }
     assert.doesNotMatch(await host.sh('ss -Hltn'), /:(9428|8428|8426)\b/);
   });
 
   it('is closed to an operator, even to one who may write all secrets', async () => {
     const { putPolicies, createToken } = authService.methods;
-    await site.operator.invoke(putPolicies, { policies: [{ name: 'secrets', rules: [{ actions: ['secret.*'] }] }] });
-    const { token } = await site.operator.invoke(createToken, { principal: 'ops', policies: ['operator', 'secrets'] });
-    const env = { TEPUI_MASTERS: `${host.address}:5060`, TEPUI_TOKEN: token, TEPUI_TLS_CA: site.initialized.ca, TEPUI_TIMEOUT: '60s' };
+    await site.operator.invoke(putPolicies, {
+      policies: [{ name: 'secrets', rules: [{ actions: ['secret.*'] }] }],
+    });
+    const { token } = await site.operator.invoke(createToken, {
+      principal: 'ops',
+      policies: ['operator', 'secrets'],
+    });
+    const env = {
+      TEPUI_MASTERS: `${host.address}:5060`,
+      TEPUI_TOKEN: token,
+      TEPUI_TLS_CA: site.initialized.ca,
+      TEPUI_TIMEOUT: '60s',
+    };
     const task = (await site.instances('history/store'))[0]!.taskIds[0]!;
     const poser = `${site.dir}/poser.yaml`;
     fs.writeFileSync(poser, '{name: mine/store, role: tepui-history, user: nobody, command: sleep 1000}');
@@ -76,8 +113,8 @@ describe('history on one host', () => {
       'uninstall history',
       `apply -f ${poser}`,
       `exec ${task} -- /vmauth-prod -version`,
-      'port-forward history/store https',
-      `volumes export history/store --volume logs -o ${site.dir}/logs.tar`,
+      'port-forward history/store 18427:https',
+      `volumes export history/store 0 --path logs -f ${site.dir}/logs.tar`,
       'secrets remove packages/history/tepui-history-read',
       'secrets remove tepui-history/servers',
     ])
@@ -95,11 +132,20 @@ describe('history on one host', () => {
   });
 
   it("throttles a flood before the volume fills, shows the loss, and keeps the other service's lines", async () => {
-    await site.apply({ name: 'flood', command: 'head -c 150000000 /dev/urandom | base64 -w 4000; touch finished; sleep 10000' });
+    await site.apply({
+      name: 'flood',
+      command: 'head -c 150000000 /dev/urandom | base64 -w 4000; touch finished; sleep 10000',
+    });
     await until('the flood is not blocked', () => host.sh(`ls ${host.dir}/agent/tasks/*/flood*/finished`));
-    await until('the doctor says so', async () => (await site.historyFindings()).join() === 'history-dropping flood');
+    await until(
+      'the doctor says so',
+      async () => (await site.historyFindings()).join() === 'history-dropping flood',
+    );
     await assertQuietIsWhole();
-    assert.match(await site.tepui('logs', 'flood', '--since', '1h', '--grep', 'no such text', '--json'), /\d+ lines.* dropped/);
+    assert.match(
+      await site.tepui('logs', 'flood', '--since', '1h', '--grep', 'no such text', '--json'),
+      /\d+ lines.* dropped/,
+    );
     assert.equal((await site.instances('history/store'))[0]!.restarts, 0);
   });
 

@@ -20,7 +20,9 @@ export class HistorySite extends Site {
   /** As `CODE SUBJECT`. */
   async historyFindings(): Promise<string[]> {
     const all = await findings(this.operator);
-    return all.flatMap(({ code, subject }) => (code.startsWith('history-') ? `${code} ${subject}`.trim() : []));
+    return all.flatMap(({ code, subject }) =>
+      code.startsWith('history-') ? `${code} ${subject}`.trim() : [],
+    );
   }
 
   /** The lines of a `COUNTER`, as a user finds them. */

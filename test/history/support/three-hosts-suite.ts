@@ -10,9 +10,12 @@ const LAST_LINES = 10;
 describe('history on three hosts', () => {
   const site = useHistorySite(3);
   const counterOn = ({ name }: Server): string => `counter-${name}`;
-  const written = async (host: Server) => Number(await host.sh(`cat ${host.dir}/agent/tasks/*/counter*/count | wc -l`));
-  const storePid = (host: Server) => [...processesOn(host).values()].find(({ name }) => name.startsWith('victoria-logs'))?.pid;
-  const untilStoresAnswer = () => until('the stores answer', async () => (await site.historyFindings()).length === 0);
+  const written = async (host: Server) =>
+    Number(await host.sh(`cat ${host.dir}/agent/tasks/*/counter*/count | wc -l`));
+  const storePid = (host: Server) =>
+    [...processesOn(host).values()].find(({ name }) => name.startsWith('victoria-logs'))?.pid;
+  const untilStoresAnswer = () =>
+    until('the stores answer', async () => (await site.historyFindings()).length === 0);
   let storeHosts: Server[];
   let lostCount: number;
 
@@ -33,9 +36,18 @@ describe('history on three hosts', () => {
   });
 
   it('returns each line once and in order after the agents, the leader and the stores were killed in turn', async () => {
-    await site.apply(...site.hosts.map((host) => ({ name: counterOn(host), command: COUNTER, constraints: [`hostname IS ${host.name}`] })));
+    await site.apply(
+      ...site.hosts.map((host) => ({
+        name: counterOn(host),
+        command: COUNTER,
+        constraints: [`hostname IS ${host.name}`],
+      })),
+    );
     const { leader } = await site.operator.status();
-    const victims = [...site.hosts.map((host) => [host, 'agent'] as const), [site.hosts.find(({ name }) => name === leader)!, 'master'] as const];
+    const victims = [
+      ...site.hosts.map((host) => [host, 'agent'] as const),
+      [site.hosts.find(({ name }) => name === leader)!, 'master'] as const,
+    ];
     for (const [host, role] of victims) {
       await host.stop(role, 'SIGKILL');
       site.startDaemon(host, role);
