@@ -3,52 +3,44 @@ version: 1.0.0
 description: Keeps logs, events and metrics in VictoriaLogs and VictoriaMetrics, for `tepui logs`, `tepui top` and the web UI
 
 parameters:
-  hosts:
-    {
-      type: integer,
-      default: 2,
-      min: 1,
-      max: 3,
-      description: 'How many hosts keep everything, if the cluster has so many agents.',
-    }
+  stores:
+    type: integer
+    default: '${{ hosts | at_most: 2 }}'
+    # An upgrade while a host is away keeps the number.
+    upgradeDefault: 2
+    min: 1
+    max: 3
+    description: How many hosts keep everything. The default is 2, or 1 on a single host.
   logsDays:
-    {
-      type: integer,
-      default: 14,
-      min: 1,
-      max: 3650,
-      description: For how many days logs and events are kept.,
-    }
+    type: integer
+    default: 14
+    min: 1
+    max: 3650
+    description: For how many days logs and events are kept.
   metricsDays:
     { type: integer, default: 31, min: 1, max: 3650, description: For how many days metrics are kept. }
   logsDisk: { type: size, default: 2G, min: 50, change: grow, description: The volume for logs on each host. }
   metricsDisk:
     { type: size, default: 1G, min: 50, change: grow, description: The volume for metrics on each host. }
   mem:
-    {
-      type: size,
-      default: 128M,
-      min: 64,
-      description: The memory that is set aside for each server. It may use eight times that.,
-    }
+    type: size
+    default: 128M
+    min: 64
+    description: The memory that is set aside for each server. It may use eight times that.
   replaceAfterMinutes:
     type: integer
     default: 60
     min: 0
     description: How long a host may be unreachable before empty stores start on another. With 0, until its agent is removed.
   port:
-    {
-      type: integer,
-      default: 0,
-      min: 0,
-      max: 65535,
-      description: "Among the agents' `ports`, or 0 for any free one.",
-    }
+    type: integer
+    default: 0
+    min: 0
+    max: 65535
+    description: "Among the agents' `ports`, or 0 for any free one."
   images:
-    {
-      default: docker.io/victoriametrics,
-      description: 'The repository of `victoria-logs`, `victoria-metrics` and `vmauth`.',
-    }
+    default: docker.io/victoriametrics
+    description: 'The repository of `victoria-logs`, `victoria-metrics` and `vmauth`.'
   role: { default: tepui-history, values: [tepui-history], description: Only admins may use this role. }
 
 generatedSecrets:
@@ -59,11 +51,10 @@ generatedSecrets:
 # The masters read the secrets, the port, the volumes and the annotations: see lib/observe/history/installed.ts.
 services:
   - name: store
-    instances: '${{ params.hosts | at_most: agents | at_least: 1 }}'
+    instances: ${{ params.stores }}
     startOrder: parallel
     constraints: [hostname UNIQUE]
     annotations:
-      history/hosts: "${{ params.hosts | append: '' }}"
       history/logs-days: "${{ params.logsDays | append: '' }}"
       history/replace-after-minutes: "${{ params.replaceAfterMinutes | append: '' }}"
     # The servers listen on the pod's own loopback, so only the gateway reaches them.

@@ -48,7 +48,7 @@ export class SandboxRecords {
       for (const sandbox of listSandboxes(this.folder))
         if (unused.delete(this.fileOf(sandbox))) this.attempt(() => this.read(sandbox, !inUse.has(sandbox)));
         else if (!inUse.has(sandbox)) this.noteLoss(sandbox);
-      for (const file of unused) fs.rmSync(file);
+      for (const file of unused) fs.unlinkSync(file);
     });
     for (const [sandbox, describe] of inUse)
       if (!this.records.has(sandbox)) this.created(sandbox, describe());
@@ -82,7 +82,7 @@ export class SandboxRecords {
     if (record === undefined) return;
     this.records.delete(sandbox);
     this.listener?.(record, true);
-    this.attempt(() => fs.rmSync(this.fileOf(sandbox), { force: true }));
+    this.attempt(() => fs.unlinkSync(this.fileOf(sandbox)));
     this.noteLoss(sandbox);
   }
 

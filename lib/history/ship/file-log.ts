@@ -26,6 +26,7 @@ export interface LogFiles {
 }
 
 const SAMPLE_BYTES = 256 << 10;
+const FIRST_LINE_BYTES = 4096;
 const REMEMBERED = { files: 1000, times: 100 } as const;
 const NO_FILE = -1;
 
@@ -81,7 +82,12 @@ export class FileLog implements Log {
 
   read(from: Position, maxCostBytes: number): Batch {
     return this.openAt(from, (segments, offset) =>
-      this.encodeLines(new Window(segments, offset, Math.ceil(maxCostBytes / 2) + LONGEST_LINE_BYTES + 1), segments, from, maxCostBytes),
+      this.encodeLines(
+        new Window(segments, offset, Math.ceil(maxCostBytes / 2) + LONGEST_LINE_BYTES + 1),
+        segments,
+        from,
+        maxCostBytes,
+      ),
     );
   }
 
@@ -108,7 +114,7 @@ export class FileLog implements Log {
         sizes.set(newest, Math.max(sizes.get(newest)!, this.files.fullBytes ?? 0));
       for (const { file, size } of segments) sizes.set(file, size);
       for (const file of sizes.keys()) if (sizes.size > REMEMBERED.files) sizes.delete(file);
-      this.start = segments[0] && [segments[0].file, 0, 0];
+      if (this.start?.[0] !== segments[0]?.file) this.start = segments[0] && this.startOf(segments[0]);
       return use(segments);
     });
   }
@@ -122,7 +128,12 @@ export class FileLog implements Log {
     });
   }
 
-  private encodeLines(window: Window, segments: readonly Segment[], from: Position, maxCostBytes: number): Batch {
+  private encodeLines(
+    window: Window,
+    segments: readonly Segment[],
+    from: Position,
+    maxCostBytes: number,
+  ): Batch {
     const { data, reachesEnd } = window;
     const { fields, origin, hasRunningOffsets } = this.files;
     const prefix = JSON.stringify({ ...fields, origin }).slice(0, -1);
@@ -137,7 +148,9 @@ export class FileLog implements Log {
       const line = data.toString('utf8', start, end);
       lastMs = this.files.timeOf?.(line) ?? markedMs;
       if (!(lastMs > 1e12 && lastMs <= latestMs)) lastMs = this.firstSeenMs(segments, file, offset);
-      const place = hasRunningOffsets ? `"file":0,"offset":${file + offset}` : `"file":${file},"offset":${offset}`;
+      const place = hasRunningOffsets
+        ? `"file":0,"offset":${file + offset}`
+        : `"file":${file},"offset":${offset}`;
       const message = encodeMessage(line, data, start, end);
       const entry = `${prefix},${place},"_time":${lastMs},${message}}\n`;
       if (found === 0 && !this.stamp.hasEnded) {
@@ -171,14 +184,24 @@ export class FileLog implements Log {
     const unknownBytes = index < 0 ? Math.max(this.files.fullBytes ?? 0, from[1] + 1) : 0;
     const droppedBytes = from[0] === NO_FILE ? 0 : knownBytes + unknownBytes - from[1];
     const gap = { reason: this.isDeleted ? 'deleted' : 'rotated', droppedBytes, isEstimated: true } as const;
-    if (segments.length === 0) return { ...this.marked(from, [NO_FILE, 0, this.clock.wallMs()], gap), hasMore: false };
-    const window = new Window(segments, 0, LONGEST_LINE_BYTES);
-    const [file, , markedMs] = window.positionAt(0);
-    const timeMs = this.files.timeOf?.(window.data.toString('utf8', 0, window.endOfLine(0))) ?? markedMs;
-    return this.marked(from, [file, 0, this.plausible(timeMs)], gap, window.data);
+    if (segments.length === 0)
+      return { ...this.marked(from, [NO_FILE, 0, this.clock.wallMs()], gap), hasMore: false };
+    return this.marked(from, this.start!, gap, new Window(segments, 0, LONGEST_LINE_BYTES).data);
   }
 
-  private marked(from: Position, next: Position, gap: Pick<Gap, 'reason' | 'droppedBytes' | 'isEstimated'>, sample?: Buffer): Batch {
+  private startOf(segment: Segment): Position {
+    const { data, marks = [] } = segment.read(0, FIRST_LINE_BYTES);
+    const timeMs =
+      this.files.timeOf?.(data.toString('utf8', 0, data.indexOf(LINE_FEED))) ?? marks[0]?.time_ms;
+    return [segment.file, 0, this.plausible(timeMs || segment.changedMs)];
+  }
+
+  private marked(
+    from: Position,
+    next: Position,
+    gap: Pick<Gap, 'reason' | 'droppedBytes' | 'isEstimated'>,
+    sample?: Buffer,
+  ): Batch {
     const batch = { text: '', lines: 0, dropped: 0, costBytes: 0, next, hasMore: true };
     if (gap.droppedBytes <= 0) return batch;
     const bytesPerLine = sample?.length ? sample.length / Math.max(1, countLines(sample)) : this.bytesPerLine;
@@ -186,7 +209,11 @@ export class FileLog implements Log {
     const { fields, origin, hasRunningOffsets } = this.files;
     const [file, offset] = hasRunningOffsets ? [0, from[0] + from[1]] : from;
     const span = { sinceMs: from[2], untilMs: Math.max(from[2], next[2]) };
-    return { ...batch, dropped, text: dropMarker({ ...fields, origin, file, offset }, { ...gap, ...span, dropped }) };
+    return {
+      ...batch,
+      dropped,
+      text: dropMarker({ ...fields, origin, file, offset }, { ...gap, ...span, dropped }),
+    };
   }
 
   private plausible(timeMs: number): number {

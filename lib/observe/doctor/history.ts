@@ -93,7 +93,8 @@ function storeFindings({ id, kind, host, state }: Store, installation: string | 
 function singleStoreFindings({ orchestrator, replica }: ObservedMaster, name: string): Finding[] {
   const records = new ServiceRecords(orchestrator.world(), name);
   const spec = records.desired()?.spec;
-  const wantsMore = spec?.instances === 1 && Number(spec.annotations['history/hosts']) > 1;
+  // In the installation's record, only what the user has set is text.
+  const wantsMore = spec?.instances === 1 && !spec.annotations['tepui.package']?.includes('"stores":"1"');
   if (!wantsMore || records.slots().length === 0 || !hasSpareHost(replica.machine, records)) return [];
   return [
     {
@@ -102,8 +103,8 @@ function singleStoreFindings({ orchestrator, replica }: ObservedMaster, name: st
       ...CLUSTER,
       summary: 'History is kept on one host, and would be lost with that host',
       evidence: ['the cluster has more hosts now'],
-      remedy: 'Upgrade the package to add stores on a second host, or add `--set hosts=1` to keep one.',
-      command: `tepui upgrade ${installationOf(name)}`,
+      remedy: 'Add stores on a second host, or confirm the single host with `--set stores=1`.',
+      command: `tepui upgrade ${installationOf(name)} --set stores=2`,
     },
   ];
 }

@@ -22,13 +22,14 @@ export class EventLog implements Log {
   }
 
   get start(): Position {
-    return [0, this.first, 0];
+    return [0, this.first, this.events[0]?.timeMs ?? 0];
   }
 
   poll(): void {}
 
   add(event: Event): void {
-    if (this.events.push(event) > KEPT.most) this.first += this.events.splice(0, KEPT.most - KEPT.least).length;
+    if (this.events.push(event) > KEPT.most)
+      this.first += this.events.splice(0, KEPT.most - KEPT.least).length;
   }
 
   read([, from, sinceMs]: Position, maxCostBytes: number): Batch {
@@ -38,17 +39,42 @@ export class EventLog implements Log {
     if (dropped > 0) {
       const fields = { source: 'event', origin: originOf(this.id), file: 0, offset: from };
       const untilMs = events[0]!.timeMs;
-      text = dropMarker(fields, { reason: 'rotated', dropped, droppedBytes: 0, isEstimated: false, sinceMs, untilMs });
+      text = dropMarker(fields, {
+        reason: 'rotated',
+        dropped,
+        droppedBytes: 0,
+        isEstimated: false,
+        sinceMs,
+        untilMs,
+      });
     }
     while (at < events.length && text.length < maxCostBytes) text += encodeEvent(events[at++]!);
     const next: Position = [0, first + at, events[at - 1]?.timeMs ?? sinceMs];
-    return { text, lines: first + at - from - dropped, dropped, costBytes: text.length, next, hasMore: at < events.length };
+    return {
+      text,
+      lines: first + at - from - dropped,
+      dropped,
+      costBytes: text.length,
+      next,
+      hasMore: at < events.length,
+    };
   }
 }
 
 function encodeEvent(whole: Event): string {
   const { timeMs, revision, kind, id, name, owner, role, severity, event, agentId, frameworkId } = whole;
-  const fields = { source: 'event', kind, id, subject: name, owner, role, severity, event, agentId, frameworkId };
+  const fields = {
+    source: 'event',
+    kind,
+    id,
+    subject: name,
+    owner,
+    role,
+    severity,
+    event,
+    agentId,
+    frameworkId,
+  };
   const place = { origin: originOf(keyOf(whole)), file: 0, offset: revision };
   return `${JSON.stringify({ ...fields, ...place, _time: timeMs, _msg: JSON.stringify(whole) })}\n`;
 }
