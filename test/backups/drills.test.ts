@@ -84,6 +84,10 @@ describe('a drill', function () {
       );
       fs.writeFileSync(pack, whole);
     }
+    for (const file of cluster.filesBelow(path.join(cluster.s3.directory, 'backups/volumes/packs/snapshots')))
+      fs.rmSync(file);
+    await until(async () => (await cluster.stored('plain')).length === 0);
+    await cluster.fails('plain', /has lost the newest backup/);
   });
 
   for (const user of ['nobody', 'root'])

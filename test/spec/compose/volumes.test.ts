@@ -72,6 +72,12 @@ describe("a Compose file's volumes and local files", () => {
         volumes: { data: { 'x-tepui': { backup } } },
       }).specs['volumes/data']!.volumes[0]!.backup;
     assert.equal(applied(false), false);
+    assert.deepEqual(applied({ verify: 'check', verifyEvery: '2h', verifyMem: '1G', service: 'db' }), {
+      verify: 'check',
+      verifyEvery: 7200,
+      verifyMem: 1024,
+      service: 'shop/db',
+    });
     assert.deepEqual(applied({ dump: 'dump a,b', service: 'db' }), { dump: 'dump a,b', service: 'shop/db' });
     assert.throws(
       () => applied({ dump: 'dump', service: 'web' }),

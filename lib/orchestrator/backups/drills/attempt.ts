@@ -14,7 +14,13 @@ import { drillJob, verifySeconds, verifyingService } from './job.js';
 import type { DrillOutcome } from './records.js';
 import { chooseSources } from './sources.js';
 
-const LIMITS = { pollMs: 500, noRoomMs: 5_000, placementMs: 60_000, silenceMs: 60_000 } as const;
+const LIMITS = {
+  pollMs: 500,
+  noRoomMs: 5_000,
+  placementMs: 60_000,
+  silenceMs: 60_000,
+  clockSkewMs: 300_000,
+} as const;
 
 export interface DrillRun {
   readonly id: string;
@@ -35,10 +41,18 @@ export async function attemptDrill(
   currentVolume: () => Volume,
   run: DrillRun,
 ): Promise<DrillOutcome> {
-  const { role } = currentVolume();
+  const { role, name } = currentVolume();
+  const last = readHistory(parts.replica.machine, volumeKey({ role, name }))?.last;
   const stored = await parts.repositories.list(role);
   const repository = await parts.repositories.access(role);
   run.signal.throwIfAborted();
+  // restic leaves a damaged snapshot out of its listing, and the drill would prove an older one.
+  const earliestMs = last === undefined || last.empty ? 0 : last.startedMs - LIMITS.clockSkewMs;
+  if (!stored.some((one) => one.name === name && one.timeMs >= earliestMs))
+    return {
+      kind: 'failure',
+      message: 'the repository has lost the newest backup. Run `tepui backups check`, and back it up again',
+    };
   let plan: Plan;
   try {
     plan = planDrill(parts, currentVolume(), stored, repository, run);
