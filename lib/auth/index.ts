@@ -32,6 +32,7 @@ export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } fr
 export {
   UNRESTRICTED,
   checkLaunch,
+  launchGrant,
   combinedGrant,
   commonGrant,
   grantAllows,

@@ -40,6 +40,14 @@ export function checkLaunch(
 ): LaunchGrant {
   access.check('task.launch', { role, user, privileged, imageOnly });
   for (const secret of secrets) access.check('secret.use', { secret });
+  return launchGrant(access, { role, user, privileged, imageOnly, secrets });
+}
+
+/** For a launch that the author may make. */
+export function launchGrant(
+  access: Pick<Access, 'allows'>,
+  { role, user, privileged, imageOnly }: LaunchRights,
+): LaunchGrant {
   if (imageOnly && !access.allows('task.launch', { role, user, privileged }))
     return { root: false, privileged: false, imageUsers: [user] };
   return {

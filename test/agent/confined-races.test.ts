@@ -54,6 +54,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
   /** The compiler asks for a race for each new operation. Mounts need root: see test/root/confined.test.ts. No task can enter a TreeWriter's tree. */
   type Raced = Exclude<
     keyof typeof confined,
+    | 'encloseFiles'
     | 'enterOwnMountNamespace'
     | 'mountFrom'
     | 'mountInto'

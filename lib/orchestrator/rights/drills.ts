@@ -2,8 +2,8 @@
 import {
   Permissions,
   UNRESTRICTED,
-  checkLaunch,
   commonGrant,
+  launchGrant,
   mayLaunch,
   toLaunchGrant,
 } from '../../auth/index.js';
@@ -31,5 +31,5 @@ export function drillGrant(world: World, holder: string, service: string, job: J
       'BACKUP_FAILED',
       `the author of \`backup.verify\` has fewer rights than the service ${service} uses. Apply the volume again as someone who could launch that service`,
     );
-  return { ...commonGrant(checkLaunch(author, usedRights(job)[0]!), toLaunchGrant(ofService)), principal };
+  return { ...commonGrant(launchGrant(author, usedRights(job)[0]!), toLaunchGrant(ofService)), principal };
 }

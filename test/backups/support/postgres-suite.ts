@@ -26,7 +26,7 @@ describe('PostgreSQL under pgbench', () => {
   const site = new Site(folder.path, new AbortController().signal);
   let repository: Repository;
   let live: string;
-  let spec: Parameters<Site['apply']>[0];
+  let spec: object;
   let load: ReturnType<typeof inImage> | undefined;
 
   /** A program of the image, outside the cluster. */
