@@ -63,11 +63,15 @@ def predecessor(directory: Path, name: str) -> str:
 
 
 def is_begun(segment: Path) -> bool:
-    """A segment that awaits reuse still has its old address in its header."""
+    """A segment that awaits reuse still has its old address, or a discarded timeline, in its header."""
     if not segment.exists():
         return False
     with segment.open("rb") as file:
-        return file.read(16)[8:] == struct.pack("=Q", segment_start(segment.name))
+        written_on, address = struct.unpack("=4xIQ", file.read(16).ljust(16, b"\0"))
+    timeline = file_timeline(segment.name)
+    return address == segment_start(segment.name) and (
+        written_on == timeline or predecessor(segment.parent, segment.name) == history_name(timeline)
+    )
 
 
 def continues_record(segment: Path) -> bool:

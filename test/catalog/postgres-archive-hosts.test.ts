@@ -15,7 +15,7 @@ describe('the archive and the drills of a single postgres', function () {
   const repository = `${site.dir}/backups`;
   const sql = (...statements: string[]) => site.psql('postgres', ...statements);
   const recover = (time: string) => site.tepui('backups', 'recover', 'postgres', '--at', time, '--yes');
-  const storedBytes = () => parseInt(execFileSync('du', ['-sb', `${repository}/volumes`], { encoding: 'utf8' }));
+  const storedBytes = () => parseInt(execFileSync('du', ['-sb', `${repository}/archives`], { encoding: 'utf8' }));
 
   before(async () => {
     await site.configureBackups();
@@ -62,6 +62,6 @@ describe('the archive and the drills of a single postgres', function () {
     assert.ok(parseInt(await site.inMember(0, 'du', '-sm', 'data/spool')) <= 257);
     renameSync(`${repository}.away`, repository);
     await site.untilArchived();
-    await assert.rejects(recover(time), /can be recovered/);
+    await assert.rejects(recover(time), /does not cover/);
   });
 });

@@ -9,10 +9,13 @@ import { deployClients } from '../../chaos/postgres/clients.js';
 import { Database } from '../../chaos/postgres/database.js';
 import { CREATE_TABLE } from '../../chaos/postgres/rows.js';
 import { fetchSoftware } from '../../chaos/postgres/software.js';
-import { SOFTWARE_DIR } from './cluster.js';
+import { eventually } from '../support/eventually.js';
+import { PATIENCE_MS, SOFTWARE_DIR } from './cluster.js';
 import { until } from './host-loss.js';
 
 export const SERVICE = 'postgres/server';
+/** Each look runs restic. */
+const ARCHIVE_POLL_MS = 3000;
 const PRIMARY = 'primary.postgres';
 
 interface Span {
@@ -103,9 +106,8 @@ export class PostgresSite extends Site {
   }
 
   async untilArchived(timeMs: number = Date.now()): Promise<void> {
-    await until('the archive has caught up', async () =>
-      (await this.spans()).some(({ untilMs }) => untilMs >= timeMs),
-    );
+    const hasCaughtUp = async () => (await this.spans()).some(({ untilMs }) => untilMs >= timeMs);
+    await eventually(hasCaughtUp, PATIENCE_MS, 'the archive has caught up', ARCHIVE_POLL_MS);
   }
 
   async untilReplicating(): Promise<void> {
