@@ -48,7 +48,7 @@ export async function storeOutput(
   context: Context,
   operator: Operator,
   secret: string,
-  run: (context: Context) => Promise<number>,
+  run: (io: Context['io']) => Promise<number>,
 ): Promise<number> {
   let output = Buffer.alloc(0);
   const outBytes = (bytes: Uint8Array): void => {
@@ -59,7 +59,7 @@ export async function storeOutput(
         "the package's command printed more than the 512 KiB that a secret holds",
       );
   };
-  const code = await run({ ...context, json: false, io: { ...context.io, outBytes } });
+  const code = await run({ ...context.io, outBytes });
   if (code !== EXIT.done) return code;
   await storeSecret(operator, secret, output.toString().replace(/\n$/, ''));
   context.print({ secret }, () => `Stored the secret ${secret}.\n`);

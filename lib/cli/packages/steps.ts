@@ -32,7 +32,7 @@ function checkTarget({ installation, holder, author }: Installed, target: Servic
 }
 
 async function exec(
-  context: Context,
+  context: Pick<Context, 'io' | 'json'>,
   operator: Operator,
   { name, instances, desired }: Service,
   step: Step,
@@ -91,14 +91,11 @@ export async function runSteps(
     if (step.replace !== undefined) return replace(context, operator, record, name, args);
     // An instance of an earlier version may have more rights than the spec that was checked.
     const instances = service.instances.filter(({ current }) => current || record.author === null);
-    const run = (within: Context): Promise<number> =>
-      exec(within, operator, { ...service, instances }, step, args);
-    if (step.secret === undefined) return run(context);
-    return storeOutput(
-      context,
-      operator,
-      await chooseSecret(context, operator, record, step.secret, args),
-      run,
+    const target = { ...service, instances };
+    if (step.secret === undefined) return exec(context, operator, target, step, args);
+    const secret = await chooseSecret(context, operator, record, step.secret, args);
+    return storeOutput(context, operator, secret, (io) =>
+      exec({ io, json: false }, operator, target, step, args),
     );
   };
   for (const step of steps) {
