@@ -13,6 +13,8 @@ import wal
 SWITCH_SECONDS = 30
 # An asynchronous commit reaches the disk within this time.
 FLUSH_SECONDS = 1
+# After so long, a failover may have discarded the last WAL of a silent member, whose backup is then no base.
+VALID_SECONDS = settings.SHARED["ttl"]
 PROMOTED = volume.DATA / "promoted"
 POSITION = """
     SELECT true, pg_current_wal_flush_lsn(), pg_walfile_name(pg_current_wal_flush_lsn())
@@ -84,20 +86,19 @@ class Reporter:
             self.scan(segment, location)
             if segment != self.segment_with_commits:
                 state["untilMs"] = until_ms
+        if spool.ON.exists():
+            state["expiresMs"] = until_ms + VALID_SECONDS * 1000
         if problem := find_problem(cursor):
             state["problem"] = problem
         return state
 
     def report(self) -> None:
-        state = None
-        try:
-            with sql.connect() as connection, connection.cursor() as cursor:
-                set_timeout(cursor)
-                state = self.read_state(cursor)
-        finally:
-            if state is None:
-                volume.ARCHIVE_STATE.unlink(missing_ok=True)
-        if state is not None and json.dumps(state) != volume.read_text(volume.ARCHIVE_STATE):
+        with sql.connect() as connection, connection.cursor() as cursor:
+            set_timeout(cursor)
+            state = self.read_state(cursor)
+        if state is None:
+            volume.ARCHIVE_STATE.unlink(missing_ok=True)
+        elif json.dumps(state) != volume.read_text(volume.ARCHIVE_STATE):
             draft = volume.SPOOL / ".state"
             draft.write_text(json.dumps(state))
             draft.rename(volume.ARCHIVE_STATE)

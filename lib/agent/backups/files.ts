@@ -61,7 +61,9 @@ export class FilesBackup {
     for (const source of sources) {
       const directory = store.pathOf(source.volume!);
       const position =
-        source.spool === undefined ? undefined : new Spool(directory, source.spool).watchPosition();
+        source.spool === undefined
+          ? undefined
+          : new Spool(directory, source.spool).watchPosition(this.parts.clock.wallMs());
       if (store.exists(source.volume!)) subjects.push({ source, directory, position, plan: 'in-place' });
       else if (source.unused) this.outcomes.set(source, { empty: true });
       else

@@ -36,8 +36,8 @@ export class Spool {
       addEntry(this.volume, `${this.name}/${ON_FILE}`, 'file');
   }
 
-  /** Undefined if state.json is missing or invalid. */
-  readState(): api.ArchiveState | undefined {
+  /** Undefined if state.json is missing or invalid, or has expired by the given time. */
+  readState(validAtMs: number = 0): api.ArchiveState | undefined {
     const file = this.open('state.json');
     if (file === null) return undefined;
     try {
@@ -46,9 +46,11 @@ export class Spool {
         after,
         base = 'first',
         untilMs,
+        expiresMs,
         problem,
       } = JSON.parse(readAt(file, 0, LIMITS.stateBytes).toString()) as Record<string, unknown>;
       if (!isWord(stream) || !isWord(after) || !isWord(base)) return undefined;
+      if (typeof expiresMs === 'number' && expiresMs < validAtMs) return undefined;
       return {
         stream,
         after,
@@ -67,8 +69,8 @@ export class Spool {
   }
 
   /** Call it before the volume is captured, and its result afterwards: the task may replace its database meanwhile. */
-  watchPosition(): () => BasePosition | undefined {
-    const before = this.isOn() ? this.readState() : undefined;
+  watchPosition(nowMs: number): () => BasePosition | undefined {
+    const before = this.isOn() ? this.readState(nowMs) : undefined;
     if (before === undefined) return () => undefined;
     return () => {
       const now = this.readState();
