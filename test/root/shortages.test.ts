@@ -13,9 +13,12 @@ const WAIT_MS = 180_000;
 /** A child takes the memory, twice. Its parent would live on. */
 const LEAKS =
   'echo >> data/starts; [ $(wc -l < data/starts) -gt 2 ] || dd if=/dev/zero of=/dev/null bs=90M count=1; sleep 1000';
+/** With the weight of its small request, a task on a busy host would never reach its quota. For cgroups v1 and v2. */
+const OWN_WEIGHT = `for own in $(grep -o '/.*tepui-[0-9a-f]\\{32\\}' /proc/self/cgroup); do
+  echo 10240 > /sys/fs/cgroup/cpu$own/cpu.shares || echo 1000 > /sys/fs/cgroup$own/cpu.weight; done`;
 const SPECS = {
   leaky: { mem: 64, cpus: 0.5, command: LEAKS, volumes: [{ path: 'data', size: 1000 }] },
-  busy: { mem: 32, cpus: 0.02, command: 'while :; do :; done' },
+  busy: { mem: 32, cpus: 0.02, command: `${OWN_WEIGHT}; while :; do :; done` },
   full: { mem: 128, cpus: 0.5, command: 'mkfifo pipe; dd if=/dev/zero bs=118M count=1 1<>pipe' },
   cached: {
     mem: 32,
@@ -40,7 +43,9 @@ describe('warnings of shortages, without a history', function () {
   }
 
   async function run(command: string): Promise<void> {
-    const { code, stderr } = await tepui(command.split(' ').slice(1), { env: { ...cluster.env, TEPUI_TIMEOUT: '60s' } });
+    const { code, stderr } = await tepui(command.split(' ').slice(1), {
+      env: { ...cluster.env, TEPUI_TIMEOUT: '60s' },
+    });
     assert.equal(code, 0, stderr);
   }
 

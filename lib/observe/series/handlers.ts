@@ -1,45 +1,30 @@
 import type { Access } from '../../auth/index.js';
-import { TepuiError } from '../../base/index.js';
 import type { Handlers } from '../../net/index.js';
 import type { SeriesMethods, api } from '../../wire/index.js';
 import { agentName } from '../names.js';
+import { SearchTurns } from '../search/turns.js';
 import type { ObservedMaster } from '../source.js';
 import { parseRequest, type SeriesRequest } from './request.js';
 import { subjectNamer } from './subjects.js';
 
-const MOST_WAITING = 32;
+const LIMIT_MS = 20_000;
+const PROTOCOL_OF_SAMPLES = 4;
 
-/** The queries of one principal run one after the other, so that nobody can occupy the stores. */
 export function seriesHandlers(source: ObservedMaster): Handlers<SeriesMethods> {
-  const queues = new Map<string, { length: number; last: Promise<unknown> }>();
+  const turns = new SearchTurns();
   return {
-    querySeries: async (given, { access, isGone }) => {
+    querySeries: async (given, caller) => {
       const request = parseRequest(given, source.clock.wallMs());
-      const { name } = access.principal;
-      const queue = queues.get(name) ?? { length: 0, last: Promise.resolve() };
-      if (queue.length >= MOST_WAITING)
-        throw new TepuiError(
-          'OVERLOADED',
-          `${MOST_WAITING} of your queries for series are waiting; try again later`,
-        );
-      queues.set(name, queue);
-      queue.length++;
-      const reply = queue.last.then(() => {
-        if (isGone?.()) throw new TepuiError('OVERLOADED', 'the query waited too long for your earlier ones');
-        return answer(source, request, access);
-      });
-      queue.last = reply.catch(() => {});
-      return reply.finally(() => {
-        if (--queue.length === 0) queues.delete(name);
-      });
+      return turns.run(caller, LIMIT_MS, (signal) => answer(source, request, caller.access, signal));
     },
   };
 }
 
 async function answer(
-  { history, replica: { machine }, orchestrator, clock }: ObservedMaster,
+  { history, replica: { machine }, orchestrator }: ObservedMaster,
   given: SeriesRequest,
   access: Access,
+  signal: AbortSignal,
 ): Promise<api.QuerySeriesReply> {
   const stores = history.stores('metrics');
   if (stores.length === 0) {
@@ -51,5 +36,11 @@ async function answer(
   const request = { ...given, name, host: agentName(machine, given.host) };
   const nameSubject = await subjectNamer(request, access, () => orchestrator.world());
   const { SeriesReader } = await import('./reader.js');
-  return new SeriesReader(request, stores, nameSubject, clock).read();
+  const reply = await new SeriesReader(request, stores, nameSubject, signal).read();
+  const hasOldAgent = machine.agents
+    .list()
+    .some(({ protocol, status }) => protocol < PROTOCOL_OF_SAMPLES && status.kind === 'connected');
+  return hasOldAgent
+    ? { ...reply, gaps: [...reply.gaps, 'some agents send no samples until they are upgraded'] }
+    : reply;
 }

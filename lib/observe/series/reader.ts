@@ -1,4 +1,4 @@
-import { TepuiError, type Clock } from '../../base/index.js';
+import { TepuiError } from '../../base/index.js';
 import type { SampleLabels, SampleSource, Store } from '../../history/index.js';
 import { SAMPLE_MS } from '../../metrics/index.js';
 import { eachInSlices, inSlice } from '../../offload/index.js';
@@ -9,8 +9,8 @@ import type { SubjectNamer } from './subjects.js';
 
 const MOST = { listed: 5000, points: 20_000, subjectsPerQuery: 30, answerBytes: 4 << 20 } as const;
 /** A store needs 16 bytes for each, and gives all its queries a quarter of its memory. */
-const SAMPLES_PER_QUERY = 200_000;
-const TIMEOUT_MS = { listing: 3000, all: 15_000 } as const;
+const SAMPLES_PER_QUERY = 100_000;
+const TIMEOUT_MS = { listing: 5000, query: 8000 } as const;
 
 interface Subject {
   readonly name: string;
@@ -31,18 +31,21 @@ interface Matrix {
 export class SeriesReader {
   private readonly request: SeriesRequest;
   private readonly nameSubject: SubjectNamer;
-  private readonly clock: Clock;
-  private readonly deadlineMs: number;
+  private readonly signal: AbortSignal;
   /** Those that have not failed. */
   private readonly stores: Set<Store>;
   private readonly gaps: Set<string> = new Set();
 
-  constructor(request: SeriesRequest, stores: readonly Store[], nameSubject: SubjectNamer, clock: Clock) {
+  constructor(
+    request: SeriesRequest,
+    stores: readonly Store[],
+    nameSubject: SubjectNamer,
+    signal: AbortSignal,
+  ) {
     this.request = request;
     this.nameSubject = nameSubject;
-    this.clock = clock;
+    this.signal = signal;
     this.stores = new Set(stores);
-    this.deadlineMs = clock.monotonicMs() + TIMEOUT_MS.all;
   }
 
   async read(): Promise<api.QuerySeriesReply> {
@@ -108,6 +111,7 @@ export class SeriesReader {
     batch: readonly Subject[],
     { sinceMs, untilMs, stepMs }: Steps,
   ): Promise<api.TimeSeries[]> {
+    if (this.stores.size === 0) return [];
     const members = batch.flatMap((one) => [...one.members.values()]);
     const query = rangeQuery(this.request, metric, members, stepMs);
     const samplesPerStep = members.length * (metric.combination === 'each' ? 1 : stepMs / SAMPLE_MS);
@@ -148,20 +152,14 @@ export class SeriesReader {
   private async askStores<Data>(
     path: string,
     params: Record<string, string>,
-    limitMs: number = TIMEOUT_MS.all / 2,
+    limitMs: number = TIMEOUT_MS.query,
   ): Promise<Data[]> {
-    if (this.clock.monotonicMs() >= this.deadlineMs) {
-      this.gaps.add(
-        'the query took too long, so some series are cut short or left out; ask for a shorter span',
-      );
-      this.stores.clear();
-    }
     const answers: Data[] = [];
     const ask = async (store: Store): Promise<void> => {
       const body = await store.read(
         path,
         { ...params, timeout: `${limitMs}ms` },
-        { timeoutMs: limitMs, maxBytes: MOST.answerBytes },
+        { signal: this.signal, timeoutMs: limitMs, maxBytes: MOST.answerBytes },
       );
       const { data } = await inSlice(() => JSON.parse(body.toString()) as { data?: Data });
       if (data === undefined) throw new TepuiError('UNREACHABLE', 'the answer has no data');
@@ -175,7 +173,9 @@ export class SeriesReader {
   private giveUp(store: Store): void {
     this.stores.delete(store);
     this.gaps.add(
-      `the metrics store on ${store.host} did not answer, so samples that no other store has are missing`,
+      this.signal.aborted
+        ? 'the query took too long, so some series are cut short or left out; ask for a shorter span'
+        : `the metrics store on ${store.host} did not answer, so samples that no other store has are missing`,
     );
   }
 }
