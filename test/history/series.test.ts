@@ -93,7 +93,7 @@ describe('series of metrics in two stores', () => {
     refusal = (await cluster.cli(tokens.admin, 'top', '--since', '1d')).stderr;
     await stores.attach(cluster.admin);
     await cluster.admin.services.apply([
-      { kind: 'volume', name: 'live/files', role: 'blue' },
+      { kind: 'volume', name: 'live/files', role: 'blue' } as never,
       {
         name: 'live/web',
         role: 'blue',
@@ -115,7 +115,7 @@ describe('series of metrics in two stores', () => {
     ];
     const files = [
       '--haproxy',
-      haproxyProgram(HAPROXY_VERSIONS[0]!),
+      haproxyProgram(HAPROXY_VERSIONS[0]),
       '--state-file',
       path.join(cluster.dir, 'lb'),
     ];
