@@ -78,6 +78,9 @@ class Reporter:
         segment = wal.segment_name(timeline, location)
         state = {"stream": volume.stream(), "after": wal.predecessor(volume.WAL, segment)}
         if is_primary and volume.read_text(PROMOTED) != str(timeline):
+            if spool.ON.exists():
+                # The former primary's last commits have already waited for the failover.
+                cursor.execute("SELECT pg_switch_wal()")
             PROMOTED.write_text(str(timeline))
         # A recovery puts all WAL since its base into the volume.
         quarters = spool.total_bytes() // ((settings.DISK_MB << 20) // 4)

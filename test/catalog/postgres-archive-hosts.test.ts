@@ -15,7 +15,8 @@ describe('the archive and the drills of a single postgres', function () {
   const repository = `${site.dir}/backups`;
   const sql = (...statements: string[]) => site.psql('postgres', ...statements);
   const recover = (time: string) => site.tepui('backups', 'recover', 'postgres', '--at', time, '--yes');
-  const storedBytes = () => parseInt(execFileSync('du', ['-sb', `${repository}/archives`], { encoding: 'utf8' }));
+  const storedBytes = () =>
+    parseInt(execFileSync('du', ['-sb', `${repository}/archives`], { encoding: 'utf8' }));
 
   before(async () => {
     await site.configureBackups();
@@ -24,7 +25,12 @@ describe('the archive and the drills of a single postgres', function () {
   });
 
   it('brings back a database that was dropped after an idle time', async () => {
-    await sql('CREATE DATABASE shop', '\\c shop', 'CREATE TABLE orders AS SELECT 7', 'SELECT pg_switch_wal()');
+    await sql(
+      'CREATE DATABASE shop',
+      '\\c shop',
+      'CREATE TABLE orders AS SELECT 7',
+      'SELECT pg_switch_wal()',
+    );
     await site.untilArchived();
     const [time, bytes] = [new Date().toISOString(), storedBytes()];
     await site.untilArchived(Date.now() + 60_000);
@@ -57,8 +63,13 @@ describe('the archive and the drills of a single postgres', function () {
     renameSync(repository, `${repository}.away`);
     await sql(FLOOD, 'SELECT pg_switch_wal()');
     const time = new Date().toISOString();
-    await until('the member reports it', async () => (await site.inMember(0, 'cat', 'data/spool/state.json')).includes('WAL is dropped'));
-    await until('PostgreSQL holds back no WAL', async () => (await sql("SELECT name FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")) === '');
+    await until('the member reports it', async () =>
+      (await site.inMember(0, 'cat', 'data/spool/state.json')).includes('WAL is dropped'),
+    );
+    await until(
+      'PostgreSQL holds back no WAL',
+      async () => (await sql("SELECT name FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'")) === '',
+    );
     assert.ok(parseInt(await site.inMember(0, 'du', '-sm', 'data/spool')) <= 257);
     renameSync(`${repository}.away`, repository);
     await site.untilArchived();

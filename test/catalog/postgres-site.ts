@@ -26,6 +26,7 @@ interface Span {
 /** Three hosts with the package, and a writer on each. */
 export class PostgresSite extends Site {
   readonly database: Database = new Database(this, SERVICE, PRIMARY);
+  volumeSize: string = '2G';
 
   constructor(firstNumber: number = 1, size: number = 3) {
     super(mkdtempSync('/var/tmp/tepui-postgres-'), new AbortController().signal, { firstNumber, size });
@@ -60,7 +61,8 @@ export class PostgresSite extends Site {
   }
 
   installPackage(...flags: readonly string[]): Promise<string> {
-    return this.tepui('install', 'postgres', '--software-dir', SOFTWARE_DIR, '--set', 'disk=2G', ...flags);
+    const disk = `disk=${this.volumeSize}`;
+    return this.tepui('install', 'postgres', '--software-dir', SOFTWARE_DIR, '--set', disk, ...flags);
   }
 
   /** Turns backups on, and returns the repository and the flag for its password. */

@@ -7,6 +7,8 @@ import { PostgresSite, SERVICE, usePostgresSite } from './postgres-site.js';
 describe('postgres as release 0.3.0 installed it and backed it up', function () {
   const site = new PostgresSite(1, 1);
   site.program = buildRelease03();
+  // The host holds three members and their copies.
+  site.volumeSize = '1G';
   usePostgresSite(this, site, () => site.startEmpty());
   const sql = (...statements: string[]) => site.psql('postgres', ...statements);
   const startTimes = () =>
