@@ -78,7 +78,7 @@ describe('a package', () => {
       const { unauthenticated, binds } = packages.loadPackage(name);
       assert.equal(
         unauthenticated,
-        ports.length > 0 && !['registry', 'ray', 'dask', 'postgres'].includes(name),
+        ports.length > 0 && !['history', 'registry', 'ray', 'dask', 'postgres'].includes(name),
         name,
       );
       assert.deepEqual(
