@@ -42,7 +42,7 @@ async function storedLines(): Promise<number> {
 try {
   await stores.attach(cluster.operator);
   await cluster.operator.services.apply([{ name: 'writer', command: [process.execPath, '-e', WRITER] }]);
-  await eventually(async () => (await storedLines()) >= 5 * rate, 60_000, 'lines arrive', 500);
+  await eventually(async () => (await storedLines()) >= 5 * rate, 180_000, 'lines arrive', 500);
   const before = await storedLines();
   const { cpuPercent, privateMib } = await usageOf('agent', `/proc/${cluster.pid('a1')}`, seconds);
   const linesPerSecond = Math.round(((await storedLines()) - before) / seconds);

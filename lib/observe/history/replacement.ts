@@ -35,6 +35,7 @@ async function replaceOnce(source: ObservedMaster): Promise<void> {
       access: FULL_ACCESS,
       peer: '',
       certificate: null,
+      metadata: () => null,
     });
     logger.warn(
       { service: name, host: lost.host },
