@@ -1,12 +1,12 @@
 /** Makes the archives that agents fetch. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { chmod, copyFile, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { create } from 'tar';
 import { TepuiError } from '../base/index.js';
 import { softwareChecksum } from '../wire/index.js';
-import { cacheDirectory, type DownloadTools } from './download-tools.js';
+import { cacheDirectory, makeScratch, type DownloadTools } from './download-tools.js';
 import type { Archive } from './installation.js';
 import type { Environment } from './micromamba.js';
 import { coordinatesOf, download } from './registries.js';
@@ -90,7 +90,7 @@ async function pack(
   directory: string,
   { tools, platform, buildDriver }: ArchiveOptions,
 ): Promise<string> {
-  const scratch = await mkdtemp(path.join(directory, '.download-'));
+  const scratch = await makeScratch(directory);
   try {
     await download(key, software, scratch, tools, platform);
     const inside = (name: string): string => path.join(scratch, key, name);

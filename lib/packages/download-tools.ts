@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { TepuiError } from '../base/index.js';
@@ -18,9 +18,25 @@ interface Program {
 const PIP_PACKAGES = ['python=3.12.15', 'pip=26.2.1'];
 const CA_BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 const LINES_SHOWN = 12;
+const SCRATCH_PREFIX = '.download-';
+const ABANDONED_MS = 24 * 3_600_000;
 
 export function cacheDirectory(env: Environment): string {
   return path.resolve(env['XDG_CACHE_HOME'] || path.join(homedir(), '.cache'), 'tepui');
+}
+
+/** Makes a temporary directory, and deletes those that interrupted commands have left beside it. */
+export async function makeScratch(parent: string): Promise<string> {
+  await mkdir(parent, { recursive: true });
+  for (const name of (await readdir(parent)).filter((one) => one.startsWith(SCRATCH_PREFIX))) {
+    const left = path.join(parent, name);
+    try {
+      if ((await stat(left)).mtimeMs < Date.now() - ABANDONED_MS) await rm(left, { recursive: true });
+    } catch {
+      // It is another user's, or its command has just deleted it.
+    }
+  }
+  return mkdtemp(path.join(parent, SCRATCH_PREFIX));
 }
 
 /** Runs the user's own tools, whose settings choose the registry. A missing micromamba or pip is fetched, and stays until `close`. */
@@ -69,8 +85,7 @@ export class DownloadTools {
       );
     this.report(`fetching ${tool}, which is not on PATH`);
     // Not in /tmp, which may be small or forbid programs.
-    await mkdir(cacheDirectory(this.env), { recursive: true });
-    const scratch = (this.scratch ??= await mkdtemp(path.join(cacheDirectory(this.env), '.tools-')));
+    const scratch = (this.scratch ??= await makeScratch(cacheDirectory(this.env)));
     if (tool === 'micromamba')
       return {
         file: await fetchMicromamba(scratch, this.env),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, utimesSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { DownloadTools } from '../../lib/packages/index.js';
@@ -30,6 +30,9 @@ describe('the tools that download software, on a host without them', () => {
   }
 
   it("refuse a mirror's micromamba with another checksum, and leave no file", async () => {
+    const abandoned = `${folder.path}/tepui/.download-abc`;
+    mkdirSync(abandoned, { recursive: true });
+    utimesSync(abandoned, 0, 0);
     await assert.rejects(run('pip'), onLinux(/127\.0\.0\.1:\d+\/conda-forge\/.*checksum is/));
     assert.deepEqual(readdirSync(`${folder.path}/tepui`), []);
   });

@@ -43,6 +43,7 @@ export class SoftwareCluster extends InitCluster {
 
   async form(...initFlags: string[]): Promise<void> {
     this.env['XDG_CACHE_HOME'] = path.join(this.dir, 'cache');
+    this.env['TEPUI_TIMEOUT'] = '120';
     await this.init(...initFlags);
     this.start('master', 'm1');
     await this.voters(1);
