@@ -23,10 +23,14 @@ describe('the tools that download software, on a host without them', () => {
     folder.remove();
   });
 
-  function run(tool: 'mvn' | 'pip', more: Record<string, string> = {}): Promise<void> {
+  async function run(tool: 'mvn' | 'pip', more: Record<string, string> = {}): Promise<void> {
     const env = { PATH: folder.path, XDG_CACHE_HOME: folder.path, CONDA_CHANNEL_ALIAS: url, ...more };
     const tools = new DownloadTools(env, () => {});
-    return tools.run(tool, [], []).finally(() => tools.close());
+    try {
+      await tools.run(tool, [], []);
+    } finally {
+      await tools.close();
+    }
   }
 
   it("refuse a mirror's micromamba with another checksum, and leave no file", async () => {
