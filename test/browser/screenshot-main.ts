@@ -1,47 +1,55 @@
-// `npm run docs -- screenshot`: fills a dev cluster with work, and saves its overview for the README.
+// `npm run docs -- screenshot`: fills a dev cluster with work, and saves its overview for the README. Needs HAProxy.
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { Operator } from '../../lib/client/index.js';
+import { freePort } from '../../chaos/cluster/ports.js';
+import { send } from '../frameworks/routes/rig.js';
 import { DevCluster } from '../support/dev-cluster.js';
+import { eventually } from '../support/eventually.js';
+import { TepuiProcess } from '../support/tepui-process.js';
 import { PATIENCE_MS, Tab, launchChromium } from './support/browser.js';
 import { apply } from './support/workloads.js';
 
 const FILE = fileURLToPath(new URL('../../../docs/images/web-ui.png', import.meta.url));
-/** Instances of one service over time, so that the charts have a shape. */
-const LOAD = [2, 3, 6, 8, 9, 7, 5, 6];
-const STEP_MS = 10_000;
+const SERVER = "http.createServer((_, reply) => reply.end()).listen(process.env.PORT0, '127.0.0.1')";
+const REQUESTS = { shop: 420, blog: 135, notes: 60 };
+
+function service(name: string, instances = 1): object {
+  return { name, instances, cpus: 0.5, mem: 384, command: 'exec sleep 900', update: { watchFor: 0 } };
+}
+
+function site(project: string): object {
+  const ports = [{ name: 'http', lb: { hosts: [`${project}.example.com`] } }];
+  return { ...service(`${project}/web`), command: [process.execPath, '-e', SERVER], ports };
+}
 
 const cluster = await DevCluster.start({ agents: 3 });
-const operator = new Operator({ addresses: cluster.grpcAddresses, timeoutMs: PATIENCE_MS });
+const { operator } = cluster;
+const port = await freePort();
+const balancer = new TepuiProcess(['lb', '--listen', `127.0.0.1:${port}`], { env: cluster.env });
+const until = (condition: () => Promise<boolean>) =>
+  eventually(condition, 3 * PATIENCE_MS, condition.toString(), 1000);
+const isHealthy = async (name: string, version: number): Promise<boolean> => {
+  const status = await operator.services.get(name);
+  return status.state === 'healthy' && status.version === version;
+};
 try {
-  const service = (name: string, instances: number, cpus: number, mem: number) => ({
-    name,
-    instances,
-    cpus,
-    mem,
-    command: 'sleep 900',
-  });
-  const report = {
-    kind: 'job',
-    name: 'report',
-    schedule: '*/20 * * * * *',
-    command: 'sleep 8',
-    cpus: 0.5,
-    mem: 512,
-  };
-  await apply(operator, service('shop/api', 3, 0.5, 512), service('cache', 2, 0.5, 1024), report);
-  for (const instances of LOAD) {
-    await apply(operator, service('shop/web', instances, 0.75, 512));
-    await pause(STEP_MS);
-  }
+  await until(async () => (await operator.agents()).items.length === 3);
+  const others = ['shop/db', 'shop/cache', 'blog/db', 'notes/db', 'notes/worker'].map((name) =>
+    service(name),
+  );
+  await apply(operator, ...Object.keys(REQUESTS).map(site), service('shop/api', 3), ...others);
+  await until(() => isHealthy('notes/worker', 1));
+  await apply(operator, { ...service('notes/worker'), command: 'exit 1' });
+  await until(() => isHealthy('notes/worker', 3));
+  for (const [project, count] of Object.entries(REQUESTS))
+    for (let i = 0; i < count; i++) await send(port, `${project}.example.com`, '/');
   const browser = await launchChromium();
   try {
     const tab = await Tab.open(browser, `http://${cluster.master('m1').http}`, {
-      viewport: { width: 1280, height: 940 },
+      viewport: { width: 1280, height: 880 },
     });
-    await tab.shows('All masters are serving', /^0 entries$/, '3 ready', 'shop/web');
+    await tab.shows('All masters are serving', 'requests/min', 'was rolled back');
     await tab.page.getByText('Loading…').first().waitFor({ state: 'detached' });
     mkdirSync(path.dirname(FILE), { recursive: true });
     await tab.page.screenshot({ path: FILE });
@@ -49,6 +57,6 @@ try {
     await browser.close();
   }
 } finally {
-  operator.close();
+  await balancer.end('SIGINT');
   await cluster.stop();
 }

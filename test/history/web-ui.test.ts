@@ -10,7 +10,7 @@ import { HistoryStores } from './support/stores.js';
 
 const NIGHT_MS = 300_000;
 const SMALL = { cpus: 0.1, mem: 32, drainDelay: 0, restart: { delay: 0.1 }, update: { watchFor: 0 } };
-const WEB = { ...SMALL, name: 'shop/web', command: 'exec sleep 9999', constraints: [['name', 'IS', 'a1']] };
+const WEB = { ...SMALL, name: 'shop/web', command: 'exec sleep 9999', constraints: ['name IS a1'] };
 
 describe('the web UI on the morning after', () => {
   let cluster: DevCluster;
@@ -50,7 +50,7 @@ describe('the web UI on the morning after', () => {
         cpus: 0.1,
         mem: 32,
         command: 'echo the last words',
-        constraints: [['name', 'IS', 'a2']],
+        constraints: ['name IS a2'],
       },
     );
     await allHealthy();

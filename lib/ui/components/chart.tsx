@@ -1,5 +1,5 @@
-import { useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { useStore } from '../data/store.js';
 import { dark } from '../shell/theme.js';
 
@@ -90,7 +90,7 @@ function optionsOf(element: HTMLElement, tip: HTMLElement, props: () => ChartPro
         ...axis,
         size: 22,
         space: 64,
-        incrs: [60, 120, 300, 600, 900],
+        incrs: [60, 120, 300, 600, 900, 1800, 3600],
         grid: { show: false },
         values: (_, splits) =>
           splits.map((seconds) =>

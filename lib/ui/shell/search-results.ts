@@ -4,6 +4,7 @@ import type { IconName } from '../components/icon.js';
 import { call } from '../data/connection.js';
 import { words } from '../data/format.js';
 import { can } from '../data/identity.js';
+import { groupByProject } from '../data/projects.js';
 import { links } from './links.js';
 import { href } from './router.js';
 import { SECTIONS } from './sections.js';
@@ -42,15 +43,29 @@ export async function findAll(search: string, signal: AbortSignal): Promise<Resu
   const ask = (action: string, find: () => Promise<Result[]>): Promise<Result[]> =>
     can(action) ? find() : Promise.resolve([]);
   const kinds = [
-    ask('service.read', async () =>
-      named(
-        'services',
-        'service',
-        (await call('Orchestrator/ListServices', { without_volumes: true }, signal)).services.map((one) => ({
-          name: one.name,
-          state: shownServiceState(one),
+    ask('service.read', async () => {
+      const { services } = await call('Orchestrator/ListServices', { without_volumes: true }, signal);
+      const projects = groupByProject(services, []).filter(
+        ({ name }) => name !== '' && matches(search, name),
+      );
+      return [
+        ...projects.map(({ name }): Result => ({
+          icon: 'folder',
+          name,
+          detail: 'Project',
+          to: links.project(name),
         })),
-      ),
+        ...named(
+          'services',
+          'service',
+          services.map((one) => ({ name: one.name, state: shownServiceState(one) })),
+        ),
+      ];
+    }),
+    ask('state.read', async () =>
+      (await call('Volumes/ListNamedVolumes', {}, signal)).volumes
+        .filter(({ name }) => matches(search, name))
+        .map(({ name }) => ({ icon: 'volumes', name, detail: 'Volume', to: links.volume(name) })),
     ),
     ask('job.read', async () => named('jobs', 'job', (await call('Jobs/ListJobs', {}, signal)).jobs)),
     ask('agent.read', () =>

@@ -1,7 +1,9 @@
 // The events of a span, and which of them are marked on charts.
 import { call } from '../../data/connection.js';
 import { dateTime } from '../../data/format.js';
-import type { Request, api } from '../../data/http.js';
+import { asApiError, type Request, type api } from '../../data/http.js';
+import type { Span } from './span.js';
+import { eventScope, type Subject } from './subject.js';
 
 const PAGE_EVENTS = 1000;
 const MOST_PAGES = 5;
@@ -56,4 +58,20 @@ export async function findEvents(
       `There are too many events, so those before ${dateTime(events[0]!.time_ms)} are left out`,
     ],
   };
+}
+
+/** The masters know a removed service or agent only in a span that has one of its own events. */
+export async function findSubjectEvents(
+  subject: Subject,
+  span: Span,
+  signal: AbortSignal,
+): Promise<FoundEvents> {
+  for (const scope of [eventScope(subject), { kind: 'task', name: subject.name }]) {
+    try {
+      return await findEvents({ ...scope, ...span, notable: true }, signal);
+    } catch (error) {
+      if (!asApiError(error).code.startsWith('UNKNOWN_')) throw error;
+    }
+  }
+  return { events: [], gaps: [] };
 }

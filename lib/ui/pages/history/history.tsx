@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Copyable, Prose } from '../../components/basics.js';
 import { Choice, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Loaded, Notice } from '../../components/page.js';
@@ -8,30 +8,31 @@ import type { api } from '../../data/http.js';
 import { useLoad } from '../../data/query.js';
 import { setParams } from '../../shell/router.js';
 import { HistoryChart } from './chart.js';
-import { MARKS, findEvents, type FoundEvents } from './events.js';
+import { MARKS, findSubjectEvents, type FoundEvents } from './events.js';
 import { SpanLogs } from './lines.js';
 import { findCharts } from './series.js';
-import { MINUTE_MS, RANGES, selectSpan, usePeriod, zoomParams, type Period, type Span } from './span.js';
-import { eventLink, eventScope, type Subject } from './subject.js';
+import { MINUTE_MS, RANGES, selectSpan, usePeriod, zoomParams, type Period } from './span.js';
+import { eventLink, type Subject } from './subject.js';
 import { TimeAxis } from './time-axis.js';
 
 const SHOWN_EVENTS = 100;
 const NO_EVENTS: readonly api.TimelineEvent[] = [];
-const RETRY = { live: false, everyMs: 60_000 };
+const REFRESH = { live: false, everyMs: 30_000 };
 
 /** Charts, and the events and logs of the span that is selected on them. A volume has the logs of `logsOf`. */
 export function History({ of: subject, logsOf = subject }: { of: Subject; logsOf?: Subject }) {
   const period = usePeriod();
   const { shown, selected } = period;
-  const key = JSON.stringify(shown);
-  const eventsIn = (span: Span, signal: AbortSignal) =>
-    findEvents({ ...eventScope(subject), ...span, notable: true }, signal);
-  const found = useLoad(key, (signal) => findCharts(subject, shown, signal), RETRY);
-  const marked = useLoad(key, (signal) => eventsIn(shown, signal), RETRY);
+  // The passing of time must not cancel a slow load.
+  const key = period.follows ? period.range.id : JSON.stringify(shown);
+  const latest = useRef(shown);
+  latest.current = shown;
+  const found = useLoad(key, (signal) => findCharts(subject, latest.current, signal), REFRESH);
+  const marked = useLoad(key, (signal) => findSubjectEvents(subject, latest.current, signal), REFRESH);
   const chosen = useLoad(
     useSettled(selected && JSON.stringify(selected)),
-    (signal) => eventsIn(selected ?? shown, signal),
-    RETRY,
+    (signal) => findSubjectEvents(subject, selected ?? shown, signal),
+    REFRESH,
   );
   const axis = { period, events: marked.data?.events ?? NO_EVENTS };
   return (
@@ -165,7 +166,7 @@ function SpanForm({ period: { shown, selected } }: { period: Period }) {
         )}
       </div>
       <small id="how-to-select" class="muted">
-        Drag on a chart to select a span, or use the arrow keys and Shift.
+        Drag on a chart to select a span, or use the arrow keys and Shift. Legends give its highest values.
       </small>
     </form>
   );

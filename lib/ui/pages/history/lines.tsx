@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Choice, Filter, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Problem } from '../../components/page.js';
 import { call } from '../../data/connection.js';
-import { moment } from '../../data/format.js';
+import { dateTime, moment } from '../../data/format.js';
 import type { Request, api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { ESCAPES } from '../../data/output.js';
@@ -18,6 +18,10 @@ const MOST_EMPTY_PAGES = 5;
 const TYPING_MS = 400;
 
 type LineSearch = Request<'Diagnostics/SearchLogs'>;
+
+function withLocalTimes(text: string): string {
+  return text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => dateTime(Date.parse(time)));
+}
 
 function requestText(line: string): string {
   const [, , captured = '', status, ms, path, method, client] = line.split('\t');
@@ -55,7 +59,7 @@ function FoundLines({ search }: { search: LineSearch }) {
   const { data: pages, error } = useLoad(cursor, load, ONCE);
   const lines = pages?.flatMap((page) => page.lines) ?? [];
   const next = pages?.[0]?.next ?? '';
-  const gaps = pages?.flatMap((page) => page.gaps.map((gap) => gap.message)) ?? [];
+  const gaps = pages?.flatMap((page) => page.gaps.map((gap) => withLocalTimes(gap.message))) ?? [];
   const view = useRef<HTMLDivElement>(null);
   const height = useRef(0);
   // This shows the end at first, and then keeps the reader's place while older lines come in above.

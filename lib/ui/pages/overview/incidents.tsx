@@ -12,7 +12,7 @@ import { EventGaps } from '../history/history.js';
 import { DAY_MS, MINUTE_MS } from '../history/span.js';
 import { eventLink } from '../history/subject.js';
 
-const SHOWN = 6;
+const SHOWN = 5;
 /** Failures this close to a failed deployment, or to the loss of their host, are a part of that incident. */
 const RELATED_MS = 10 * MINUTE_MS;
 
@@ -48,10 +48,11 @@ function causeOf({ kind, event, detail, severity }: api.TimelineEvent): Incident
 function groupIncidents(events: readonly api.TimelineEvent[]): Incident[] {
   const larger = events.filter((one) => ['host', 'deployment'].includes(causeOf(one) ?? ''));
   const isExplained = ({ time_ms: ms, owner, agent_id: agent }: api.TimelineEvent, cause: string): boolean =>
-    larger.some(({ id, time_ms: atMs }) =>
-      cause === 'lost'
-        ? id === agent && Math.abs(atMs - ms) < RELATED_MS
-        : cause === 'failure' && id === owner && ms <= atMs && atMs - ms < RELATED_MS,
+    (cause === 'lost' || cause === 'failure') &&
+    larger.some(
+      ({ id, time_ms: atMs }) =>
+        Math.abs(atMs - ms) < RELATED_MS &&
+        (id === agent ? cause === 'lost' || ms >= atMs : id === owner && cause === 'failure'),
     );
   const incidents = new Map<string, Incident>();
   for (const event of events) {
@@ -78,13 +79,13 @@ function Row({ incident: { cause, events } }: { incident: Incident }) {
           <strong>{name}</strong> {last.event === 'rolled-back' ? 'was rolled back' : HEADLINES[cause]}
         </a>
         {times > 1 && (
-          <small class="muted">
+          <small class="muted" title={`Since ${moment(events[0]!.time_ms)}`}>
             {' '}
-            {number(times)} times since {moment(events[0]!.time_ms)}
+            {number(times)} times
           </small>
         )}
         <p class="muted clamped" title={last.detail}>
-          {message(last.detail.replace(/^version \d+, because /, ''))}
+          {message(last.detail.replace(/^version \d+, because |; restarting [^;]*$/g, ''))}
         </p>
       </div>
       <Ago ms={last.time_ms} />

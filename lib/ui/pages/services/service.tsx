@@ -69,12 +69,17 @@ const COLUMNS: readonly Column<api.InstanceStatus>[] = [
     title: 'Host',
     from: 'medium',
     width: 120,
-    cell: (instance) => <AgentLink id={instance.agent_id} name={instance.host} />,
+    cell: (instance) => (
+      <span class="named">
+        <AgentLink id={instance.agent_id} name={instance.host} />
+        <small>{instance.address}</small>
+      </span>
+    ),
   },
   {
     title: 'Ports',
     from: 'medium',
-    width: 124,
+    width: 140,
     cell: (instance) => <Ports instance={instance} />,
   },
   { title: 'Restarts', from: 'wide', right: true, width: 84, cell: ({ restarts }) => restarts },
@@ -98,13 +103,6 @@ const COLUMNS: readonly Column<api.InstanceStatus>[] = [
     ),
   },
 ];
-
-const ADDRESS: Column<api.InstanceStatus> = {
-  title: 'Address',
-  from: 'medium',
-  width: 132,
-  cell: ({ address }) => address || <None />,
-};
 
 function Network({ of: { names, virtual_address: address, subsets } }: { of: api.ServiceNetwork }) {
   return (
@@ -164,11 +162,7 @@ export function ServicePage({ name, tab }: { name: string; tab: string }) {
                   <Card flush title="Instances">
                     <Table
                       label="Instances"
-                      columns={
-                        service!.instances.some(({ address }) => address !== '')
-                          ? COLUMNS.toSpliced(3, 0, ADDRESS)
-                          : COLUMNS
-                      }
+                      columns={COLUMNS}
                       rows={service!.instances}
                       keyOf={({ id }) => id}
                       empty={<Empty title="No instances" />}

@@ -17,7 +17,11 @@ interface Container {
 }
 
 /** What the service runs, what it has reserved, and what it uses now. */
-export function ServiceSummary({ service: { spec_json: json, instances } }: { service: api.ServiceStatus }) {
+export function ServiceSummary({
+  service: { name, spec_json: json, instances },
+}: {
+  service: api.ServiceStatus;
+}) {
   const can = useCan();
   const spec = JSON.parse(json) as Container & { readonly sidecars?: readonly Container[] };
   const containers = [spec, ...(spec.sidecars ?? [])];
@@ -48,6 +52,7 @@ export function ServiceSummary({ service: { spec_json: json, instances } }: { se
       {measured.length > 0 && can('task.read') && (
         <Usage
           agentIds={agents}
+          past={measured.length < running.length ? null : { kind: 'service', name }}
           wanted={(framework, id) => framework === ORCHESTRATOR && ids.has(id)}
           limit={{ cpus: measured.length * reserved('cpus'), mem_mb: measured.length * reserved('mem') }}
           limitName={

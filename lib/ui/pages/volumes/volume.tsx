@@ -90,11 +90,20 @@ function Overview({ volume }: { volume: api.NamedVolume }) {
   );
 }
 
-function Resize({ volume: { name, shared, holder, size_mb: sizeMb } }: { volume: api.NamedVolume }) {
+function Resize({
+  volume: { name, shared, holder, size_mb: sizeMb, used_mb: usedMb = 0, unlimited },
+}: {
+  volume: api.NamedVolume;
+}) {
   const resize = (form: FormData) => {
     const size = parseQuantity(form.get('size') as string, UNITS.megabytes);
     if (size === undefined)
       throw new ApiError({ code: 'INVALID_ARGUMENT', message: 'Write a size such as 500M or 20G.' });
+    if (unlimited && size < usedMb)
+      throw new ApiError({
+        code: 'INVALID_ARGUMENT',
+        message: `The volume already holds ${megabytes(usedMb)}. Choose a larger size.`,
+      });
     return call('Volumes/ResizeVolume', { name, size_mb: size });
   };
   return (
@@ -113,7 +122,7 @@ function Resize({ volume: { name, shared, holder, size_mb: sizeMb } }: { volume:
       </p>
       <label class="field">
         New size
-        <input name="size" required placeholder={`More than ${megabytes(sizeMb)}`} />
+        <input name="size" required placeholder={`More than ${megabytes(Math.max(sizeMb, usedMb))}`} />
       </label>
     </Action>
   );
