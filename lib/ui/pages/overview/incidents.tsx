@@ -69,7 +69,11 @@ function groupIncidents(events: readonly api.TimelineEvent[]): Incident[] {
 }
 
 function Row({ incident: { cause, events } }: { incident: Incident }) {
-  const last = events.at(-1)!;
+  const newest = events.at(-1)!;
+  // A failure and its rollback come in either order.
+  const last =
+    events.findLast((one) => one.event === 'rolled-back' && newest.time_ms - one.time_ms < MINUTE_MS) ??
+    newest;
   const times = events.filter(({ event }) => cause !== 'deployment' || event === last.event).length;
   const name = `${last.kind === 'agent' ? 'Host ' : ''}${last.owner || last.name || 'The cluster'}`;
   return (
