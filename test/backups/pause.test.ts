@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Capture, type Captured } from '../../lib/agent/backups/capture.js';
 import { pauseContainers, type Pause } from '../../lib/agent/backups/pause/pause.js';
+import { KeptCopies } from '../../lib/agent/backups/staging/kept-copies.js';
 import { freezerOf } from '../../lib/agent/isolation/cgroups/freezer.js';
 import { readControl, removeCgroup, writeControl } from '../../lib/agent/platform/cgroup-files.js';
 import { SYSTEM } from '../../lib/client/internal/index.js';
@@ -59,9 +60,14 @@ for (const [, mountPoint] of MOUNTS)
         writers: { whilePaused },
         settings: {},
         clock: SYSTEM.clock,
+        timers: SYSTEM.timers,
         logger: quiet,
       };
-      return (await new Capture(parts, new AbortController().signal).take([volume])).get(volume)!;
+      return (
+        await new Capture({ ...parts, keptCopies: new KeptCopies(parts) }, new AbortController().signal).take(
+          [volume],
+        )
+      ).get(volume)!;
     }
 
     for (const signal of ['SIGKILL', 'SIGSTOP'] as const)
