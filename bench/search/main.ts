@@ -77,9 +77,15 @@ const agent = await measure('live', ({ operator }) =>
   operator.services.apply([{ ...SMALL_SERVICE, name: 'live', command }]),
 );
 const servers = await HistoryStores.start(2, ['logs']);
-const stores = await measure('stored', ({ operator }) =>
-  Promise.all([fill(servers), servers.attach(operator)]),
-).finally(() => servers.stop());
+let stores: Record<string, number>;
+try {
+  stores = await measure('stored', async ({ operator }) => {
+    await fill(servers);
+    await servers.attach(operator);
+  });
+} finally {
+  await servers.stop();
+}
 report(
   Object.keys(agent).map(
     (what) => `${what}: ${agent[what]} ms on an agent, ${stores[what]} ms in two stores`,

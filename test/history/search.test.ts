@@ -84,6 +84,7 @@ describe('searching logs and events with history', () => {
     [cluster, stores] = [await SecuredCluster.create(1), await HistoryStores.start(2, ['logs'])];
     await cluster.startMasters();
     await cluster.startAgent();
+    await insert([{ source: 'master', host: 'm0', _time: pastMs - DAY_MS, _msg: '{}' }]);
     await stores.attach(cluster.admin);
     [admin, red, blue] = [
       cluster.bootstrap.token,
@@ -290,6 +291,9 @@ describe('searching logs and events with history', () => {
       const { code, stdout, stderr } = await runCli(cluster, admin, 'logs', 'shop/web', '--since', '1h');
       assert.deepEqual([code, stdout], [0, expected]);
       assert.match(stderr, /the log store on \S+ does not answer[^]*no answer from agent a1/);
+      const plain = await runCli(cluster, red, 'logs', 'shop/web', '-n', '1');
+      assert.deepEqual([plain.code, plain.stdout], [0, 'end\n']);
+      assert.match(plain.stderr, /no answer from some agents/);
     } finally {
       cluster.signal('a1', 'SIGCONT');
     }

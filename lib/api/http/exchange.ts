@@ -53,6 +53,10 @@ export class Exchange {
     return (this.parameters ??= requestQuery(this.request));
   }
 
+  get isClosed(): boolean {
+    return this.request.socket.destroyed;
+  }
+
   /** The client as a gRPC handler sees it. */
   get caller(): Caller {
     const { socket, headers } = this.request;

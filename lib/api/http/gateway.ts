@@ -31,7 +31,7 @@ export async function serveGateway(exchange: Exchange, { services = [] }: HttpSo
   if (body === null) return;
   const { method, handler } = found;
   // A change is made even if its client does not wait for the answer.
-  const isGone = (): boolean => method.readOnly === true && exchange.request.socket.destroyed;
+  const isGone = (): boolean => method.readOnly === true && exchange.isClosed;
   const caller = { ...exchange.caller, isGone };
   exchange.takeTime();
   try {

@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
 import type { Operator, SearchEvent, SearchOptions } from '../../client/index.js';
+import { isLostOutput } from '../../client/internal/index.js';
 import { addClientFlags, wholeNumber, type Context, type Run } from '../context.js';
 import { spanFlags } from '../durations.js';
 import { EXIT } from '../exit.js';
-import { FRAMEWORK_FLAG } from '../find-task.js';
+import { FRAMEWORK_FLAG, isActive } from '../find-task.js';
 import { LogPrinter } from '../logs/printer.js';
 import { findLogTarget, sourceOf, type LogTarget } from '../logs/target.js';
 import { printable } from '../table.js';
@@ -87,10 +88,22 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
           tasks[0]!.name,
           operator.logs.ofTasks(tasks.map(sourceOf), { ...options, signal }),
         );
-      await copyLogs(
-        context,
-        operator.taskFiles(target.task.frameworkId, target.task.id, patienceMs(context)),
-      );
+      try {
+        await copyLogs(
+          context,
+          operator.taskFiles(target.task.frameworkId, target.task.id, patienceMs(context)),
+        );
+      } catch (error) {
+        // A task that was running may have printed a part already.
+        if (!isLostOutput(error) || (isActive(target.task) && target.task.state !== 'TASK_UNREACHABLE'))
+          throw error;
+        const streams = options.streams ?? ['stdout'];
+        return print(
+          context,
+          target.task.name,
+          operator.logs.ofTasks([{ ...sourceOf(target.task), ended: true }], { ...options, streams, signal }),
+        );
+      }
       // A task that could not start has written nothing.
       const { state, message } = target.task;
       if (['TASK_FAILED', 'TASK_ERROR'].includes(state) && message !== '' && !context.json)

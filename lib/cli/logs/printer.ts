@@ -15,7 +15,7 @@ export interface PrintFlags {
   readonly timestamps?: boolean;
   readonly stdout?: boolean;
   readonly stderr?: boolean;
-  /** With `json`: what is missing of a task is a line of the output too. */
+  /** With `json`: what is missing is a line of the output too. */
   readonly showsMissing?: boolean;
 }
 
@@ -27,6 +27,7 @@ const CAUSES = {
   'tail-cut': 'limit',
   failed: 'agent',
   retrying: 'agent',
+  incomplete: 'agent',
 } as const;
 const NO_TIME = '-'.padEnd(24);
 
@@ -56,10 +57,8 @@ export class LogPrinter {
   async print(event: SearchEvent): Promise<void> {
     if (event.kind === 'line') this.line(event);
     else if (event.kind === 'sources') this.sources(event.sources);
-    else if (event.kind === 'gap') {
-      this.flush();
-      printGap(this.io, this.flags.json === true, event);
-    } else this.trouble(event);
+    else if (event.kind === 'gap') this.say(event.message, undefined, event.cause);
+    else this.trouble(event);
     if (this.bufferedBytes >= BUFFER_BYTES) this.flush();
     await this.io.outDrained();
   }
@@ -146,6 +145,7 @@ export class LogPrinter {
         event.kind === 'untimed' ? `untimed ${taskId}` : undefined,
       );
     const { error } = event;
+    if (event.kind === 'incomplete') return say(error.message, error.message);
     if (event.kind === 'retrying') return say(`${error.message}; still trying`, error.message);
     this.failures.set(taskId, error);
     // Its error ends the command.

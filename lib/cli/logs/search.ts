@@ -27,16 +27,19 @@ export async function printSearch(
   const { follow = false, signal, tailLines, lastLines = tailLines } = options;
   const query: LogQuery = { ...logQuery(options), ...subject };
   const pages = new LogPages(operator, (gap) => printGap(context.io, context.json, gap), signal);
-  const newestKeys = new Map<string, string>();
+  const printedMs = new Map<string, number>();
   let [newestMs, firstKey] = [0, ''];
   const print = (lines: readonly api.FoundLine[]): Promise<void> => {
     let text = '';
     for (const line of lines) {
-      const writer = `${line.source} ${line.name} ${line.stream}`;
-      if (line.key <= (newestKeys.get(writer) ?? firstKey)) continue;
-      newestKeys.set(writer, line.key);
+      if (line.key <= firstKey || printedMs.has(line.key)) continue;
+      if (follow) printedMs.set(line.key, line.time_ms);
       newestMs = Math.max(newestMs, line.time_ms);
       text += formatLine(context, subject.kind, line);
+    }
+    for (const [key, timeMs] of printedMs) {
+      if (timeMs >= newestMs - LATE_MS) break;
+      printedMs.delete(key);
     }
     context.io.out(text);
     return context.io.outDrained();
@@ -48,7 +51,7 @@ export async function printSearch(
     await print(lines);
   }
   if (!follow) return EXIT.done;
-  while (signal?.aborted !== true) {
+  while (options.signal?.aborted !== true) {
     await delay(POLL_MS);
     try {
       const sinceMs = Math.max(query.since_ms ?? 0, newestMs - LATE_MS);

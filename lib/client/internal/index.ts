@@ -16,3 +16,4 @@ export { isRepeatable } from '../refusals.js';
 export { camel } from '../camel.js';
 export { LogPages, logQuery, type LogQuery } from '../logs/pages.js';
 export { LONGEST_LINE_BYTES, endOfLine } from '../logs/lines.js';
+export { isLostOutput } from '../logs/stored.js';

@@ -6,6 +6,7 @@ import { Merge } from './merge.js';
 import { isTemporary, readStream, type Batch, type ReadOptions, type ReaderParts } from './reader.js';
 import { LogSearch } from './search.js';
 import { findTasks, findWorkloads, selectSources, sourceOf, type Cluster } from './selection.js';
+import { StoredOutput } from './stored.js';
 import type { LogEvent, LogSource, MergeOptions, SearchEvent, SearchOptions, Stream } from './types.js';
 
 const LIMITS = {
@@ -104,7 +105,11 @@ export class Logs {
     );
     const merge = new Merge();
     const pauses = new Set<() => void>();
-    const parts = this.readerParts(merge, pauses);
+    const stored = new StoredOutput(this.cluster);
+    const parts = {
+      ...this.readerParts(merge, pauses),
+      ...(past === undefined && { recover: stored.read.bind(stored) }),
+    };
     const add = (sources: readonly LogSource[], given: MergeOptions): void => {
       for (const source of sources)
         for (const stream of streams) {

@@ -12,6 +12,13 @@ export interface Batch {
 
 export interface ReaderParts {
   readonly read: (source: LogSource, request: api.AgentRequestReadOutput) => Promise<api.AgentReplyOutput>;
+  /** Reads a stream from elsewhere after its agent has failed. Returns whether it could. */
+  readonly recover?: (
+    source: LogSource,
+    stream: Stream,
+    options: SearchOptions,
+    failure: Error,
+  ) => AsyncGenerator<Batch, boolean>;
   /** How long to pause after a read without news. 0: the agent is to wait instead. */
   readonly idleMs: () => number;
   readonly pause: (ms: number) => Promise<void>;
@@ -30,7 +37,7 @@ export async function* readStream(
   source: LogSource,
   stream: Stream,
   options: ReadOptions,
-  { read, idleMs, pause }: ReaderParts,
+  { read, recover, idleMs, pause }: ReaderParts,
 ): AsyncGenerator<Batch, void> {
   const { follow = false, tailLines, sinceMs = 0, untilMs = Infinity, text = '', previous = false } = options;
   const splitter = new LineSplitter();
@@ -56,6 +63,8 @@ export async function* readStream(
       const goesOn = follow && !source.ended && isTemporary(error);
       // Under `follow`, an instance that is replaced before it starts never has a sandbox.
       const isExpected = follow && isCaughtUp && error instanceof TepuiError && GONE.has(error.code);
+      const mayRecover = recover !== undefined && !goesOn && !isExpected && cursor === '' && !timed.previous;
+      if (mayRecover && (yield* recover(source, stream, options, error))) return;
       const news: LogEvent[] = (goesOn ? isAway : isExpected)
         ? []
         : [{ kind: goesOn ? 'retrying' : 'failed', source, error }];

@@ -3,11 +3,11 @@ import type { api } from '../../wire/index.js';
 import { LogPages, logQuery, type LogQuery } from './pages.js';
 import type { Batch, ReadOptions } from './reader.js';
 import type { Cluster } from './selection.js';
+import { isLostOutput, logLine } from './stored.js';
 import type { LogEvent, LogGap, LogLine, LogSource, SearchEvent, SearchOptions, Stream } from './types.js';
 
 /** The masters list no more, although they search all. */
 const LISTED_TASKS = 5000;
-const GONE: readonly string[] = ['NO_FILE', 'UNKNOWN_AGENT', 'AGENT_UNREACHABLE', 'DEADLINE'];
 
 /**
  * The part of merged logs that the masters' search finds. The rest is read task by task: new output under `follow`, and the
@@ -45,6 +45,8 @@ export class LogSearch {
         this.sources.set(task.id, forgottenSource(task.id, task.name));
       }
     } catch (error) {
+      // Each task is then refused by itself, with the right that it needs.
+      if (error instanceof TepuiError && error.code === 'PERMISSION_DENIED') return [...known];
       if (!(error instanceof TepuiError && error.code === 'UNSUPPORTED')) throw error;
       const message =
         'this master is too old to search logs, so tasks that the masters have forgotten are missing';
@@ -94,8 +96,7 @@ export class LogSearch {
 
   private isRedundant(event: LogEvent): boolean {
     // The stores have what such a task wrote, and a gap names an agent that is away.
-    if (event.kind === 'failed')
-      return this.hasHistory && event.error instanceof TepuiError && GONE.includes(event.error.code);
+    if (event.kind === 'failed') return this.hasHistory && isLostOutput(event.error);
     if (event.kind !== 'line' || this.newestMs.size === 0 || this.stored.has(event)) return false;
     return event.timeMs <= (this.newestMs.get(event.stream + event.source.taskId) ?? -1);
   }
@@ -128,15 +129,9 @@ export class LogSearch {
     return tails.flat().sort((a, b) => (a.key < b.key ? -1 : 1));
   }
 
-  private event({ source: taskId, name, stream, time_ms: timeMs, text, raw }: api.FoundLine): LogLine {
-    const source = this.sources.get(taskId) ?? forgottenSource(taskId, name);
-    const line: LogLine = {
-      kind: 'line',
-      source,
-      stream: stream as Stream,
-      timeMs,
-      data: raw ?? Buffer.from(`${text}\n`),
-    };
+  private event(found: api.FoundLine): LogLine {
+    const { source: taskId, name, stream, time_ms: timeMs } = found;
+    const line = logLine(this.sources.get(taskId) ?? forgottenSource(taskId, name), found);
     if (this.options.follow === true && this.covered.get(taskId)?.on_agent === false) {
       this.newestMs.set(stream + taskId, timeMs);
       this.stored.add(line);

@@ -59,8 +59,11 @@ export type LogEvent =
       readonly source: LogSource;
     }
   | {
-      /** `failed`: its output is missing. `retrying`: it is followed on once its agent, or a master, answers. */
-      readonly kind: 'failed' | 'retrying';
+      /**
+       * `failed`: its output is missing. `retrying`: it is followed on once its agent, or a master, answers.
+       * `incomplete`: its output came from the stores of `history`, which may lack what the error says.
+       */
+      readonly kind: 'failed' | 'retrying' | 'incomplete';
       readonly source: LogSource;
       readonly error: Error;
     };

@@ -24,15 +24,16 @@ export interface EventSearch {
   readonly gaps: api.LogGap[];
 }
 
-/** The newest `limit` events of each store. */
+/** The newest `limit` events of each store. A store that fails is taken out of `stores`. */
 export async function storedEvents(
-  stores: readonly Store[],
+  stores: Set<Store>,
   search: EventSearch,
 ): Promise<{ events: Event[]; completeSinceMs: number }> {
   const { access, signal, gaps } = search;
   const answers = await Promise.all(
-    stores.map((store) =>
+    [...stores].map((store) =>
       Promise.all([readEvents(store, search), historyStartMs(store, signal)]).catch((error: unknown) => {
+        stores.delete(store);
         gaps.push(storeGap(store, error, access, signal));
         return [[], Infinity] as const;
       }),

@@ -22,12 +22,13 @@ export function during(fromMs: number, toMs: number): string {
   return `_time:[${new Date(fromMs).toISOString()},${new Date(toMs).toISOString()})`;
 }
 
-/** `isCut`: the answer was too large, and these are its first rows. */
-export async function queryRows<Row>(
-  store: Store,
-  query: string,
-  signal: AbortSignal,
-): Promise<{ rows: Row[]; isCut: boolean }> {
+export interface Rows<Row> {
+  readonly rows: readonly Row[];
+  /** The answer was too large, and these are its first rows. */
+  readonly isCut: boolean;
+}
+
+export async function queryRows<Row>(store: Store, query: string, signal: AbortSignal): Promise<Rows<Row>> {
   const patience = store.state.problem === undefined ? {} : { timeoutMs: DOUBTFUL_MS };
   const response = await store.open('/select/logsql/query', { query }, { signal, ...patience });
   const rows: Row[] = [];

@@ -3,7 +3,7 @@ import { MOST_TASKS, type Matches, type Store, type StoredLine } from '../../his
 import { filterInSlices } from '../../offload/index.js';
 import type { api } from '../../wire/index.js';
 import { during, oneOf, queryRows, quote } from './logsql.js';
-import type { Search } from './request.js';
+import { LAST_MS, type Search } from './request.js';
 import { StoreLines, rangeSpan } from './store-lines.js';
 
 /** A store takes queries of 16 KiB. */
@@ -107,7 +107,7 @@ async function noteDrops(store: Store, search: Search): Promise<void> {
   const { selector, access, gaps, signal } = search;
   const group = 'targets, source, name, taskName, reason';
   const query =
-    `${subjectFilter(search)} dropped:* untilMs:>=${selector.sinceMs} sinceMs:<${selector.untilMs}` +
+    `${subjectFilter(search)} dropped:* ${during(selector.sinceMs, LAST_MS + 1)} sinceMs:<${selector.untilMs}` +
     // A marker may have been sent twice.
     ` | stats by (${group}, origin, file, "offset") max(dropped) dropped, min(sinceMs) sinceMs, max(untilMs) untilMs, max(estimated) estimated` +
     ` | stats by (${group}) sum(dropped) dropped, min(sinceMs) sinceMs, max(untilMs) untilMs, max(estimated) estimated`;

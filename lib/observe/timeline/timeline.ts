@@ -63,6 +63,7 @@ export class Timeline {
       untilMs: request.until_ms || undefined,
       troubles: request.troubles,
     };
+    const stores = new Set(history?.stores);
     const gaps: api.LogGap[] = [];
     const find = async (subjects: Query, stored: readonly Event[]): Promise<Recollection> => {
       const query = { ...subjects, ...filters };
@@ -73,7 +74,7 @@ export class Timeline {
       // Other masters fill only the time before this one started, and not what its rings have lost since.
       if (history !== undefined && neededMs <= this.recorder.history.completeSinceMs) {
         const { storedEvents } = await import('../search/events.js');
-        const kept = await storedEvents(history.stores, {
+        const kept = await storedEvents(stores, {
           query,
           limit: limit + 1,
           visible,

@@ -1,0 +1,64 @@
+import { TepuiError } from '../../base/index.js';
+import type { api } from '../../wire/index.js';
+import { LogPages, logQuery } from './pages.js';
+import type { Batch } from './reader.js';
+import type { Cluster } from './selection.js';
+import type { LogLine, LogSource, SearchOptions, Stream } from './types.js';
+
+/** Why an agent may fail to serve output that a store has. */
+const LOST_OUTPUT: readonly string[] = [
+  'NO_FILE',
+  'UNKNOWN_TASK',
+  'UNKNOWN_AGENT',
+  'AGENT_UNREACHABLE',
+  'DEADLINE',
+];
+
+export function isLostOutput(error: unknown): boolean {
+  return error instanceof TepuiError && LOST_OUTPUT.includes(error.code);
+}
+
+export function logLine(source: LogSource, { stream, time_ms: timeMs, text, raw }: api.FoundLine): LogLine {
+  return { kind: 'line', source, stream: stream as Stream, timeMs, data: raw ?? Buffer.from(`${text}\n`) };
+}
+
+/** Reads single tasks from the stores of `history`, in place of their agents. */
+export class StoredOutput {
+  private readonly cluster: Cluster;
+  private hasStores: Promise<boolean> | undefined;
+
+  constructor(cluster: Cluster) {
+    this.cluster = cluster;
+  }
+
+  /** Returns false if the stores have nothing of the task, or cannot be read to the end. */
+  async *read(
+    source: LogSource,
+    stream: Stream,
+    options: SearchOptions,
+    failure: Error,
+  ): AsyncGenerator<Batch, boolean> {
+    if (!isLostOutput(failure)) return false;
+    const gaps: api.LogGap[] = [];
+    const pages = new LogPages(this.cluster, (gap) => gaps.push(gap), options.signal);
+    const task = { name: source.taskId, framework: source.frameworkId, host: source.agentId };
+    const query = { ...logQuery(options), ...task, stream };
+    const { tailLines } = options;
+    try {
+      if (!(await (this.hasStores ??= pages.one({ ...task, until_ms: 1 }).then(({ history }) => history))))
+        return false;
+      if ((await pages.one({ ...task, list_tasks: true })).tasks.length === 0) return false;
+      for await (const lines of tailLines === undefined
+        ? pages.all(query)
+        : [await pages.last(query, tailLines)])
+        yield { events: lines.map((line) => logLine(source, line)), more: true };
+    } catch {
+      return false;
+    }
+    yield {
+      events: gaps.map(({ message }) => ({ kind: 'incomplete', source, error: new Error(message) })),
+      more: false,
+    };
+    return true;
+  }
+}
