@@ -7,6 +7,7 @@ import path from 'node:path';
 import type { ServiceInput } from '../../lib/spec/index.js';
 import { authService } from '../../lib/wire/index.js';
 import { until } from './support/backup-cluster.js';
+import { serveBusybox } from './support/busybox-image.js';
 import { DrillCluster } from './support/drill-cluster.js';
 
 const SERVER = 'echo $$ >data/pid; test -e data/rows || echo good >data/rows; exec sleep 9999';
@@ -121,6 +122,22 @@ describe('a drill', function () {
         fs.rmSync(open, { recursive: true });
       }
     });
+
+  it("runs in the service's image, with the restored volume at its usual path and without the host's network", async () => {
+    const registry = await serveBusybox(path.join(cluster.dir, 'registry'));
+    await cluster.trustRegistry(registry.host);
+    const verify = `set -x; test ! -e /usr; test "$(ls /sys/class/net)" = lo
+      test "$(cat /data/rows) $(cat "$TEPUI_VOLUME/rows")" = 'good good'; echo changed >/data/rows`;
+    await deploy(
+      { verify },
+      { image: `${registry.host}/busybox:1`, user: undefined, workingDir: '/', mounts: ['data:/data'] },
+      'boxed',
+    );
+    registry.stop();
+    await cluster.succeeds('backups run boxed');
+    await cluster.succeeds('backups verify boxed');
+    assert.equal(fs.readFileSync(await cluster.file('boxed', 'rows'), 'utf8'), 'good\n');
+  });
 
   it('ends at its time limit', async () => {
     await deploy({ verify: 'sleep 9999', verifyTimeout: 1 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { parseDocument } from 'yaml';
 import { amounts } from '../../../lib/cli/shapes.js';
 import type { api } from '../../../lib/wire/index.js';
 import type { DevClusterOptions } from '../../support/dev-cluster.js';
@@ -38,6 +39,18 @@ export class DrillCluster extends BackupCluster {
     this.signal('a1', 'SIGSTOP');
     process.kill(-this.drillGroups()[0]!, 'SIGKILL');
     await until(() => this.drillGroups().length === 0).finally(() => this.signal('a1', 'SIGKILL'));
+  }
+
+  /** Restarts the agent. */
+  async trustRegistry(host: string): Promise<void> {
+    const file = path.join(this.dir, 'a1/config.yaml');
+    const config = parseDocument(fs.readFileSync(file, 'utf8'));
+    config.setIn(['containers', 'registries'], [{ host, insecure: true }]);
+    fs.writeFileSync(file, String(config));
+    const log = path.join(this.dir, 'a1/log.jsonl');
+    const { length } = fs.readFileSync(log, 'utf8');
+    this.signal('a1', 'SIGKILL');
+    await until(() => fs.readFileSync(log, 'utf8').includes('"msg":"registered"', length));
   }
 
   async freeMemMb(): Promise<number> {

@@ -26,7 +26,6 @@ describe('PostgreSQL under pgbench', () => {
   const site = new Site(folder.path, new AbortController().signal);
   let repository: Repository;
   let live: string;
-  let spec: object;
   let load: ReturnType<typeof inImage> | undefined;
 
   /** A program of the image, outside the cluster. */
@@ -81,7 +80,7 @@ describe('PostgreSQL under pgbench', () => {
       await roleAccess(clusterAccess(s3.storage, PASSWORD), 'services'),
       file('restic'),
     );
-    spec = {
+    await site.apply({
       name: 'db',
       image: await pushImage(),
       network: 'host',
@@ -90,8 +89,7 @@ describe('PostgreSQL under pgbench', () => {
       constraints: ['hostname:IS:host2'],
       volumes: [{ path: 'data', size: 2000 }],
       mounts: ['data:/data'],
-    };
-    await site.apply(spec);
+    });
     live = site.hosts[1]!.address;
     await site.until('PostgreSQL answers', () => isUp(live));
     await inImage('pgbench', '-h', live, '--initialize', '--scale=3');
@@ -159,16 +157,4 @@ describe('PostgreSQL under pgbench', () => {
         fs.rmSync(file('image/data'), { recursive: true });
       }
     });
-
-  it("passes a drill that starts it in its image, without the host's network", async () => {
-    const verify = `set -x; test "$(ls /sys/class/net)" = lo; test -d "$TEPUI_VOLUME/pg"
-      cd /usr/lib/postgresql/15/bin; rm /data/pg/postmaster.pid
-      ./pg_ctl -D /data/pg -o '-k /tmp --jit=off' --timeout=300 start
-      ./pg_amcheck -h 127.0.0.1 -U postgres postgres
-      ./psql -h 127.0.0.1 -U postgres -c 'drop table pgbench_history'`;
-    await site.tepui('backups', 'run', 'db');
-    await site.apply({ ...spec, volumes: [{ path: 'data', size: 2000, backup: { verify } }] });
-    await site.tepui('backups', 'verify', 'db');
-    assert.notEqual((await rowIds(live)).length, 0);
-  });
 });
