@@ -3,7 +3,7 @@ import { Choice, Filter, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Problem } from '../../components/page.js';
 import { call } from '../../data/connection.js';
 import { dateTime, moment } from '../../data/format.js';
-import type { Request, api } from '../../data/http.js';
+import type { Json, Request, api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
 import { ESCAPES } from '../../data/output.js';
 import { ONCE, useLoad } from '../../data/query.js';
@@ -35,7 +35,7 @@ async function findPage(
   search: LineSearch,
   cursor: string,
   signal: AbortSignal,
-): Promise<api.SearchLogsReply> {
+): Promise<Json<api.SearchLogsReply>> {
   const gaps: api.LogGap[] = [];
   for (let page = 1, next = cursor; ; page++) {
     const reply = await call(
@@ -53,7 +53,7 @@ async function findPage(
 function FoundLines({ search }: { search: LineSearch }) {
   const [fixed] = useState(search);
   const [cursor, setCursor] = useState('');
-  const loaded = useRef(new Map<string, api.SearchLogsReply>());
+  const loaded = useRef(new Map<string, Json<api.SearchLogsReply>>());
   const load = async (signal: AbortSignal) =>
     [...loaded.current.set(cursor, await findPage(fixed, cursor, signal)).values()].reverse();
   const { data: pages, error } = useLoad(cursor, load, ONCE);
