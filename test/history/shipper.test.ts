@@ -213,7 +213,14 @@ describe('the shipper, with a real store', () => {
     const [flood, web] = [task('flood'), task('web')];
     const noise = (count: number): string =>
       Array.from({ length: count }, () => `${crypto.randomUUID()}\n`).join('');
-    const probe = (bytes: number) => new StoreProbe().stateOf(store.client, { bytes, days: 14 }, 1, nowMs);
+    // On a busy machine, a probe can run out of time.
+    const probe = (bytes: number) =>
+      eventually(async () => {
+        const state = await new StoreProbe().stateOf(store.client, { bytes, days: 14 }, 1, nowMs);
+        const isUnmeasured = state.throttled !== undefined && Object.keys(state.throttled).length === 0;
+        return state.problem === undefined && !isUnmeasured && state;
+      }, PATIENCE_MS);
+    const kept = async () => Number((await stored('name:=flood -dropped:* | count() as _msg'))[0]!._msg);
     flood.write(noise(50_000));
     web.write('before\n');
     await pass(2);
@@ -224,12 +231,12 @@ describe('the shipper, with a real store', () => {
     web.write('after\n');
     await pass(2);
     const [marker] = await stored('dropped:*');
-    assert.equal(Number(marker!.dropped) + (await texts('flood')).length, 55_000);
+    assert.equal(Number(marker!.dropped) + (await kept()), 55_000);
     assert.deepEqual(await texts('web'), ['before\n', 'after\n']);
     store.client.state = await probe(1e12);
     flood.write(noise(5000));
     await pass(2);
-    assert.equal(Number(marker!.dropped) + (await texts('flood')).length, 60_000);
+    assert.equal(Number(marker!.dropped) + (await kept()), 60_000);
   });
 
   it("files requests under their route's service, also after the balancer's task is replaced", async () => {
