@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { formatLocalTime, parseRecoveryTime } from '../../lib/cli/backups/times.js';
+import { exactTimeFlag, pastTimeFlag } from '../../lib/cli/durations.js';
+import { formatLocalTime } from '../../lib/cli/times.js';
 
 describe('the time of a recovery', () => {
   const nowMs = Date.parse('2030-12-01T13:00:00Z');
@@ -15,7 +16,7 @@ describe('the time of a recovery', () => {
     ['2030-07-01 12:00:01.123999-05', '2030-07-01 19:00:01.123 +02:00'],
   ] as const)
     it(`is shown as ${shown} for ${typed}`, () => {
-      for (const text of [typed, shown]) assert.equal(formatLocalTime(parseRecoveryTime(text, nowMs)), shown);
+      for (const text of [typed, shown]) for (const parse of [exactTimeFlag, pastTimeFlag]) assert.equal(formatLocalTime(parse('--at', text, nowMs)), shown);
     });
 
   for (const [typed, error] of [
@@ -25,5 +26,5 @@ describe('the time of a recovery', () => {
     ['2030-02-30 12:00', /does not exist/],
     ['2030-10-27 02:30', /change of the clocks/],
   ] as const)
-    it(`cannot be ${typed}`, () => assert.throws(() => parseRecoveryTime(typed, nowMs), error));
+    it(`cannot be ${typed}`, () => assert.throws(() => exactTimeFlag('--at', typed, nowMs), error));
 });

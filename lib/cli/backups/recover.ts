@@ -8,6 +8,7 @@ import { camel } from '../../client/internal/index.js';
 import { backupsService, restoresService, type api } from '../../wire/index.js';
 import { withOperator } from '../commands/with-operator.js';
 import { addClientFlags, collect, type Context, type Run } from '../context.js';
+import { exactTimeFlag } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { agentId } from '../names.js';
 import type { DeployFlags } from '../packages/deploy.js';
@@ -17,7 +18,7 @@ import { duringOutage } from '../volumes/moves.js';
 import { followRestores } from './follow-restores.js';
 import { RESTIC_MS } from './list.js';
 import { describePlan } from './restore.js';
-import { formatLocalTime, parseRecoveryTime } from './times.js';
+import { formatLocalTime } from '../times.js';
 
 /** A commit is usually archived within a minute. */
 const ARCHIVE_LAG_MS = 90_000;
@@ -65,7 +66,7 @@ function parseChoice(flags: RecoverFlags, name: string): api.BackupChoice {
   if (ofCopy !== undefined && flags.as === undefined)
     throw new TepuiError('USAGE', `--${ofCopy} is only for a copy; add --as NAME`);
   const { at, role = '' } = flags;
-  return { name, role, backup_id: '', ...(at !== undefined && { at_ms: parseRecoveryTime(at, Date.now()) }) };
+  return { name, role, backup_id: '', ...(at !== undefined && { at_ms: exactTimeFlag('--at', at) }) };
 }
 
 async function recover(

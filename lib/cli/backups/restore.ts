@@ -14,7 +14,7 @@ import { printable, table } from '../table.js';
 import { askOnTerminal, type ConfirmFlags } from '../volumes/confirm.js';
 import { describeProgress, followRestores } from './follow-restores.js';
 import { RESTIC_MS } from './list.js';
-import { formatLocalTime } from './times.js';
+import { formatLocalTime } from '../times.js';
 
 const { methods } = restoresService;
 

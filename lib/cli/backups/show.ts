@@ -10,7 +10,7 @@ import { EXIT } from '../exit.js';
 import { fieldLines } from '../nouns.js';
 import { printable } from '../table.js';
 import { RESTIC_MS, SUBJECT_HELP } from './list.js';
-import { formatLocalTime } from './times.js';
+import { formatLocalTime } from '../times.js';
 
 const { methods } = backupsService;
 
