@@ -26,17 +26,12 @@ describe("a volume's backup key", () => {
     assert.deepEqual(volumeSpecOf(parseSpec({ kind: 'volume', name: 'data', backup }))?.backup, backup);
   });
 
-  it('is valid as stored, but refused as input, with a schedule that ends or never repeats', () => {
+  it('is valid as stored, but refused as input, with a schedule that never repeats', () => {
     const refused = (schedule: string): boolean => specRefusals(withBackup({ schedule })).length > 0;
-    const ending = [
-      '2030-01-01T02:30:00',
-      'R0//P1D',
-      'R5/2030-01-01T00:00:00/P1D',
-      '0 0 3 * * * 2030',
-      'R//P900Y',
-    ];
-    assert.deepEqual(ending.filter(refused), ending);
-    assert.deepEqual(['@yearly', '0 3 29 2 *', 'R//PT1S', 'R/2030-01-31T00:00:00/P1M'].filter(refused), []);
+    const single = ['2030-01-01T02:30:00', 'R0//P1D', 'R1/2030-01-01T00:00:00/P1D', '0 0 3 1 1 * 2030'];
+    const ending = ['R2/2030-01-01T00:00:00/P1D', '0 0 3 * * * 2030'];
+    const endless = ['@yearly', '0 3 29 2 *', 'R//PT1S', 'R/2030-01-31T00:00:00/P1M'];
+    assert.deepEqual([...single, ...ending, ...endless].filter(refused), single);
   });
 
   it('is refused with the key that is wrong', () => {

@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { TepuiError } from '../../base/index.js';
 import { currentState, updateRecords } from '../../replica/index.js';
 import { Repository, checkStorage, clusterAccess } from '../../restic/index.js';
-import { parseSchedule, repetitionFault } from '../../spec/index.js';
+import { repetitionFault } from '../../spec/index.js';
 import { required, type api } from '../../wire/index.js';
 import { checkLevel, mastersBelowIn } from '../api/levels.js';
 import {
@@ -124,9 +124,7 @@ function mergeSettings(
   if (storage !== undefined) checkAccess(storage, password);
   const former = before ?? DEFAULTS;
   const [schedule, timeZone] = [request.schedule || former.schedule, request.time_zone || former.timeZone];
-  const next = parseSchedule(schedule, timeZone, 0);
-  if (next(next(nowMs) ?? nowMs) === null) refuse('the schedule must repeat; write one such as "0 3 * * *"');
-  const fault = schedule === former.schedule ? null : repetitionFault(schedule, timeZone);
+  const fault = repetitionFault(schedule, timeZone, nowMs);
   if (fault !== null) refuse(`the schedule ${fault}`);
   const {
     last = former.keep.last,

@@ -147,7 +147,7 @@ function nextSlotMs({ kind, volume }: Subject, settings: Settings, afterMs: numb
   return parseSchedule(schedule, timeZone, 0)(afterMs) ?? Infinity;
 }
 
-/** Release 0.3.0 accepted schedules that end, and a schedule may begin in a far year. */
+/** A schedule may end, or begin in a far year. */
 function isUnscheduled(nextMs: number, nowMs: number): boolean {
   return nextMs > nowMs + LONGEST_WAIT_MS;
 }

@@ -47,15 +47,10 @@ export function scheduleFault(schedule: string, timeZone: string): string | null
   }
 }
 
-const FAR_FUTURE_MS = Date.UTC(2200, 0);
-
 /** Why a valid schedule does not do for backups, or null. */
-export function repetitionFault(schedule: string, timeZone: string): string | null {
+export function repetitionFault(schedule: string, timeZone: string, afterMs: number = 0): string | null {
   const next = parseSchedule(schedule, timeZone, 0);
-  const second = next(next(0) ?? 0) ?? Infinity;
-  return second < FAR_FUTURE_MS && next(FAR_FUTURE_MS) !== null
-    ? null
-    : 'must repeat, and never end; write one such as "0 3 * * *"';
+  return next(next(afterMs) ?? afterMs) === null ? 'must repeat; write one such as "0 3 * * *"' : null;
 }
 
 const LONG_NAME =
