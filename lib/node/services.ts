@@ -7,6 +7,7 @@ import { SYSTEM } from '../client/internal/index.js';
 import type { AgentService } from '../master/agents/index.js';
 import { authHandlers, type Master } from '../master/index.js';
 import { encryptionHandlers } from '../master/network/index.js';
+import { listSoftware } from '../master/uploads/index.js';
 import type { Observer } from '../observe/index.js';
 import {
   jobsHandlers,
@@ -71,7 +72,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(orchestratorService, services),
     serve(specsService, specsHandlers({ ...jobs, ...services })),
     serve(restoresService, restoresHandlers(withAgents)),
-    serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId! })),
+    serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId!, storedSoftware: () => listSoftware(replica.machine).flatMap(({ sha256, holders }) => (holders.length > 0 ? sha256 : [])) })),
     serve(volumesService, volumesHandlers(withAgents)),
     source.backups,
     serve(softwareService, source.software.handlers()),

@@ -29,5 +29,6 @@ export {
   stagesOf,
 } from './render.js';
 export { findRecord, recordsIn, type HeldRecord } from './records.js';
+export { reusableArchives } from './reusable.js';
 export { NAME, type Needs, type Operations, type Software, type Step } from './schema.js';
 export { openPortsOf, type OpenPort } from './open-ports.js';

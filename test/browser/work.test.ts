@@ -239,6 +239,7 @@ describe('daily work in the web UI', () => {
     await tab.shows('brokers must be at least 1');
     await tab.main.getByLabel(/^brokers/).fill('1');
     await tab.main.getByLabel(/^javaHome/).fill(cluster.dir);
+    await tab.shows('tepui install kafka --name kafka --set');
     await tab.main.getByLabel(/^kafka archive/).fill(`${cluster.dir}/kafka.tar#sha256=${'0'.repeat(64)}`);
     await button('Review').click();
     await tab.shows('Apply the service kafka/broker');

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 import { LIST_PACKAGES, PLAN_INSTALL } from '../../lib/packages/form/tasks/index.js';
 import { catalogNames } from '../../lib/packages/index.js';
-import { decodeSpec } from '../../lib/spec/index.js';
+import { ANNOTATION, type Installation } from '../../lib/packages/installation.js';
+import { decodeSpec, encodeSpec } from '../../lib/spec/index.js';
 import type { api } from '../../lib/wire/index.js';
 
 const ARCHIVE = `/srv/kafka.tar#sha256=${'0'.repeat(64)}`;
@@ -14,8 +15,8 @@ const KAFKA = {
   stage: 0,
 };
 
-function plan(request: Partial<api.PlanInstallRequest>, services: api.ServiceStatus[] = []): api.InstallPlan {
-  return PLAN_INSTALL.run({ request: { ...KAFKA, ...request }, clusterId: 'c', services });
+function plan(request: Partial<api.PlanInstallRequest>, services: api.ServiceStatus[] = [], stored: string[] = []): api.InstallPlan {
+  return PLAN_INSTALL.run({ request: { ...KAFKA, ...request }, clusterId: 'c', principal: 'ann', stored, services });
 }
 
 describe("a package for the web UI's form", () => {
@@ -33,6 +34,25 @@ describe("a package for the web UI's form", () => {
   it('names the archives that it lacks, or says that it needs the command line', () => {
     assert.deepEqual([plan({ archives: [] }).software, plan({ archives: [] }).specs], [['kafka'], []]);
     assert.match(plan({ settings: ['metadata=zookeeper'] }).needs_cli, /ZooKeeper/);
+  });
+
+  it("needs no archive that the masters keep for an admin's or the caller's installation", () => {
+    const sha256 = '1'.repeat(64);
+    const uri = `software://kafka.tar#sha256=${sha256}`;
+    const { specs, manager } = plan({ stage: 1 });
+    const spec = decodeSpec(specs[0]!);
+    const record = JSON.parse(spec.annotations[ANNOTATION]!) as Installation;
+    const archives = { kafka: { ...record.archives['kafka'], uri, platform: 'noarch' } };
+    const json = encodeSpec({ ...spec, annotations: { [ANNOTATION]: JSON.stringify({ ...record, archives }) } });
+    const second = (author: string | undefined, stored = [sha256]) => {
+      const first = { name: spec.name, manager, spec_json: json, restricted_author: author };
+      return plan({ name: 'second', archives: [] }, [first as unknown as api.ServiceStatus], stored);
+    };
+    assert.equal(decodeSpec(second(undefined).specs[0]!).uris[0]!.uri, uri);
+    assert.deepEqual(
+      [second('ann'), second('bob'), second(undefined, [])].map(({ software }) => software),
+      [[], ['kafka'], ['kafka']],
+    );
   });
 
   it('makes the master read neither a directory nor an archive', () => {

@@ -105,20 +105,15 @@ async function mastersHave(operator: Operator, { uri }: Archive): Promise<boolea
   return sha256 !== undefined && (await softwareStatus(operator, sha256)).holders.length > 0;
 }
 
-/** The same download in another installation. A principal with fewer rights could have put any archive into its record. */
 async function findShared(
   operator: Operator,
   key: string,
   id: string,
   platform: string,
 ): Promise<Archive | undefined> {
-  for (const { installation, holder } of packages.recordsIn(await allServices(operator)).usable) {
-    const [archive, author] = [installation.archives[key], holder.restrictedAuthor];
-    if (archive?.id !== id || archive.platform !== platform) continue;
-    if (author !== undefined && author !== (await operator.invoke(authService.methods.whoAmI, {})).principal)
-      continue;
+  const { principal } = await operator.invoke(authService.methods.whoAmI, {});
+  for (const archive of packages.reusableArchives(await allServices(operator), principal, key, { id, platform }))
     if (await mastersHave(operator, archive)) return archive;
-  }
   return undefined;
 }
 

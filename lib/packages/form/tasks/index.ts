@@ -2,7 +2,7 @@
 import { TepuiError } from '../../../base/index.js';
 import type { Task } from '../../../offload/index.js';
 import { decodeSpec, encodeSpec } from '../../../spec/index.js';
-import type { api } from '../../../wire/index.js';
+import { platformName, softwareChecksum, type api } from '../../../wire/index.js';
 import { agentCheckOf } from '../../agent-check.js';
 import { softwareId } from '../../archives.js';
 import {
@@ -15,8 +15,10 @@ import {
 } from '../../installation.js';
 import { catalogNames, loadPackage, type Package } from '../../package.js';
 import { pairsOf, parametersOf, valuesOf } from '../../parameters.js';
+import { softwarePlatform } from '../../platforms.js';
 import { findRecord } from '../../records.js';
 import { needsOf, operationsOf, operationsSection, previewOf, stagesOf } from '../../render.js';
+import { reusableArchives } from '../../reusable.js';
 import { NAME, type Needs } from '../../schema.js';
 
 const ARCHIVE = /^(?:https?:\/\/|\/)\S*\.(?:tar(?:\.(?:gz|bz2|xz))?|tgz|zip)#sha256=[0-9a-f]{64}$/;
@@ -34,6 +36,9 @@ const NO_PLAN: api.InstallPlan = {
 export interface PlanInput {
   readonly request: api.PlanInstallRequest;
   readonly clusterId: string;
+  readonly principal: string;
+  /** The checksums of the archives that the masters have. */
+  readonly stored: readonly string[];
   /** Those that the caller may read, with their details. */
   readonly services: readonly api.ServiceStatus[];
 }
@@ -68,7 +73,24 @@ function archivesOf({ software }: Needs, pairs: readonly string[]): Installation
   );
 }
 
-function plan({ request, clusterId, services: statuses }: PlanInput): Partial<api.InstallPlan> {
+function clusterArchives(
+  { software }: Needs,
+  services: readonly Listed[],
+  { principal, stored }: PlanInput,
+): Installation['archives'] {
+  return Object.fromEntries(
+    Object.entries(software).flatMap(([key, one]) => {
+      const wanted = { id: softwareId(one), platform: softwarePlatform(one, platformName(process)) };
+      const archive = reusableArchives(services, principal, key, wanted).find(({ uri }) =>
+        stored.includes(softwareChecksum(uri) ?? ''),
+      );
+      return archive === undefined ? [] : [[key, archive] as const];
+    }),
+  );
+}
+
+function plan(input: PlanInput): Partial<api.InstallPlan> {
+  const { request, clusterId, services: statuses } = input;
   const { package_name: given, name, stage } = request;
   if (!catalogNames().includes(given))
     refuse(`the catalogue has ${catalogNames().join(', ')}, and no other package`);
@@ -80,15 +102,16 @@ function plan({ request, clusterId, services: statuses }: PlanInput): Partial<ap
   if (needs.zookeeper) return { needs_cli: 'it needs a znode and credentials for the ZooKeeper port' };
   if ((needs.api ?? needs.registry) || Object.keys(needs.generatedSecrets).length > 0)
     return { needs_cli: 'it needs credentials of its own' };
-  const software = Object.keys(needs.software);
-  const archives = archivesOf(needs, request.archives);
-  if (software.some((key) => !(key in archives))) return { software };
   const services = statuses.map((one) => ({
     ...one,
     spec: decodeSpec(one.spec_json) as Listed['spec'],
     versionMs: one.version_ms,
     restrictedAuthor: one.restricted_author,
   }));
+  const inCluster = clusterArchives(needs, services, input);
+  const software = Object.keys(needs.software).filter((key) => !(key in inCluster));
+  const archives = { ...inCluster, ...archivesOf(needs, request.archives) };
+  if (software.some((key) => !(key in archives))) return { software };
   const installation: Installation = {
     name,
     package: found.name,

@@ -117,6 +117,7 @@ function Form({ found }: { found: api.CatalogPackage }) {
     archives: pairs(Object.fromEntries(software.map((key) => [key, archives[key] ?? '']))),
   };
   const flags = chosen.settings.map((pair) => ` --set ${shellWord(pair)}`).join('');
+  const command = `tepui install ${found.name} --name ${shellWord(name)}${flags}`;
   const needsCli = needs.data?.needs_cli ?? '';
   const review = (): void => {
     setError(null);
@@ -152,9 +153,11 @@ function Form({ found }: { found: api.CatalogPackage }) {
         {software.length > 0 && (
           <>
             <h2>Software</h2>
+            <p>
+              The cluster does not have this software yet. This command downloads it, sends it to the masters and installs the package: <Copyable text={command} />
+            </p>
             <p class="muted">
-              Masters download nothing. This command makes the archives and prints where they are; give places
-              that every agent can read: <Copyable text={`tepui catalog fetch ${found.name}${flags}`} />
+              To serve the archives yourself, give places that every agent can read. This command makes them: <Copyable text={`tepui catalog fetch ${found.name}${flags}`} />
             </p>
             {software.map((key) => (
               <Field
@@ -179,7 +182,7 @@ function Form({ found }: { found: api.CatalogPackage }) {
         ) : (
           <Notice tone="warn">
             Only the command line can install this, since {needsCli}:{' '}
-            <Copyable text={`tepui install ${found.name} --name ${shellWord(name)}${flags}`} />
+            <Copyable text={command} />
           </Notice>
         )}
       </form>
