@@ -94,7 +94,7 @@ async function serveVolumes(
   if (call.verb === 'BACK_UP' || call.verb === 'PROBE_REPOSITORY')
     return { backup: await context.backups.serve(call, signal) };
   if (call.verb === 'ARCHIVE' && call.archive)
-    return { archives: context.backups.archivers.serve(call.archive) };
+    return { archives: await context.backups.archivers.serve(call.archive) };
   if (call.verb === 'COPY') return { copy: await context.copies.serve(call.copy, signal) };
   if (call.verb === 'DRILL') return { drill: context.drills.serve(required(call.drill, 'drill')) };
   return context.transfers.serve(call, signal);

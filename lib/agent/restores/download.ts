@@ -13,6 +13,7 @@ import { confinementTo, sanitizeTree, setRoot } from './untrusted-tree.js';
 
 /** A measurement is followed by a pause of `restFactor` times its length. */
 const LIMITS = { atOnce: 2, waiting: 256, measureMs: 500, restFactor: 10 } as const;
+const MEGABYTE = 2 ** 20;
 
 export interface DownloadOptions {
   readonly files: api.BackupFiles;
@@ -33,6 +34,8 @@ export class Download {
   private work: Promise<void> | undefined;
   private failure: TepuiError | null = null;
   private totalBytes = 0;
+  /** Only in a recovery, once the backup itself is downloaded. */
+  private baseBytes: number | undefined;
   private warnings: string[] = [];
 
   constructor(enclosure: string, options: DownloadOptions) {
@@ -80,7 +83,7 @@ export class Download {
       .then(() => this.addReplay(wrapper))
       .finally(() => restored.abort());
     await watching;
-    await this.checkSize(signal);
+    await this.checkSize(signal, files.replay?.needs_headroom);
     const marker = path.join(this.staging, EMPTY_MARKER);
     if (fs.lstatSync(marker, { throwIfNoEntry: false })?.isFile() === true) fs.unlinkSync(marker);
     this.warnings = await sanitizeTree(this.staging, privileged, signal);
@@ -96,6 +99,7 @@ export class Download {
       resticDir,
     } = this.options;
     if (replay === undefined) return;
+    this.baseBytes = await this.measure(this.stopped.signal);
     const repository = new Repository(
       required(replay.repository, 'repository'),
       resticDir,
@@ -120,14 +124,22 @@ export class Download {
     }
   }
 
-  private async checkSize(signal: AbortSignal): Promise<void> {
+  private async measure(signal: AbortSignal): Promise<number> {
+    return (await measureTrees([this.staging], signal)).get(this.staging) ?? 0;
+  }
+
+  private async checkSize(signal: AbortSignal, withHeadroom: boolean = false): Promise<void> {
     const { maxBytes } = this.options;
-    const bytes = (await measureTrees([this.staging], signal)).get(this.staging) ?? 0;
+    const bytes = await this.measure(signal);
     this.offset = Math.min(bytes, this.totalBytes);
-    if (bytes > maxBytes)
-      throw new Error(
-        `the files take more than the volume's size of ${maxBytes / 2 ** 20} MB; make it larger first`,
-      );
+    // An estimate: the replay adds as much data as the log has.
+    const neededBytes = 2 * bytes - (this.baseBytes ?? bytes);
+    if ((withHeadroom ? neededBytes : bytes) <= maxBytes) return;
+    const size = `the volume's size of ${maxBytes / MEGABYTE} MB`;
+    if (this.baseBytes === undefined) throw new Error(`the files take more than ${size}; make it larger first`);
+    throw new Error(
+      `the backup, its log and their replay need at least ${Math.ceil(neededBytes / MEGABYTE)} MB, which is more than ${size}. Enlarge the volume with \`tepui volumes resize\` or, for a package, \`tepui upgrade NAME --set disk=SIZE\`, and recover again. For a copy of a package, add --set disk=SIZE instead`,
+    );
   }
 }
 

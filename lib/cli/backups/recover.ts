@@ -85,6 +85,7 @@ async function recover(
     id: randomUUID(),
     choice,
     new_name: flags.as,
+    size_mb: copy?.sizeMb,
     to_agent_id: flags.to && (await agentId(operator, flags.to)),
   };
   const send = (dryRun: boolean): Promise<api.RestoreBackupsReply> =>

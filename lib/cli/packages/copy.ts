@@ -10,6 +10,8 @@ import { deploy, type DeployFlags } from './deploy.js';
 export interface Copy {
   /** The name of the installation that is copied. */
   readonly original: string;
+  /** That of its volume with an archive. 0 if it has several. */
+  readonly sizeMb: number;
   install(): Promise<number>;
 }
 
@@ -62,5 +64,10 @@ export async function planCopy(
     { ...flags, dryRun: true },
   );
   await deploy({ ...deployment, context: silent }, false);
-  return { original, install: () => deploy(deployment, false) };
+  const params = packages.valuesOf(found, model.settings, model.params);
+  const sizes = packages
+    .previewOf(found, { ...model, name, params }, packages.endpointsIn(services, name, true))
+    .flatMap((spec) => (spec.kind === 'service' ? spec.volumes : []))
+    .flatMap(({ backup, size }) => (backup && backup.archive !== undefined ? size : []));
+  return { original, sizeMb: sizes.length === 1 ? Math.floor(sizes[0]!) : 0, install: () => deploy(deployment, false) };
 }

@@ -20,6 +20,7 @@ export class RestoreCluster extends BackupCluster {
     const script = [
       '#!/bin/sh',
       `case " $* " in *" restore "*) while [ -e ${this.tools}/hold ]; do : >${this.tools}/held; sleep 0.1; done;; esac`,
+      `case " $* " in *" backup "*) while [ -e ${this.tools}/hold-uploads ]; do sleep 0.1; done;; esac`,
       `exec ${this.tools}/real "$@"`,
     ];
     fs.writeFileSync(path.join(this.tools, 'restic'), script.join('\n'), { mode: 0o755 });
@@ -47,8 +48,12 @@ export class RestoreCluster extends BackupCluster {
     await eventually(() => fs.existsSync(path.join(this.tools, 'held')), PATIENCE_MS);
   }
 
+  holdUploads(): void {
+    fs.writeFileSync(path.join(this.tools, 'hold-uploads'), '');
+  }
+
   proceed(): void {
-    fs.rmSync(path.join(this.tools, 'hold'), { force: true });
+    for (const name of ['hold', 'hold-uploads']) fs.rmSync(path.join(this.tools, name), { force: true });
   }
 
   ended(name: string): Promise<api.RestoreStatus> {

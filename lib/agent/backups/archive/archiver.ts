@@ -59,18 +59,21 @@ export class Archiver {
     this.notBeforeMs = Math.max(this.notBeforeMs, this.parts.clock.monotonicMs() + ms);
   }
 
-  report(): Given<api.ArchiveReport> {
+  async report(): Promise<Given<api.ArchiveReport>> {
+    const { spool } = this;
+    const [oldest] = await spool.list().catch(() => []);
     const nowMs = this.parts.clock.wallMs();
     const isLate = nowMs - (this.waitingSinceMs ?? nowMs) > (this.failure ? LIMITS.failingMs : LIMITS.slowMs);
     const cause =
       this.failure?.message ?? 'files have waited for five minutes. Check the speed of the storage';
-    const state = this.spool.readState();
+    const state = spool.readState();
     return {
       name: this.source.name,
       state: state && { ...state, until_ms: Math.min(state.until_ms, nowMs) },
       saved_at_ms: this.savedAtMs,
       failure: isLate ? cause : '',
       lacks_repository: resticCause(this.failure) === 'missing',
+      waiting_ms: oldest && Math.max(0, Math.ceil(nowMs - (spool.writtenMs(oldest) ?? 0))),
     };
   }
 

@@ -27,9 +27,10 @@ export class Archivers {
       );
   }
 
-  serve({ sources, only_report: onlyReport }: api.ArchiveCall): Given<api.ArchiveReport>[] {
+  async serve({ sources, only_report: onlyReport }: api.ArchiveCall): Promise<Given<api.ArchiveReport>[]> {
     if (!onlyReport) this.assign(sources);
-    return [...this.archivers.values()].flatMap((one) => this.tolerating(() => one.report()) ?? []);
+    const reports = await Promise.allSettled([...this.archivers.values()].map((one) => one.report()));
+    return reports.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   }
 
   close(): void {

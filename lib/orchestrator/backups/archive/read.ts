@@ -1,16 +1,10 @@
 // Reads archives from the repositories, and asks the agents how long their databases have been idle.
-import type { AgentId } from '../../../base/index.js';
 import { Archive, archiveName, isBase, type IdleMark, type StoredBackup } from '../../../restic/index.js';
 import type { api } from '../../../wire/index.js';
-import { askEach, callVolumes } from '../../volumes/agent-calls.js';
-import { volumesUnder } from '../../volumes/stored.js';
-import { parseVolumeName, type Volume } from '../../volumes/volume.js';
+import { askEach } from '../../volumes/agent-calls.js';
 import type { BackupParts } from '../parts.js';
-import { PROTOCOL_OF_ARCHIVES } from '../records.js';
-import { hasArchive, spoolOf, type Subject } from '../subjects.js';
-
-/** A host that has just died still counts as connected. */
-const AGENT_PATIENCE_MS = 3_000;
+import { hasArchive, type Subject } from '../subjects.js';
+import { reportOn, spoolingVolumes } from './spools.js';
 
 /** The archives that these volumes of the role have, by their specs or by `backups`. */
 export async function readArchives(
@@ -19,9 +13,7 @@ export async function readArchives(
   volumeNames: readonly string[],
   backups: readonly StoredBackup[],
 ): Promise<Archive[]> {
-  const spooling = [...new Set(volumeNames.map((name) => parseVolumeName(name).name))]
-    .flatMap((name) => volumesUnder(parts.view.world(), name))
-    .filter((one) => one.role === role && spoolOf(one) !== undefined);
+  const spooling = spoolingVolumes(parts, role, volumeNames);
   const known = new Set([...spooling, ...backups.filter(isBase)].map(({ name }) => archiveName(name)));
   const names = [...new Set(volumeNames.map(archiveName))].filter((name) => known.has(name));
   if (names.length === 0) return [];
@@ -50,19 +42,4 @@ export async function describeArchives(
     }));
   });
   return (await Promise.all(byRole)).flat();
-}
-
-function reportOn(parts: BackupParts, { name, place }: Volume): Promise<api.ArchiveReport | undefined> {
-  const agent = place && parts.replica.machine.agents.get(place.agentId as AgentId);
-  if (agent?.status.kind !== 'connected' || agent.protocol < PROTOCOL_OF_ARCHIVES)
-    return Promise.resolve(undefined);
-  return new Promise((resolve) => {
-    const timer = parts.timers.after(AGENT_PATIENCE_MS, () => resolve(undefined));
-    void callVolumes(parts, agent, { verb: 'ARCHIVE', archive: { only_report: true } })
-      .then(
-        ({ archives }) => resolve(archives.find((one) => one.name === name)),
-        () => resolve(undefined),
-      )
-      .finally(() => timer.cancel());
-  });
 }

@@ -7,6 +7,7 @@ import { instanceVolumeName, parseVolumeName } from '../../volumes/volume.js';
 import type { BackupParts } from '../parts.js';
 import { invalid, type Selection } from '../restore/named.js';
 import { readArchives } from './read.js';
+import { drainSpools, spoolingVolumes } from './spools.js';
 
 const SPANS_SHOWN = 5;
 
@@ -14,7 +15,7 @@ const SPANS_SHOWN = 5;
 export async function selectRecovery(
   parts: BackupParts,
   selections: readonly Selection[],
-  { choice, new_name: newName }: api.RestoreBackupsRequest,
+  { choice, new_name: newName, size_mb: sizeMb }: api.RestoreBackupsRequest,
 ): Promise<Selection[]> {
   const { name: given, at_ms: atMs, backup_id: id } = choice!;
   if (id !== '') invalid('a recovery chooses its backup by the time; leave out the id');
@@ -22,6 +23,7 @@ export async function selectRecovery(
     invalid(`all instances are recovered together; name the service ${given.split(':', 1)[0]}`);
   const chosen: Selection[] = [];
   for (const { role, names: all, backups } of selections) {
+    if (atMs === undefined) await drainSpools(parts, spoolingVolumes(parts, role, all));
     const archives = await readArchives(parts, role, all, backups);
     if (archives.length === 0) continue;
     const bases = new Map(archives.map((one) => [one.name, chooseBase(one, given, atMs)]));
@@ -32,13 +34,12 @@ export async function selectRecovery(
     const names = newName === '' ? own : [...new Set(own.map(inFirstInstance))];
     const recovered = names.flatMap((name) => {
       const base = bases.get(archiveName(name));
-      // A copy gets the present size, so enlarging the original makes space for a long replay.
       const present = volumesUnder(parts.view.world(), parseVolumeName(name).name).find(
         (one) => one.name === name,
       );
       return base === undefined
         ? []
-        : { ...base, name, sizeMb: Math.max(base.sizeMb ?? 0, present?.sizeMb ?? 0) || undefined };
+        : { ...base, name, sizeMb: Math.max(base.sizeMb ?? 0, present?.sizeMb ?? 0, newName === '' ? 0 : sizeMb) || undefined };
     });
     const others = backups.filter(
       (one) => !bases.has(archiveName(one.name)) && one.timeMs <= (atMs ?? Infinity),

@@ -4,6 +4,7 @@ import { asTepuiError } from '../../../net/index.js';
 import { currentState } from '../../../replica/index.js';
 import { agentName } from '../../../state/index.js';
 import type { Given, api } from '../../../wire/index.js';
+import { drainSpools } from '../../backups/archive/spools.js';
 import { diskLeftMb } from '../../quota/disk-quota.js';
 import { callVolumes } from '../agent-calls.js';
 import type { RestoreMove, RestoreSource } from '../core/move-records.js';
@@ -30,6 +31,7 @@ export class RestoreRun {
   private readonly tenure: Tenure;
   private repository: api.RepositoryAccess | undefined;
   private archives: api.RepositoryAccess | undefined;
+  private spoolWarnings: string[] | undefined;
   private reportedMs = -Infinity;
   private failingSinceMs: number | undefined;
 
@@ -66,6 +68,7 @@ export class RestoreRun {
     const isStaged = replies.every(({ done }) => done);
     if (!isStaged || !maySwap(this.tenure.parts.view.world(), this.holderName, move))
       return this.report(replies, isStaged);
+    this.spoolWarnings ??= await this.saveSpools();
     const held = await Promise.all(sources.map((source) => this.call(source, { verb: 'HOLD' })));
     if (held.some((one) => one.in_use))
       throw new TepuiError(
@@ -76,8 +79,17 @@ export class RestoreRun {
     await currentState(this.tenure.parts.replica);
     if (this.current() === null) return;
     for (const source of sources) await this.call(source, { verb: 'COMMIT' });
-    const message = replies.flatMap(({ warnings }) => warnings).join('; ');
+    const message = [...replies.flatMap(({ warnings }) => warnings), ...this.spoolWarnings].join('; ');
     await this.tenure.update(this.holderName, move, (one) => ({ ...one, state: 'copied', message }));
+  }
+
+  /** A database spools its last commits as it stops, and a later recovery may want them back. */
+  private async saveSpools(): Promise<string[]> {
+    const { parts } = this.tenure;
+    const volumes = volumesOf(parts.view.world(), { name: this.holderName, ordinal: this.move.ordinal });
+    return (await drainSpools(parts, volumes)).map(
+      (name) => `the last commits of ${name} could not be archived, so they may be only in its former files`,
+    );
   }
 
   private download(source: RestoreSource): Promise<api.TransferReply> {
@@ -116,6 +128,8 @@ export class RestoreRun {
       last,
       target_ms: targetMs,
       id: `${this.move.startedMs}`,
+      // A rebuild replaces nothing, so it may as well try.
+      needs_headroom: !this.move.restore.retries,
     };
   }
 

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { restoresService } from '../../lib/wire/index.js';
+import { until } from './support/backup-cluster.js';
+import { Ledger, writeLedgerPackage } from './support/ledger.js';
+import { RestoreCluster } from './support/restore-cluster.js';
+
+describe('a recovery', function () {
+  this.timeout(600_000);
+  this.bail(true);
+  let cluster: RestoreCluster;
+  let live: Ledger;
+
+  before(async () => {
+    cluster = await RestoreCluster.start({ masters: 1, agents: 1, limits: true });
+    writeLedgerPackage(path.join(cluster.dir, 'ledger'));
+    await cluster.succeeds(`install ${cluster.dir}/ledger --name live --set role=db --set members=1 --set disk=10`);
+    live = new Ledger(cluster, 'live');
+    await live.begin('first', [0]);
+  });
+  after(() => cluster.stop());
+
+  it('archives what the stopped database has spooled, before it replaces the files', async () => {
+    const first = await live.commit('a');
+    cluster.holdUploads();
+    live.write('b');
+    const recovering = cluster.succeeds(`backups recover live --at ${first} --yes`);
+    const reaches = (state: RegExp) =>
+      until(async () => {
+        const { restores } = await cluster.operator.invoke(restoresService.methods.listRestores, {});
+        return restores.some((one) => state.test(one.state));
+      });
+    await reaches(/./);
+    // The upload that is held has only the earlier file.
+    live.write('c');
+    await reaches(/switching|done/);
+    cluster.proceed();
+    await recovering;
+    assert.equal(await live.read(), 'a');
+    await cluster.succeeds('backups recover live --yes');
+    assert.equal(await live.read(), 'abc');
+  });
+
+  it('replaces nothing if the replay would outgrow the volume, and makes a larger copy', async () => {
+    await live.begin('second', [0]);
+    for (const letter of 'xy') {
+      await live.commit(letter.repeat(3 << 20));
+      fs.writeFileSync(await cluster.file(live.service, 'rows'), 'present');
+    }
+    for (const flag of ['--yes', '--as old']) {
+      const { out } = await cluster.tepui(`backups recover live ${flag}`);
+      assert.match(out, /not restored: .*need at least 13 MB, .* size of 10 MB.* --set disk=SIZE/);
+    }
+    assert.equal(await live.read(), 'present');
+    await cluster.succeeds('backups recover live --as old --set disk=20');
+    assert.equal((await new Ledger(cluster, 'old').read()).length, 3 + (6 << 20));
+  });
+
+  it('succeeds in an enlarged volume, with the files that were still spooled', async () => {
+    await cluster.succeeds('upgrade live --set disk=20');
+    live.write('z');
+    await cluster.succeeds('backups recover live --yes');
+    assert.equal((await live.read()).slice(-2), 'yz');
+  });
+});
