@@ -103,6 +103,15 @@ describe("the host's tools in place of Node", () => {
       bothWays(order('', { file: 'absent', argv: ['absent'] }), 127);
     });
 
+    it('leave a host name to Node where /proc/sys is read-only', () => {
+      const module = new URL('../../lib/agent/holder/exec/host-tools.js', import.meta.url).href;
+      const orders = JSON.stringify([order(''), order('', { hostname: 'inner' })]);
+      const script = `import('${module}').then((tools) => console.log(${orders}.map(tools.fitsHostTools).join()))`;
+      const line = 'mount -o bind,ro /proc/sys /proc/sys && exec "$0" -e "$1"';
+      const output = execFileSync('unshare', ['--mount', 'sh', '-c', line, process.execPath, script]);
+      assert.equal(output.toString(), 'true,false\n');
+    });
+
     it('leave a renamed program, a name with =, and mounts that meet links to Node', () => {
       const on = (target: string) => ({ mounts: [{ source: '/etc/hosts', target, readOnly: true }] });
       for (const more of [{ argv: ['mine'] }, { file: 'a=b', argv: ['a=b'] }, on(at('sandbox/x'))])

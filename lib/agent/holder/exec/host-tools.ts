@@ -10,17 +10,29 @@ import type { Command, SpawnOrder } from '../port.js';
 
 /** The exit code of `main.ts` for a setup that failed. */
 const NOT_ISOLATED = 126;
+const HOSTNAME_FILE = '/proc/sys/kernel/hostname';
 
 /** Whether `throughHostTools` would start the order's command as `throughHelper` does. */
-export function fitsHostTools({ file, argv, sandbox, mounts = [] }: SpawnOrder): boolean {
+export function fitsHostTools({ file, argv, sandbox, hostname, mounts = [] }: SpawnOrder): boolean {
   return (
     hasSystemTools() &&
+    (hostname === undefined || canWriteHostname()) &&
     // `env` takes a word with `=` for a variable, and cannot rename a program.
     !/=|^-/.test(file) &&
     path.basename(argv[0] ?? file) === path.basename(file) &&
     // `mount` follows links, which a task can make in its sandbox.
     !mounts.some(({ target }) => isPathWithin(sandbox, target))
   );
+}
+
+/** /proc/sys is read-only on a host that is a container, as with LXC or systemd-nspawn. */
+function canWriteHostname(): boolean {
+  try {
+    fs.accessSync(HOSTNAME_FILE, fs.constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** `mount` covers the file behind a link. The kernel drops that mount when the file is replaced, as systemd-resolved does. */
@@ -71,7 +83,7 @@ function makeNamespaces({ hostname, mounts = [] }: SpawnOrder): string[] {
   );
   if (hostname !== undefined) {
     options.push('--uts');
-    steps.push(`printf %s ${shellWord(hostname)} > /proc/sys/kernel/hostname`);
+    steps.push(`printf %s ${shellWord(hostname)} > ${HOSTNAME_FILE}`);
   }
   return steps.length === 0 ? [] : [...withOptions('unshare', options), ...shell(steps)];
 }
