@@ -42,9 +42,22 @@ export async function findServiceOrTask(
   return operator.services.get(text).catch((error: unknown) => {
     const isNoService = error instanceof TepuiError && NO_SERVICE.includes(error.code);
     if (!isNoService) throw error;
-    if (found.length === 0) throw unknownName(all, text);
+    if (found.length === 0) return findInstanceTask(operator, all, text);
     return oneTask(found, text);
   });
+}
+
+/** The first task of the instance `SERVICE:ORDINAL`, as volumes and backups name it. Throws UNKNOWN_TASK for any other text. */
+export async function findInstanceTask(
+  operator: Operator,
+  tasks: readonly TaskSummary[],
+  text: string,
+): Promise<TaskSummary> {
+  const [, name, ordinal] = /^(.+):(\d+)$/.exec(text) ?? [];
+  const service = name === undefined ? undefined : await operator.services.get(name).catch(ignoreAbsence);
+  if (service === undefined) throw unknownName(tasks, text);
+  const ids = service.instances.flatMap((one) => (one.ordinal === Number(ordinal) ? one.taskIds.slice(0, 1) : []));
+  return oneTask(tasks.filter(({ id, frameworkId }) => frameworkId === ORCHESTRATOR_ID && ids.includes(id)), text);
 }
 
 /** For a name that could be that of a service, a job or a task. */

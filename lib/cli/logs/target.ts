@@ -6,7 +6,7 @@ import {
   type TaskState,
   type TaskSummary,
 } from '../../client/index.js';
-import { isActive, isTaskMeant, listTasks, oneTask, unknownName, type TaskFlags } from '../find-task.js';
+import { findInstanceTask, isActive, isTaskMeant, listTasks, oneTask, type TaskFlags } from '../find-task.js';
 import { called } from '../names.js';
 
 export type LogTarget =
@@ -26,7 +26,7 @@ export async function findLogTarget(operator: Operator, name: string, flags: Tas
     if (several.length > 1) return { kind: 'tasks', tasks: several };
     if (found.length === 0 && own.some((task) => task.name.startsWith(`${name}/`)))
       throw new TepuiError('USAGE', `${name} is a group: write \`tepui logs ${name}/\` for all of its logs`);
-    if (found.length === 0) throw unknownName(all, name);
+    if (found.length === 0) return { kind: 'task', task: await findInstanceTask(operator, all, name) };
     // Of a service or job that has been deleted.
     if (found.every((task) => own.includes(task))) return { kind: 'tasks', tasks: [oneTask(found, name)] };
   }
