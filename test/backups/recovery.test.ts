@@ -42,6 +42,12 @@ describe('a recovery', function () {
     assert.equal(await live.read(), 'abc');
   });
 
+  it('is shown in words, with names that exec takes', async () => {
+    const { out } = await cluster.succeeds('backups show live');
+    assert.match(out, /^name +live\/server:0\/data\n[^]*\nsize +[\d.]+ \w*B\n[^]*reaches any time/);
+    assert.equal((await cluster.succeeds('exec live/server:0 -- cat data/rows')).out, 'abc');
+  });
+
   it('replaces nothing if the replay would outgrow the volume, and makes a larger copy', async () => {
     await live.begin('second', [0]);
     for (const letter of 'xy') {

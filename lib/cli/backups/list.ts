@@ -74,26 +74,29 @@ function showStatus(context: Context): Promise<number> {
     const status = await operator.invoke(methods.getBackupStatus, {});
     const { subjects, repositories } = status;
     const nowMs = context.io.ports(context.connection).world.clock.wallMs();
-    const notes = [...subjects, ...repositories.map((one) => ({ ...one, name: maintenanceName(one) }))]
-      .filter(({ message }) => message !== '')
-      .map(({ name, message }) => `${printable(`${name}: ${message}`)}\n`);
-    for (const { name, archive } of subjects)
-      if (archive?.failure) notes.push(`${printable(`${name}: its archive fails: ${archive.failure}`)}\n`);
     context.print(
       { ...settingsJson(status), items: camel(subjects), repositories: camel(repositories) },
       () =>
         [
           settingsLines(status),
-          table(
-            COLUMNS,
-            subjects.map((one) => statusRow(one, nowMs)),
-          ),
-          ...notes,
-          ...subjects.flatMap(drillNotes),
+          subjectTable(subjects, nowMs),
+          ...repositories.flatMap((one) => subjectNotes({ ...one, name: maintenanceName(one) })),
         ].join('\n'),
     );
     return EXIT.done;
   });
+}
+
+/** With a note for each problem. */
+export function subjectTable(subjects: readonly api.BackupSubject[], nowMs: number): string {
+  const rows = subjects.map((one) => statusRow(one, nowMs));
+  return [table(COLUMNS, rows), ...subjects.flatMap(subjectNotes), ...subjects.flatMap(drillNotes)].join('\n');
+}
+
+function subjectNotes({ name, message, archive }: api.BackupSubject): string[] {
+  return [message, archive?.failure && `its archive fails: ${archive.failure}`].flatMap((note) =>
+    note ? `${printable(`${name}: ${note}`)}\n` : [],
+  );
 }
 
 function statusRow(subject: api.BackupSubject, nowMs: number): string[] {
@@ -102,7 +105,7 @@ function statusRow(subject: api.BackupSubject, nowMs: number): string[] {
   return [name, role, state, ...last, nextText(subject, nowMs), ...drillCells(subject, nowMs)];
 }
 
-function nextText(
+export function nextText(
   { running, requested, next_at_ms: nextMs, done_bytes: doneBytes }: api.BackupSubject,
   nowMs: number,
 ): string {

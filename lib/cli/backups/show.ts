@@ -1,6 +1,6 @@
 /** `tepui backups show`. */
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, formatSize } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { camel } from '../../client/internal/index.js';
 import { backupsService, type api } from '../../wire/index.js';
@@ -9,8 +9,8 @@ import { addListingFlags, type ClientFlags, type Context, type Run } from '../co
 import { EXIT } from '../exit.js';
 import { fieldLines } from '../nouns.js';
 import { printable } from '../table.js';
-import { RESTIC_MS, SUBJECT_HELP } from './list.js';
 import { formatLocalTime } from '../times.js';
+import { RESTIC_MS, SUBJECT_HELP, nextText, subjectTable } from './list.js';
 
 const { methods } = backupsService;
 
@@ -42,12 +42,13 @@ async function show(context: Context, operator: Operator, name: string): Promise
     enabled && subjects.some((one) => one.archive !== undefined)
       ? await readSpans(context, operator, name)
       : undefined;
+  const nowMs = context.io.ports(context.connection).world.clock.wallMs();
   context.print(
     {
       ...(exact.length === 1 ? camel(exact[0]!) : { items: camel(subjects) }),
       archives: archives && camel(archives),
     },
-    () => [...subjects.map(subjectLines), ...(archives ?? []).map(spanLines)].join('\n'),
+    () => [subjects.length === 1 ? subjectLines(subjects[0]!, nowMs) : subjectTable(subjects, nowMs), ...subjects.flatMap(drillOutput), ...(archives ?? []).map(spanLines)].join('\n'),
   );
   return EXIT.done;
 }
@@ -67,8 +68,33 @@ async function readSpans(
   }
 }
 
-function subjectLines({ archive, ...subject }: api.BackupSubject): string {
-  return fieldLines({ ...camel(subject), archiveFailure: archive?.failure });
+function subjectLines(subject: api.BackupSubject, nowMs: number): string {
+  const { name, role, state, message, archive, drill } = subject;
+  const time = (ms: number): string => (ms === 0 ? 'never' : formatLocalTime(ms));
+  return fieldLines({
+    name,
+    role,
+    state,
+    message,
+    lastAt: time(subject.last_at_ms),
+    lastConsistentAt: time(subject.last_consistent_at_ms),
+    size: subject.last_at_ms === 0 ? '' : formatSize(subject.bytes),
+    next: nextText(subject, nowMs),
+    archiveFailure: archive?.failure,
+    ...(drill && {
+      drill: drill.running ? 'running' : drill.state,
+      drillFailure: drill.message,
+      drillObstacle: drill.obstacle,
+      provedAt: time(drill.proved_at_ms),
+      restoreTookMs: drill.restore_ms || undefined,
+    }),
+  });
+}
+
+function drillOutput({ name, drill }: api.BackupSubject): string[] {
+  if (!drill?.output) return [];
+  const lines = drill.output.split('\n').map((line) => `  ${printable(line)}\n`);
+  return [`The failed drill of ${printable(name)} printed:\n${lines.join('')}`];
 }
 
 function spanLines({ name, spans }: api.ArchiveSpans): string {

@@ -5,6 +5,7 @@ import { TepuiError, formatSize } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { SOFTWARE_PART_BYTES, softwareService, type api } from '../../wire/index.js';
 import type { Context } from '../context.js';
+import { ProgressBar } from '../progress.js';
 import { report } from './cluster.js';
 
 const { methods } = softwareService;
@@ -35,6 +36,7 @@ async function sendFile(
   file: string,
 ): Promise<void> {
   const handle = await open(file);
+  const bar = new ProgressBar(context);
   try {
     const { size } = await handle.stat();
     let offset = await write(operator, { sha256, size });
@@ -51,6 +53,7 @@ async function sendFile(
           `the transfer of ${key} was interrupted ${restarts} times. Repeat the command with one master's address in --masters`,
         );
       offset = stored;
+      bar.update(Math.ceil(offset / 2 ** 20), Math.ceil(size / 2 ** 20), 'MB sent');
     }
   } catch (cause) {
     if (!(cause instanceof TepuiError) || cause.code !== 'INVALID_ARGUMENT') throw cause;
@@ -60,6 +63,7 @@ async function sendFile(
       { cause },
     );
   } finally {
+    bar.clear();
     await handle.close();
   }
 }
