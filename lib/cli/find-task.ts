@@ -56,12 +56,17 @@ export async function findInstanceTask(
   const [, name, ordinal] = /^(.+):(\d+)$/.exec(text) ?? [];
   const service = name === undefined ? undefined : await operator.services.get(name).catch(ignoreAbsence);
   if (service === undefined) throw unknownName(tasks, text);
-  const ids = service.instances.flatMap((one) => (one.ordinal === Number(ordinal) ? one.taskIds.slice(0, 1) : []));
-  return oneTask(tasks.filter(({ id, frameworkId }) => frameworkId === ORCHESTRATOR_ID && ids.includes(id)), text);
+  const ids = service.instances.flatMap((one) =>
+    one.ordinal === Number(ordinal) ? one.taskIds.slice(0, 1) : [],
+  );
+  return oneTask(
+    tasks.filter(({ id, frameworkId }) => frameworkId === ORCHESTRATOR_ID && ids.includes(id)),
+    text,
+  );
 }
 
 /** For a name that could be that of a service, a job or a task. */
-export function unknownName(tasks: readonly TaskSummary[], text: string): TepuiError {
+function unknownName(tasks: readonly TaskSummary[], text: string): TepuiError {
   const isNear = (name: string): boolean =>
     name.endsWith(`/${text}`) || (Math.abs(name.length - text.length) <= 2 && editDistance(text, name) <= 2);
   const near = [...new Set(tasks.map(({ name }) => name))].filter(isNear).slice(0, MAX_LISTED);

@@ -52,7 +52,10 @@ function parseClockTime(text: string, clock: ClockTime, nowMs: number): ParsedTi
   const day = /^\d/.test(date) ? date : dayAfter(nowMs, /^y/i.test(date) ? -1 : 0, clock);
   const parsed = timeOnDay(day, clock);
   if (Number.isNaN(parsed.timeMs))
-    return { timeMs: day === date ? Date.parse(text) : NaN, doubt: 'does not exist; check the day and the hour' };
+    return {
+      timeMs: day === date ? Date.parse(text) : NaN,
+      doubt: 'does not exist; check the day and the hour',
+    };
   if (parsed.timeMs <= nowMs) return parsed;
   return {
     ...(date === '' ? timeOnDay(dayAfter(nowMs, -1, clock), clock) : parsed),

@@ -72,7 +72,15 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     serve(orchestratorService, services),
     serve(specsService, specsHandlers({ ...jobs, ...services })),
     serve(restoresService, restoresHandlers(withAgents)),
-    serve(catalogService, catalogHandlers({ ...services, clusterId: () => replica.status().clusterId!, storedSoftware: () => listSoftware(replica.machine).flatMap(({ sha256, holders }) => (holders.length > 0 ? sha256 : [])) })),
+    serve(
+      catalogService,
+      catalogHandlers({
+        ...services,
+        clusterId: () => replica.status().clusterId!,
+        storedSoftware: () =>
+          listSoftware(replica.machine).flatMap(({ sha256, holders }) => (holders.length > 0 ? sha256 : [])),
+      }),
+    ),
     serve(volumesService, volumesHandlers(withAgents)),
     source.backups,
     serve(softwareService, source.software.handlers()),

@@ -15,7 +15,9 @@ describe('a recovery', function () {
   before(async () => {
     cluster = await RestoreCluster.start({ masters: 1, agents: 1, limits: true });
     writeLedgerPackage(path.join(cluster.dir, 'ledger'));
-    await cluster.succeeds(`install ${cluster.dir}/ledger --name live --set role=db --set members=1 --set disk=10`);
+    await cluster.succeeds(
+      `install ${cluster.dir}/ledger --name live --set role=db --set members=1 --set disk=10`,
+    );
     live = new Ledger(cluster, 'live');
     await live.begin('first', [0]);
   });

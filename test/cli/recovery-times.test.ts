@@ -16,7 +16,9 @@ describe('the time of a recovery', () => {
     ['2030-07-01 12:00:01.123999-05', '2030-07-01 19:00:01.123 +02:00'],
   ] as const)
     it(`is shown as ${shown} for ${typed}`, () => {
-      for (const text of [typed, shown]) for (const parse of [exactTimeFlag, pastTimeFlag]) assert.equal(formatLocalTime(parse('--at', text, nowMs)), shown);
+      for (const text of [typed, shown])
+        for (const parse of [exactTimeFlag, pastTimeFlag])
+          assert.equal(formatLocalTime(parse('--at', text, nowMs)), shown);
     });
 
   for (const [typed, error] of [

@@ -15,8 +15,18 @@ const KAFKA = {
   stage: 0,
 };
 
-function plan(request: Partial<api.PlanInstallRequest>, services: api.ServiceStatus[] = [], stored: string[] = []): api.InstallPlan {
-  return PLAN_INSTALL.run({ request: { ...KAFKA, ...request }, clusterId: 'c', principal: 'ann', stored, services });
+function plan(
+  request: Partial<api.PlanInstallRequest>,
+  services: api.ServiceStatus[] = [],
+  stored: string[] = [],
+): api.InstallPlan {
+  return PLAN_INSTALL.run({
+    request: { ...KAFKA, ...request },
+    clusterId: 'c',
+    principal: 'ann',
+    stored,
+    services,
+  });
 }
 
 describe("a package for the web UI's form", () => {
@@ -43,7 +53,10 @@ describe("a package for the web UI's form", () => {
     const spec = decodeSpec(specs[0]!);
     const record = JSON.parse(spec.annotations[ANNOTATION]!) as Installation;
     const archives = { kafka: { ...record.archives['kafka'], uri, platform: 'noarch' } };
-    const json = encodeSpec({ ...spec, annotations: { [ANNOTATION]: JSON.stringify({ ...record, archives }) } });
+    const json = encodeSpec({
+      ...spec,
+      annotations: { [ANNOTATION]: JSON.stringify({ ...record, archives }) },
+    });
     const second = (author: string | undefined, stored = [sha256]) => {
       const first = { name: spec.name, manager, spec_json: json, restricted_author: author };
       return plan({ name: 'second', archives: [] }, [first as unknown as api.ServiceStatus], stored);

@@ -136,7 +136,8 @@ export class Download {
     const neededBytes = 2 * bytes - (this.baseBytes ?? bytes);
     if ((withHeadroom ? neededBytes : bytes) <= maxBytes) return;
     const size = `the volume's size of ${maxBytes / MEGABYTE} MB`;
-    if (this.baseBytes === undefined) throw new Error(`the files take more than ${size}; make it larger first`);
+    if (this.baseBytes === undefined)
+      throw new Error(`the files take more than ${size}; make it larger first`);
     throw new Error(
       `the backup, its log and their replay need at least ${Math.ceil(neededBytes / MEGABYTE)} MB, which is more than ${size}. Enlarge the volume with \`tepui volumes resize\` or, for a package, \`tepui upgrade NAME --set disk=SIZE\`, and recover again. For a copy of a package, add --set disk=SIZE instead`,
     );

@@ -90,7 +90,9 @@ function showStatus(context: Context): Promise<number> {
 /** With a note for each problem. */
 export function subjectTable(subjects: readonly api.BackupSubject[], nowMs: number): string {
   const rows = subjects.map((one) => statusRow(one, nowMs));
-  return [table(COLUMNS, rows), ...subjects.flatMap(subjectNotes), ...subjects.flatMap(drillNotes)].join('\n');
+  return [table(COLUMNS, rows), ...subjects.flatMap(subjectNotes), ...subjects.flatMap(drillNotes)].join(
+    '\n',
+  );
 }
 
 function subjectNotes({ name, message, archive }: api.BackupSubject): string[] {

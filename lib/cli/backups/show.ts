@@ -48,7 +48,12 @@ async function show(context: Context, operator: Operator, name: string): Promise
       ...(exact.length === 1 ? camel(exact[0]!) : { items: camel(subjects) }),
       archives: archives && camel(archives),
     },
-    () => [subjects.length === 1 ? subjectLines(subjects[0]!, nowMs) : subjectTable(subjects, nowMs), ...subjects.flatMap(drillOutput), ...(archives ?? []).map(spanLines)].join('\n'),
+    () =>
+      [
+        subjects.length === 1 ? subjectLines(subjects[0]!, nowMs) : subjectTable(subjects, nowMs),
+        ...subjects.flatMap(drillOutput),
+        ...(archives ?? []).map(spanLines),
+      ].join('\n'),
   );
   return EXIT.done;
 }

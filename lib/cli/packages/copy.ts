@@ -69,5 +69,9 @@ export async function planCopy(
     .previewOf(found, { ...model, name, params }, packages.endpointsIn(services, name, true))
     .flatMap((spec) => (spec.kind === 'service' ? spec.volumes : []))
     .flatMap(({ backup, size }) => (backup && backup.archive !== undefined ? size : []));
-  return { original, sizeMb: sizes.length === 1 ? Math.floor(sizes[0]!) : 0, install: () => deploy(deployment, false) };
+  return {
+    original,
+    sizeMb: sizes.length === 1 ? Math.floor(sizes[0]!) : 0,
+    install: () => deploy(deployment, false),
+  };
 }

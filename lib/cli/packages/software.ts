@@ -112,7 +112,10 @@ async function findShared(
   platform: string,
 ): Promise<Archive | undefined> {
   const { principal } = await operator.invoke(authService.methods.whoAmI, {});
-  for (const archive of packages.reusableArchives(await allServices(operator), principal, key, { id, platform }))
+  for (const archive of packages.reusableArchives(await allServices(operator), principal, key, {
+    id,
+    platform,
+  }))
     if (await mastersHave(operator, archive)) return archive;
   return undefined;
 }

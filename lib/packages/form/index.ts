@@ -10,7 +10,11 @@ interface CatalogSource extends Pick<Handlers<OrchestratorMethods>, 'listService
 
 const tasks = () => import('./tasks/index.js');
 
-export function catalogHandlers({ listServices, clusterId, storedSoftware }: CatalogSource): Handlers<CatalogMethods> {
+export function catalogHandlers({
+  listServices,
+  clusterId,
+  storedSoftware,
+}: CatalogSource): Handlers<CatalogMethods> {
   return {
     async listPackages(_, { access, isGone }) {
       const client = { principal: access.principal.name, sizeBytes: 0, isGone };
@@ -26,7 +30,13 @@ export function catalogHandlers({ listServices, clusterId, storedSoftware }: Cat
       const { services } = all as api.ListServicesReply;
       const sizeBytes = [name, given, ...settings, ...archives].reduce((sum, text) => sum + text.length, 0);
       const client = { principal: caller.access.principal.name, sizeBytes, isGone: caller.isGone };
-      const input = { request, clusterId: clusterId(), principal: client.principal, stored: storedSoftware(), services };
+      const input = {
+        request,
+        clusterId: clusterId(),
+        principal: client.principal,
+        stored: storedSoftware(),
+        services,
+      };
       const [plan] = await parserThread.map(client, (await tasks()).PLAN_INSTALL, [input]);
       return plan!;
     },

@@ -16,7 +16,13 @@ export function writeLedgerPackage(directory: string): void {
     cpus: 0.1,
     mem: 32,
     command: COMMAND,
-    volumes: [{ path: 'data', size: '${{ params.disk }}', backup: { archive: 'spool', archiveKeep: '${{ params.keep }}' } }],
+    volumes: [
+      {
+        path: 'data',
+        size: '${{ params.disk }}',
+        backup: { archive: 'spool', archiveKeep: '${{ params.keep }}' },
+      },
+    ],
     ready: { command: 'test -e started', interval: 0.5 },
     startOrder: 'parallel',
     drainDelay: 0,
@@ -30,7 +36,12 @@ export function writeLedgerPackage(directory: string): void {
       members: { type: 'integer', default: 2, change: 'grow', description: 'The number of servers.' },
       disk: { type: 'size', default: 100, change: 'grow', description: 'The volume of each server.' },
       keep: { default: '7d', description: 'How far back the archive reaches.' },
-      constraints: { type: 'list', default: 'hostname UNIQUE', pattern: '.*', description: 'The rules for agents.' },
+      constraints: {
+        type: 'list',
+        default: 'hostname UNIQUE',
+        pattern: '.*',
+        description: 'The rules for agents.',
+      },
     },
     copyWith: { members: 1 },
     generatedSecrets: { password: 'token' },

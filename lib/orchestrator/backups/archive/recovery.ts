@@ -39,7 +39,12 @@ export async function selectRecovery(
       );
       return base === undefined
         ? []
-        : { ...base, name, sizeMb: Math.max(base.sizeMb ?? 0, present?.sizeMb ?? 0, newName === '' ? 0 : sizeMb) || undefined };
+        : {
+            ...base,
+            name,
+            sizeMb:
+              Math.max(base.sizeMb ?? 0, present?.sizeMb ?? 0, newName === '' ? 0 : sizeMb) || undefined,
+          };
     });
     const others = backups.filter(
       (one) => !bases.has(archiveName(one.name)) && one.timeMs <= (atMs ?? Infinity),

@@ -23,7 +23,7 @@ export async function drainSpools(parts: VolumeParts, volumes: readonly Volume[]
   const { clock, timers } = parts;
   const startedMs = clock.monotonicMs();
   const drain = async (volume: Volume): Promise<string[]> => {
-    for (let isWaiting = false; ; ) {
+    for (let isWaiting = false; ;) {
       const elapsedMs = clock.monotonicMs() - startedMs;
       const report = await reportOn(parts, volume);
       if (report !== undefined) isWaiting = (report.waiting_ms ?? -1) >= elapsedMs;
@@ -32,10 +32,18 @@ export async function drainSpools(parts: VolumeParts, volumes: readonly Volume[]
       await new Promise<void>((resolve) => timers.after(DRAIN.pollMs, resolve));
     }
   };
-  return (await askEach(volumes.filter((one) => spoolOf(one) !== undefined), drain)).flat();
+  return (
+    await askEach(
+      volumes.filter((one) => spoolOf(one) !== undefined),
+      drain,
+    )
+  ).flat();
 }
 
-export function reportOn(parts: VolumeParts, { name, place }: Volume): Promise<api.ArchiveReport | undefined> {
+export function reportOn(
+  parts: VolumeParts,
+  { name, place }: Volume,
+): Promise<api.ArchiveReport | undefined> {
   const agent = place && parts.replica.machine.agents.get(place.agentId as AgentId);
   if (agent?.status.kind !== 'connected' || agent.protocol < PROTOCOL_OF_ARCHIVES)
     return Promise.resolve(undefined);

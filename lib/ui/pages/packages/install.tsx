@@ -154,10 +154,12 @@ function Form({ found }: { found: api.CatalogPackage }) {
           <>
             <h2>Software</h2>
             <p>
-              The cluster does not have this software yet. This command downloads it, sends it to the masters and installs the package: <Copyable text={command} />
+              The cluster does not have this software yet. This command downloads it, sends it to the masters
+              and installs the package: <Copyable text={command} />
             </p>
             <p class="muted">
-              To serve the archives yourself, give places that every agent can read. This command makes them: <Copyable text={`tepui catalog fetch ${found.name}${flags}`} />
+              To serve the archives yourself, give places that every agent can read. This command makes them:{' '}
+              <Copyable text={`tepui catalog fetch ${found.name}${flags}`} />
             </p>
             {software.map((key) => (
               <Field
@@ -181,8 +183,7 @@ function Form({ found }: { found: api.CatalogPackage }) {
           </button>
         ) : (
           <Notice tone="warn">
-            Only the command line can install this, since {needsCli}:{' '}
-            <Copyable text={command} />
+            Only the command line can install this, since {needsCli}: <Copyable text={command} />
           </Notice>
         )}
       </form>
