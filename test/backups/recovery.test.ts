@@ -61,7 +61,10 @@ describe('a recovery', function () {
       assert.match(out, /not restored: .*need at least 13 MB, .* size of 10 MB.* --set disk=SIZE/);
     }
     assert.equal(await live.read(), 'present');
-    await cluster.succeeds('backups recover live --as old --set disk=20');
+    await cluster.operator.services.apply([{ name: 'shop/web', command: 'true', instances: 0 }]);
+    assert.match((await cluster.tepui('backups recover live --as shop')).err, /shop is a service or a group/);
+    const { out } = await cluster.succeeds('backups recover live --as old --set disk=20');
+    assert.match(out, /\nold is recovered to .*\n$/);
     assert.equal((await new Ledger(cluster, 'old').read()).length, 3 + (6 << 20));
   });
 

@@ -102,7 +102,7 @@ function describeRestore(restore: api.RestoreStatus, withShare: boolean): string
     waiting: 'downloaded',
     stopping: 'stopping its users',
     switching: 'switching to the restored files',
-    done: `restored on agent ${agent}${restore.declared ? '' : ', and kept until you apply a spec that uses it'}`,
+    done: `restored on agent ${agent}${restore.declared || restore.recovers_to_ms !== undefined ? '' : ', and kept until you apply a spec that uses it'}`,
     failed: 'not restored',
     cancelled: 'not restored',
   };

@@ -113,11 +113,20 @@ async function recover(
   if (flags.dryRun === true) return EXIT.done;
   const code = await followRestores(context, operator, begun.restores, 'done');
   if (code !== EXIT.done) return code;
-  return copy === undefined ? awaitInstances(context, operator, begun.restores) : copy.install();
+  const started = await (copy?.install() ?? awaitInstances(context, operator, begun.restores));
+  if (started !== EXIT.done) return started;
+  const outcome = `${flags.as ?? given.name} is recovered to ${formatLocalTime(recoveredMs(begun))}`;
+  const hasSpec = copy !== undefined || begun.restores.every((one) => one.declared);
+  say(context, hasSpec ? `${outcome}.` : `${outcome} once you apply a spec that uses its volumes.`);
+  return EXIT.done;
+}
+
+function recoveredMs({ restores }: api.RestoreBackupsReply): number {
+  return Math.max(...restores.map((one) => one.recovers_to_ms ?? 0));
 }
 
 function describeRecovery({ name, at_ms: atMs }: api.BackupChoice, plan: api.RestoreBackupsReply): string {
-  const timeMs = Math.max(...plan.restores.map((one) => one.recovers_to_ms ?? 0));
+  const timeMs = recoveredMs(plan);
   const when = `${formatLocalTime(timeMs)} (${formatAge(Math.max(0, Date.now() - timeMs))} ago)`;
   return `${printable(name)} is recovered to ${atMs === undefined ? 'the end of its archive, ' : ''}${when}.\n${describePlan(plan)}`;
 }

@@ -36,6 +36,8 @@ export async function planCopy(
     throw new TepuiError('USAGE', '--as must be lower-case letters, digits and dashes, at most 40');
   if (packages.findRecord(services, name) !== undefined)
     throw new TepuiError('USAGE', `${name} is already installed; choose another name with --as`);
+  if (services.some((one) => one.name.split('/')[0] === name))
+    throw new TepuiError('USAGE', `${name} is a service or a group; choose another name with --as`);
   const { installation, holder, author } = await withAuthor(context, operator, services, held);
   if (author !== null) throw beyondAuthor(author, 'install a copy of it');
   const found = packages.loadPackage(installation.origin);

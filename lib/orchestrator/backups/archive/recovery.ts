@@ -76,8 +76,7 @@ function chooseBase(archive: Archive, given: string, atMs: number | undefined): 
     .spans()
     .slice(-SPANS_SHOWN)
     .map(({ fromMs, untilMs }) => `from ${iso(fromMs)} to ${iso(untilMs)}`);
-  throw new TepuiError(
-    'BACKUP_FAILED',
+  return invalid(
     `the archive of ${given} does not cover ${iso(atMs)}; ${spans.length === 0 ? '' : `give a time ${spans.join(' or ')}, or `}leave out --at for its latest state`,
   );
 }
