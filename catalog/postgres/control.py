@@ -14,6 +14,7 @@ from patroni.postgresql.config import ConfigHandler
 PROMOTION_REQUEST = settings.PRIVATE / "promote"
 RESTART_ROUNDS = 5
 REPLAY_SECONDS = 5
+SUCCESSOR_SECONDS = 60
 
 
 class Refused(OSError):
@@ -65,12 +66,24 @@ def members() -> str:
     return "\n".join(" ".join(f"{cell!s:<13}" for cell in row).rstrip() for row in rows)
 
 
+def await_successor(former: str) -> str:
+    """Patroni answers when the lock has moved, but the name `primary` follows later."""
+    deadline = time.monotonic() + SUCCESSOR_SECONDS
+    while time.monotonic() < deadline:
+        status = primary_status("primary")
+        if status and status["role"] == "primary" and status["patroni"]["name"] != former:
+            return status["patroni"]["name"]
+        time.sleep(0.5)
+    raise Refused("No other member has become the primary yet. The command members shows their states.")
+
+
 def switchover() -> str:
     if len(settings.MEMBERS) == 1:
         sys.exit("There is no standby. Add members with `tepui upgrade NAME --set members=3`.")
     for member in list_members():
         if member["role"] == "leader":
-            return call("POST", "/switchover", {"leader": member["name"]})
+            call("POST", "/switchover", {"leader": member["name"]})
+            return f"{await_successor(member['name'])} is the primary."
     raise Refused("There is no primary to switch over from.")
 
 

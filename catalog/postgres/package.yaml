@@ -147,10 +147,14 @@ commands:
     description: Runs pg_dumpall on the primary
     steps:
       - { exec: server, command: 'exec ./run pg_dumpall "$@"' }
+  dump-database:
+    description: Runs pg_dump on the primary, for one database or some of its tables
+    steps:
+      - { exec: server, command: 'exec ./run pg_dump "$@"' }
   members:
     description: Lists the members with their roles and lag
     steps:
-      - { exec: server, command: exec ./run members }
+      - { exec: server, on: any, command: exec ./run members }
   switchover:
     description: Makes the synchronous standby the primary
     steps:

@@ -85,7 +85,7 @@ const step = z
   .strictObject({
     exec: z.string().optional(),
     command: z.string().optional(),
-    on: z.enum(['one', 'each']).default('one'),
+    on: z.enum(['one', 'each', 'any']).default('one'),
     stdin: z.boolean().default(false),
     secret: name.optional(),
     run: z.string().optional(),
@@ -98,7 +98,7 @@ const step = z
   )
   .refine(({ exec, command }) => (exec === undefined) === (command === undefined), 'exec goes with command')
   .refine(
-    ({ secret, exec, on }) => secret === undefined || (exec !== undefined && on === 'one'),
+    ({ secret, exec, on }) => secret === undefined || (exec !== undefined && on !== 'each'),
     'secret goes with exec in one instance',
   );
 

@@ -33,6 +33,7 @@ describe('postgres on one host', function () {
     await connect(url, 'CREATE TABLE orders AS SELECT 7');
     await run('create-database', 'shop');
     assert.equal(await connect(url, 'TABLE orders'), '7\n');
+    assert.match(await run('dump-database', '--', 'shop', '-t', 'orders'), /COPY public.orders .*\n7\n/);
     assert.equal(await connect(await readSecret('team-a/db'), 'SELECT current_database()'), `${ODD_NAME}\n`);
     for (const other of ['postgres', 'template1', encodeURIComponent(ODD_NAME)])
       await assert.rejects(connect(url.replace(/shop$/, other), 'SELECT 1'), /rejects connection/);
@@ -70,6 +71,7 @@ describe('postgres on one host', function () {
     await until('the mode is strict', isStrict);
     await site.tepui('upgrade', 'postgres', '--set', 'members=3');
     await until('both standbys stream', async () => (await sql(standbys)) === 'async\nsync');
+    assert.match(await until('a switchover', () => run('switchover')), /server-\d is the primary/);
     assert.equal(await sql('TABLE notes'), 'a');
   });
 });

@@ -103,6 +103,23 @@ describe('the package commands', () => {
     await eventually(async () => (await operator.services.list()).items.length === 0, 60_000);
   });
 
+  it('run only a step with `on: any` in an instance that is not ready', async () => {
+    const yaml = `
+services:
+  - {name: app, command: exec sleep 1000, ready: {command: test ! -e ill, interval: 0.2}, drainDelay: 0}
+commands:
+  harm: {description: Harms, steps: [{exec: app, command: touch ill}]}
+  look: {description: Looks, steps: [{exec: app, on: any, command: ls ill}]}
+`;
+    await output(run('install', writePackage(folder.path, yaml), '--name', 'frail'));
+    await eventually(
+      async () => /0 of 1/.test((await run('catalog', 'run', 'frail', 'harm')).stderr),
+      60_000,
+    );
+    assert.equal(await output(run('catalog', 'run', 'frail', 'look')), 'ill\n');
+    await output(run('uninstall', 'frail'));
+  });
+
   it('generate the secrets that a package asks for, keep them through an upgrade, and delete them with it', async () => {
     const directory = writePackage(folder.path, GENERATING);
     const installing = await run('install', directory, '--name', 'made');
@@ -123,7 +140,10 @@ describe('the package commands', () => {
     await output(run('install', writePackage(folder.path, yaml), '--name', 'logins'));
     const login = (...args: string[]) => run('catalog', 'run', 'logins', 'login', ...args);
     assert.equal(await output(login('shop')), 'Stored the secret packages/logins/logins/shop.\n');
+    await output(login('first', '--secret', 'team/url'));
+    await output(login('a $b', '--secret', 'team/url', '--yes'));
     await output(login('a $b', '--secret', 'team/url'));
+    assert.match((await login('other', '--secret', 'team/url')).stderr, /team\/url exists/);
     await output(run('run', '--secret', 'URL=team/url', '--', 'sh', '-c', `test "$URL" = 'url-of-a $b'`));
     assert.equal((await login('bad')).code, 1);
     assert.doesNotMatch(await output(run('secrets', 'list')), /logins\/bad/);

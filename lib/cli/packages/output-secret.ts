@@ -1,17 +1,19 @@
 /** Steps whose output is stored as a secret. */
+import { createHash } from 'node:crypto';
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import { generatedSecret } from '../../packages/index.js';
-import { authService, secretName } from '../../wire/index.js';
+import { authService, secretName, secretsService } from '../../wire/index.js';
 import type { ClientFlags, Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { beyondAuthor, type Installed } from './author.js';
-import { storeSecret } from './credentials.js';
+import { storeSecret, storedSecrets } from './credentials.js';
 
 const MAX_OUTPUT_BYTES = 512 * 1024;
 
 export interface SecretFlags extends ClientFlags {
   readonly secret?: string;
+  readonly yes?: boolean;
 }
 
 /** Throws unless the caller may write that secret, so that the step does not run in vain. */
@@ -43,9 +45,23 @@ export async function chooseSecret(
   return secret;
 }
 
+/** False if the caller can see no such secret. */
+async function mayDiffer(operator: Operator, name: string, value: string): Promise<boolean> {
+  const sha256 = createHash('sha256').update(value).digest();
+  const reply = await operator
+    .invoke(secretsService.methods.compareSecret, { name, sha256 })
+    .catch(ignoreDenial);
+  if (reply !== undefined) return reply.updated_ms > 0 && !reply.equal;
+  return (await storedSecrets(operator).catch(ignoreDenial))?.has(name) === true;
+}
+
+function ignoreDenial(error: unknown): undefined {
+  if (!(error instanceof TepuiError && error.code === 'PERMISSION_DENIED')) throw error;
+}
+
 /** Returns the exit code of `run`. If that succeeds, its output without the last newline becomes the secret. */
 export async function storeOutput(
-  context: Context,
+  context: Context<SecretFlags>,
   operator: Operator,
   secret: string,
   run: (io: Context['io']) => Promise<number>,
@@ -61,7 +77,14 @@ export async function storeOutput(
   };
   const code = await run({ ...context.io, outBytes });
   if (code !== EXIT.done) return code;
-  await storeSecret(operator, secret, output.toString().replace(/\n$/, ''));
+  const value = output.toString().replace(/\n$/, '');
+  const { flags } = context;
+  if (flags.secret !== undefined && flags.yes !== true && (await mayDiffer(operator, secret, value)))
+    throw new TepuiError(
+      'USAGE',
+      `the command has run, but the secret ${secret} exists and was kept. Repeat it with another --secret, or with --yes to replace the value`,
+    );
+  await storeSecret(operator, secret, value);
   context.print({ secret }, () => `Stored the secret ${secret}.\n`);
   return code;
 }

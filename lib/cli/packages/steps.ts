@@ -39,6 +39,7 @@ async function exec(
   args: readonly string[],
 ): Promise<number> {
   const ready = instances.filter((one) => one.ready).sort((a, b) => (a.ordinal ?? 0) - (b.ordinal ?? 0));
+  if (step.on === 'any') ready.push(...instances.filter((one) => !one.ready && one.state === 'running'));
   if (ready.length < (step.on === 'each' ? desired : 1))
     throw new TepuiError(
       'UNKNOWN_TASK',
