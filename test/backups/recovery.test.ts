@@ -74,4 +74,19 @@ describe('a recovery', function () {
     await cluster.succeeds('backups recover live --yes');
     assert.equal((await live.read()).slice(-2), 'yz');
   });
+
+  it('still reaches the time until which the database was idle, when its host is lost', async () => {
+    await live.begin('third', [0]);
+    const untilMs = Date.now();
+    // The new base shows that the leader has seen this state.
+    await live.awaitBases(() => live.writeState({ untilMs, base: 'next' }));
+    cluster.signal('a1', 'SIGSTOP');
+    try {
+      await until(async () =>
+        (await cluster.succeeds('backups show live --json')).out.includes(`${untilMs}`),
+      );
+    } finally {
+      cluster.signal('a1', 'SIGCONT');
+    }
+  });
 });

@@ -1,7 +1,7 @@
 // The records of backups, as JSON in a namespace of their own. The repositories say which backups exist; the records
 // say what is due, and how the last attempt ended.
 import { utf8Decode, utf8Encode } from '../../base/index.js';
-import type { Gap } from '../../restic/index.js';
+import type { Gap, IdleMark } from '../../restic/index.js';
 import type { Machine, RecordWrite } from '../../state/index.js';
 
 export const BACKUPS_NAMESPACE = 'backups';
@@ -52,6 +52,8 @@ export interface History {
 }
 
 export interface ArchiveHistory {
+  /** The last that its agent reported before it was lost. */
+  readonly idle?: IdleMark | undefined;
   readonly sinceMs: number;
   /** The task's last wish for a base that has led to a request. */
   readonly base?: string | undefined;

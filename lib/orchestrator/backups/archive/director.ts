@@ -1,4 +1,5 @@
 import { repeat, type AgentId, type Logger, type TimerHandle } from '../../../base/index.js';
+import type { IdleMark } from '../../../restic/index.js';
 import { agentName, type AgentView } from '../../../state/index.js';
 import type { api } from '../../../wire/index.js';
 import { callVolumes } from '../../volumes/agent-calls.js';
@@ -13,7 +14,7 @@ import {
   type History,
 } from '../records.js';
 import { activeSettings, hasArchive, spoolOf, volumeSubject, type Subject } from '../subjects.js';
-import { afterInspection, afterReport, afterStop } from './history.js';
+import { afterAgentLoss, afterInspection, afterReport, afterStop } from './history.js';
 import { ArchiveInspector } from './inspector.js';
 import { ArchiveMaintenance } from './maintenance.js';
 
@@ -35,6 +36,8 @@ export class ArchiveDirector {
   > = new Map();
   /** Whether each agent that this leader knows of may be saving a spool. */
   private readonly agents: Map<string, boolean> = new Map();
+  /** By the key of the subject. They change with every report, so they are recorded only when the agent is lost. */
+  private readonly idleMarks: Map<string, IdleMark> = new Map();
   private readonly busy: Set<string> = new Set();
   private holders: readonly string[] = [];
   private timer: TimerHandle | undefined;
@@ -80,6 +83,7 @@ export class ArchiveDirector {
       const own = subjects.filter(({ volume }) => volume!.place!.agentId === agent.agentId);
       this.once(`call ${agentName(agent)}`, () => this.direct(agent, own, isOn));
     }
+    this.once('record idle times', () => this.recordIdleMarks(subjects));
     for (const role of new Set(isOn ? subjects.map((one) => one.role) : []))
       this.once(`inspect ${role}`, () => this.inspect(role, subjects));
     if (agents.length > 0) this.timer ??= repeat(timers, ROUND_MS, () => this.round());
@@ -101,8 +105,22 @@ export class ArchiveDirector {
       const report = reports.find(({ name }) => name === subject.name);
       if (report === undefined) continue;
       this.inspectors.get(subject.role)?.noteUpload(report.saved_at_ms);
+      const { stream = '', after = '', until_ms: untilMs } = report.state ?? {};
+      if (untilMs) this.idleMarks.set(subject.key, { stream, after, untilMs });
       if (report.lacks_repository) this.createRepository(subject.role);
       await this.record([subject], (history, nowMs) => afterReport(history, report, nowMs));
+    }
+  }
+
+  private async recordIdleMarks(subjects: readonly Subject[]): Promise<void> {
+    const byKey = new Map(subjects.map((one) => [one.key, one]));
+    for (const [key, mark] of this.idleMarks) {
+      const subject = byKey.get(key);
+      const agent =
+        subject && this.parts.replica.machine.agents.get(subject.volume!.place!.agentId as AgentId);
+      if (agent?.status.kind === 'connected') continue;
+      if (subject) await this.record([subject], (history, nowMs) => afterAgentLoss(history, mark, nowMs));
+      this.idleMarks.delete(key);
     }
   }
 

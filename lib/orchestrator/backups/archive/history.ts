@@ -1,6 +1,6 @@
 // What the record of a volume says about its archive. It changes with faults and bases, and not with each file.
 import { isDeepStrictEqual } from 'node:util';
-import type { Gap } from '../../../restic/index.js';
+import type { Gap, IdleMark } from '../../../restic/index.js';
 import type { api } from '../../../wire/index.js';
 import type { ArchiveHistory, History } from '../records.js';
 
@@ -33,6 +33,10 @@ export function afterInspection(history: History, gap: Gap | undefined, nowMs: n
   return isOpen && (isNew || mayRequest(history, nowMs - BASE_AFTER_MS.gap))
     ? { ...next, requested: true }
     : next;
+}
+
+export function afterAgentLoss(history: History, idle: IdleMark, nowMs: number): History {
+  return changed(history, nowMs, { idle });
 }
 
 /** Files are dropped while backups are off, so the archive then needs a new base. */

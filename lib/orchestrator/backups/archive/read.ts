@@ -3,6 +3,7 @@ import { Archive, archiveName, isBase, type IdleMark, type StoredBackup } from '
 import type { api } from '../../../wire/index.js';
 import { askEach } from '../../volumes/agent-calls.js';
 import type { BackupParts } from '../parts.js';
+import { readHistory, volumeKey } from '../records.js';
 import { hasArchive, type Subject } from '../subjects.js';
 import { reportOn, spoolingVolumes } from './spools.js';
 
@@ -22,9 +23,12 @@ export async function readArchives(
     parts.repositories.listBatches(role),
   ]);
   const marksOf = (name: string): IdleMark[] =>
-    reports.flatMap((one) =>
-      one?.state && archiveName(one.name) === name ? { ...one.state, untilMs: one.state.until_ms } : [],
-    );
+    spooling.flatMap((volume, i) => {
+      if (archiveName(volume.name) !== name) return [];
+      const state = reports[i]?.state;
+      const recorded = readHistory(parts.replica.machine, volumeKey(volume))?.archive?.idle;
+      return [recorded ?? [], state ? { ...state, untilMs: state.until_ms } : []].flat();
+    });
   return Promise.all(names.map((name) => Archive.read(name, backups, batches, marksOf(name))));
 }
 
