@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
+import { amounts } from '../../lib/cli/shapes.js';
 import { restoresService } from '../../lib/wire/index.js';
 import { until } from './support/backup-cluster.js';
 import { Ledger, writeLedgerPackage } from './support/ledger.js';
@@ -14,9 +15,11 @@ describe('a recovery', function () {
 
   before(async () => {
     cluster = await RestoreCluster.start({ masters: 1, agents: 1, limits: true });
+    // A copy fits only with fewer CPUs than its original.
+    const cpus = amounts((await cluster.operator.agents()).items[0]!.total)['cpus']!;
     writeLedgerPackage(path.join(cluster.dir, 'ledger'));
     await cluster.succeeds(
-      `install ${cluster.dir}/ledger --name live --set role=db --set members=1 --set disk=10`,
+      `install ${cluster.dir}/ledger --name live --set role=db --set members=1 --set disk=10 --set cpus=${cpus - 0.5}`,
     );
     live = new Ledger(cluster, 'live');
     await live.begin('first', [0]);
@@ -56,14 +59,14 @@ describe('a recovery', function () {
       await live.commit(letter.repeat(3 << 20));
       fs.writeFileSync(await cluster.file(live.service, 'rows'), 'present');
     }
-    for (const flag of ['--yes', '--as old']) {
+    for (const flag of ['--yes', '--as old --set cpus=0.1']) {
       const { out } = await cluster.tepui(`backups recover live ${flag}`);
       assert.match(out, /not restored: .*need at least 13 MB, .* size of 10 MB.* --set disk=SIZE/);
     }
     assert.equal(await live.read(), 'present');
     await cluster.operator.services.apply([{ name: 'shop/web', command: 'true', instances: 0 }]);
     assert.match((await cluster.tepui('backups recover live --as shop')).err, /shop is a service or a group/);
-    const { out } = await cluster.succeeds('backups recover live --as old --set disk=20');
+    const { out } = await cluster.succeeds('backups recover live --as old --set cpus=0.1 --set disk=20');
     assert.match(out, /\nold is recovered to .*\n$/);
     assert.equal((await new Ledger(cluster, 'old').read()).length, 3 + (6 << 20));
   });

@@ -65,6 +65,11 @@ function parseChoice(flags: RecoverFlags, name: string): api.BackupChoice {
   const ofCopy = (['set', 'to'] as const).find((flag) => flags[flag] !== undefined);
   if (ofCopy !== undefined && flags.as === undefined)
     throw new TepuiError('USAGE', `--${ofCopy} is only for a copy; add --as NAME`);
+  if (flags.to === undefined && flags.set?.some((pair) => /^constraints=./.test(pair)))
+    throw new TepuiError(
+      'USAGE',
+      "the copy's volume is placed by the original's constraints; add --to AGENT, with an agent that meets the new ones",
+    );
   const { at, role = '' } = flags;
   return { name, role, backup_id: '', ...(at !== undefined && { at_ms: exactTimeFlag('--at', at) }) };
 }
@@ -85,7 +90,7 @@ async function recover(
     id: randomUUID(),
     choice,
     new_name: flags.as,
-    size_mb: copy?.sizeMb,
+    copy_resources: copy?.resources,
     to_agent_id: flags.to && (await agentId(operator, flags.to)),
   };
   const send = (dryRun: boolean): Promise<api.RestoreBackupsReply> =>

@@ -2,6 +2,7 @@
 import { TepuiError } from '../../base/index.js';
 import type { Operator } from '../../client/index.js';
 import * as packages from '../../packages/index.js';
+import type { api } from '../../wire/index.js';
 import { Context } from '../context.js';
 import { beyondAuthor, withAuthor } from './author.js';
 import { allServices } from './cluster.js';
@@ -10,8 +11,8 @@ import { deploy, type DeployFlags } from './deploy.js';
 export interface Copy {
   /** The name of the installation that is copied. */
   readonly original: string;
-  /** That of its volume with an archive. 0 if it has several. */
-  readonly sizeMb: number;
+  /** Undefined unless exactly one of its volumes has an archive. */
+  readonly resources: api.RestoreBackupsRequestCopyResources | undefined;
   install(): Promise<number>;
 }
 
@@ -67,13 +68,17 @@ export async function planCopy(
   );
   await deploy({ ...deployment, context: silent }, false);
   const params = packages.valuesOf(found, model.settings, model.params);
-  const sizes = packages
+  const resources = packages
     .previewOf(found, { ...model, name, params }, packages.endpointsIn(services, name, true))
-    .flatMap((spec) => (spec.kind === 'service' ? spec.volumes : []))
-    .flatMap(({ backup, size }) => (backup && backup.archive !== undefined ? size : []));
+    .flatMap((spec) => (spec.kind === 'service' ? spec : []))
+    .flatMap(({ cpus, mem, volumes }) =>
+      volumes
+        .filter(({ backup }) => backup && backup.archive !== undefined)
+        .map(({ size }) => ({ cpus, mem_mb: mem, size_mb: Math.floor(size) })),
+    );
   return {
     original,
-    sizeMb: sizes.length === 1 ? Math.floor(sizes[0]!) : 0,
+    resources: resources.length === 1 ? resources[0] : undefined,
     install: () => deploy(deployment, false),
   };
 }

@@ -13,7 +13,7 @@ export function writeLedgerPackage(directory: string): void {
   const server = {
     name: 'server',
     instances: '${{ params.members }}',
-    cpus: 0.1,
+    cpus: '${{ params.cpus }}',
     mem: 32,
     command: COMMAND,
     volumes: [
@@ -35,6 +35,7 @@ export function writeLedgerPackage(directory: string): void {
     parameters: {
       members: { type: 'integer', default: 2, change: 'grow', description: 'The number of servers.' },
       disk: { type: 'size', default: 100, change: 'grow', description: 'The volume of each server.' },
+      cpus: { type: 'number', default: 0.1, description: 'The CPUs of each server.' },
       keep: { default: '7d', description: 'How far back the archive reaches.' },
       constraints: {
         type: 'list',

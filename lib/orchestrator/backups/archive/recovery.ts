@@ -15,7 +15,7 @@ const SPANS_SHOWN = 5;
 export async function selectRecovery(
   parts: BackupParts,
   selections: readonly Selection[],
-  { choice, new_name: newName, size_mb: sizeMb }: api.RestoreBackupsRequest,
+  { choice, new_name: newName, copy_resources: resources }: api.RestoreBackupsRequest,
 ): Promise<Selection[]> {
   const { name: given, at_ms: atMs, backup_id: id } = choice!;
   if (id !== '') invalid('a recovery chooses its backup by the time; leave out the id');
@@ -43,7 +43,11 @@ export async function selectRecovery(
             ...base,
             name,
             sizeMb:
-              Math.max(base.sizeMb ?? 0, present?.sizeMb ?? 0, newName === '' ? 0 : sizeMb) || undefined,
+              Math.max(
+                base.sizeMb ?? 0,
+                present?.sizeMb ?? 0,
+                newName === '' ? 0 : (resources?.size_mb ?? 0),
+              ) || undefined,
           };
     });
     const others = backups.filter(

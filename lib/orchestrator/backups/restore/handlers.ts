@@ -22,6 +22,7 @@ import { findRestores, listRestores, restoreStatus } from './status.js';
 import { plannedMoves, restoreWrites, type RestoreUnit } from './writes.js';
 
 const LONGEST_ID = 64;
+const LARGEST_DEMAND = 1e9;
 
 export function restoresHandlers(parts: BackupParts): Handlers<RestoresMethods> {
   const dumps = new DumpReaders(parts);
@@ -51,6 +52,10 @@ async function begin(
   const id = request.id || randomUUID();
   if (id.length > LONGEST_ID) invalid(`id must have at most ${LONGEST_ID} characters`);
   const choice = required(request.choice, 'choice');
+  const { copy_resources: resources } = request;
+  const demand = resources && { cpus: resources.cpus, mem: resources.mem_mb };
+  if (demand && !Object.values(demand).every((one) => one >= 0 && one <= LARGEST_DEMAND))
+    invalid(`the CPUs and the memory of copy_resources must be between 0 and ${LARGEST_DEMAND}`);
   // The error for a time that an archive lacks names the later times too.
   const named = await select(
     parts,
@@ -71,7 +76,7 @@ async function begin(
     const privileged = units.every(({ role }) =>
       access.allows('task.launch', { role, user: 'root', privileged: true }),
     );
-    const options = { id, nowMs, privileged, retries: false };
+    const options = { id, nowMs, privileged, retries: false, demand };
     reply = {
       restores: plannedMoves(world, units, options).map((one) => restoreStatus(world, one)),
       warnings,

@@ -34,6 +34,7 @@ export interface RestoreOptions {
   readonly nowMs: number;
   readonly privileged: boolean;
   readonly retries: boolean;
+  readonly demand?: RestoreMove['restore']['demand'];
 }
 
 /** All the units get their files together, or none does. A late unit follows the others. */
@@ -48,7 +49,7 @@ export function restoreWrites(world: World, units: readonly RestoreUnit[], optio
 export function plannedMoves(
   world: World,
   units: readonly RestoreUnit[],
-  { id, nowMs, privileged, retries }: RestoreOptions,
+  { id, nowMs, privileged, retries, demand }: RestoreOptions,
 ): { holder: Holder; slot: Slot; move: RestoreMove }[] {
   const all = units.flatMap(({ holders, isLate }) => (isLate ? [] : holders.map(({ holder }) => holder)));
   return units.flatMap(({ role, to, holders, isLate }) => {
@@ -79,6 +80,7 @@ export function plannedMoves(
           privileged,
           retries,
           ...(keepsOld && { keepsOld }),
+          ...(demand && { demand }),
           ...(isLate && { isLate }),
         },
       };

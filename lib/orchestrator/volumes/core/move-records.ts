@@ -86,6 +86,8 @@ export interface Restore {
   readonly keepsOld?: boolean;
   /** The instance has lost its host, and its constraints may allow no other. It waits for the service's other instances, but they do not wait for it. */
   readonly isLate?: true;
+  /** What an instance of a recovered copy will ask for. Default: as much as its original. */
+  readonly demand?: { readonly cpus: number; readonly mem: number };
   readonly totalBytes?: number;
   /** Why the last attempt failed, while it is tried again. */
   readonly failure?: string | undefined;

@@ -41,7 +41,11 @@ function moverWithoutSpec(pass: Pass, { from, to, restore }: RestoreMove): Mover
     return mover;
   return {
     ...mover,
-    choose: (want) => withRoomFor(pass.world, want, { volumes: [], users: [{ ...original, instances: 1 }] }),
+    choose: (want) =>
+      withRoomFor(pass.world, want, {
+        volumes: [],
+        users: [{ ...original, ...restore.demand, instances: 1 }],
+      }),
   };
 }
 
