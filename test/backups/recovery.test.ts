@@ -12,6 +12,7 @@ describe('a recovery', function () {
   this.bail(true);
   let cluster: RestoreCluster;
   let live: Ledger;
+  let first: string;
 
   before(async () => {
     cluster = await RestoreCluster.start({ masters: 1, agents: 1, limits: true });
@@ -26,16 +27,18 @@ describe('a recovery', function () {
   });
   after(() => cluster.stop());
 
+  async function reaches(state: RegExp): Promise<void> {
+    await until(async () => {
+      const { restores } = await cluster.operator.invoke(restoresService.methods.listRestores, {});
+      return restores.some((one) => state.test(one.state));
+    });
+  }
+
   it('archives what the stopped database has spooled, before it replaces the files', async () => {
-    const first = await live.commit('a');
+    first = await live.commit('a');
     cluster.holdUploads();
     live.write('b');
     const recovering = cluster.succeeds(`backups recover live --at ${first} --yes`);
-    const reaches = (state: RegExp) =>
-      until(async () => {
-        const { restores } = await cluster.operator.invoke(restoresService.methods.listRestores, {});
-        return restores.some((one) => state.test(one.state));
-      });
     await reaches(/./);
     // The upload that is held has only the earlier file.
     live.write('c');
@@ -76,6 +79,16 @@ describe('a recovery', function () {
     live.write('z');
     await cluster.succeeds('backups recover live --yes');
     assert.equal((await live.read()).slice(-2), 'yz');
+  });
+
+  it('joins the download of a copy when the command is repeated', async () => {
+    const line = `backups recover live --at ${first} --as later --set cpus=0.1`;
+    cluster.holdDownloads();
+    const recovering = cluster.succeeds(line);
+    await reaches(/downloading/);
+    assert.match((await cluster.succeeds(`${line} --dry-run`)).out, /later is already being recovered/);
+    cluster.proceed();
+    assert.match((await recovering).out, /^live stays as it is. later becomes a copy/);
   });
 
   it('still reaches the time until which the database was idle, when its host is lost', async () => {

@@ -85,12 +85,57 @@ async function recover(
       ? undefined
       : await (await import('../packages/copy.js')).planCopy(context, operator, given.name, flags.as);
   const choice = { ...given, name: copy?.original ?? given.name };
+  const begun =
+    (await findCopyUnderWay(context, operator, choice)) ??
+    (await beginRecovery(context, operator, choice, copy?.resources));
+  if (flags.dryRun === true) return EXIT.done;
+  const code = await followRestores(context, operator, begun.restores, 'done');
+  if (code === EXIT.interrupted && copy !== undefined)
+    context.io.err(
+      `tepui: ${flags.as} is not installed yet; repeat the command with --at '${formatLocalTime(recoveredMs(begun))}' to complete it\n`,
+    );
+  if (code !== EXIT.done) return code;
+  const started = await (copy?.install() ?? awaitInstances(context, operator, begun.restores));
+  if (started !== EXIT.done) return started;
+  const outcome = `${flags.as ?? given.name} is recovered to ${formatLocalTime(recoveredMs(begun))}`;
+  const hasSpec = copy !== undefined || begun.restores.every((one) => one.declared);
+  say(context, hasSpec ? `${outcome}.` : `${outcome} once you apply a spec that uses its volumes.`);
+  return EXIT.done;
+}
+
+/** The same recovery, if an interrupted command has left it downloading. */
+async function findCopyUnderWay(
+  context: Context<RecoverFlags>,
+  operator: Operator,
+  choice: api.BackupChoice,
+): Promise<api.RestoreBackupsReply | undefined> {
+  const { as: name } = context.flags;
+  if (name === undefined || choice.at_ms === undefined) return undefined;
+  const { restores } = await operator.invoke(restoresService.methods.listRestores, { name });
+  const isSame = (one: api.RestoreStatus): boolean =>
+    ['downloading', 'waiting', 'stopping', 'switching'].includes(one.state) &&
+    one.recovers_to_ms === choice.at_ms &&
+    [one.role, ''].includes(choice.role) &&
+    one.backups.every((backup) => `${backup.name.split(':')[0]}/`.startsWith(`${choice.name}/`));
+  if (restores.length === 0 || !restores.every(isSame)) return undefined;
+  const begun = { restores, warnings: [] };
+  say(context, `${name} is already being recovered to ${formatLocalTime(recoveredMs(begun))}.`);
+  return begun;
+}
+
+async function beginRecovery(
+  context: Context<RecoverFlags>,
+  operator: Operator,
+  choice: api.BackupChoice,
+  resources: api.RestoreBackupsRequest['copy_resources'],
+): Promise<api.RestoreBackupsReply> {
+  const { flags } = context;
   await awaitArchive(context, operator, choice);
   const request = {
     id: randomUUID(),
     choice,
     new_name: flags.as,
-    copy_resources: copy?.resources,
+    copy_resources: resources,
     to_agent_id: flags.to && (await agentId(operator, flags.to)),
   };
   const send = (dryRun: boolean): Promise<api.RestoreBackupsReply> =>
@@ -104,36 +149,36 @@ async function recover(
   if (flags.yes !== true && flags.dryRun !== true) {
     const plan = await send(true);
     wasShown = plan.restores.some((one) => one.declared || one.replaces_on !== '');
-    if (wasShown && !(await askOnTerminal(context, describeRecovery(choice, plan))))
+    if (wasShown && !(await askOnTerminal(context, describeRecovery(flags, choice, plan))))
       throw new TepuiError(
         'USAGE',
-        `${describeRecovery(choice, plan)}Nothing was changed. Add --yes to go on, or --as NAME for a copy`,
+        `${describeRecovery(flags, choice, plan)}Nothing was changed. Add --yes to go on, or ${flags.as === undefined ? '--as NAME for a copy' : 'choose another name'}`,
       );
   }
   const begun = await send(flags.dryRun === true);
   if (!wasShown)
     context.print({ items: camel(begun.restores), warnings: begun.warnings }, () =>
-      describeRecovery(choice, begun),
+      describeRecovery(flags, choice, begun),
     );
-  if (flags.dryRun === true) return EXIT.done;
-  const code = await followRestores(context, operator, begun.restores, 'done');
-  if (code !== EXIT.done) return code;
-  const started = await (copy?.install() ?? awaitInstances(context, operator, begun.restores));
-  if (started !== EXIT.done) return started;
-  const outcome = `${flags.as ?? given.name} is recovered to ${formatLocalTime(recoveredMs(begun))}`;
-  const hasSpec = copy !== undefined || begun.restores.every((one) => one.declared);
-  say(context, hasSpec ? `${outcome}.` : `${outcome} once you apply a spec that uses its volumes.`);
-  return EXIT.done;
+  return begun;
 }
 
 function recoveredMs({ restores }: api.RestoreBackupsReply): number {
   return Math.max(...restores.map((one) => one.recovers_to_ms ?? 0));
 }
 
-function describeRecovery({ name, at_ms: atMs }: api.BackupChoice, plan: api.RestoreBackupsReply): string {
+function describeRecovery(
+  { as: copy }: RecoverFlags,
+  { name, at_ms: atMs }: api.BackupChoice,
+  plan: api.RestoreBackupsReply,
+): string {
   const timeMs = recoveredMs(plan);
   const when = `${formatLocalTime(timeMs)} (${formatAge(Math.max(0, Date.now() - timeMs))} ago)`;
-  return `${printable(name)} is recovered to ${atMs === undefined ? 'the end of its archive, ' : ''}${when}.\n${describePlan(plan)}`;
+  const subject =
+    copy === undefined
+      ? `${name} is recovered to`
+      : `${name} stays as it is. ${copy} becomes a copy of it as of`;
+  return `${printable(subject)} ${atMs === undefined ? 'the end of its archive, ' : ''}${when}.\n${describePlan(plan)}`;
 }
 
 function say(context: Context, message: string): void {

@@ -43,9 +43,13 @@ export class RestoreCluster extends BackupCluster {
   /** Begins a restore, and resolves when an agent has listed the backup and is about to write its files. */
   async halfway(args: string): Promise<void> {
     fs.rmSync(path.join(this.tools, 'held'), { force: true });
-    fs.writeFileSync(path.join(this.tools, 'hold'), '');
+    this.holdDownloads();
     await this.succeeds(`backups restore ${args} --yes --detach`);
     await eventually(() => fs.existsSync(path.join(this.tools, 'held')), PATIENCE_MS);
+  }
+
+  holdDownloads(): void {
+    fs.writeFileSync(path.join(this.tools, 'hold'), '');
   }
 
   holdUploads(): void {
