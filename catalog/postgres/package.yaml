@@ -29,7 +29,11 @@ parameters:
     default: ''
     pattern: '[\w @*/,:+-]*'
     description: "When the volumes are backed up, such as @hourly. Default: the cluster's schedule."
-  archiveKeep: { default: 7d, description: How far back the database can be recovered to any time. }
+  archiveKeep:
+    default: 7d
+    pattern: '\d+[hd]'
+    expected: hours or days, such as 36h or 7d
+    description: How far back the database can be recovered to any time.
 
 allowRoot: false
 copyWith: { members: 1 }

@@ -136,7 +136,14 @@ function completed(installation: Installation, { software, ...own }: Section): S
   };
 }
 
-/** Null if the entry's `when` is false. Throws BAD_SPEC. */
+/** The parameter that is the whole value at this place in package.yaml. */
+function parameterAt({ content }: Package, path: readonly PropertyKey[]): string | undefined {
+  let value: unknown = content;
+  for (const key of path) value = Array.isArray(value) ? value[Number(key)] : sectionOf(value)[String(key)];
+  return typeof value === 'string' ? /^\$\{\{ *params\.(\w+) *\}\}$/.exec(value)?.[1] : undefined;
+}
+
+/** Null if the entry's `when` is false. Throws BAD_SPEC, or USAGE if a setting is the cause. */
 export function specOf(
   found: Package,
   installation: Installation,
@@ -152,6 +159,11 @@ export function specOf(
     expressions.text(found.read(file)),
   );
   if (spec !== undefined) return located(found, entry, () => fillingSecrets(spec));
+  for (const { text, path } of problems) {
+    const parameter = parameterAt(found, [...entry, ...path]);
+    if (parameter !== undefined && Object.hasOwn(installation.settings, parameter))
+      throw new TepuiError('USAGE', `the parameter ${parameter}: ${text}`);
+  }
   throw refusal(
     found,
     problems.map(({ text, path, at = path }) => ({ text, path: [...entry, ...path], at: [...entry, ...at] })),

@@ -63,6 +63,14 @@ describe('a package', () => {
     assert.deepEqual([members(3, {}, { members: 1 }), members(1, {}, { members: 3 })], [1, 3]);
   });
 
+  it('postgres blames a bad setting on its parameter, and wants a unit for the reach of its archive', () => {
+    assert.throws(
+      () => render('postgres', { backupSchedule: 'often' }),
+      /the parameter backupSchedule: "often"/,
+    );
+    assert.throws(() => render('postgres', { archiveKeep: '7' }), /archiveKeep must be hours or days/);
+  });
+
   it('lb passes each of its groups to the load balancer, quoted', () => {
     assert.match(
       String(render('lb', { groups: 'external,*' })[0]!.command),
