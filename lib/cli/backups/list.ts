@@ -80,7 +80,7 @@ function showStatus(context: Context): Promise<number> {
         [
           settingsLines(status),
           subjectTable(subjects, nowMs),
-          ...repositories.flatMap((one) => subjectNotes({ ...one, name: maintenanceName(one) })),
+          ...subjectNotes(repositories.map((one) => ({ ...one, name: maintenanceName(one) }))),
         ].join('\n'),
     );
     return EXIT.done;
@@ -90,21 +90,29 @@ function showStatus(context: Context): Promise<number> {
 /** With a note for each problem. */
 export function subjectTable(subjects: readonly api.BackupSubject[], nowMs: number): string {
   const rows = subjects.map((one) => statusRow(one, nowMs));
-  return [table(COLUMNS, rows), ...subjects.flatMap(subjectNotes), ...subjects.flatMap(drillNotes)].join(
-    '\n',
-  );
+  return [table(COLUMNS, rows), ...subjectNotes(subjects), ...subjects.flatMap(drillNotes)].join('\n');
 }
 
-function subjectNotes({ name, message, archive }: api.BackupSubject): string[] {
-  return [message, archive?.failure && `its archive fails: ${archive.failure}`].flatMap((note) =>
-    note ? `${printable(`${name}: ${note}`)}\n` : [],
-  );
+/** One note for each cause, since an outage of the storage gives all subjects the same. */
+function subjectNotes(subjects: readonly api.BackupSubject[]): string[] {
+  const names = new Map<string, string[]>();
+  for (const { name, message, archive } of subjects)
+    for (const note of [message, archive?.failure && `the archive fails: ${archive.failure}`])
+      if (note) names.set(note, [...(names.get(note) ?? []), name]);
+  return [...names].map(([note, some]) => `${printable(`${some.join(', ')}: ${note}`)}\n`);
 }
 
 function statusRow(subject: api.BackupSubject, nowMs: number): string[] {
   const { name, role, state, last_at_ms: lastMs, bytes } = subject;
   const last = lastMs === 0 ? ['-', '-'] : [`${formatAge(nowMs - lastMs)} ago`, formatSize(bytes)];
-  return [name, role, state, ...last, nextText(subject, nowMs), ...drillCells(subject, nowMs)];
+  return [
+    name,
+    role,
+    subject.archive?.failure ? `${state}, archive fails` : state,
+    ...last,
+    nextText(subject, nowMs),
+    ...drillCells(subject, nowMs),
+  ];
 }
 
 export function nextText(
