@@ -1,4 +1,5 @@
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import type { Logger } from '../../base/index.js';
@@ -6,6 +7,9 @@ import { removeTree } from '../confined/index.js';
 
 /** Bounds the cache's memory and inodes when its files are tiny. */
 const MAX_FILES = 10_000;
+const CHECKSUM = /^[\da-f]{64}$/;
+/** Of the copies of a file that is known by its checksum. */
+export const PLAIN_MODE = 0o644;
 
 /** Writes the content to `fd` and returns the permissions that a copy should have. */
 export type Download = (fd: number, signal: AbortSignal) => Promise<number>;
@@ -21,7 +25,8 @@ interface Entry {
   readonly key: string;
   readonly file: string;
   readonly abort: AbortController;
-  readonly downloaded: Promise<number>;
+  /** Undefined for a file of an earlier agent process, until it is needed. */
+  downloaded: Promise<number> | undefined;
   /** It is deleted when its last user leaves. */
   isTransient: boolean;
   /** Null until the download is complete. */
@@ -31,8 +36,9 @@ interface Entry {
 }
 
 /**
- * Downloads that several tasks share. Only the agent's user can open the directory. The index is in memory, so
- * a new cache starts by emptying the directory. Files in use are never evicted and may exceed the size for a while.
+ * Downloads that several tasks share. Only the agent's user can open the directory. A file whose key is the SHA-256
+ * checksum of its content outlasts a restart, and a new cache deletes the others.
+ * Files in use are never evicted and may exceed the size for a while.
  */
 export class Cache {
   private readonly directory: string;
@@ -40,7 +46,7 @@ export class Cache {
   private readonly logger: Logger;
   /** Least recently used first. */
   private readonly entries: Map<string, Entry> = new Map<string, Entry>();
-  private readonly cleared: Promise<void>;
+  private readonly recovered: Promise<void>;
   /** Of the files that are complete. */
   bytes = 0;
 
@@ -48,11 +54,12 @@ export class Cache {
     this.directory = directory;
     this.maxBytes = maxBytes;
     this.logger = logger;
-    this.cleared = this.delete(directory);
+    this.recovered = this.recover();
   }
 
   /** A download goes on for as long as any fetch waits for it. A failed one is not remembered. */
   async open(key: string, download: Download, signal: AbortSignal, isTransient = false): Promise<CachedFile> {
+    if (CHECKSUM.test(key)) await this.recovered;
     signal.throwIfAborted();
     const known = this.entries.has(key);
     const entry = this.entries.get(key) ?? this.start(key, download);
@@ -61,7 +68,7 @@ export class Cache {
     entry.users++;
     entry.isTransient = isTransient;
     try {
-      const mode = await unlessAborted(entry.downloaded, signal);
+      const mode = await unlessAborted((entry.downloaded ??= this.verify(entry)), signal);
       const handle = await fs.open(entry.file, 'r');
       const release = async (): Promise<void> =>
         void (await Promise.all([handle.close(), this.leave(entry)]));
@@ -83,11 +90,38 @@ export class Cache {
     return oldest !== undefined;
   }
 
+  private async recover(): Promise<void> {
+    const top = await fs.lstat(this.directory).catch(() => null);
+    for (const name of top?.isDirectory() ? await fs.readdir(this.directory).catch(() => []) : []) {
+      const [key = ''] = name.split('.');
+      const file = path.join(this.directory, name);
+      const stats =
+        CHECKSUM.test(key) && !this.entries.has(key) ? await fs.lstat(file).catch(() => null) : null;
+      if (stats?.isFile() !== true || this.bytes + stats.size > this.maxBytes) {
+        await this.delete(file);
+        continue;
+      }
+      const [abort, bytes] = [new AbortController(), stats.size];
+      this.entries.set(key, { key, file, abort, downloaded: undefined, bytes, users: 0, isTransient: false });
+      this.bytes += bytes;
+    }
+    if (this.bytes === 0) await this.delete(this.directory);
+  }
+
+  /** A crash may have cut the file short. It is then deleted, so that `open` downloads it again. */
+  private async verify({ key, file }: Entry): Promise<number> {
+    const hash = createHash('sha256');
+    for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 }))
+      hash.update(chunk as Buffer);
+    if (hash.digest('hex') !== key) await fs.unlink(file);
+    return PLAIN_MODE;
+  }
+
   private start(key: string, download: Download): Entry {
-    const file = path.join(this.directory, randomUUID());
+    const file = path.join(this.directory, CHECKSUM.test(key) ? `${key}.${randomUUID()}` : randomUUID());
     const abort = new AbortController();
     const fill = async (): Promise<number> => {
-      await this.cleared;
+      await this.recovered;
       await fs.mkdir(this.directory, { recursive: true, mode: 0o700 });
       const handle = await fs.open(file, 'wx', 0o600);
       try {
@@ -125,7 +159,7 @@ export class Cache {
     this.entries.delete(entry.key);
     this.bytes -= entry.bytes ?? 0;
     entry.abort.abort();
-    await entry.downloaded.catch(() => {});
+    await entry.downloaded?.catch(() => {});
     await this.delete(entry.file);
   }
 

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { Logger } from '../../base/index.js';
 import { makeRoot } from '../confined/index.js';
-import { Cache, type CachedFile, type Download } from './cache.js';
+import { Cache, PLAIN_MODE, type CachedFile, type Download } from './cache.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
 import { FIRST_CACHE_FD, type Placement, type User } from './job.js';
 import { FETCHER_LIMITS, MEGABYTE, type FetcherLimits } from './limits.js';
@@ -13,7 +13,7 @@ import { Workers } from './workers.js';
 const MAX_URIS = 256;
 
 export interface FetcherOptions {
-  /** Belongs to the fetcher alone, which deletes what it finds there. */
+  /** Belongs to the fetcher alone, which deletes what it finds there, except the software of packages. */
   readonly cacheDir: string;
   readonly limits?: Partial<FetcherLimits> | undefined;
   readonly logger: Logger;
@@ -153,9 +153,9 @@ class ProcessFetcher implements Fetcher {
       }
       const actual = hash?.digest('hex') ?? id;
       if (actual !== id) throw new Error(`its SHA-256 checksum is ${actual}, not ${id}`);
-      return 0o644;
+      return PLAIN_MODE;
     };
-    return this.cache.open(`${kind} ${id}`, download, signal, kind === 'upload');
+    return this.cache.open(kind === 'software' ? id : `upload ${id}`, download, signal, kind === 'upload');
   }
 
   private openCached(item: Item, user: User | null, signal: AbortSignal): Promise<CachedFile> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, readdirSync, truncateSync } from 'node:fs';
 import { createFetcher } from '../../../lib/agent/fetcher/index.js';
 import { softwareUri } from '../../../lib/wire/index.js';
 import { quiet } from '../../support/quiet.js';
@@ -11,14 +11,16 @@ describe('software from the masters', () => {
   before(() => void (folder = tempFolder()));
   after(() => folder.remove());
 
-  it('is cached only if it has its checksum', async () => {
+  it('is cached only if it has its checksum, also across a restart', async () => {
     const value = softwareUri('app', createHash('sha256').update('intact').digest('hex'));
     let served = '';
-    const fetcher = createFetcher({
-      cacheDir: `${folder.path}/cache`,
-      logger: quiet,
-      readUpload: async (_, offset) => Buffer.from(served.slice(offset, offset + 4)),
-    });
+    const start = () =>
+      createFetcher({
+        cacheDir: `${folder.path}/cache`,
+        logger: quiet,
+        readUpload: async (_, offset) => Buffer.from(served.slice(offset, offset + 4)),
+      });
+    let fetcher = start();
     async function fetchWhileServing(text: string): Promise<string> {
       served = text;
       const sandbox = `${folder.path}/${text}`;
@@ -28,5 +30,11 @@ describe('software from the masters', () => {
     await assert.rejects(fetchWhileServing('damaged'), /checksum is/);
     assert.equal(await fetchWhileServing('intact'), 'intact');
     assert.equal(await fetchWhileServing('later'), 'intact');
+    fetcher = start();
+    assert.equal(await fetchWhileServing('restarted'), 'intact');
+    truncateSync(`${folder.path}/cache/${readdirSync(`${folder.path}/cache`)[0]}`, 2);
+    fetcher = start();
+    assert.equal(await fetchWhileServing('intact'), 'intact');
+    assert.equal(fetcher.statistics!().cacheBytes, 6);
   });
 });
