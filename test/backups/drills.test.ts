@@ -55,7 +55,7 @@ describe('a drill', function () {
       policies: ['read-only'],
     });
     assert.match((await cluster.succeeds(`backups --json --token ${token}`)).out, /"output": ?""/);
-    await cluster.succeeds('backups run db');
+    assert.match((await cluster.succeeds('backups run db')).err, /the last drill of db:0\/data failed/);
     await cluster.succeeds('backups verify db');
     assert.doesNotMatch(await doctor(), /drill-failed/);
     assert.match((await cluster.succeeds('timeline db')).out, /drill-failed[^]*drill-passed/);

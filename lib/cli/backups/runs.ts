@@ -104,6 +104,10 @@ async function follow(
       items.map((one) => `${printable(`${one.name}: ${resultText(one)}`)}\n`).join('') ||
       'there is nothing to do\n',
   );
+  for (const { name } of items.filter(({ drill }) => drill?.state === 'failed'))
+    context.io.err(
+      `tepui: warning: the last drill of ${printable(name)} failed, and a new backup may share damaged data with the old ones; run \`tepui backups verify ${printable(name)}\`\n`,
+    );
   return items.every(({ requested, state }) => requested || SAVED.has(state) || state === 'empty')
     ? EXIT.done
     : EXIT.endedBadly;
