@@ -14,7 +14,7 @@ export { BackupScheduler, type SchedulerParts } from './backups/scheduler.js';
 export { backupStatus, stateSavedMs } from './backups/status.js';
 export type { Probe } from './backups/storage-check.js';
 export { BACKUPS_NAMESPACE, isRehearsal } from './backups/records.js';
-export { DRILL_PREFIX, readDrill } from './backups/drills/records.js';
+export { DRILL_PREFIX, drillDoubts, readDrill } from './backups/drills/records.js';
 export { Repositories } from './backups/repositories.js';
 export { storedConflicts } from './claims/conflicts.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';

@@ -31,6 +31,8 @@ export interface Replay {
   readonly targetMs: number | undefined;
   /** The time that the database will have. */
   readonly untilMs: number;
+  /** The base may be damaged, and no other leads as far. */
+  readonly isInDoubt?: true;
 }
 
 export interface BackupLabels {

@@ -50,6 +50,7 @@ describe('a drill', function () {
     await cluster.fails('db', /the drill failed: the command exited with 1 on backup \w{8}\n {2}garbled\n/);
     assert.match(await doctor(), /drill-failed/);
     assert.doesNotMatch(await doctor(), /garbled/);
+    assert.match((await cluster.succeeds('backups restore db --dry-run')).out, /may be damaged/);
     const { token } = await cluster.operator.invoke(authService.methods.createToken, {
       principal: 'vera',
       policies: ['read-only'],

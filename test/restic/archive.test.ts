@@ -44,6 +44,15 @@ describe('an archive', () => {
     assert.equal(archive.lastGap(), undefined);
   });
 
+  it('avoids a base that may be damaged, unless no other leads as far', async () => {
+    const doubts = ({ timeMs }: StoredBackup): boolean => timeMs > 10;
+    const whole = await read(WHOLE, base(10, 'a'), base(25, 'b'));
+    for (const one of [whole.recoveryAt(31, doubts), whole.latestRecovery(Infinity, doubts)])
+      assert.deepEqual([plan(one), one!.replay!.isInDoubt], ['10 to d', undefined]);
+    const only = (await read(BROKEN, base(10, 'a'), base(45, 'd'))).latestRecovery(Infinity, doubts);
+    assert.deepEqual([plan(only), only!.replay!.isInDoubt], ['45 to e', true]);
+  });
+
   it('starts from no inconsistent backup, and from none of another service', async () => {
     const archive = await read(
       WHOLE,

@@ -21,6 +21,9 @@ export interface Gap {
   readonly untilMs?: number;
 }
 
+/** Says whether a backup may be damaged. */
+export type Doubts = (backup: StoredBackup) => boolean;
+
 interface Base {
   readonly backup: StoredBackup;
   readonly position: Position;
@@ -73,17 +76,17 @@ export class Archive {
   }
 
   /** A base with its `replay`. Undefined if no span has the time. */
-  recoveryAt(targetMs: number): StoredBackup | undefined {
-    const base = furthest(
-      this.bases.filter(({ backup, end }) => backup.timeMs <= targetMs && targetMs <= end.untilMs),
+  recoveryAt(targetMs: number, doubts?: Doubts): StoredBackup | undefined {
+    const bases = this.bases.filter(
+      ({ backup, end }) => backup.timeMs <= targetMs && targetMs <= end.untilMs,
     );
-    return base && this.withReplay(base, targetMs);
+    return this.chooseRecovery(bases, targetMs, doubts);
   }
 
   /** The latest state that is not later than the time. Undefined without a base. */
-  latestRecovery(limitMs = Infinity): StoredBackup | undefined {
-    const base = furthest(this.bases.filter(({ backup }) => backup.timeMs <= limitMs));
-    return base && this.withReplay(base, limitMs === Infinity ? undefined : limitMs);
+  latestRecovery(limitMs = Infinity, doubts?: Doubts): StoredBackup | undefined {
+    const bases = this.bases.filter(({ backup }) => backup.timeMs <= limitMs);
+    return this.chooseRecovery(bases, limitMs === Infinity ? undefined : limitMs, doubts);
   }
 
   /** The last one of the present database. */
@@ -116,10 +119,27 @@ export class Archive {
     };
   }
 
-  private withReplay(base: Base, targetMs: number | undefined): StoredBackup {
+  private chooseRecovery(
+    bases: readonly Base[],
+    targetMs: number | undefined,
+    doubts: Doubts = () => false,
+  ): StoredBackup | undefined {
+    const best = furthest(bases);
+    if (best === undefined) return undefined;
+    const sound = [best, ...bases].find(({ backup, end }) => end.key === best.end.key && !doubts(backup));
+    const base = sound ?? best;
     const last = this.chains.pathFrom(base.position, targetMs).at(-1)?.name ?? base.position.after;
     const untilMs = Math.min(targetMs ?? Infinity, reachMs(base));
-    return { ...base.backup, replay: { archive: this.name, last, targetMs, untilMs } };
+    return {
+      ...base.backup,
+      replay: {
+        archive: this.name,
+        last,
+        targetMs,
+        untilMs,
+        ...(sound === undefined && { isInDoubt: true as const }),
+      },
+    };
   }
 }
 

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/index.js';
 import { CLUSTER_FILES, type PortableSettings } from '../../node/index.js';
+import { drillDoubts } from '../../orchestrator/index.js';
 import { parseKeySet, type KeySet } from '../../pki/index.js';
 import {
   Archive,
@@ -14,6 +15,7 @@ import {
   roleAccess,
   type StoredBackup,
 } from '../../restic/index.js';
+import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 
 export interface Download {
@@ -110,6 +112,7 @@ export async function listVolumeBackups(
 export async function listRecoveries(
   { access, untilMs, scratch, signal }: Download,
   backups: ReadonlyMap<string, readonly StoredBackup[]>,
+  machine: Machine,
 ): Promise<Map<string, StoredBackup[]>> {
   const byRole = new Map<string, StoredBackup[]>();
   for (const [role, all] of backups) {
@@ -120,7 +123,7 @@ export async function listRecoveries(
     const archives = await Promise.all(names.map((name) => Archive.read(name, all, batches)));
     byRole.set(
       role,
-      archives.flatMap((one) => one.latestRecovery(untilMs) ?? []),
+      archives.flatMap((one) => one.latestRecovery(untilMs, drillDoubts(machine, role)) ?? []),
     );
   }
   return byRole;

@@ -86,7 +86,7 @@ async function inherit(download: Download, { takeOver = false, portOffset }: Fla
     access: download.access,
     backupMs,
     backups,
-    recoveries: await listRecoveries(download, backups),
+    recoveries: await listRecoveries(download, backups, machine),
     keys,
     takeOver,
     nowMs,

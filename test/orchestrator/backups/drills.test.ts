@@ -4,6 +4,7 @@ import { backupValues } from '../../../lib/observe/metrics/backups.js';
 import {
   drillBegun,
   drillEnded,
+  isInDoubt,
   type DrillRecord,
 } from '../../../lib/orchestrator/backups/drills/records.js';
 import { drillDueMs, drillStatus, type Drilled } from '../../../lib/orchestrator/backups/drills/status.js';
@@ -36,6 +37,16 @@ describe("a volume's drill", () => {
     const [finding] = drillFindings(shown(blocked, 50), 50 * HOUR);
     assert.deepEqual([finding?.code, finding?.evidence[0]], ['drill-overdue', 'no space']);
     assert.equal(drillDueMs(subject(blocked)), 48.25 * HOUR);
+  });
+
+  it('that fails puts the backups between two proofs in doubt', () => {
+    const failed = drillEnded(PROVED, { kind: 'failure', message: 'damaged', backupMs: 3 }, 2 * HOUR);
+    const cured = drillEnded(failed, { kind: 'proof', backupMs: 4, restoreMs: 1 }, 3 * HOUR);
+    const rotten = drillEnded(PROVED, { kind: 'failure', message: 'damaged', backupMs: 1 }, 2 * HOUR);
+    assert.deepEqual(
+      [PROVED, failed, cured, rotten].map((one) => [1, 2, 3, 4].filter((ms) => isInDoubt(one, ms)).join('')),
+      ['', '234', '23', '1234'],
+    );
   });
 
   it('stays failed when the next one cannot run, and keeps its last proof in the metrics', () => {

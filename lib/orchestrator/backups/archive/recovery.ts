@@ -1,9 +1,10 @@
 // A recovery is a restore in which every instance gets the same base, and the archived files that follow it.
 import { TepuiError } from '../../../base/index.js';
-import { archiveName, type Archive, type StoredBackup } from '../../../restic/index.js';
+import { archiveName, type Archive, type Doubts, type StoredBackup } from '../../../restic/index.js';
 import type { api } from '../../../wire/index.js';
 import { volumesUnder } from '../../volumes/stored.js';
 import { instanceVolumeName, parseVolumeName } from '../../volumes/volume.js';
+import { drillDoubts } from '../drills/records.js';
 import type { BackupParts } from '../parts.js';
 import { invalid, type Selection } from '../restore/named.js';
 import { readArchives } from './read.js';
@@ -26,7 +27,8 @@ export async function selectRecovery(
     if (atMs === undefined) await drainSpools(parts, spoolingVolumes(parts, role, all));
     const archives = await readArchives(parts, role, all, backups);
     if (archives.length === 0) continue;
-    const bases = new Map(archives.map((one) => [one.name, chooseBase(one, given, atMs)]));
+    const doubts = drillDoubts(parts.replica.machine, role);
+    const bases = new Map(archives.map((one) => [one.name, chooseBase(one, given, atMs, doubts)]));
     const holders = new Set(
       all.flatMap((one) => (bases.has(archiveName(one)) ? parseVolumeName(one).name : [])),
     );
@@ -67,8 +69,9 @@ function inFirstInstance(volumeName: string): string {
   return ordinal === undefined ? name : instanceVolumeName({ name, ordinal: 0 }, path);
 }
 
-function chooseBase(archive: Archive, given: string, atMs: number | undefined): StoredBackup {
-  const base = atMs === undefined ? archive.latestRecovery() : archive.recoveryAt(atMs);
+function chooseBase(archive: Archive, given: string, atMs: number | undefined, doubts: Doubts): StoredBackup {
+  const base =
+    atMs === undefined ? archive.latestRecovery(Infinity, doubts) : archive.recoveryAt(atMs, doubts);
   if (base !== undefined) return base;
   if (atMs === undefined || archive.latestRecovery() === undefined)
     throw new TepuiError(

@@ -137,7 +137,12 @@ function judgeDrill({ backup, call }: Plan, attempt: Attempt, report: api.DrillR
     hostname,
     message: `on ${hostname}: ${why}`,
   });
-  const failure = (why: string): DrillOutcome => ({ kind: 'failure', output, message: why });
+  const failure = (why: string): DrillOutcome => ({
+    kind: 'failure',
+    output,
+    message: why,
+    backupMs: backup.timeMs,
+  });
   if (restoreMs > 0 && attempt.outcome === 'succeeded')
     return { kind: 'proof', backupMs: backup.timeMs, restoreMs };
   if (report.obstacle !== '') return obstacle(report.obstacle);

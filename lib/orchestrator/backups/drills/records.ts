@@ -1,4 +1,5 @@
 // What is stored about the drills of a volume, and how an attempt changes that.
+import type { Doubts } from '../../../restic/index.js';
 import type { Machine } from '../../../state/index.js';
 import { readRecord, readSettings } from '../records.js';
 
@@ -21,6 +22,8 @@ export interface DrillRecord {
   readonly proof?: (Proof & { readonly atMs: number }) | undefined;
   /** Of the drills since `proof`. */
   readonly failure?: (Failure & { readonly atMs: number; readonly count: number }) | undefined;
+  /** The proved backups before and after the last failures that are over. */
+  readonly failedBetweenMs?: readonly [number, number];
   /** Of the last attempt. */
   readonly obstacle?: (Obstacle & { readonly atMs: number }) | undefined;
 }
@@ -35,6 +38,8 @@ interface Failure {
   readonly kind: 'failure';
   readonly message: string;
   readonly output?: string;
+  /** Of the backup that was tried, which an earlier drill may have proved. */
+  readonly backupMs?: number;
 }
 
 /** It says nothing about the backup. */
@@ -49,6 +54,20 @@ export type DrillOutcome = Proof | Failure | Obstacle;
 
 export function drillKey({ role, name }: Pick<DrillRecord, 'role' | 'name'>): string {
   return `${DRILL_PREFIX}${role} ${name}`;
+}
+
+/** Whether the volume's backup of that time may have the damage that a drill has found. */
+export function isInDoubt(record: DrillRecord | undefined, backupMs: number): boolean {
+  const [fromMs = 0, untilMs = 0] = record?.failedBetweenMs ?? [];
+  if (fromMs < backupMs && backupMs < untilMs) return true;
+  return (
+    record?.failure !== undefined &&
+    (backupMs > (record.proof?.backupMs ?? 0) || backupMs === record.failure.backupMs)
+  );
+}
+
+export function drillDoubts(machine: Pick<Machine, 'store'>, role: string): Doubts {
+  return ({ name, timeMs }) => isInDoubt(readDrill(machine, drillKey({ role, name })), timeMs);
 }
 
 export function readDrill(machine: Pick<Machine, 'store'>, key: string): DrillRecord | undefined {
@@ -66,7 +85,13 @@ export function drillEnded(
   atMs: number,
 ): DrillRecord {
   const record = { ...rest, hasJustEnded: true as const };
-  if (outcome.kind === 'proof') return { ...record, proof: { ...outcome, atMs }, failure: undefined };
+  if (outcome.kind === 'proof')
+    return {
+      ...record,
+      ...(record.failure && { failedBetweenMs: [record.proof?.backupMs ?? 0, outcome.backupMs] as const }),
+      proof: { ...outcome, atMs },
+      failure: undefined,
+    };
   const message = outcome.message.slice(0, LONGEST_MESSAGE);
   if (outcome.kind === 'failure')
     return { ...record, failure: { ...outcome, message, atMs, count: (record.failure?.count ?? 0) + 1 } };

@@ -13,6 +13,7 @@ import { fellowHolders } from '../../volumes/core/move-groups.js';
 import { hasReachedSwap, isRestore, isUnderWay } from '../../volumes/core/move-records.js';
 import { lastMoveOf, moveWrite } from '../../volumes/stored.js';
 import { selectRecovery } from '../archive/recovery.js';
+import { drillDoubts } from '../drills/records.js';
 import type { BackupParts } from '../parts.js';
 import { ARCHIVES_LEVEL, BACKUPS_LEVEL, readHistory, volumeKey } from '../records.js';
 import { DumpReaders } from './dumps.js';
@@ -123,7 +124,18 @@ function plan(
       access,
       [...roles].map(([name, role]) => ({ name, role })),
     );
-  return { units, warnings: [...new Set(planners.flatMap(({ warnings }) => warnings))] };
+  const doubts = units.flatMap((unit) => drillWarnings(replica, unit));
+  return { units, warnings: [...new Set([...planners.flatMap(({ warnings }) => warnings), ...doubts])] };
+}
+
+function drillWarnings({ machine }: BackupParts['replica'], { role, holders }: RestoreUnit): string[] {
+  return holders
+    .flatMap(({ volumes }) => volumes.flatMap(({ backup }) => backup ?? []))
+    .filter((one) => (one.replay ? one.replay.isInDoubt : drillDoubts(machine, role)(one)))
+    .map(
+      ({ id }) =>
+        `backup ${id.slice(0, 8)} may be damaged, since a drill of its volume has failed. Try it with --as first, or choose an earlier time with --at`,
+    );
 }
 
 function restoredFiles({ role, holders }: RestoreUnit): OwnFiles[] {
