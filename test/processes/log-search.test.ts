@@ -7,7 +7,7 @@ import {
   cliEnv,
   numbers,
   printedLines,
-  runCli,
+  runCli, runCliOnTerminal,
   searchAll,
   teamToken,
 } from '../support/log-search.js';
@@ -117,7 +117,26 @@ describe('searching logs without history', function () {
     assert.deepEqual((await searchAll(cluster.operator(blue), { text: 'x' })).gaps, []);
   });
 
+  it('keeps gaps out of the JSON of a command that has only the flags of 0.3.0', async () => {
+    const { stdout, stderr } = await logs(red, 'flood', '--since', '1h', '--json');
+    assert.match(stderr, /rotation may have deleted/);
+    assert.equal(stdout.includes('"missing"'), false);
+  });
+
+  it('says on a terminal that earlier tasks have output', async () => {
+    const hint = async (): Promise<string> => (await runCliOnTerminal(cluster, red, 'logs', 'twice')).stderr;
+    await deploy('twice', 'red', 'echo first', 'first');
+    assert.equal(await hint(), '');
+    await deploy('twice', 'red', 'echo second', 'second');
+    await cluster.waitFor('the hint', async () => (await hint()).includes('`tepui logs twice --since 1d`'));
+    assert.deepEqual(await logs(red, 'twice'), { code: 0, stdout: 'second\n', stderr: '' });
+    assert.deepEqual(printedLines((await logs(red, 'twice', '--since', '1d')).stdout), ['first', 'second']);
+  });
+
   it('refuses bad input with one error', async () => {
+const system = await logs(cluster.bootstrap.token, '--system');
+assert.match(system.stderr, /tepui install history/);
+assert.deepEqual([system.code, /upgrade/.test(system.stderr)], [2, false]);
     for (const [args, error] of [
       [['web', '--until', '1m', '-f'], /cannot be combined/],
       [['web', '--grep', 'a\nb'], /line break/],

@@ -38,18 +38,26 @@ export function cliEnv(cluster: SecuredCluster, token: string): Record<string, s
 }
 
 /** In this process, which is cheaper. */
-export async function runCli(cluster: SecuredCluster, token: string, ...args: string[]): Promise<Ending> {
+export function runCli(cluster: SecuredCluster, token: string, ...args: string[]): Promise<Ending> {
+  return run(cliEnv(cluster, token), args, false);
+}
+
+export function runCliOnTerminal(cluster: SecuredCluster, token: string, ...args: string[]): Promise<Ending> {
+  return run(cliEnv(cluster, token), args, true);
+}
+
+async function run(env: Record<string, string>, args: string[], isTerminal: boolean): Promise<Ending> {
   let [stdout, stderr] = ['', ''];
   const out = (data: string | Uint8Array): void => void (stdout += Buffer.from(data).toString());
   const err = (data: string | Uint8Array): void => void (stderr += Buffer.from(data).toString());
-  const terminals = { out: false, err: false };
+  const terminals = { out: isTerminal, err: isTerminal };
   const code = await main(args, {
     ...io,
     out,
     outBytes: out,
     err,
     errBytes: err,
-    env: cliEnv(cluster, token),
+    env,
     terminals,
   });
   return { code, stdout, stderr };

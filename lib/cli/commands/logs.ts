@@ -6,6 +6,7 @@ import { addClientFlags, wholeNumber, type Context, type Run } from '../context.
 import { spanFlags } from '../durations.js';
 import { EXIT } from '../exit.js';
 import { FRAMEWORK_FLAG, isActive } from '../find-task.js';
+import { earlierTasksHint } from '../logs/earlier.js';
 import { LogPrinter } from '../logs/printer.js';
 import { findLogTarget, sourceOf, type LogTarget } from '../logs/target.js';
 import { printable } from '../table.js';
@@ -78,9 +79,7 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
       if (target instanceof TepuiError || (isSearch(flags) && flags.previous !== true))
         return search(context, operator, name, target, { ...options, signal });
       if (target.kind === 'workload')
-        return print(context, name, operator.logs.of(name, { ...options, signal }), () =>
-          lastFailure(operator, name),
-        );
+        return printCurrent(context, operator, name, { ...options, signal });
       const tasks = target.kind === 'tasks' ? target.tasks : [target.task];
       if (target.kind === 'tasks' || needsLines)
         return print(
@@ -111,6 +110,22 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
       return EXIT.done;
     }),
   );
+}
+
+/** The present tasks of a service, job or group. On a terminal, it says if earlier tasks have output too. */
+async function printCurrent(context: Context<MergeFlags>, operator: Operator, name: string, options: SearchOptions): Promise<number> {
+  const { io, json, flags } = context;
+  const shown = new Set<string>();
+  async function* events(): AsyncGenerator<SearchEvent, void> {
+    for await (const event of operator.logs.of(name, options)) {
+      if (event.kind === 'sources') for (const { taskId } of event.sources) shown.add(taskId);
+      yield event;
+    }
+  }
+  const code = await print(context, name, events(), () => lastFailure(operator, name));
+  const isRead = io.terminals?.out === true && io.terminals.err && !json && options.signal?.aborted !== true;
+  if (isRead && flags.follow !== true && flags.previous !== true) io.err(await earlierTasksHint(operator, name, shown));
+  return code;
 }
 
 function isSearch({ since, until, grep }: MergeFlags): boolean {
@@ -183,11 +198,11 @@ async function print(
   failure?: () => Promise<string | undefined>,
 ): Promise<number> {
   const { flags } = context;
-  // The released JSON of one task has only the text of its stdout.
+  // With the flags of 0.3.0 alone, each line of JSON is output, and of one task it has only the text of its stdout.
   const hasAllFields = context.json && (flags.until ?? flags.grep) !== undefined;
   const printer = new LogPrinter(context.io, name, {
     ...flags,
-    showsMissing: isSearch(flags),
+    showsMissing: hasAllFields,
     ...(hasAllFields && { prefix: true }),
   });
   try {
