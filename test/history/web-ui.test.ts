@@ -113,7 +113,19 @@ describe('the web UI on the morning after', () => {
     await tab.assertAccessible();
   });
 
-  it('says that the store of metrics is down, and still shows the logs', async () => {
+  it('gives each subject a colour of its own in all charts', async () => {
+await tab.go('history');
+await tab.shows('CPUs by host');
+const pairs: string[][] = [];
+for (const item of await tab.main.locator('.history-chart .legend li').all())
+  pairs.push([(await item.innerText()).split(' ')[0]!, (await item.getAttribute('class'))!]);
+const subjects = new Set(pairs.map(([name]) => name)).size;
+assert.ok(subjects >= 3);
+assert.equal(new Set(pairs.map(String)).size, subjects);
+assert.equal(new Set(pairs.map(([, colour]) => colour)).size, subjects);
+});
+
+it('says that the store of metrics is down, and still shows the logs', async () => {
     await stores.metrics[0]!.kill();
     await tab.go('projects/shop/history?range=30d');
     await tab.shows(stores.metrics[0]!.client.host);

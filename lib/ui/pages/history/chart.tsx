@@ -6,6 +6,13 @@ import { TimeAxis, pointedMs, shareOf, type AxisProps } from './time-axis.js';
 
 /** The drawing is stretched from a square of this side. */
 const SIDE = 1000;
+const PALETTE_COLORS = 8;
+const GOLDEN_ANGLE = 137.5;
+
+/** Beyond the palette, hues are far apart, and stronger than the palette's. */
+function paint(color: number) {
+  return color < PALETTE_COLORS ? { class: `color-${color}` } : { style: { '--fill': `oklch(56% 0.2 ${color * GOLDEN_ANGLE})` } };
+}
 
 /** The parts of a line between the steps that have no sample. */
 function runsOf({ points }: ChartLine, stepMs: number): ChartLine['points'][] {
@@ -21,7 +28,7 @@ export function HistoryChart({
   const pointed = useStore(pointedMs);
   const top = Math.max(...lines.map(highestValue));
   const subjects = lines.filter(({ isGuide }) => !isGuide).length;
-  const classOf = (i: number): string => (i < subjects ? `color-${i}` : `guide guide-${i - subjects}`);
+  const look = (i: number) => (i < subjects ? paint(lines[i]!.color) : { class: `guide guide-${i - subjects}` });
   const within = ({ points }: ChartLine, span: Span) =>
     points.filter(([ms]) => ms + stepMs > span.since_ms && ms <= span.until_ms);
   const reading = (line: ChartLine): string => {
@@ -29,7 +36,7 @@ export function HistoryChart({
       line,
       pointed === null ? (selected ?? shown) : { since_ms: pointed, until_ms: pointed },
     );
-    return points.length === 0 ? '–' : format(highestValue({ ...line, points }));
+    return points.length === 0 ? '–' : format(highestValue({ points }));
   };
   const x = (ms: number): number => Math.round(shareOf(ms, shown) * SIDE);
   const y = (value: number): number => Math.round((1 - value / (top || 1)) * SIDE);
@@ -53,7 +60,7 @@ export function HistoryChart({
       <TimeAxis {...axis} label={`${title} over time`}>
         <svg viewBox={`0 0 ${SIDE} ${SIDE}`} preserveAspectRatio="none" aria-hidden="true">
           {lines.map((line, i) => (
-            <g class={classOf(i)}>
+            <g {...look(i)}>
               {runsOf({ ...line, points: within(line, shown) }, stepMs).map((run) =>
                 draw(run, subjects === 1 && i === 0),
               )}
@@ -63,7 +70,7 @@ export function HistoryChart({
       </TimeAxis>
       <ul class="legend" title="The highest values of the span">
         {lines.map((line, i) => (
-          <li class={classOf(i)}>
+          <li {...look(i)}>
             <span class="muted">
               {line.label} <strong>{reading(line)}</strong>
             </span>

@@ -23,6 +23,8 @@ interface ChartPlan {
 export interface ChartLine {
   readonly label: string;
   readonly isGuide: boolean;
+/** The number of its subject, which is the same in all charts of a page. */
+readonly color: number;
   /** Each is the start of a step. */
   readonly points: readonly (readonly [timeMs: number, value: number])[];
 }
@@ -113,20 +115,21 @@ function sourcesOf({ kind, name }: Subject): Source[] {
   }
 }
 
-export function highestValue({ points }: ChartLine): number {
+export function highestValue({ points }: Pick<ChartLine, 'points'>): number {
   return Math.max(0, ...points.map(([, value]) => value));
 }
 
 function chartOf(
   { title, metric, format, peak, guides = {} }: ChartPlan,
   reply: api.QuerySeriesReply,
-): ChartData {
-  const linesOf = (wanted: string, label?: string): ChartLine[] =>
+colorOf: (subject: string) => number): ChartData {
+  const linesOf = (wanted: string, label?: string): (Omit<ChartLine, 'color'> & { subject: string })[] =>
     reply.series
       .filter((one) => one.metric === wanted)
       .map((one) => ({
         label: label ?? (one.route || one.name),
-        isGuide: wanted !== metric,
+        subject: one.route || one.name,
+isGuide: wanted !== metric,
         points: one.points.map((point) => [point.time_ms, peak === true ? point.peak : point.mean]),
       }));
   const all = linesOf(metric, Object.keys(guides).length > 0 ? 'used' : undefined);
@@ -134,7 +137,7 @@ function chartOf(
   const lines = [
     ...largest.sort((a, b) => a.label.localeCompare(b.label)),
     ...Object.entries(guides).flatMap(([name, label]) => linesOf(name, label)),
-  ];
+].map(({ subject, ...line }) => ({ ...line, color: colorOf(subject) }));
   return { title, format, stepMs: reply.step_ms, lines, omitted: all.length - largest.length };
 }
 
@@ -142,6 +145,11 @@ function chartOf(
 export async function findCharts(subject: Subject, span: Span, signal: AbortSignal): Promise<FoundCharts> {
   const charts: ChartData[] = [];
   const gaps: string[] = [];
+const colors = new Map<string, number>();
+const colorOf = (name: string): number => {
+if (!colors.has(name)) colors.set(name, colors.size);
+return colors.get(name)!;
+};
   for (const [request, plans] of sourcesOf(subject)) {
     const metrics = plans.flatMap(({ metric, guides = {} }) => [metric, ...Object.keys(guides)]);
     try {
@@ -151,7 +159,7 @@ export async function findCharts(subject: Subject, span: Span, signal: AbortSign
         signal,
       );
       if (!reply.enabled) return { enabled: false, charts: [], gaps: [] };
-      charts.push(...plans.map((plan) => chartOf(plan, reply)).filter(({ lines }) => lines.length > 0));
+      charts.push(...plans.map((plan) => chartOf(plan, reply, colorOf)).filter(({ lines }) => lines.length > 0));
       gaps.push(...reply.gaps);
     } catch (thrown) {
       const error = asApiError(thrown);
