@@ -1,10 +1,11 @@
 // Services and jobs that keep meeting their limits, from what all agents report.
 import type { Access } from '../../auth/index.js';
-import { formatDuration, index, shellWord } from '../../base/index.js';
+import { formatDuration, index } from '../../base/index.js';
 import { ServiceRecords, desiredJob, type World } from '../../orchestrator/index.js';
 import type { WorkloadShortages } from '../shortages.js';
 import { argument, listed } from '../words.js';
 import type { Finding } from './finding.js';
+import { packageRemedy } from './package-limits.js';
 
 type Reported = WorkloadShortages['limits'][number];
 
@@ -69,11 +70,9 @@ function limitFinding(
     identity: JSON.stringify([kind, name, sidecar]),
     summary: `The ${sidecar && `sidecar ${sidecar} of `}${kind} ${name} keeps meeting its ${noun} limit of ${limit}${unit && ' MB'}`,
     evidence,
-    remedy:
-      installed === undefined
-        ? `Raise ${key} in its spec, for example to ${advised}, and apply the spec again.${inCompose}`
-        : `Raise the package's parameter for ${noun} with \`tepui upgrade ${shellWord(installed)} --set KEY=VALUE\`. \`tepui catalog show PACKAGE\` lists the parameters.`,
+    remedy: `Raise ${key} in its spec, for example to ${advised}, and apply the spec again.${inCompose}`,
     command: `tepui ${kind}s show ${argument(name)}`,
+    ...(installed !== undefined && packageRemedy(world, installed, role, { name, resource, reserved: container![resource] })),
   };
 }
 

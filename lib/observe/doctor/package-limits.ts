@@ -1,0 +1,53 @@
+// Which parameter of an installed package raises a limit.
+import { ServiceRecords, splitOwner, type World } from '../../orchestrator/index.js';
+import { argument } from '../words.js';
+
+interface Container {
+  /** Of its service or job. */
+  readonly name: string;
+  readonly resource: 'mem' | 'cpus';
+  readonly reserved: number;
+}
+
+type Params = Readonly<Record<string, unknown>>;
+
+/**
+ * `KEY=VALUE`, with twice the present value. The masters do not have the package, so this goes by the names of its
+ * parameters: one that equals the reservation, or else a JVM's heap.
+ */
+export function largerSetting(params: Params, { name, resource, reserved }: Container): string | undefined {
+  const own = `${name.split('/').at(-1)}${resource}`;
+  const keys = Object.keys(params).filter((key) => /^\w+$/.test(key) && params[key] === reserved);
+  const hasHeap = resource === 'mem' && typeof params['heap'] === 'number' && params['heap'] < reserved;
+  const key = keys.find((one) => one.toLowerCase() === own) ?? keys.find((one) => one === resource) ?? (hasHeap ? 'heap' : undefined);
+  return key && `${key}=${2 * Number(params[key])}`;
+}
+
+export function packageRemedy(world: World, installation: string, role: string, container: Container): { remedy: string; command: string } {
+  const setting = largerSetting(recordedParams(world, installation, role), container);
+  return setting === undefined
+    ? {
+        remedy: 'Its package sets this limit. Raise a parameter that sizes it with `tepui upgrade`, or give it less work.',
+        command: `tepui catalog status ${argument(installation)}`,
+      }
+    : {
+        remedy: "Raise the package's parameter with the command, which restarts the instances.",
+        command: `tepui upgrade ${argument(installation)} --set ${setting}`,
+      };
+}
+
+/** The installation's first service has the record. Whoever applies a service can write any text there. */
+function recordedParams(world: World, installation: string, role: string): Params {
+  for (const { kind, name } of world.owners().map(splitOwner)) {
+    if (kind !== 'service' || !name.startsWith(`${installation}/`)) continue;
+    const desired = new ServiceRecords(world, name).desired();
+    const record = desired?.spec.annotations['tepui.package'];
+    if (record === undefined || desired?.manager !== `package:${installation}` || desired.spec.role !== role) continue;
+    try {
+      return { ...(JSON.parse(record) as { params?: Params }).params };
+    } catch {
+      return {};
+    }
+  }
+  return {};
+}
