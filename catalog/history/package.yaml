@@ -116,6 +116,8 @@ services:
           - -retentionPeriod=${{ params.metricsDays }}d
           - '-memory.allowedBytes=${{ params.mem | divided_by: 2 | floor }}MiB'
           - -dedup.minScrapeInterval=1ms
+          # With the default of 100 MB, a small volume would count as full from the start.
+          - '-storage.minFreeDiskSpaceBytes=${{ params.metricsDisk | divided_by: 10 | floor | at_most: 100 }}MiB'
           - -loggerLevel=ERROR
 
 commands:

@@ -16,6 +16,14 @@ interface Queue {
   isDropping: boolean;
 }
 
+/** The samples of one instant. */
+interface SampleBatch {
+  readonly timeMs: number;
+  readonly text: string;
+  /** The part of `text` that a throttled store gets in any case. */
+  readonly essential?: string;
+}
+
 interface Ports {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -33,7 +41,7 @@ export class SampleSender {
   }
 
   /** Without a batch, it only sends what is due. Never rejects. */
-  async send(batch: string = ''): Promise<void> {
+  async send(batch?: SampleBatch): Promise<void> {
     const before = this.queues;
     this.queues = new Map();
     await Promise.all(
@@ -46,7 +54,8 @@ export class SampleSender {
           isDropping: false,
         };
         this.queues.set(store.id, queue);
-        if (batch !== '') queue.waiting.push(batch);
+        const text = batch && (batch.timeMs % (store.state.sampleEveryMs ?? 1) === 0 ? batch.text : batch.essential);
+if (text) queue.waiting.push(text);
         this.trim(store, queue);
         if (!queue.isSending) await this.drain(store, queue);
       }),

@@ -5,12 +5,16 @@ import { quiet } from '../support/quiet.js';
 import { TestStore } from './support/stores.js';
 
 describe('the sender of samples', () => {
-  const startMs = Date.now() - 60_000;
+  const startMs = Math.floor(Date.now() / 1000) * 1000 - 60_000;
   let store: TestStore;
   let sender: SampleSender;
 
-  const send = (cpus: number) =>
-    sender.send(formatSamples('host', { host: 'a "b"\\' }, { cpus }, startMs + cpus));
+  function send(cpus: number, isEssential: boolean = false): Promise<void> {
+const timeMs = startMs + cpus;
+const text = formatSamples('host', { host: 'a "b"\\' }, { cpus }, timeMs);
+return sender.send({ timeMs, text, ...(isEssential && { essential: text }) });
+}
+
   async function stored(): Promise<number[]> {
     await store.flush();
     const body = await store.client.read('/api/v1/export', { 'match[]': sampleName('host', 'cpus') });
@@ -33,7 +37,13 @@ describe('the sender of samples', () => {
     assert.deepEqual(await stored(), [1, 2, 2, 3]);
   });
 
-  it('keeps the newest six hours for a full store', async () => {
+  it('gives a throttled store fewer samples, and all essential ones', async () => {
+store.client.state = { sampleEveryMs: 4 };
+for (let i = 1; i <= 9; i++) await send(i, i === 5);
+assert.deepEqual(await stored(), [4, 5, 8]);
+});
+
+it('keeps the newest six hours for a full store', async () => {
     store.client.state = { isFull: true };
     for (let i = 1; i <= 730; i++) await send(i);
     store.client.state = {};

@@ -205,6 +205,11 @@ describe('searching logs and events with history', () => {
     assert.equal((await runCli(cluster, blue, ...args)).stdout, '');
   });
 
+  it("does not take a master's older log lines for the beginning of the events", async () => {
+    const reply = await cluster.admin.invoke(diagnosticsService.methods.timeline, { since_ms: 1 });
+    assert.ok(reply.complete_since_ms > pastMs);
+  });
+
   it("shows events of weeks ago once, and only the team's own", async () => {
     const events = ['red', 'blue', 'red'].map((role) => ({
       timeMs: pastMs,

@@ -76,15 +76,16 @@ export class UsageRecorder {
   record(round: Round): void {
     const { host } = this;
     for (const task of round.tasks) this.activityOf(task.workload).tasks.push(task);
-    const texts = [
+    const activities = [...this.activities.values()];
+const format = (one: Activity): string => formatSamples('workload', { host, ...one.workload }, workloadValues(one), round.timeMs);
+const texts = [
       formatSamples('host', { host }, this.hostValues(round), round.timeMs),
-      ...Array.from(this.activities.values(), (one) =>
-        formatSamples('workload', { host, ...one.workload }, workloadValues(one), round.timeMs),
-      ),
+      ...activities.map(format),
       ...this.volumeSamples(round),
     ];
     this.activities.clear();
-    void this.sender.send(texts.join(''));
+    const killed = activities.filter(({ kills }) => kills > 0);
+void this.sender.send({ timeMs: round.timeMs, text: texts.join(''), essential: killed.map(format).join('') });
   }
 
   close(): void {

@@ -2,6 +2,7 @@ import type { Access, Target } from '../../auth/index.js';
 import { HISTORY_SERVERS_SECRET, formatSize } from '../../base/index.js';
 import { ownerKey, type SourceFields, type Store } from '../../history/index.js';
 import { ServiceRecords } from '../../orchestrator/index.js';
+import { FULL_FROM } from '../history/budget.js';
 import { hasSpareHost } from '../history/replacement.js';
 import type { ObservedMaster } from '../source.js';
 import { argument } from '../words.js';
@@ -10,6 +11,9 @@ import type { Host } from './hosts.js';
 
 const DROPS =
   '_time:15m dropped:* | stats by (source, kind, name, frameworkId, targets) sum(dropped) lines | limit 200';
+
+/** A full volume that grows by this factor is no longer throttled. */
+const GROWTH = 3;
 
 type Drop = SourceFields & { readonly lines: string };
 
@@ -76,16 +80,23 @@ function storeFindings({ id, kind, host, state }: Store, installation: string | 
         command: installation ? `tepui catalog status ${installation}` : '',
       },
     ];
-  if (state.isFull !== true) return [];
+  const { isFull = false, sampleEveryMs = 0, usedBytes = 0, capacityBytes = Infinity } = state;
+  if (!isFull && sampleEveryMs === 0) return [];
+  // A store also stops by itself, when its file system has no room.
+  const needsVolume = installation !== undefined && (!isFull || usedBytes >= capacityBytes * FULL_FROM);
+  const advisedMb = Math.ceil((Math.max(capacityBytes, usedBytes) * GROWTH) / 2 ** 20);
   return [
     {
       ...about,
       code: 'history-full',
-      summary: `The ${kind} store on ${host} is full, and takes nothing new`,
-      evidence: [`it holds ${formatSize(state.usedBytes ?? 0)}`],
-      remedy:
-        'It resumes by itself when old data expires. To resume now, give it more disk or a shorter retention.',
-      command: installation ? `tepui upgrade ${installation} --set ${kind}Disk=SIZE` : '',
+      summary: isFull
+        ? `The ${kind} store on ${host} is full, and takes nothing new`
+        : `The ${kind} store on ${host} is filling, so it takes samples only every ${sampleEveryMs / 60_000} minutes`,
+      evidence: [`it holds ${formatSize(usedBytes)}${installation ? ` in a volume of ${formatSize(capacityBytes)}` : ''}`],
+      remedy: needsVolume
+        ? `Give it a larger volume with the command, which keeps its data. A lower \`${kind}Days\` frees space only ${kind === 'logs' ? 'a day' : 'a month'} at a time.`
+        : 'Free some disk on its host. It then resumes by itself.',
+      command: needsVolume ? `tepui upgrade ${installation} --set ${kind}Disk=${advisedMb}M` : '',
     },
   ];
 }

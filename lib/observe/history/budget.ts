@@ -10,10 +10,21 @@ export interface Capacity {
 const THROTTLE_FROM = 0.4;
 const RATIONED = 0.3;
 /** The rest is for merges. */
-const FULL_FROM = 0.8;
+export const FULL_FROM = 0.8;
 /** The agents together need at least this long to fill what is left, which is several probes. */
 const FILL_SECONDS = 30;
 const DAY_SECONDS = 86_400;
+
+/** A store of metrics frees space only a month at a time, so it gets fewer samples long before it is full. */
+const THINNING = [
+  { from: 0.65, everyMs: 600_000 },
+  { from: 0.5, everyMs: 120_000 },
+] as const;
+
+/** Undefined while the store takes every sample. */
+export function sampleIntervalMs({ bytes }: Capacity, usedBytes: number): number | undefined {
+  return THINNING.find(({ from }) => usedBytes >= bytes * from)?.everyMs;
+}
 
 export function isRationed({ bytes }: Capacity, usedBytes: number): boolean {
   return usedBytes >= bytes * THROTTLE_FROM;

@@ -24,7 +24,7 @@ export async function installedStores(
   records: ServiceRecords,
   secrets: SecretStore,
 ): Promise<LocatedStore[]> {
-  const { spec } = records.desired()!;
+  const { spec, createdMs } = records.desired()!;
   const slots = records.slots().filter(({ ordinal }) => ordinal < Number(spec.instances));
   const read = async (name: string = ''): Promise<string> => (await secrets.valueOf(name)).toString();
   const credentials = {
@@ -41,7 +41,8 @@ export async function installedStores(
         kind,
         host,
         url: `https://${ip.includes(':') ? `[${ip}]` : ip}:${ports['https']}/victoria-${kind}`,
-        ...credentials,
+        installedMs: createdMs,
+...credentials,
       },
       capacity: {
         bytes: (spec.volumes.find(({ path }) => path === kind)?.size ?? 0) * 2 ** 20,

@@ -31,7 +31,7 @@ export async function searchLogs(
     });
   else if (kind === 'system' && !history)
     throw new TepuiError(
-      'UNSUPPORTED',
+      'USAGE',
       'only the package history collects the logs of masters and agents: run `tepui install history`, or `tepui debug` for their newest lines',
     );
   if (
@@ -47,9 +47,13 @@ export async function searchLogs(
   const agents = new AgentSearch(source, search);
   const gaps = (isStored: boolean): api.LogGap[] => {
     // The stores have what rotation has deleted, or else say that they lack it.
-    const all = [...search.gaps, ...agents.gaps(isStored)].filter(
-      ({ cause }) => !isStored || cause !== 'rotation',
-    );
+    const isKept = isStored && stores.some(({ address }) => (address.installedMs ?? 0) <= search.concernsMs);
+    const all = [...search.gaps, ...agents.gaps(isStored)].filter(({ cause }) => !isStored || cause !== 'rotation');
+    if (isStored && !isKept && agents.gaps(false).some(({ cause }) => cause === 'rotation' || cause === 'retention'))
+      all.push({
+        cause: 'retention',
+        message: `history was installed at ${new Date(stores[0]!.address.installedMs!).toISOString()}, so it lacks what the agents had deleted by then`,
+      });
     return [...new Map(all.map((gap) => [gap.message, gap])).values()];
   };
   if (request.list_tasks === true && kind === 'output') {
@@ -81,7 +85,7 @@ async function askStores<T>(
   const { signal, gaps, access } = search;
   const all = await Promise.allSettled(
     stores.map((store) =>
-      Promise.all([ask(store, search), search.isFirstPage ? historyStartMs(store, signal) : 0]),
+      Promise.all([ask(store, search), search.isFirstPage ? historyStartMs(store, 'lines', signal) : 0]),
     ),
   );
   for (const [i, one] of all.entries())

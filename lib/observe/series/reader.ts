@@ -49,13 +49,14 @@ export class SeriesReader {
   }
 
   async read(): Promise<api.QuerySeriesReply> {
-    const { metrics, points, kind } = this.request;
+    const { metrics, kind } = this.request;
     for (const store of this.stores) {
       if (store.state.problem !== undefined && this.stores.size > 1) this.giveUp(store);
       else if (store.state.isFull)
         this.gaps.add(`the metrics store on ${store.host} is full, and takes no new samples`);
     }
-    const subjects = new Map<SampleSource, Subject[]>();
+    const points = this.usefulPoints();
+const subjects = new Map<SampleSource, Subject[]>();
     for (const { source } of metrics)
       if (!subjects.has(source)) subjects.set(source, await this.list(source));
     const count = metrics.reduce((sum, { source }) => sum + subjects.get(source)!.length, 0);
@@ -106,7 +107,16 @@ export class SeriesReader {
       .map((key) => subjects.get(key)!);
   }
 
-  private async readBatch(
+  /** While all stores are throttled, shorter steps would be empty, and look like an outage. */
+private usefulPoints(): number {
+  const { points, sinceMs, untilMs } = this.request;
+  const everyMs = Math.min(...Array.from(this.stores, ({ state }) => state.sampleEveryMs ?? 0));
+  if (everyMs === 0 || this.stores.size === 0) return points;
+  this.gaps.add(`the metrics stores are short of disk, so recent samples are ${everyMs / 60_000} minutes apart and can miss a peak; see \`tepui doctor\``);
+  return Math.min(points, Math.floor((untilMs - sinceMs) / everyMs));
+}
+
+private async readBatch(
     metric: Metric,
     batch: readonly Subject[],
     { sinceMs, untilMs, stepMs }: Steps,

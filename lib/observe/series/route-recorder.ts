@@ -67,7 +67,7 @@ export class RouteRecorder {
       };
       return formatSamples('route', JSON.parse(key) as SampleLabels, values, timeMs);
     });
-    void this.sender.send(texts.join(''));
+    void this.sender.send({ timeMs, text: texts.join('') });
   }
 
   private async count(): Promise<Map<string, Counts>> {
