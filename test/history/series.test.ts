@@ -197,6 +197,7 @@ describe('series of metrics in two stores', () => {
     for (const request of [
       { kind: 'constructor' },
       { metrics: ['up'] },
+      { kind: 'project', metrics: ['memory_limit_bytes'] },
       { metrics: [] },
       { since_ms: 1 },
       { since_ms: endMs },

@@ -56,7 +56,7 @@ export class SeriesReader {
         this.gaps.add(`the metrics store on ${store.host} is full, and takes no new samples`);
     }
     const points = this.usefulPoints();
-const subjects = new Map<SampleSource, Subject[]>();
+    const subjects = new Map<SampleSource, Subject[]>();
     for (const { source } of metrics)
       if (!subjects.has(source)) subjects.set(source, await this.list(source));
     const count = metrics.reduce((sum, { source }) => sum + subjects.get(source)!.length, 0);
@@ -108,15 +108,17 @@ const subjects = new Map<SampleSource, Subject[]>();
   }
 
   /** While all stores are throttled, shorter steps would be empty, and look like an outage. */
-private usefulPoints(): number {
-  const { points, sinceMs, untilMs } = this.request;
-  const everyMs = Math.min(...Array.from(this.stores, ({ state }) => state.sampleEveryMs ?? 0));
-  if (everyMs === 0 || this.stores.size === 0) return points;
-  this.gaps.add(`the metrics stores are short of disk, so recent samples are ${everyMs / 60_000} minutes apart and can miss a peak; see \`tepui doctor\``);
-  return Math.min(points, Math.floor((untilMs - sinceMs) / everyMs));
-}
+  private usefulPoints(): number {
+    const { points, sinceMs, untilMs } = this.request;
+    const everyMs = Math.min(...Array.from(this.stores, ({ state }) => state.sampleEveryMs ?? 0));
+    if (everyMs === 0 || this.stores.size === 0) return points;
+    this.gaps.add(
+      `the metrics stores are short of disk, so recent samples are ${everyMs / 60_000} minutes apart and can miss a peak; see \`tepui doctor\``,
+    );
+    return Math.min(points, Math.floor((untilMs - sinceMs) / everyMs));
+  }
 
-private async readBatch(
+  private async readBatch(
     metric: Metric,
     batch: readonly Subject[],
     { sinceMs, untilMs, stepMs }: Steps,

@@ -42,7 +42,8 @@ const METRICS: Readonly<Record<Kind, readonly Metric[]>> = {
   host: metrics('host', 'each', [...USE, ...DISK, 'cpus_total', 'memory_total_bytes']),
   service: [...WORKLOAD, ...TRAFFIC],
   job: WORKLOAD,
-  project: [...WORKLOAD, ...TRAFFIC],
+  // Some services have no limit, so the sum of the others' would be no limit of the project.
+  project: [...WORKLOAD.filter(({ name }) => name !== 'memory_limit_bytes'), ...TRAFFIC],
   volume: metrics('volume', 'each', DISK),
   route: TRAFFIC,
 };

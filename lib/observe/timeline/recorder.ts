@@ -31,6 +31,7 @@ export class Recorder {
   /** Returns what stops it. */
   start(): () => void {
     const { replica, clock } = this.context;
+    this.prime();
     return replica.listen({
       changed: (event) => this.changed(event),
       leadership: (view) => this.leadership(view),
@@ -38,8 +39,17 @@ export class Recorder {
       reset: () => {
         this.history = new History(clock.wallMs());
         [this.cluster, this.workloads] = [new ClusterEvents(), new WorkloadEvents()];
+        this.prime();
       },
     });
+  }
+
+  private prime(): void {
+    try {
+      this.workloads.prime(this.context.replica.machine);
+    } catch (err) {
+      this.context.logger.warn({ err }, 'events may be missing from the timeline');
+    }
   }
 
   private changed(event: StateEvent): void {

@@ -23,7 +23,7 @@ import { eventOf, type Event, type Happening, type Subject } from './event.js';
 type Statement = readonly [topic: string, happening: Happening, timeMs: number];
 
 type Main = Desired<{ readonly role: string; readonly instances?: number | string }> &
-  Partial<Pick<DesiredService, 'cause' | 'promoted' | 'rollback' | 'stopped'>>;
+  Partial<Pick<DesiredService, 'cause' | 'maintenance' | 'promoted' | 'rollback' | 'stopped'>>;
 
 const TELLING_KEY = /^(service\/[^#]+(#status|#waiting)?|job\/[^#]+(#waiting)?)$/;
 
@@ -35,6 +35,12 @@ export class WorkloadEvents {
   /** The keys of the moves and restores that were last seen under way. */
   private readonly moving = new Set<string>();
   private readonly declined = new Set<string>();
+
+  /** Notes what the records of services say now, so that the first change after a master's start is seen as one. */
+  prime(machine: Machine): void {
+    for (const { key } of machine.store.list(NAMESPACE, 'service/'))
+      if (!key.includes('#')) this.changed(machine, key);
+  }
 
   changed(machine: Machine, key: string): Event[] {
     if (key.includes('#copies/'))
@@ -60,10 +66,11 @@ export class WorkloadEvents {
     this.said.set(key, new Map(statements.map(([topic, happening]) => [topic, happening.join()])));
     return (
       statements
-        // The first number that is seen is no change.
+        // The first state that is seen is no change.
         .filter(
           ([topic, happening]) =>
-            before?.get(topic) !== happening.join() && (before !== undefined || topic !== 'instances'),
+            before?.get(topic) !== happening.join() &&
+            (before !== undefined || !['instances', 'maintenance'].includes(topic)),
         )
         .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, machine.revision))
     );
@@ -160,6 +167,13 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   if (main.stopped !== undefined) statements.push(['instances', ['stopped', ''], main.stopped.sinceMs]);
   else if (instances !== undefined)
     statements.push(['instances', ['scaled', `instances: ${instances}`], nowMs]);
+  statements.push([
+    'maintenance',
+    main.maintenance
+      ? ['maintenance-on', 'its routes show the maintenance page']
+      : ['maintenance-off', 'its routes serve again'],
+    nowMs,
+  ]);
   if (main.promoted === true) statements.push(['promoted', ['promoted', `version ${main.version}`], nowMs]);
   if (main.deleted === true) statements.push(['deleted', ['deleting', 'its tasks are being stopped'], nowMs]);
   return statements;

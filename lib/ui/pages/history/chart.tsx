@@ -11,7 +11,9 @@ const GOLDEN_ANGLE = 137.5;
 
 /** Beyond the palette, hues are far apart, and stronger than the palette's. */
 function paint(color: number) {
-  return color < PALETTE_COLORS ? { class: `color-${color}` } : { style: { '--fill': `oklch(56% 0.2 ${color * GOLDEN_ANGLE})` } };
+  return color < PALETTE_COLORS
+    ? { class: `color-${color}` }
+    : { style: { '--fill': `oklch(56% 0.2 ${color * GOLDEN_ANGLE})` } };
 }
 
 /** The parts of a line between the steps that have no sample. */
@@ -28,7 +30,8 @@ export function HistoryChart({
   const pointed = useStore(pointedMs);
   const top = Math.max(...lines.map(highestValue));
   const subjects = lines.filter(({ isGuide }) => !isGuide).length;
-  const look = (i: number) => (i < subjects ? paint(lines[i]!.color) : { class: `guide guide-${i - subjects}` });
+  const look = (i: number) =>
+    i < subjects ? paint(lines[i]!.color) : { class: `guide guide-${i - subjects}` };
   const within = ({ points }: ChartLine, span: Span) =>
     points.filter(([ms]) => ms + stepMs > span.since_ms && ms <= span.until_ms);
   const reading = (line: ChartLine): string => {

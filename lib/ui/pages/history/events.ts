@@ -18,12 +18,15 @@ export const MARKS = {
   deployment: { label: 'Deployment', tone: 'busy' },
   restart: { label: 'Failure or restart', tone: 'bad' },
   failover: { label: 'Failover or lost host', tone: 'warn' },
+  operation: { label: 'Maintenance, restore or move', tone: 'quiet' },
 } as const;
 
 export function markOf({ kind, event, severity }: api.TimelineEvent): keyof typeof MARKS | null {
   if (['failed-over', 'unreachable', 'leader'].includes(event)) return 'failover';
   if (kind === 'task') return severity === 'error' ? 'restart' : null;
   if (kind !== 'service' && kind !== 'job') return null;
+  if (['maintenance-on', 'maintenance-off', 'restored', 'moved', 'stopped'].includes(event))
+    return 'operation';
   if (event === 'restarted') return 'restart';
   return ['created', 'updated', 'undone', 'rolled-back', 'deployment-failed'].includes(event)
     ? 'deployment'

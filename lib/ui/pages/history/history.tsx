@@ -1,4 +1,4 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Copyable, Prose } from '../../components/basics.js';
 import { Choice, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Loaded, Notice } from '../../components/page.js';
@@ -11,7 +11,15 @@ import { HistoryChart } from './chart.js';
 import { MARKS, findSubjectEvents, type FoundEvents } from './events.js';
 import { SpanLogs } from './lines.js';
 import { findCharts } from './series.js';
-import { MINUTE_MS, RANGES, selectSpan, usePeriod, zoomParams, type Period } from './span.js';
+import {
+  MINUTE_MS,
+  RANGES,
+  fitDefaultRange,
+  selectSpan,
+  usePeriod,
+  zoomParams,
+  type Period,
+} from './span.js';
 import { eventLink, type Subject } from './subject.js';
 import { TimeAxis } from './time-axis.js';
 
@@ -34,7 +42,20 @@ export function History({ of: subject, logsOf = subject }: { of: Subject; logsOf
     (signal) => findSubjectEvents(subject, selected ?? shown, signal),
     REFRESH,
   );
-  const axis = { period, events: marked.data?.events ?? NO_EVENTS };
+  // An election interrupts no service, so only the cluster's charts mark it.
+  const events = useMemo(
+    () =>
+      (marked.data?.events ?? NO_EVENTS).filter(
+        ({ event }) => event !== 'leader' || subject.kind === 'cluster',
+      ),
+    [marked.data, subject.kind],
+  );
+  const axis = { period, events };
+  useEffect(() => {
+    const starts = found.data?.charts.flatMap(({ lines }) => lines.map(({ points }) => points[0]![0])) ?? [];
+    if (starts.length > 0 && marked.data)
+      fitDefaultRange(Math.min(...starts, events[0]?.time_ms ?? Infinity));
+  }, [found.data, events]);
   return (
     <>
       <RangeBar period={period} />

@@ -23,8 +23,8 @@ interface ChartPlan {
 export interface ChartLine {
   readonly label: string;
   readonly isGuide: boolean;
-/** The number of its subject, which is the same in all charts of a page. */
-readonly color: number;
+  /** The number of its subject, which is the same in all charts of a page. */
+  readonly color: number;
   /** Each is the start of a step. */
   readonly points: readonly (readonly [timeMs: number, value: number])[];
 }
@@ -69,9 +69,10 @@ const TRAFFIC: readonly ChartPlan[] = [
     format: (ms) => `${number(Number(ms.toPrecision(3)))} ms`,
   },
 ];
+const RESERVED_CPUS: ChartPlan = { ...CPUS, guides: { cpus_reserved: 'reserved' } };
 const WORK: readonly ChartPlan[] = [
   { ...MEMORY, guides: { memory_reserved_bytes: 'reserved', memory_limit_bytes: 'limit' } },
-  { ...CPUS, guides: { cpus_reserved: 'reserved' } },
+  RESERVED_CPUS,
 ];
 const TASKS: ChartPlan = { title: 'Tasks', metric: 'tasks', format: number };
 const HOST: readonly ChartPlan[] = [
@@ -96,7 +97,7 @@ function sourcesOf({ kind, name }: Subject): Source[] {
       ];
     case 'project':
       return [
-        [{ kind, name }, WORK],
+        [{ kind, name }, [{ ...MEMORY, guides: { memory_reserved_bytes: 'reserved' } }, RESERVED_CPUS]],
         byEach({ kind: 'service', project: name }, MEMORY),
         [{ kind: 'route', project: name }, [REQUESTS, ERRORS]],
         byEach({ kind: 'volume', project: name }, DISK),
@@ -122,14 +123,15 @@ export function highestValue({ points }: Pick<ChartLine, 'points'>): number {
 function chartOf(
   { title, metric, format, peak, guides = {} }: ChartPlan,
   reply: api.QuerySeriesReply,
-colorOf: (subject: string) => number): ChartData {
+  colorOf: (subject: string) => number,
+): ChartData {
   const linesOf = (wanted: string, label?: string): (Omit<ChartLine, 'color'> & { subject: string })[] =>
     reply.series
       .filter((one) => one.metric === wanted)
       .map((one) => ({
         label: label ?? (one.route || one.name),
         subject: one.route || one.name,
-isGuide: wanted !== metric,
+        isGuide: wanted !== metric,
         points: one.points.map((point) => [point.time_ms, peak === true ? point.peak : point.mean]),
       }));
   const all = linesOf(metric, Object.keys(guides).length > 0 ? 'used' : undefined);
@@ -137,7 +139,7 @@ isGuide: wanted !== metric,
   const lines = [
     ...largest.sort((a, b) => a.label.localeCompare(b.label)),
     ...Object.entries(guides).flatMap(([name, label]) => linesOf(name, label)),
-].map(({ subject, ...line }) => ({ ...line, color: colorOf(subject) }));
+  ].map(({ subject, ...line }) => ({ ...line, color: colorOf(subject) }));
   return { title, format, stepMs: reply.step_ms, lines, omitted: all.length - largest.length };
 }
 
@@ -145,11 +147,11 @@ isGuide: wanted !== metric,
 export async function findCharts(subject: Subject, span: Span, signal: AbortSignal): Promise<FoundCharts> {
   const charts: ChartData[] = [];
   const gaps: string[] = [];
-const colors = new Map<string, number>();
-const colorOf = (name: string): number => {
-if (!colors.has(name)) colors.set(name, colors.size);
-return colors.get(name)!;
-};
+  const colors = new Map<string, number>();
+  const colorOf = (name: string): number => {
+    if (!colors.has(name)) colors.set(name, colors.size);
+    return colors.get(name)!;
+  };
   for (const [request, plans] of sourcesOf(subject)) {
     const metrics = plans.flatMap(({ metric, guides = {} }) => [metric, ...Object.keys(guides)]);
     try {
@@ -159,7 +161,9 @@ return colors.get(name)!;
         signal,
       );
       if (!reply.enabled) return { enabled: false, charts: [], gaps: [] };
-      charts.push(...plans.map((plan) => chartOf(plan, reply, colorOf)).filter(({ lines }) => lines.length > 0));
+      charts.push(
+        ...plans.map((plan) => chartOf(plan, reply, colorOf)).filter(({ lines }) => lines.length > 0),
+      );
       gaps.push(...reply.gaps);
     } catch (thrown) {
       const error = asApiError(thrown);

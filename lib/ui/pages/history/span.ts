@@ -52,6 +52,13 @@ export function usePeriod(): Period {
   };
 }
 
+/** Unless the link names a time, it shortens the range to what a young history fills. */
+export function fitDefaultRange(oldestMs: number): void {
+  const range = RANGES.find(({ ms }) => ms < DAY_MS && oldestMs > Date.now() - ms);
+  if (range && !['range', 'end', 'from'].some((key) => route.value.query.has(key)))
+    setParams({ range: range.id });
+}
+
 function selectionParams({ since_ms: since, until_ms: until }: Span): Record<string, string> {
   return { from: String(Math.floor(since / 1000) * 1000), to: String(Math.ceil(until / 1000) * 1000) };
 }
