@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Browser } from 'playwright-core';
+import { routesService } from '../../lib/wire/index.js';
 import { PHONE, Tab, launchChromium } from '../browser/support/browser.js';
 import { apply } from '../browser/support/workloads.js';
 import { DevCluster } from '../support/dev-cluster.js';
@@ -113,19 +114,41 @@ describe('the web UI on the morning after', () => {
     await tab.assertAccessible();
   });
 
-  it('gives each subject a colour of its own in all charts', async () => {
-await tab.go('history');
-await tab.shows('CPUs by host');
-const pairs: string[][] = [];
-for (const item of await tab.main.locator('.history-chart .legend li').all())
-  pairs.push([(await item.innerText()).split(' ')[0]!, (await item.getAttribute('class'))!]);
-const subjects = new Set(pairs.map(([name]) => name)).size;
-assert.ok(subjects >= 3);
-assert.equal(new Set(pairs.map(String)).size, subjects);
-assert.equal(new Set(pairs.map(([, colour]) => colour)).size, subjects);
-});
+  it('opens a young history at an hour, and marks maintenance but no election on a project', async () => {
+    await apply(cluster.operator, { ...WEB, name: 'shop/site', ports: [{ name: 'http', lb: {} }] });
+    await cluster.operator.invoke(routesService.methods.setMaintenance, { service: 'shop/site', on: true });
+    await tab.go('projects/shop/history');
+    await tab.page.waitForURL(/range=1h/);
+    await tab.main.locator('.mark.operation').first().waitFor();
+    assert.equal(await tab.main.locator('.mark.failover').count(), 0);
+  });
 
-it('says that the store of metrics is down, and still shows the logs', async () => {
+  it("merges the earlier lines of a service's streams by time", async () => {
+    const command = 'echo step1; sleep 3; echo step2 >&2; sleep 3; echo step3; exec sleep 9999';
+    await apply(cluster.operator, { ...WEB, name: 'steps', command });
+    await until(async () => (await stores.logs[0]!.query('source:=task step3')).length > 0);
+    await tab.go('services/steps/logs');
+    await logHas('step2');
+    assert.deepEqual((await tab.main.getByRole('log').innerText()).match(/step\d/g), [
+      'step1',
+      'step2',
+      'step3',
+    ]);
+  });
+
+  it('gives each subject a colour of its own in all charts', async () => {
+    await tab.go('history?range=1h');
+    await tab.shows('CPUs by host');
+    const pairs: string[][] = [];
+    for (const item of await tab.main.locator('.history-chart .legend li').all())
+      pairs.push([(await item.innerText()).split(' ')[0]!, (await item.getAttribute('class'))!]);
+    const subjects = new Set(pairs.map(([name]) => name)).size;
+    assert.ok(subjects >= 3);
+    assert.equal(new Set(pairs.map(String)).size, subjects);
+    assert.equal(new Set(pairs.map(([, colour]) => colour)).size, subjects);
+  });
+
+  it('says that the store of metrics is down, and still shows the logs', async () => {
     await stores.metrics[0]!.kill();
     await tab.go('projects/shop/history?range=30d');
     await tab.shows(stores.metrics[0]!.client.host);

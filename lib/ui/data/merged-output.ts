@@ -18,6 +18,11 @@ export interface Source {
   readonly prefix: string;
 }
 
+interface TimedLine {
+  readonly timeMs: number;
+  readonly text: string;
+}
+
 class Reader {
   readonly source: Source;
   ended = false;
@@ -26,33 +31,52 @@ class Reader {
   private cursor = '';
   private unfinished = '';
   private retryAtMs = 0;
+  private timeMs = 0;
 
   constructor(source: Source) {
     this.source = source;
   }
 
   /** The lines that are new. One without its newline waits until the task has paused. */
-  async read(signal: AbortSignal): Promise<string> {
-    if (this.ended || performance.now() < this.retryAtMs) return '';
+  async read(signal: AbortSignal): Promise<TimedLine[]> {
+    if (this.ended || performance.now() < this.retryAtMs) return [];
     const { task, stderr, prefix } = this.source;
     const from = this.cursor === '' ? { tail_lines: TAIL_LINES } : { cursor: this.cursor };
     try {
       const limit = AbortSignal.any([signal, AbortSignal.timeout(CALL_MS)]);
-      const reply = (await call('Relay/CallAgent', { task, read_output: { stderr, ...from } }, limit))
-        .output!;
+      const reply = (
+        await call(
+          'Relay/CallAgent',
+          { task, read_output: { stderr, timed: { since_ms: 0, previous: false }, ...from } },
+          limit,
+        )
+      ).output!;
       [this.cursor, this.ended, this.error] = [reply.cursor, reply.ended && !reply.more, null];
-      const text = this.decoder.decode(bytesOf(reply.data), { stream: !this.ended });
-      const lines = (this.unfinished + (reply.skipped ? ROTATED : '') + text).split('\n');
-      const last = lines.pop()!;
-      const isDue = this.ended || text === '' || last.length > LINE_LENGTH;
-      if (isDue && last !== '') lines.push(last);
-      this.unfinished = isDue ? '' : last;
-      return lines.map((line) => `${prefix}${line.slice(line.trimEnd().lastIndexOf('\r') + 1)}\n`).join('');
+      const data = bytesOf(reply.data);
+      const marks = [{ offset: 0, time_ms: 0 }, ...(reply.times?.marks ?? [])];
+      if (reply.skipped) this.unfinished += ROTATED;
+      return marks.flatMap(({ offset, time_ms: markMs }, i) => {
+        const end = marks[i + 1]?.offset;
+        const text = this.decoder.decode(data.subarray(offset, end), {
+          stream: end !== undefined || !this.ended,
+        });
+        const lines = (this.unfinished + text).split('\n');
+        const last = lines.pop()!;
+        const isDue = end === undefined && (this.ended || data.length === 0 || last.length > LINE_LENGTH);
+        if (isDue && last !== '') lines.push(last);
+        this.unfinished = isDue ? '' : last;
+        // A clock that is set back must not reorder the lines of one task.
+        this.timeMs = Math.max(this.timeMs, markMs);
+        return lines.map((line) => ({
+          timeMs: this.timeMs,
+          text: `${prefix}${line.slice(line.trimEnd().lastIndexOf('\r') + 1)}\n`,
+        }));
+      });
     } catch (thrown) {
       const { code, message } = asApiError(thrown);
       this.error = new ApiError({ code, message: `${task.task_id}: ${message}` });
       this.retryAtMs = performance.now() + RETRY_MS;
-      return '';
+      return [];
     }
   }
 }
@@ -72,14 +96,19 @@ export function useMergedOutput(key: string, sources: readonly Source[]): Output
       while (!signal.aborted) {
         const wanted = new Map(latest.current.map((source) => [keyOf(source), source]));
         for (const [id, source] of wanted) if (!readers.has(id)) readers.set(id, new Reader(source));
+        const found: TimedLine[][] = [];
         for (const [id, reader] of readers) {
-          const text = await reader.read(signal);
+          found.push(await reader.read(signal));
           if (signal.aborted) return;
-          if (text !== '') setOutput((last) => ({ ...last, ...appended(last, text) }));
           if (!wanted.has(id)) readers.delete(id);
         }
+        const text = found
+          .flat()
+          .sort((a, b) => a.timeMs - b.timeMs)
+          .map((line) => line.text)
+          .join('');
         const error = [...readers.values()].find((reader) => reader.error !== null)?.error ?? null;
-        setOutput((last) => ({ ...last, state: 'following', error }));
+        setOutput((last) => ({ ...appended(last, text), state: 'following', error }));
         await pause(ROUND_MS);
         await visible.until((shown) => shown, signal);
       }
