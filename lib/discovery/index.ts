@@ -3,7 +3,6 @@ export { NameService } from './dns/index.js';
 export { prometheusTargets } from './prometheus.js';
 export { inGroups } from './balancer/groups.js';
 export { DURATION_BOUNDS_MS, NO_REQUESTS, STATUS_CLASSES, addRecent } from './balancer/traffic/counts.js';
-export { lineTimeMs } from './balancer/traffic/log-format.js';
 export { trafficOwner } from './balancer/traffic/owner.js';
 export { ANSWER_MS, BalancerLinks, mayRead } from './balancer-links.js';
 export { normalizedPem } from './balancer/pem.js';

@@ -24,6 +24,8 @@ export interface StoredLine extends SourceFields {
   readonly _time: string;
   /** With its line feed, if it has one. */
   readonly _msg: string;
+  /** For searches: a line with colours, without them. */
+  readonly plain?: string;
   /** The exact bytes, if they are not UTF-8. */
   readonly base64?: string;
   /** The `originOf` its log. Repeats have the same origin, file and offset. Keep the longest: an unfinished line is sent again once it is whole. */

@@ -54,8 +54,9 @@ export class SampleSender {
           isDropping: false,
         };
         this.queues.set(store.id, queue);
-        const text = batch && (batch.timeMs % (store.state.sampleEveryMs ?? 1) === 0 ? batch.text : batch.essential);
-if (text) queue.waiting.push(text);
+        const text =
+          batch && (batch.timeMs % (store.state.sampleEveryMs ?? 1) === 0 ? batch.text : batch.essential);
+        if (text) queue.waiting.push(text);
         this.trim(store, queue);
         if (!queue.isSending) await this.drain(store, queue);
       }),

@@ -15,8 +15,8 @@ export interface StoreAddress {
   readonly ca?: string | undefined;
   /** `ca` is the server's own certificate, which names no host. */
   readonly isPinned?: boolean;
-/** When the package was installed. Absent for an outside server. */
-readonly installedMs?: number;
+  /** When the package was installed. Absent for an outside server. */
+  readonly installedMs?: number;
   /** Values of the header `Authorization`. Agents do not get the second. */
   readonly insertAuthorization?: string | undefined;
   readonly readAuthorization?: string | undefined;
@@ -32,10 +32,10 @@ export interface StoreState {
   readonly seenMs?: number;
   readonly usedBytes?: number;
   /** Of its volume. Absent for an outside server. */
-readonly capacityBytes?: number;
-readonly isFull?: boolean;
-/** A store of metrics that is filling takes only the samples whose time is a multiple of this. */
-readonly sampleEveryMs?: number | undefined;
+  readonly capacityBytes?: number;
+  readonly isFull?: boolean;
+  /** A store of metrics that is filling takes only the samples whose time is a multiple of this. */
+  readonly sampleEveryMs?: number | undefined;
   /** What each agent may send in all. */
   readonly bytesPerSecond?: number;
   /** What each agent may send of these owners, by `ownerKey`. It drops the rest. */

@@ -15,6 +15,7 @@ interface Write {
 
 const piece = fc.constantFrom(
   'a',
+  'a\u001b[0mb\n',
   'b\n',
   '\n',
   'é',
@@ -85,7 +86,10 @@ describe("an agent's search", function () {
           }));
           const expected = both
             .flatMap((one, i) => writeLog(logs[i]!.directory, one, 1000 + i))
-            .filter(({ timeMs, text }) => timeMs >= sinceMs && timeMs < untilMs && text.includes(page.text))
+            .filter(
+              ({ timeMs, text }) =>
+                timeMs >= sinceMs && timeMs < untilMs && text.replaceAll('\u001b[0m', '').includes(page.text),
+            )
             .sort((a, b) => a.timeMs - b.timeMs);
           const selector = { name: '', isWorkload: false, frameworkIds: [], stream: '', sinceMs, untilMs };
           const range = { ...page, above: keyBefore(sinceMs), below: keyBefore(untilMs) };

@@ -10,10 +10,10 @@ describe('the sender of samples', () => {
   let sender: SampleSender;
 
   function send(cpus: number, isEssential: boolean = false): Promise<void> {
-const timeMs = startMs + cpus;
-const text = formatSamples('host', { host: 'a "b"\\' }, { cpus }, timeMs);
-return sender.send({ timeMs, text, ...(isEssential && { essential: text }) });
-}
+    const timeMs = startMs + cpus;
+    const text = formatSamples('host', { host: 'a "b"\\' }, { cpus }, timeMs);
+    return sender.send({ timeMs, text, ...(isEssential && { essential: text }) });
+  }
 
   async function stored(): Promise<number[]> {
     await store.flush();
@@ -38,12 +38,12 @@ return sender.send({ timeMs, text, ...(isEssential && { essential: text }) });
   });
 
   it('gives a throttled store fewer samples, and all essential ones', async () => {
-store.client.state = { sampleEveryMs: 4 };
-for (let i = 1; i <= 9; i++) await send(i, i === 5);
-assert.deepEqual(await stored(), [4, 5, 8]);
-});
+    store.client.state = { sampleEveryMs: 4 };
+    for (let i = 1; i <= 9; i++) await send(i, i === 5);
+    assert.deepEqual(await stored(), [4, 5, 8]);
+  });
 
-it('keeps the newest six hours for a full store', async () => {
+  it('keeps the newest six hours for a full store', async () => {
     store.client.state = { isFull: true };
     for (let i = 1; i <= 730; i++) await send(i);
     store.client.state = {};

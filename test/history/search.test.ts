@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
+import { encodeMessage } from '../../lib/history/ship/encode.js';
 import { diagnosticsService } from '../../lib/wire/index.js';
 import { SecuredCluster } from '../auth/support/secured-cluster.js';
 import { SMALL_SERVICE, numbers, printedLines, runCli, searchAll, teamToken } from '../support/log-search.js';
@@ -173,6 +174,13 @@ describe('searching logs and events with history', () => {
     );
   });
 
+  it('finds a text that colours interrupt', async () => {
+    const text = '\u001b[31mERROR\u001b[0m: no disk';
+    const shipped = JSON.parse(`{${encodeMessage(text, Buffer.from(text), 0, text.length)}}`) as object;
+    await insert([row('coloured', 'red', 0, '', shipped)]);
+    assert.deepEqual((await searchAll(cluster.admin, { name: 'coloured', text: 'ERROR: no' })).texts, [text]);
+  });
+
   it('counts dropped lines for their team, whatever the text', async () => {
     const marker = row('noisy', 'blue', 0, 'dropped', {
       dropped: 70,
@@ -202,7 +210,17 @@ describe('searching logs and events with history', () => {
       (await runCli(cluster, red, ...args)).stdout,
       /^\S+ gone\/web 10.0.0.1 GET http:\/\/shop.test\/page2 200 .*\n$/,
     );
-    assert.equal((await runCli(cluster, blue, ...args)).stdout, '');
+    const refused = await runCli(cluster, blue, ...args);
+    assert.deepEqual([refused.code === 0, refused.stdout], [false, '']);
+    for (const [text, count] of Object.entries({
+      ' 200 ': 2,
+      'GET http://shop.test/page1': 1,
+      '5B 1ms': 2,
+      '200 GET': 0,
+    })) {
+      const { code, stdout } = await runCli(cluster, red, ...args.with(-1, text));
+      assert.deepEqual([code, printedLines(stdout).length], [0, count], text);
+    }
   });
 
   it("does not take a master's older log lines for the beginning of the events", async () => {
@@ -245,6 +263,17 @@ describe('searching logs and events with history', () => {
       await cluster.waitFor(`the log of ${id}`, async () =>
         (await runCli(cluster, admin, 'logs', '--system', id, '-n', '1')).stdout.startsWith(`${id} | `),
       );
+    assert.match(
+      (await runCli(cluster, admin, 'logs', '--system', 'm9')).stderr,
+      /no log of a master or agent called "m9"/,
+    );
+    await insert([{ source: 'master', host: 'm0', _time: pastMs, _msg: '{"level":40,"token":"hunter2"}' }]);
+    const found = async (text: string) =>
+      (await searchAll(cluster.admin, { kind: 'system', name: 'm0', text })).texts;
+    assert.deepEqual(
+      [await found('warn'), await found('hunter')],
+      [['{"level":"warn","token":"<redacted>"}'], []],
+    );
     await assert.rejects(searchAll(cluster.operator(red), { kind: 'system' }), { code: 'PERMISSION_DENIED' });
   });
 

@@ -7,7 +7,8 @@ import {
   cliEnv,
   numbers,
   printedLines,
-  runCli, runCliOnTerminal,
+  runCli,
+  runCliOnTerminal,
   searchAll,
   teamToken,
 } from '../support/log-search.js';
@@ -134,9 +135,9 @@ describe('searching logs without history', function () {
   });
 
   it('refuses bad input with one error', async () => {
-const system = await logs(cluster.bootstrap.token, '--system');
-assert.match(system.stderr, /tepui install history/);
-assert.deepEqual([system.code, /upgrade/.test(system.stderr)], [2, false]);
+    const system = await logs(cluster.bootstrap.token, '--system');
+    assert.match(system.stderr, /tepui install history/);
+    assert.deepEqual([system.code, /upgrade/.test(system.stderr)], [2, false]);
     for (const [args, error] of [
       [['web', '--until', '1m', '-f'], /cannot be combined/],
       [['web', '--grep', 'a\nb'], /line break/],

@@ -77,15 +77,20 @@ export class UsageRecorder {
     const { host } = this;
     for (const task of round.tasks) this.activityOf(task.workload).tasks.push(task);
     const activities = [...this.activities.values()];
-const format = (one: Activity): string => formatSamples('workload', { host, ...one.workload }, workloadValues(one), round.timeMs);
-const texts = [
+    const format = (one: Activity): string =>
+      formatSamples('workload', { host, ...one.workload }, workloadValues(one), round.timeMs);
+    const texts = [
       formatSamples('host', { host }, this.hostValues(round), round.timeMs),
       ...activities.map(format),
       ...this.volumeSamples(round),
     ];
     this.activities.clear();
     const killed = activities.filter(({ kills }) => kills > 0);
-void this.sender.send({ timeMs: round.timeMs, text: texts.join(''), essential: killed.map(format).join('') });
+    void this.sender.send({
+      timeMs: round.timeMs,
+      text: texts.join(''),
+      essential: killed.map(format).join(''),
+    });
   }
 
   close(): void {

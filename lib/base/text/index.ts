@@ -10,3 +10,5 @@ export { UNITS, formatAge, formatDuration, formatSize, parseQuantity, type Unit 
 export { describeCopy } from './copies.js';
 export { FAILED_CHECKS_BYTES, FAILED_CHECKS_FILE } from './failed-checks.js';
 export { errorStreamFlag } from './error-stream.js';
+export { formatRequest, lineTimeMs, parseAccessLine, type AccessEntry } from './access-lines.js';
+export { lineHasText, withoutEscapes } from './escapes.js';

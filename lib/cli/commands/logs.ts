@@ -78,8 +78,7 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
       });
       if (target instanceof TepuiError || (isSearch(flags) && flags.previous !== true))
         return search(context, operator, name, target, { ...options, signal });
-      if (target.kind === 'workload')
-        return printCurrent(context, operator, name, { ...options, signal });
+      if (target.kind === 'workload') return printCurrent(context, operator, name, { ...options, signal });
       const tasks = target.kind === 'tasks' ? target.tasks : [target.task];
       if (target.kind === 'tasks' || needsLines)
         return print(
@@ -113,7 +112,12 @@ function logs(context: Context<MergeFlags>, name: string): Promise<number> {
 }
 
 /** The present tasks of a service, job or group. On a terminal, it says if earlier tasks have output too. */
-async function printCurrent(context: Context<MergeFlags>, operator: Operator, name: string, options: SearchOptions): Promise<number> {
+async function printCurrent(
+  context: Context<MergeFlags>,
+  operator: Operator,
+  name: string,
+  options: SearchOptions,
+): Promise<number> {
   const { io, json, flags } = context;
   const shown = new Set<string>();
   async function* events(): AsyncGenerator<SearchEvent, void> {
@@ -124,7 +128,8 @@ async function printCurrent(context: Context<MergeFlags>, operator: Operator, na
   }
   const code = await print(context, name, events(), () => lastFailure(operator, name));
   const isRead = io.terminals?.out === true && io.terminals.err && !json && options.signal?.aborted !== true;
-  if (isRead && flags.follow !== true && flags.previous !== true) io.err(await earlierTasksHint(operator, name, shown));
+  if (isRead && flags.follow !== true && flags.previous !== true)
+    io.err(await earlierTasksHint(operator, name, shown));
   return code;
 }
 

@@ -81,6 +81,8 @@ export async function printPastUsage(
       (b.cpus.typical ?? 0) - (a.cpus.typical ?? 0) || (b.memMb.typical ?? 0) - (a.memMb.typical ?? 0),
   );
   context.print({ items, gaps: [...gaps] }, () => table(COLUMNS, items.map(row)));
+  if (items.length > 0 && !context.json && context.io.terminals?.out === true)
+    context.io.err('Each row is one task, without its sidecars and page cache.\n');
   for (const gap of gaps) context.io.err(`tepui: ${printable(gap)}\n`);
   if (items.length + gaps.size === 0)
     context.io.err('tepui: the history has no samples of your services and jobs for that time\n');

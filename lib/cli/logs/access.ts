@@ -1,6 +1,6 @@
 /** `tepui logs --access`. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, formatRequest } from '../../base/index.js';
 import type { MergeOptions, Operator } from '../../client/index.js';
 import { discoveryService, routesService, type api } from '../../wire/index.js';
 import type { Context } from '../context.js';
@@ -76,21 +76,21 @@ async function findServices(operator: Operator, written: string): Promise<string
   return group.length === 0 ? [name] : group.map((one) => one.name);
 }
 
-export function formatEntry({
-  timeMs,
-  service,
-  client,
-  method,
-  url,
-  status,
-  bytes,
-  durationMs,
-  instance,
-  userAgent,
-}: MergedEntry): string {
-  const request = `${client} ${method} ${url.replaceAll(' ', '%20')}`;
-  const response = `${status ?? '-'} ${bytes}B ${durationMs}ms ${instance ?? '-'}`;
-  return printable(
-    `${new Date(timeMs).toISOString()} ${service} ${request} ${response} ${JSON.stringify(userAgent)}`,
+/** Throws unless the name is that of a service or group whose access log the caller may read. */
+export async function checkAccessLog(operator: Operator, name: string): Promise<void> {
+  const reads = (await findServices(operator, name)).map((service) =>
+    operator.invoke(routesService.methods.readAccessLog, { service, tail: 0 }),
   );
+  await Promise.any(reads).catch(() => reads[0]);
+  const { routes } = await operator.invoke(routesService.methods.listRoutes, {});
+  const group = name.replace(/^\//, '').replace(/\/?$/, '/');
+  if (!routes.some(({ service }) => `${service}/`.startsWith(group)))
+    throw new TepuiError(
+      'USAGE',
+      `${name} has no route, and so no access log; \`tepui routes\` lists the routes`,
+    );
+}
+
+export function formatEntry(entry: MergedEntry): string {
+  return printable(`${new Date(entry.timeMs).toISOString()} ${entry.service} ${formatRequest(entry)}`);
 }

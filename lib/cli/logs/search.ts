@@ -1,16 +1,16 @@
 /** Searches that are not about the tasks of one name: in access logs, in Tepui's own logs, and on one host. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, parseAccessLine } from '../../base/index.js';
 import type { Operator, SearchOptions } from '../../client/index.js';
 import { LogPages, logQuery, type LogQuery } from '../../client/internal/index.js';
-import { parseAccessLine } from '../../discovery/balancer/index.js';
 import type { api } from '../../wire/index.js';
 import type { ClientFlags, Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
-import { PASSING_FAULTS, formatEntry } from './access.js';
+import { PASSING_FAULTS, checkAccessLog, formatEntry } from './access.js';
 import { printGap } from './gaps.js';
 import { safeLines } from './safe-text.js';
+import { findLogTarget } from './target.js';
 
 const POLL_MS = 1000;
 /** Following reads this far back again, for lines that reach a store late. */
@@ -50,6 +50,7 @@ export async function printSearch(
     if (lines.length > lastLines) ({ key: firstKey, time_ms: newestMs } = lines[0]!);
     await print(lines);
   }
+  if (newestMs === 0) await checkName(operator, subject);
   if (!follow) return EXIT.done;
   while (options.signal?.aborted !== true) {
     await delay(POLL_MS);
@@ -62,6 +63,28 @@ export async function printSearch(
     }
   }
   return EXIT.done;
+}
+
+/** Throws if an answer is empty because nothing has the name, or ever had it. */
+async function checkName(
+  operator: Operator,
+  { kind, name }: Pick<api.SearchLogsRequest, 'kind' | 'name'>,
+): Promise<void> {
+  if (name === '') return;
+  const { lines, next, tasks, gaps } = await new LogPages(operator, () => {}).one({
+    kind,
+    name,
+    limit: 1,
+    list_tasks: true,
+  });
+  if (lines.length + tasks.length > 0 || next !== '' || gaps.some(({ cause }) => cause === 'store')) return;
+  if (kind === 'access') return checkAccessLog(operator, name);
+  if (kind === 'system')
+    throw new TepuiError(
+      'USAGE',
+      `history has no log of a master or agent called ${JSON.stringify(name)}; \`tepui status\` and \`tepui agents\` list them`,
+    );
+  await findLogTarget(operator, name, {});
 }
 
 function formatLine({ json, flags }: SearchContext, kind: string, line: api.FoundLine): string {

@@ -1,4 +1,4 @@
-import { TepuiError, type ErrorCode } from '../../base/index.js';
+import { TepuiError, lineHasText, type ErrorCode } from '../../base/index.js';
 import { isRepeatable } from '../refusals.js';
 import type { api } from '../../wire/index.js';
 import { LineSplitter } from './lines.js';
@@ -43,7 +43,10 @@ export async function* readStream(
   const splitter = new LineSplitter();
   const lines = (found: ReturnType<LineSplitter['flush']>): LogEvent[] =>
     found
-      .filter(({ timeMs, data }) => timeMs < untilMs && (text === '' || Buffer.from(data).includes(text)))
+      .filter(
+        ({ timeMs, data }) =>
+          timeMs < untilMs && (text === '' || lineHasText(Buffer.from(data).toString(), text)),
+      )
       .map(({ timeMs, data }) => ({ kind: 'line', source, stream, timeMs, data }));
   const timed = { since_ms: sinceMs, previous: previous && !source.ended };
   let [cursor, isCaughtUp, isAway, isTimed] = [options.cursor ?? '', false, false, true];

@@ -16,5 +16,4 @@ export { ServerHosts } from './server-hosts.js';
 export { FloatingAddress, type FloatingStatus } from './floating/floating-address.js';
 export { Passwords } from './rules/passwords.js';
 export { AccessLog } from './traffic/access-log.js';
-export { parseAccessLine, type AccessEntry } from './traffic/log-format.js';
 export { Traffic } from './traffic/traffic.js';

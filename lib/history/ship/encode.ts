@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { withoutEscapes } from '../../base/index.js';
 import type { StoredLine } from '../lines.js';
 
 /** A store silently ignores an entry above 256 KiB, which a long line of control characters would be as JSON. */
@@ -11,13 +12,18 @@ const REASONS = {
   deleted: 'because the sandbox was deleted before they were sent to the history store',
 } as const;
 
-/** The fields `_msg` and `base64` of a line, as JSON without braces. */
+/** The fields `_msg`, `plain` and `base64` of a line, as JSON without braces. */
 export function encodeMessage(text: string, data: Buffer, start: number, end: number): string {
   const json = JSON.stringify(text);
+  const plain =
+    end - start <= ALWAYS_FITS_BYTES && text.includes('\u001b[')
+      ? `,"plain":${JSON.stringify(withoutEscapes(text))}`
+      : '';
   if (json.length <= LONGEST_JSON && (!text.includes('\ufffd') || isUtf8(data.subarray(start, end))))
-    return `"_msg":${json}`;
-  const shown = end - start <= ALWAYS_FITS_BYTES ? json : JSON.stringify(text.replaceAll(/[^\n\P{Cc}]|\ufffd/gu, '?'));
-  return `"_msg":${shown},"base64":"${data.toString('base64', start, end)}"`;
+    return `"_msg":${json}${plain}`;
+  const shown =
+    end - start <= ALWAYS_FITS_BYTES ? json : JSON.stringify(text.replaceAll(/[^\n\P{Cc}]|\ufffd/gu, '?'));
+  return `"_msg":${shown}${plain},"base64":"${data.toString('base64', start, end)}"`;
 }
 
 export interface Gap {

@@ -92,7 +92,9 @@ function storeFindings({ id, kind, host, state }: Store, installation: string | 
       summary: isFull
         ? `The ${kind} store on ${host} is full, and takes nothing new`
         : `The ${kind} store on ${host} is filling, so it takes samples only every ${sampleEveryMs / 60_000} minutes`,
-      evidence: [`it holds ${formatSize(usedBytes)}${installation ? ` in a volume of ${formatSize(capacityBytes)}` : ''}`],
+      evidence: [
+        `it holds ${formatSize(usedBytes)}${installation ? ` in a volume of ${formatSize(capacityBytes)}` : ''}`,
+      ],
       remedy: needsVolume
         ? `Give it a larger volume with the command, which keeps its data. A lower \`${kind}Days\` frees space only ${kind === 'logs' ? 'a day' : 'a month'} at a time.`
         : 'Free some disk on its host. It then resumes by itself.',

@@ -72,7 +72,8 @@ function limitFinding(
     evidence,
     remedy: `Raise ${key} in its spec, for example to ${advised}, and apply the spec again.${inCompose}`,
     command: `tepui ${kind}s show ${argument(name)}`,
-    ...(installed !== undefined && packageRemedy(world, installed, role, { name, resource, reserved: container![resource] })),
+    ...(installed !== undefined &&
+      packageRemedy(world, installed, role, { name, resource, reserved: container![resource] })),
   };
 }
 

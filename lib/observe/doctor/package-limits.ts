@@ -19,15 +19,24 @@ export function largerSetting(params: Params, { name, resource, reserved }: Cont
   const own = `${name.split('/').at(-1)}${resource}`;
   const keys = Object.keys(params).filter((key) => /^\w+$/.test(key) && params[key] === reserved);
   const hasHeap = resource === 'mem' && typeof params['heap'] === 'number' && params['heap'] < reserved;
-  const key = keys.find((one) => one.toLowerCase() === own) ?? keys.find((one) => one === resource) ?? (hasHeap ? 'heap' : undefined);
+  const key =
+    keys.find((one) => one.toLowerCase() === own) ??
+    keys.find((one) => one === resource) ??
+    (hasHeap ? 'heap' : undefined);
   return key && `${key}=${2 * Number(params[key])}`;
 }
 
-export function packageRemedy(world: World, installation: string, role: string, container: Container): { remedy: string; command: string } {
+export function packageRemedy(
+  world: World,
+  installation: string,
+  role: string,
+  container: Container,
+): { remedy: string; command: string } {
   const setting = largerSetting(recordedParams(world, installation, role), container);
   return setting === undefined
     ? {
-        remedy: 'Its package sets this limit. Raise a parameter that sizes it with `tepui upgrade`, or give it less work.',
+        remedy:
+          'Its package sets this limit. Raise a parameter that sizes it with `tepui upgrade`, or give it less work.',
         command: `tepui catalog status ${argument(installation)}`,
       }
     : {
@@ -42,7 +51,8 @@ function recordedParams(world: World, installation: string, role: string): Param
     if (kind !== 'service' || !name.startsWith(`${installation}/`)) continue;
     const desired = new ServiceRecords(world, name).desired();
     const record = desired?.spec.annotations['tepui.package'];
-    if (record === undefined || desired?.manager !== `package:${installation}` || desired.spec.role !== role) continue;
+    if (record === undefined || desired?.manager !== `package:${installation}` || desired.spec.role !== role)
+      continue;
     try {
       return { ...(JSON.parse(record) as { params?: Params }).params };
     } catch {

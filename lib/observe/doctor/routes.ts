@@ -58,7 +58,7 @@ function failingFinding(service: string, routes: readonly api.RouteStatus[]): Fi
 function failureRemedy({ service, closed, ready }: api.RouteStatus): string {
   if (closed !== '') return `Correct its rules. The route is closed, because ${closed}.`;
   if (ready === 0) return `The service has no ready instance. \`tepui services show ${service}\` says why.`;
-  return `Find the failing requests in the access log, and their cause in \`tepui logs ${service}\`.`;
+  return `Find the failing requests in the access log, and their cause in \`tepui logs ${service}\`. If all get 503, check that the service listens on its port.`;
 }
 
 function unservedFinding(service: string, routes: readonly api.RouteStatus[]): Finding[] {

@@ -42,7 +42,7 @@ export async function installedStores(
         host,
         url: `https://${ip.includes(':') ? `[${ip}]` : ip}:${ports['https']}/victoria-${kind}`,
         installedMs: createdMs,
-...credentials,
+        ...credentials,
       },
       capacity: {
         bytes: (spec.volumes.find(({ path }) => path === kind)?.size ?? 0) * 2 ** 20,

@@ -1,5 +1,12 @@
 import { ownerKey, type SourceFields, type Store, type StoreState } from '../../history/index.js';
-import { insertLimits, isRationed, sampleIntervalMs, throttledOwners, type Capacity, type DailyUse } from './budget.js';
+import {
+  insertLimits,
+  isRationed,
+  sampleIntervalMs,
+  throttledOwners,
+  type Capacity,
+  type DailyUse,
+} from './budget.js';
 
 const TIMEOUT_MS = 4000;
 /** It reads only the headers of blocks. */
@@ -34,7 +41,7 @@ export class StoreProbe {
         seenMs: nowMs,
         usedBytes,
         ...(capacity && { capacityBytes: capacity.bytes, ...insertLimits(capacity, usedBytes, agents) }),
-...(capacity && store.kind === 'metrics' && { sampleEveryMs: sampleIntervalMs(capacity, usedBytes) }),
+        ...(capacity && store.kind === 'metrics' && { sampleEveryMs: sampleIntervalMs(capacity, usedBytes) }),
         ...(sumOf(text, `${prefix}_storage_is_read_only`) > 0 && { isFull: true }),
         ...(rations && { throttled: await this.throttled(store, capacity, usedBytes, nowMs) }),
       };

@@ -1,5 +1,6 @@
 // The load balancers' part of a search in access logs. They serve pages by offset, and the master filters them.
-import { lineTimeMs, trafficOwner } from '../../discovery/index.js';
+import { lineTimeMs } from '../../base/index.js';
+import { trafficOwner } from '../../discovery/index.js';
 import {
   keyAfter,
   keyBefore,
@@ -14,6 +15,7 @@ import type { api } from '../../wire/index.js';
 import type { TrafficSurvey } from '../routes/traffic-survey.js';
 import type { ObservedMaster } from '../source.js';
 import type { Search } from './request.js';
+import { showsText } from './shown-text.js';
 import { rangeSpan } from './store-lines.js';
 
 const MOST_SERVICES = 30;
@@ -115,7 +117,7 @@ async function serviceLines(name: string, read: Read, search: Search, maxBytes: 
         // A backward page starts in the middle of a line.
         if (!(timeMs > 0) || (range.backward && offset === log.from && offset > 0)) return;
         [log.firstMs, log.lastMs] = [log.firstMs || timeMs, timeMs];
-        if (text.includes(range.text))
+        if (showsText('access', text, range.text))
           log.lines.push({
             key: requestKey(timeMs, text, offset),
             timeMs,

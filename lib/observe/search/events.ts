@@ -32,11 +32,13 @@ export async function storedEvents(
   const { access, signal, gaps } = search;
   const answers = await Promise.all(
     [...stores].map((store) =>
-      Promise.all([readEvents(store, search), historyStartMs(store, 'events', signal)]).catch((error: unknown) => {
-        stores.delete(store);
-        gaps.push(storeGap(store, error, access, signal));
-        return [[], Infinity] as const;
-      }),
+      Promise.all([readEvents(store, search), historyStartMs(store, 'events', signal)]).catch(
+        (error: unknown) => {
+          stores.delete(store);
+          gaps.push(storeGap(store, error, access, signal));
+          return [[], Infinity] as const;
+        },
+      ),
     ),
   );
   return {

@@ -43,7 +43,11 @@ export async function queryRows<Row>(store: Store, query: string, signal: AbortS
 }
 
 /** About where the store's record begins. A master's log file can be much older than the events in its memory. */
-export async function historyStartMs(store: Store, of: 'events' | 'lines', signal: AbortSignal): Promise<number> {
+export async function historyStartMs(
+  store: Store,
+  of: 'events' | 'lines',
+  signal: AbortSignal,
+): Promise<number> {
   const query = `{source=~"${of === 'events' ? 'event' : 'event|master'}"} | stats min(_time) oldest`;
   const { rows } = await queryRows<{ oldest?: string }>(store, query, signal);
   return Date.parse(rows[0]?.oldest ?? '') || Date.now();

@@ -48,8 +48,16 @@ export async function searchLogs(
   const gaps = (isStored: boolean): api.LogGap[] => {
     // The stores have what rotation has deleted, or else say that they lack it.
     const isKept = isStored && stores.some(({ address }) => (address.installedMs ?? 0) <= search.concernsMs);
-    const all = [...search.gaps, ...agents.gaps(isStored)].filter(({ cause }) => !isStored || cause !== 'rotation');
-    if (isStored && !isKept && agents.gaps(false).some(({ cause }) => cause === 'rotation' || cause === 'retention'))
+    const all = [...search.gaps, ...agents.gaps(isStored)].filter(
+      ({ cause }) => !isStored || cause !== 'rotation',
+    );
+    if (
+      isStored &&
+      !isKept &&
+      [...search.gaps.filter(({ cause }) => cause === 'rotation'), ...agents.gaps(false)].some(
+        ({ cause }) => cause === 'rotation' || cause === 'retention',
+      )
+    )
       all.push({
         cause: 'retention',
         message: `history was installed at ${new Date(stores[0]!.address.installedMs!).toISOString()}, so it lacks what the agents had deleted by then`,
@@ -85,7 +93,7 @@ async function askStores<T>(
   const { signal, gaps, access } = search;
   const all = await Promise.allSettled(
     stores.map((store) =>
-      Promise.all([ask(store, search), search.isFirstPage ? historyStartMs(store, 'lines', signal) : 0]),
+      Promise.all([ask(store, search), search.isFirstPage ? lossUntilMs(store, search) : 0]),
     ),
   );
   for (const [i, one] of all.entries())
@@ -100,6 +108,14 @@ async function askStores<T>(
   if (stores.length > 0 && stores.every(({ state }) => state.isFull === true))
     gaps.push({ cause: 'store', message: 'the log stores are full, so recent lines may be missing' });
   return answers.map(([result]) => result);
+}
+
+/** A store with lines from before its installation has deleted none. The agents say what they had deleted by then. */
+async function lossUntilMs(store: Store, { kind, range, signal }: Search): Promise<number> {
+  const startMs = await historyStartMs(store, 'lines', signal);
+  // Nothing reports the rotation of Tepui's own logs, which matters to a reader of their oldest lines.
+  if (kind === 'system' && !range.backward) return startMs;
+  return startMs <= (store.address.installedMs ?? 0) ? 0 : startMs;
 }
 
 /** Of two tasks with one id, the first counts unless the second still runs. */

@@ -1,4 +1,3 @@
-import { scrubbedJson } from '../../base/index.js';
 import {
   keyAfter,
   keyBefore,
@@ -12,7 +11,9 @@ import {
   type StoredLine,
 } from '../../history/index.js';
 import { eachInSlices } from '../../offload/index.js';
-import { during, queryRows, quote } from './logsql.js';
+import { during, queryRows } from './logsql.js';
+import type { Search } from './request.js';
+import { shownSystemLine, showsText, textFilter } from './shown-text.js';
 
 const FIELDS = '_time, _msg, base64, source, name, host, task, taskName, stream, origin, file, "offset"';
 /** A store sorts in a fifth of its memory, which may hold only so many of the longest lines. */
@@ -28,6 +29,7 @@ const ENOUGH_CHARACTERS = 1 << 20;
 /** Reads one page from one store. A store sorts fastest by time alone, so this reads whole milliseconds, which the merge sorts. */
 export class StoreLines {
   private readonly store: Store;
+  private readonly kind: Search['kind'];
   private readonly filter: string;
   private readonly range: PageRange;
   private readonly signal: AbortSignal;
@@ -35,9 +37,10 @@ export class StoreLines {
   private readonly startedMs: number = performance.now();
   private characters = 0;
 
-  constructor(store: Store, filter: string, range: PageRange, signal: AbortSignal) {
+  constructor(store: Store, filter: string, { kind, range, signal }: Search) {
+    this.kind = kind;
     this.store = store;
-    this.filter = range.text === '' ? filter : `${filter} _msg:*${quote(range.text)}*`;
+    this.filter = `${filter} ${textFilter(kind, range.text)}`;
     this.range = range;
     this.signal = signal;
   }
@@ -114,6 +117,7 @@ export class StoreLines {
 
   private keep(found: readonly Match[]): void {
     for (const line of found.filter(({ key }) => key > this.range.above && key < this.range.below)) {
+      if (!showsText(this.kind, line.text, this.range.text)) continue;
       this.lines.push(line);
       this.characters += line.text.length;
     }
@@ -142,17 +146,8 @@ export class StoreLines {
       };
     const key = sortKey(timeMs, Number(row.origin) || 0, Number(file) || 0, offset);
     if (source !== 'task')
-      return { key, timeMs, text: scrubbed(text), name: source, source: host, stream, host };
+      return { key, timeMs, text: shownSystemLine(text), name: source, source: host, stream, host };
     return { key, timeMs, text, base64, name: row.taskName ?? '', source: row.task ?? host, stream, host };
-  }
-}
-
-/** As in a support bundle. */
-function scrubbed(line: string): string {
-  try {
-    return `${scrubbedJson(JSON.parse(line))}\n`;
-  } catch {
-    return '{"msg":"this line is cut off, so it cannot be shown without its secrets"}\n';
   }
 }
 

@@ -27,10 +27,7 @@ export async function storedLines(store: Store, search: Search): Promise<Matches
     search.isFirstPage && noteDrops(store, search),
   ]);
   if (readable === null) return { lines: [] };
-  return new StoreLines(store, `${readable.filter} -dropped:*`, search.range, search.signal).read(
-    readable.fromMs,
-    readable.toMs,
-  );
+  return new StoreLines(store, `${readable.filter} -dropped:*`, search).read(readable.fromMs, readable.toMs);
 }
 
 export async function storedTasks(store: Store, search: Search): Promise<api.SearchedTask[]> {

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { withoutEscapes } from '../../base/text/index.js';
 import { call } from './connection.js';
 import { asApiError, bytesOf, type ApiError, type api } from './http.js';
 import { pause, visible } from './store.js';
@@ -10,8 +11,6 @@ export const LINE_LENGTH = 4000;
 /** Limits how often a task that writes without pause makes the page render. */
 const REST_MS = 100;
 const RETRY_MS = 1500;
-// oxlint-disable-next-line no-control-regex -- terminal escapes are what it removes
-export const ESCAPES = /\u001B\[[0-?]*[ -/]*[@-~]/g;
 const PIECES = new RegExp(`[^]{1,${LINE_LENGTH}}`, 'g');
 
 export interface Output {
@@ -28,7 +27,7 @@ export const NO_OUTPUT: Output = { lines: [''], dropped: 0, state: 'loading', er
 
 export function appended({ lines, dropped }: Output, text: string): Pick<Output, 'lines' | 'dropped'> {
   if (text === '') return { lines, dropped };
-  const added = (lines.at(-1)! + text).replaceAll(ESCAPES, '').split('\n');
+  const added = withoutEscapes(lines.at(-1)! + text).split('\n');
   const all = lines
     .slice(0, -1)
     .concat(added.flatMap((line) => (line.length > LINE_LENGTH ? line.match(PIECES)! : line)));

@@ -150,31 +150,34 @@ describe('history on one host', () => {
   });
 
   it("throttles the metrics store before it is full, and the finding's command makes a full one resume", async () => {
-const [writer, reader] = [await client('INSERT', 'metrics'), await client('READ', 'metrics')];
-const usedMb = async (): Promise<number> => {
-  const sizes = (await reader.read('/metrics', {})).toString().matchAll(/^vm_data_size_bytes\S+ (\d+)/gm);
-  return [...sizes].reduce((sum, [, bytes]) => sum + Number(bytes), 0) / 2 ** 20;
-};
-const fill = (mb: number, summary: RegExp) =>
-  until(`the doctor says ${summary}`, async () => {
-    const series = (): string => `filler{id="${randomBytes(1500).toString('base64')}"} 1\n`;
-    if ((await usedMb()) < mb) await writer.insert(Array.from({ length: 150 }, series).join(''));
-    const { findings } = await site.operator.invoke(diagnosticsService.methods.doctor, {});
-    return findings.find((one) => summary.test(one.summary));
+    const [writer, reader] = [await client('INSERT', 'metrics'), await client('READ', 'metrics')];
+    const usedMb = async (): Promise<number> => {
+      const sizes = (await reader.read('/metrics', {})).toString().matchAll(/^vm_data_size_bytes\S+ (\d+)/gm);
+      return [...sizes].reduce((sum, [, bytes]) => sum + Number(bytes), 0) / 2 ** 20;
+    };
+    const fill = (mb: number, summary: RegExp) =>
+      until(`the doctor says ${summary}`, async () => {
+        const series = (): string => `filler{id="${randomBytes(1500).toString('base64')}"} 1\n`;
+        if ((await usedMb()) < mb) await writer.insert(Array.from({ length: 150 }, series).join(''));
+        const { findings } = await site.operator.invoke(diagnosticsService.methods.doctor, {});
+        return findings.find((one) => summary.test(one.summary));
+      });
+    await fill(26, /metrics store .* takes samples only every/);
+    const { command } = await fill(41, /metrics store .* is full/);
+    await assertQuietIsWhole();
+    await site.tepui(...command.split(' ').slice(1));
+    const start = new Date().toISOString();
+    const exported = async (params: Record<string, string>): Promise<boolean> =>
+      (await (await client('READ', 'metrics')).read('/api/v1/export', params, { maxBytes: 64 << 20 }))
+        .length > 0;
+    await until('samples arrive again', () =>
+      exported({ 'match[]': 'tepui_history_host_memory_bytes', start }),
+    );
+    assert.ok(await exported({ 'match[]': 'filler{id=~"A.*"}' }));
+    assert.ok(!(await site.historyFindings()).includes('history-full'));
   });
-await fill(26, /metrics store .* takes samples only every/);
-const { command } = await fill(41, /metrics store .* is full/);
-await assertQuietIsWhole();
-await site.tepui(...command.split(' ').slice(1));
-const start = new Date().toISOString();
-const exported = async (params: Record<string, string>): Promise<boolean> =>
-  (await (await client('READ', 'metrics')).read('/api/v1/export', params, { maxBytes: 64 << 20 })).length > 0;
-await until('samples arrive again', () => exported({ 'match[]': 'tepui_history_host_memory_bytes', start }));
-assert.ok(await exported({ 'match[]': 'filler{id=~"A.*"}' }));
-assert.ok(!(await site.historyFindings()).includes('history-full'));
-});
 
-it('is uninstalled without a trace', async () => {
+  it('is uninstalled without a trace', async () => {
     await site.tepui('uninstall', 'history', '--volumes', '--yes');
     await until('no store is left', async () => !/^tepui_history_store_up/m.test(await site.metrics(host)));
     assert.deepEqual(await site.historyFindings(), []);

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { TepuiError } from '../../../base/index.js';
+import { TepuiError, lineHasText } from '../../../base/index.js';
 import { endOfLine, LONGEST_LINE_BYTES } from '../../../client/internal/index.js';
 import { sortKey } from '../../../history/index.js';
 import { readAt, type OpenFile } from '../../confined/index.js';
@@ -9,6 +9,7 @@ import { OutputTimes } from '../times.js';
 /** How far back the start of a line is looked for. A longer line may be cut at other places than in the stores. */
 const LOOK_BACK_BYTES = [4 << 10, 2 << 20];
 const OPEN_ATTEMPTS = 5;
+const ESCAPE = 0x1b;
 /** The task can write its index, and fill it with marks. */
 const MOST_MARKS = 300_000;
 
@@ -107,6 +108,12 @@ export class OutputLog {
   lines(from: number, to: number, text: Buffer): OutputLine[] {
     const start = this.lineStart(from);
     const bytes = this.read(start, to + LONGEST_LINE_BYTES + 1);
+    if (text.length > 0 && bytes.includes(ESCAPE)) {
+      // Colours may interrupt the text. Latin-1 keeps each byte as it is, and decodes fastest.
+      const wanted = text.toString('latin1');
+      const hasText = (data: Buffer): boolean => lineHasText(data.toString('latin1'), wanted);
+      return hasText(bytes) ? this.lines(from, to, Buffer.alloc(0)).filter(({ data }) => hasText(data)) : [];
+    }
     let hit = bytes.indexOf(text);
     if (hit < 0) return [];
     const marks = this.marks(start, start + bytes.length);

@@ -1,11 +1,11 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { formatRequest, parseAccessLine, withoutEscapes } from '../../../base/text/index.js';
 import { Choice, Filter, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Problem } from '../../components/page.js';
 import { call } from '../../data/connection.js';
 import { dateTime, moment } from '../../data/format.js';
 import type { Json, Request, api } from '../../data/http.js';
 import { useCan } from '../../data/identity.js';
-import { ESCAPES } from '../../data/output.js';
 import { ONCE, useLoad } from '../../data/query.js';
 import { useParam } from '../../shell/router.js';
 import type { Period } from './span.js';
@@ -24,11 +24,8 @@ function withLocalTimes(text: string): string {
 }
 
 function requestText(line: string): string {
-  const [, , captured = '', status, ms, path, method, client] = line.split('\t');
-  if (client === undefined) return line;
-  return [status, method, (/^\{([^|}]*)/.exec(captured)?.[1] ?? '') + path, `${ms} ms from ${client}`].join(
-    ' ',
-  );
+  const entry = parseAccessLine(line);
+  return entry === null ? line : formatRequest(entry);
 }
 
 async function findPage(
@@ -93,7 +90,7 @@ function FoundLines({ search }: { search: LineSearch }) {
               {moment(line.time_ms)} {line.name === search.name ? '' : `${line.name} `}
               {line.host}{' '}
             </span>
-            {search.kind === 'access' ? requestText(line.text) : line.text.replaceAll(ESCAPES, '').trimEnd()}
+            {search.kind === 'access' ? requestText(line.text) : withoutEscapes(line.text).trimEnd()}
           </pre>
         ))}
         {lines.length === 0 && error === null && (
