@@ -68,7 +68,14 @@ const ACTION: Column<api.SecretInfo> = {
 };
 
 const COLUMNS: readonly Column<api.SecretInfo>[] = [
-  { title: 'Secret', cell: ({ name }) => <span title={name}>{name}</span> },
+  {
+    title: 'Secret',
+    cell: ({ name }) => (
+      <span class="clamped two-lines" title={name}>
+        {name}
+      </span>
+    ),
+  },
   { title: 'Changed by', from: 'medium', width: 160, cell: ({ updated_by: by }) => by || <None /> },
   { title: 'Created', from: 'wide', right: true, width: 116, cell: (one) => <Ago ms={one.created_ms} /> },
   { title: 'Changed', from: 'medium', right: true, width: 116, cell: (one) => <Ago ms={one.updated_ms} /> },

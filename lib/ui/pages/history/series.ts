@@ -92,14 +92,14 @@ function sourcesOf({ kind, name }: Subject): Source[] {
   switch (kind) {
     case 'cluster':
       return [
-        byEach({ kind: 'service' }, MEMORY, CPUS, REQUESTS, ERRORS),
+        byEach({ kind: 'service' }, MEMORY, CPUS, ...TRAFFIC),
         ...(can('agent.read') ? [byEach({ kind: 'host' }, MEMORY, CPUS)] : []),
       ];
     case 'project':
       return [
         [{ kind, name }, [{ ...MEMORY, guides: { memory_reserved_bytes: 'reserved' } }, RESERVED_CPUS]],
         byEach({ kind: 'service', project: name }, MEMORY),
-        [{ kind: 'route', project: name }, [REQUESTS, ERRORS]],
+        [{ kind: 'route', project: name }, TRAFFIC],
         byEach({ kind: 'volume', project: name }, DISK),
       ];
     case 'service':
