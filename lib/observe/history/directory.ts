@@ -7,7 +7,10 @@ import { installedStores, isStoreService, type LocatedStore } from './installed.
 import { parseOutsideServers } from './outside-servers.js';
 import { StoreProbe } from './probe.js';
 
+/** All masters probe at the same instants, since a store keeps its costly answer for a second. */
 const PROBE_MS = 10_000;
+/** A store of metrics fills slowly, so it gets every third probe while all is well. */
+const METRICS_FRESH_MS = 25_000;
 /** While a store does not answer, so that agents soon hear of its restart. */
 const RETRY_MS = 2000;
 
@@ -86,7 +89,7 @@ export class StoreDirectory extends StoreSet {
     this.state = 'idle';
     if (isOutdated) this.reviewAfter(0);
     else if (this.problem ?? this.all.some(({ state }) => state.problem)) this.reviewAfter(RETRY_MS);
-    else if (this.all.length > 0) this.reviewAfter(PROBE_MS);
+    else if (this.all.length > 0) this.reviewAfter(PROBE_MS - (this.context.clock.wallMs() % PROBE_MS));
     if (wasOn || this.all.length > 0) this.notify();
   }
 
@@ -94,8 +97,11 @@ export class StoreDirectory extends StoreSet {
     const { replica, clock } = this.context;
     if (this.state === 'stopped') return;
     this.setAddresses(this.located.map(({ address }) => address));
+    const isWell = this.all.every(({ state }) => !state.problem && !state.isFull && !state.sampleEveryMs);
     await Promise.all(
       this.all.map(async (store, i) => {
+        const ageMs = clock.monotonicMs() - (store.state.seenMs ?? -Infinity);
+        if (store.kind === 'metrics' && isWell && ageMs < METRICS_FRESH_MS) return;
         const agents = replica.machine.agents.size;
         store.state = await this.probe.stateOf(store, this.located[i]!.capacity, agents, clock.monotonicMs());
       }),
