@@ -101,6 +101,16 @@ describe('the shipper, with a real store', () => {
     assert.ok(Buffer.concat(parts).equals(written));
   });
 
+  it('reports no loss when a task deletes the index of its output', async () => {
+    const web = task('web');
+    web.write('one\n');
+    await pass(1);
+    fs.rmSync(path.join(web.record.directory, `.tepui-times.${fs.fstatSync(web.fd).ino}`));
+    web.write('two\n');
+    await pass(1);
+    assert.deepEqual([await texts('web'), await stored('dropped:*')], [['one\n', 'two\n'], []]);
+  });
+
   it('joins a line that a rotation has cut', async () => {
     const web = task('web', 1001, 100);
     const lines = numbered(2000);

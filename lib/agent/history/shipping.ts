@@ -17,7 +17,10 @@ interface Parts {
 }
 
 /** Ships the agent's own log, the output in its sandboxes, and the access logs of its load balancers. */
-export function agentShipping(options: AgentOptions, { folder, model, sandboxRecords, history }: Parts): Shipping {
+export function agentShipping(
+  options: AgentOptions,
+  { folder, model, sandboxRecords, history }: Parts,
+): Shipping {
   const { clock, timers, logger, monitor } = options;
   const host = options.attributes.find(({ name }) => name === 'name')?.text?.value ?? options.hostname;
   const agent = (): { host: string; agentId: string } => ({ host, agentId: model.agentId ?? '' });
@@ -32,7 +35,10 @@ export function agentShipping(options: AgentOptions, { folder, model, sandboxRec
   const shipper: Shipper = new Shipper({ positionsFile, onTick, clock, timers, logger });
 
   const add = (record: SandboxRecord): void => {
-    const logs = (['stdout', 'stderr'] as const).map((stream) => new FileLog(taskOutput(record, stream, agent(), fullBytes), clock));
+    if (record.isDrill) return;
+    const logs = (['stdout', 'stderr'] as const).map(
+      (stream) => new FileLog(taskOutput(record, stream, agent(), fullBytes), clock),
+    );
     outputs.set(record, logs);
     for (const log of logs) shipper.add(log);
     if (record.isBalancer !== true) return;

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { originOf, type SourceFields } from '../../history/index.js';
+import { fileNumber, originOf, type SourceFields } from '../../history/index.js';
 import { fileStamp, type LogFiles, type Segment } from '../../history/ship/index.js';
 import { readAt, type OpenFile } from '../confined/index.js';
 import { openNewestFirst } from '../logs/output.js';
@@ -13,6 +13,7 @@ export function taskOutput(
   agent: Pick<SourceFields, 'agentId' | 'host'>,
   fullBytes: number,
 ): LogFiles {
+  let ids: ReadonlyMap<number, number> = new Map();
   return {
     origin: originOf(record.id, stream),
     fields: { source: 'task', ...record.fields, ...agent, stream },
@@ -24,9 +25,12 @@ export function taskOutput(
       const files: OpenFile[] = [];
       const times = new OutputTimes(sandbox);
       try {
-        if (!openNewestFirst(sandbox, stream, () => false, files)) throw new Error('the output is being rotated');
+        if (!openNewestFirst(sandbox, stream, () => false, files))
+          throw new Error('the output is being rotated');
         const written = files.filter(({ stats }) => stats.size > 0).reverse();
-        return use(written.map((file) => segmentOf(file, times)));
+        const before = ids;
+        ids = new Map(written.map((file) => [file.stats.ino, lastingId(file, times, before)]));
+        return use(written.map((file) => segmentOf(file, ids.get(file.stats.ino)!, times)));
       } finally {
         times.close();
         for (const { fd } of files) fs.closeSync(fd);
@@ -35,9 +39,15 @@ export function taskOutput(
   };
 }
 
-function segmentOf(file: OpenFile, times: OutputTimes): Segment {
+/** A task that tidies its sandbox may delete the index of a file, which must not look like a rotation. */
+function lastingId(file: OpenFile, times: OutputTimes, byInode: ReadonlyMap<number, number>): number {
+  const [id, { ino }] = [times.fileId(file), file.stats];
+  return id === fileNumber(0, ino) ? (byInode.get(ino) ?? id) : id;
+}
+
+function segmentOf(file: OpenFile, id: number, times: OutputTimes): Segment {
   return {
-    file: times.fileId(file),
+    file: id,
     size: file.stats.size,
     changedMs: file.stats.mtimeMs,
     read(offset, maxBytes) {

@@ -19,6 +19,8 @@ export interface SandboxDescription {
   };
   /** It has the access log of an admin's load balancer. */
   readonly isBalancer?: true;
+  /** Its sandbox is removed as soon as it ends, and the drill's result has its last output. */
+  readonly isDrill?: true;
 }
 
 /** A framework chooses names of any length, and each stored line has them. */
@@ -35,7 +37,7 @@ export function describeProcess(model: AgentModel, name: TaskRef): SandboxDescri
 export function describeTask(task: TaskToRun): SandboxDescription {
   const { frameworkId, taskId } = task;
   const info = frameworkId === ORCHESTRATOR_ID ? infoOf(task) : undefined;
-  const { service, job } = readTaskLaunch(frameworkId, info);
+  const { service, job, drill } = readTaskLaunch(frameworkId, info);
   return {
     fields: {
       kind: service ? 'service' : job ? 'job' : 'task',
@@ -46,6 +48,7 @@ export function describeTask(task: TaskToRun): SandboxDescription {
       taskName: task.name.slice(0, LONGEST_NAME),
     },
     ...(isTrustedBalancer(task, info) && { isBalancer: true }),
+    ...(drill === true && { isDrill: true }),
   };
 }
 
