@@ -78,6 +78,16 @@ function Finding({ finding }: { finding: api.DoctorFinding }) {
   );
 }
 
+/** Nothing while the project's services, jobs and volumes have no findings. */
+export function ProjectFindings({ name }: { name: string }) {
+  const own = useDoctor().data?.findings.filter(({ subject }) => subject.startsWith(`${name}/`)) ?? [];
+  return own.length === 0 ? null : (
+    <Card title="Doctor" aside={<a href="#/doctor">{plural(own.length, 'finding')}</a>}>
+      <Summaries of={own} />
+    </Card>
+  );
+}
+
 export function FindingsCard() {
   const query = useDoctor();
   const count = query.data?.findings.length ?? 0;
@@ -85,19 +95,21 @@ export function FindingsCard() {
     <Card title="Doctor" aside={count > 0 && <a href="#/doctor">{plural(count, 'finding')}</a>}>
       <Loaded query={query}>
         {({ findings }) =>
-          count === 0 ? (
-            <p class="pulse good">Nothing needs attention.</p>
-          ) : (
-            <ul class="findings">
-              {findings.slice(0, ON_OVERVIEW).map(({ severity, summary }) => (
-                <li>
-                  <State of={severity} /> <span>{summary}</span>
-                </li>
-              ))}
-            </ul>
-          )
+          count === 0 ? <p class="pulse good">Nothing needs attention.</p> : <Summaries of={findings} />
         }
       </Loaded>
     </Card>
+  );
+}
+
+function Summaries({ of: findings }: { of: readonly api.DoctorFinding[] }) {
+  return (
+    <ul class="findings">
+      {findings.slice(0, ON_OVERVIEW).map(({ severity, summary }) => (
+        <li>
+          <State of={severity} /> <span>{summary}</span>
+        </li>
+      ))}
+    </ul>
   );
 }

@@ -44,8 +44,9 @@ function SetSecret({ name, taken = [] }: { name?: string; taken?: readonly strin
         </label>
       ) : (
         <p>
-          The present value cannot be brought back. Running tasks keep it until they restart, unless their
-          service has <code>onChange.secrets</code>.
+          The present value cannot be brought back. Services that use it restart now if they are from a
+          Compose file, or have <code>onChange.secrets: restart</code>. Others get the new value at their next
+          start.
         </p>
       )}
       <label class="field">

@@ -187,7 +187,8 @@ function SpanForm({ period: { shown, selected } }: { period: Period }) {
         )}
       </div>
       <small id="how-to-select" class="muted">
-        Drag on a chart to select a span, or use the arrow keys and Shift. Legends give its highest values.
+        Drag on a chart to select a span, or use the arrow keys and Shift. Legends give its highest point.
+        CPUs and traffic are means, so a shorter range shows higher peaks.
       </small>
     </form>
   );

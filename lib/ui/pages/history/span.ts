@@ -9,6 +9,7 @@ export const DAY_MS = 24 * HOUR_MS;
 const FOLLOW_EVERY_MS = 15_000;
 
 export const RANGES = [
+  { id: '15m', label: '15 min', ms: 15 * MINUTE_MS },
   { id: '1h', label: 'Hour', ms: HOUR_MS },
   { id: '6h', label: '6 hours', ms: 6 * HOUR_MS },
   { id: '1d', label: 'Day', ms: DAY_MS },
@@ -41,7 +42,7 @@ export function usePeriod(): Period {
     const timer = setInterval(() => visible.value && setNow(Date.now()), FOLLOW_EVERY_MS);
     return () => clearInterval(timer);
   }, []);
-  const range = RANGES.find(({ id }) => id === query.get('range')) ?? RANGES[2];
+  const range = RANGES.find(({ id }) => id === query.get('range')) ?? RANGES[3];
   const [from, to] = [parseTime(query.get('from')), parseTime(query.get('to'))];
   const endMs = Math.min(nowMs, parseTime(query.get('end')) ?? nowMs);
   return {
@@ -54,7 +55,7 @@ export function usePeriod(): Period {
 
 /** Unless the link names a time, it shortens the range to what a young history fills. */
 export function fitDefaultRange(oldestMs: number): void {
-  const range = RANGES.find(({ ms }) => ms < DAY_MS && oldestMs > Date.now() - ms);
+  const range = RANGES.find(({ ms }) => ms >= HOUR_MS && ms < DAY_MS && oldestMs > Date.now() - ms);
   if (range && !['range', 'end', 'from'].some((key) => route.value.query.has(key)))
     setParams({ range: range.id });
 }
@@ -66,7 +67,7 @@ function selectionParams({ since_ms: since, until_ms: until }: Span): Record<str
 /** Selects the span, in the middle of the range. Default: the shortest range that holds it. */
 export function zoomParams(
   span: Span,
-  range = RANGES.find(({ ms }) => ms >= span.until_ms - span.since_ms) ?? RANGES[4],
+  range = RANGES.find(({ ms }) => ms >= span.until_ms - span.since_ms) ?? RANGES[5],
 ): Record<string, string> {
   const end = String(Math.round((span.since_ms + span.until_ms + range.ms) / 2));
   return { range: range.id, end, ...selectionParams(span) };

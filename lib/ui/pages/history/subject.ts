@@ -2,7 +2,7 @@ import type { Request, api } from '../../data/http.js';
 import { can } from '../../data/identity.js';
 import { links } from '../../shell/links.js';
 import { href, withQuery } from '../../shell/router.js';
-import { MINUTE_MS, zoomParams } from './span.js';
+import { MINUTE_MS, RANGES, zoomParams } from './span.js';
 
 const BEFORE_MS = 5 * MINUTE_MS;
 const AFTER_MS = 5000;
@@ -17,7 +17,10 @@ export const WHOLE_CLUSTER: Subject = { kind: 'cluster', name: '' };
 
 /** The link to what led up to an event. The span ends soon after, so that the last lines are the relevant ones. */
 export function historyAround(page: string, timeMs: number): string {
-  return withQuery(page, zoomParams({ since_ms: timeMs - BEFORE_MS, until_ms: timeMs + AFTER_MS }));
+  return withQuery(
+    page,
+    zoomParams({ since_ms: timeMs - BEFORE_MS, until_ms: timeMs + AFTER_MS }, RANGES[1]),
+  );
 }
 
 export function eventScope({ kind, name }: Subject): Request<'Diagnostics/Timeline'> {

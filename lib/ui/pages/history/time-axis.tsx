@@ -11,7 +11,7 @@ import { MINUTE_MS, selectSpan, type Period, type Span } from './span.js';
 const PARTS = 24;
 /** Marks of one kind that are closer than this share of the width are drawn as one. */
 const MARK_WIDTH = 1 / 120;
-const TICK_MINUTES = [15, 120, 360, 2880, 10_080];
+const TICK_MINUTES = [5, 15, 120, 360, 2880, 10_080];
 const MOST_TICKS = 5;
 const CLOCK = new Intl.DateTimeFormat(undefined, { timeStyle: 'short', hourCycle: 'h23' });
 const DATE = new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric' });

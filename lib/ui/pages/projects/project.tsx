@@ -1,8 +1,10 @@
 import { State } from '../../components/basics.js';
 import { Card, Empty, Loaded, Page, Problem, Tabs } from '../../components/page.js';
 import { Table } from '../../components/table.js';
+import { useCan } from '../../data/identity.js';
 import { projectOf, projectState, useProjects, useRoutes, type Project } from '../../data/projects.js';
 import { links } from '../../shell/links.js';
+import { ProjectFindings } from '../doctor.js';
 import { History } from '../history/history.js';
 import { JOB_COLUMNS } from '../jobs/jobs.js';
 import { SERVICE_COLUMNS } from '../services/services.js';
@@ -12,6 +14,7 @@ import { VolumeTable, useVolumes } from '../volumes/table.js';
 import { RoutesCard } from './routes.js';
 
 export function ProjectPage({ name, tab }: { name: string; tab: string }) {
+  const can = useCan();
   const query = useProjects(name);
   const project = query.data?.[0];
   const listed = useVolumes();
@@ -30,6 +33,7 @@ export function ProjectPage({ name, tab }: { name: string; tab: string }) {
               {() => (
                 <>
                   {volumes.some(({ backup }) => backup) && <RestoreProgress volumes={volumes} />}
+                  {can('doctor.read') && <ProjectFindings name={name} />}
                   {project ? (
                     <Members project={project} />
                   ) : (

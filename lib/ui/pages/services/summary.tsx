@@ -30,7 +30,12 @@ export function ServiceSummary({
   const describe = (key: 'cpus' | 'mem', format: (value: number) => string): string => {
     const limits = containers.map((one) => one.limits?.[key] ?? one[key]);
     const most = limits.reduce<number>((sum, one) => sum + (one === 'unlimited' ? Infinity : one), 0);
-    const limit = most === Infinity ? ', no limit' : most > reserved(key) ? `, up to ${format(most)}` : '';
+    const limit =
+      most === Infinity
+        ? ', no limit'
+        : most > reserved(key)
+          ? `, up to ${format(most)}`
+          : ', which is also its limit';
     return `${format(reserved(key))} reserved for each instance${limit}`;
   };
   const running = instances.filter(({ state }) => state === 'running');

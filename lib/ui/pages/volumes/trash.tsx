@@ -124,7 +124,9 @@ export function Trash({ volume }: { volume?: string }) {
               keyOf={({ agent_id: agent, id }) => `${agent} ${id}`}
               empty={
                 <Empty
-                  title="The trash is empty"
+                  title={
+                    unanswered.length === 0 ? 'The trash is empty' : 'The agents that answered have nothing'
+                  }
                   hint="It keeps the files of volumes that were removed, replaced or restored."
                 />
               }
