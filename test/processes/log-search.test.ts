@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ServiceInput } from '../../lib/client/index.js';
+import { routesService } from '../../lib/wire/index.js';
 import { PATIENCE_MS, SecuredCluster } from '../auth/support/secured-cluster.js';
 import { eventually } from '../support/eventually.js';
 import {
@@ -134,6 +135,26 @@ describe('searching logs without history', function () {
     assert.deepEqual(printedLines((await logs(red, 'twice', '--since', '1d')).stdout), ['first', 'second']);
   });
 
+  it('has events for maintenance and for a new size of a volume', async () => {
+    const spec = {
+      ...SMALL_SERVICE,
+      name: 'site',
+      instances: 0,
+      command: 'true',
+      ports: [{ name: 'http', lb: {} }],
+    };
+    for (const size of [10, 20])
+      await cluster.admin.services.apply([{ ...spec, volumes: [{ path: 'data', size }] }]);
+    for (const on of [true, false])
+      await cluster.admin.invoke(routesService.methods.setMaintenance, { service: 'site', on });
+    const { stdout } = await runCli(cluster, cluster.bootstrap.token, 'timeline', 'site');
+    assert.deepEqual(stdout.match(/volume size: .*|maintenance-\w+/g), [
+      'volume size: 20 MB',
+      'maintenance-on',
+      'maintenance-off',
+    ]);
+  });
+
   it('refuses bad input with one error', async () => {
     const system = await logs(cluster.bootstrap.token, '--system');
     assert.match(system.stderr, /tepui install history/);
@@ -142,6 +163,7 @@ describe('searching logs without history', function () {
       [['web', '--until', '1m', '-f'], /cannot be combined/],
       [['web', '--grep', 'a\nb'], /line break/],
       [['web', '--grep', 'a'.repeat(1001)], /limit is 1000/],
+      [['web', '--access', '--since', '1h'], /has no route/],
       [['--system'], /support\.read/],
       [['none/', '--grep', 'a'], /no service or job is in the group/],
       [[], /missing required argument/],

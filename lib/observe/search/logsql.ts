@@ -53,11 +53,11 @@ export async function historyStartMs(
   return Date.parse(rows[0]?.oldest ?? '') || Date.now();
 }
 
-/** The error may have the store's address, which only admins get. */
+/** The error may have the store's address, which only admins get. The probe's is preferred, since it stays the same between pages. */
 export function storeGap(store: Store, error: unknown, access: Access, signal: AbortSignal): api.LogGap {
   const subject = access.allows('agent.read', {}) ? `the log store on ${store.host}` : 'a log store';
   const detail = access.allows('support.read')
-    ? ` (${(error as Error).message.replace(/^the logs store on \S+ (does not answer: )?/, '')})`
+    ? ` (${(store.state.problem ?? (error as Error).message).replace(/^the logs store on \S+ (does not answer: )?/, '')})`
     : '';
   const fault = signal.aborted ? 'did not answer in time' : `does not answer${detail}`;
   return { cause: 'store', message: `${subject} ${fault}, so what only it has is missing` };

@@ -22,7 +22,11 @@ import { eventOf, type Event, type Happening, type Subject } from './event.js';
 /** One thing that a record says. It is an event when it differs from what was last said of that topic. */
 type Statement = readonly [topic: string, happening: Happening, timeMs: number];
 
-type Main = Desired<{ readonly role: string; readonly instances?: number | string }> &
+type Main = Desired<{
+  readonly role: string;
+  readonly instances?: number | string;
+  readonly volumes?: readonly { readonly size: number }[];
+}> &
   Partial<Pick<DesiredService, 'cause' | 'maintenance' | 'promoted' | 'rollback' | 'stopped'>>;
 
 const TELLING_KEY = /^(service\/[^#]+(#status|#waiting)?|job\/[^#]+(#waiting)?)$/;
@@ -70,7 +74,7 @@ export class WorkloadEvents {
         .filter(
           ([topic, happening]) =>
             before?.get(topic) !== happening.join() &&
-            (before !== undefined || !['instances', 'maintenance'].includes(topic)),
+            (before?.has(topic) === true || !['instances', 'maintenance', 'sizes'].includes(topic)),
         )
         .map(([, happening, timeMs]) => eventOf(subject, happening, timeMs, machine.revision))
     );
@@ -162,7 +166,7 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
     return [['waiting', ['waiting', reasons.map(({ reason }) => reason).join('; '), 'warning'], sinceMs]];
   }
   const main = value as Main;
-  const { instances } = main.spec;
+  const { instances, volumes = [] } = main.spec;
   const statements: Statement[] = [versionStatement(main)];
   if (main.stopped !== undefined) statements.push(['instances', ['stopped', ''], main.stopped.sinceMs]);
   else if (instances !== undefined)
@@ -174,6 +178,12 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
       : ['maintenance-off', 'its routes serve again'],
     nowMs,
   ]);
+  if (volumes.length > 0)
+    statements.push([
+      'sizes',
+      ['resized', `volume size: ${volumes.map(({ size }) => `${size} MB`).join(', ')}`],
+      nowMs,
+    ]);
   if (main.promoted === true) statements.push(['promoted', ['promoted', `version ${main.version}`], nowMs]);
   if (main.deleted === true) statements.push(['deleted', ['deleting', 'its tasks are being stopped'], nowMs]);
   return statements;
