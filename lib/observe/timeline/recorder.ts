@@ -1,7 +1,7 @@
 import type { MasterContext } from '../../master/index.js';
 import { BACKUPS_NAMESPACE, NAMESPACE } from '../../orchestrator/index.js';
 import type { LeadershipView } from '../../replica/index.js';
-import type { StateEvent, TaskView } from '../../state/index.js';
+import type { Machine, StateEvent, TaskView } from '../../state/index.js';
 import { ClusterEvents, leaderEvent } from './cluster-events.js';
 import type { Event } from './event.js';
 import { drillEvents } from './drill-events.js';
@@ -31,22 +31,22 @@ export class Recorder {
   /** Returns what stops it. */
   start(): () => void {
     const { replica, clock } = this.context;
-    this.prime();
     return replica.listen({
+      loaded: (machine) => this.prime(machine),
       changed: (event) => this.changed(event),
       leadership: (view) => this.leadership(view),
       // What a snapshot skipped is a gap, which the other masters can fill.
-      reset: () => {
+      reset: (machine) => {
         this.history = new History(clock.wallMs());
         [this.cluster, this.workloads] = [new ClusterEvents(), new WorkloadEvents()];
-        this.prime();
+        this.prime(machine);
       },
     });
   }
 
-  private prime(): void {
+  private prime(machine: Machine): void {
     try {
-      this.workloads.prime(this.context.replica.machine);
+      this.workloads.prime(machine);
     } catch (err) {
       this.context.logger.warn({ err }, 'events may be missing from the timeline');
     }

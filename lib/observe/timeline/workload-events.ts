@@ -40,10 +40,10 @@ export class WorkloadEvents {
   private readonly moving = new Set<string>();
   private readonly declined = new Set<string>();
 
-  /** Notes what the records of services say now, so that the first change after a master's start is seen as one. */
+  /** Notes what the records of services say now, so that only changes become events after a master's start. */
   prime(machine: Machine): void {
     for (const { key } of machine.store.list(NAMESPACE, 'service/'))
-      if (!key.includes('#')) this.changed(machine, key);
+      if (TELLING_KEY.test(key)) this.changed(machine, key);
   }
 
   changed(machine: Machine, key: string): Event[] {

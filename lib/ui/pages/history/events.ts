@@ -71,7 +71,9 @@ export async function findSubjectEvents(
 ): Promise<FoundEvents> {
   for (const scope of [eventScope(subject), { kind: 'task', name: subject.name }]) {
     try {
-      return await findEvents({ ...scope, ...span, notable: true }, signal);
+      const { events, gaps } = await findEvents({ ...scope, ...span, notable: true }, signal);
+      // An election interrupts no service.
+      return { events: events.filter(({ event }) => event !== 'leader' || subject.kind === 'cluster'), gaps };
     } catch (error) {
       if (!asApiError(error).code.startsWith('UNKNOWN_')) throw error;
     }

@@ -1,4 +1,4 @@
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Copyable, Prose } from '../../components/basics.js';
 import { Choice, useSettled } from '../../components/controls.js';
 import { Card, Gaps, Loaded, Notice } from '../../components/page.js';
@@ -42,14 +42,7 @@ export function History({ of: subject, logsOf = subject }: { of: Subject; logsOf
     (signal) => findSubjectEvents(subject, selected ?? shown, signal),
     REFRESH,
   );
-  // An election interrupts no service, so only the cluster's charts mark it.
-  const events = useMemo(
-    () =>
-      (marked.data?.events ?? NO_EVENTS).filter(
-        ({ event }) => event !== 'leader' || subject.kind === 'cluster',
-      ),
-    [marked.data, subject.kind],
-  );
+  const events = marked.data?.events ?? NO_EVENTS;
   const axis = { period, events };
   useEffect(() => {
     const starts = found.data?.charts.flatMap(({ lines }) => lines.map(({ points }) => points[0]![0])) ?? [];

@@ -33,7 +33,9 @@ interface Incident {
   readonly events: api.TimelineEvent[];
 }
 
-function causeOf({ kind, event, detail, severity }: api.TimelineEvent): Incident['cause'] | null {
+function causeOf({ kind, event, detail, severity, owner = '' }: api.TimelineEvent): Incident['cause'] | null {
+  // The drill reports its own result.
+  if (/^drill-[0-9a-f]{8}$/.test(owner)) return null;
   if (event === 'unreachable') return kind === 'agent' ? 'host' : 'lost';
   if (event === 'rolled-back' || event === 'deployment-failed') return 'deployment';
   if (event === 'gone') return 'lost';
