@@ -191,7 +191,7 @@ export class Agent {
       nested,
       locator: parts.locator,
       sandboxRecords: parts.sandboxRecords,
-      maxLogFiles: this.options.logs?.maxFiles ?? Infinity,
+      maxLogFiles: this.options.logs?.maxFileMb ? this.options.logs.maxFiles : Infinity,
       transfers: parts.transfers,
       backups: parts.backups,
       drills: parts.drills,

@@ -121,4 +121,48 @@ describe("an agent's search", function () {
       { numRuns: 50 },
     );
   });
+
+  it('leaves the logs of further ended tasks to the next pages when its time is up', async () => {
+    const folder = tempFolder();
+    const starts = [30_000, 10_000, 10_500, 50_000, 20_000];
+    const logs = starts.map((startedMs, origin) => {
+      const directory = path.join(fs.realpathSync(folder.path), `t${origin}`);
+      writeLog(directory, [{ text: 'done\n', before: 'nothing' }], startedMs);
+      fs.utimesSync(path.join(directory, 'stdout'), 0, new Date(startedMs));
+      return { directory, stream: 'stdout', origin, task: 't', taskName: 't', startedMs };
+    });
+    const selector = {
+      name: '',
+      isWorkload: false,
+      frameworkIds: [],
+      stream: '',
+      sinceMs: 0,
+      untilMs: 90_000,
+    };
+    for (const backward of [false, true]) {
+      const range = { above: keyBefore(0), below: keyBefore(90_000), backward, text: '', limit: 100 };
+      const question = {
+        kind: 'search-logs',
+        step: 'lines',
+        selector,
+        range,
+        targets: [],
+        maxBytes: 200_000,
+        skipsUntimed: false,
+      } as const;
+      const pages: number[][] = [];
+      for (;;) {
+        const { lines, reached } = await new Scan(question, 100, AbortSignal.abort()).run(logs);
+        pages.push(lines.map(({ timeMs }) => timeMs));
+        if (reached === undefined) break;
+        range[backward ? 'below' : 'above'] = reached;
+      }
+      assert.deepEqual(
+        pages.flat(),
+        starts.toSorted((a, b) => (backward ? b - a : a - b)),
+      );
+      assert.ok(pages.length >= 4);
+    }
+    folder.remove();
+  });
 });

@@ -11,6 +11,8 @@ export interface SandboxRecord extends SandboxDescription {
   /** The real path. */
   directory: string;
   ended: boolean;
+  /** Absent if the task ran before it had a record. */
+  readonly startedMs?: number;
 }
 
 /** Whose output each sandbox has. A record is a file out of the task's reach, which lasts as long as the sandbox. */
@@ -50,11 +52,14 @@ export class SandboxRecords {
         else if (!inUse.has(sandbox)) this.noteLoss(sandbox);
       for (const file of unused) fs.unlinkSync(file);
     });
-    for (const [sandbox, describe] of inUse)
-      if (!this.records.has(sandbox)) this.created(sandbox, describe());
+    for (const [sandbox, describe] of inUse) if (!this.records.has(sandbox)) this.add(sandbox, describe());
   }
 
   created(sandbox: string, description: SandboxDescription): void {
+    this.add(sandbox, { ...description, startedMs: Date.now() });
+  }
+
+  private add(sandbox: string, description: SandboxDescription & Pick<SandboxRecord, 'startedMs'>): void {
     this.deleting(sandbox);
     const stored = { id: randomBytes(8).toString('hex'), ...description };
     const record = { ...stored, directory: this.realPath(sandbox), ended: false };

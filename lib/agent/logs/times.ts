@@ -25,7 +25,7 @@ const MARKS_PER_READ = 2048;
 const SEARCHED_BYTES = 32 << 20;
 const RESTARTS_PER_FILE = 1024;
 
-function timesFile(ino: number): string {
+export function timesFile(ino: number): string {
   return `.tepui-times.${ino}`;
 }
 

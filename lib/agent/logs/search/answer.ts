@@ -56,12 +56,19 @@ function ranSince({ ended, directory }: SandboxRecord, sinceMs: number): boolean
 }
 
 function logsOf(
-  { id, directory, fields: { task, taskName } }: SandboxRecord,
+  { id, directory, ended, startedMs, fields: { task, taskName } }: SandboxRecord,
   selector: TaskSelector,
 ): SelectedLog[] {
   return (['stdout', 'stderr'] as const)
     .filter((stream) => selector.stream === '' || selector.stream === stream)
-    .map((stream) => ({ directory, stream, origin: originOf(id, stream), task, taskName }));
+    .map((stream) => ({
+      directory,
+      stream,
+      origin: originOf(id, stream),
+      task,
+      taskName,
+      startedMs: ended ? startedMs : undefined,
+    }));
 }
 
 async function streamEnd(selected: SelectedLog): Promise<api.StreamEnd> {

@@ -26,6 +26,8 @@ export interface SelectedLog {
   readonly origin: number;
   readonly task: string;
   readonly taskName: string;
+  /** Only of a task that has ended. */
+  readonly startedMs?: number | undefined;
 }
 
 export interface OutputLine {

@@ -1,14 +1,24 @@
 import { isUtf8 } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { mergeMatches, type Matches, type SearchQuestion } from '../../../history/index.js';
+import {
+  keyBefore,
+  keyTimeMs,
+  mergeMatches,
+  type Matches,
+  type SearchQuestion,
+} from '../../../history/index.js';
 import type { api } from '../../../wire/index.js';
 import { OutputLog, type SelectedLog } from './output-log.js';
+import { findSpan, type LogSpan } from './spans.js';
 
 /** The agent's other work runs between two blocks. It is a multiple of the longest line. */
 const BLOCK_BYTES = { all: 64 << 10, withText: 256 << 10 };
 /** What one page reads, besides a block or two of each log. */
 const PAGE_BYTES = 256 << 20;
 const MOST_GAPS = 20;
+/** After this long, a page leaves the logs of later tasks to the next page. */
+const ENOUGH_MS = 1500;
+const SPANS_PER_TURN = 200;
 /** So many matches are gathered before they are merged. */
 const MERGE_LINES = 500;
 
@@ -30,10 +40,35 @@ export class Scan {
 
   async run(logs: readonly SelectedLog[]): Promise<Matches & { gaps: api.LogGap[] }> {
     const large: SelectedLog[] = [];
-    for (const one of logs) if (!(await this.attempt(one, 0))) large.push(one);
+    const { above, below, backward } = this.question.range;
+    const untilMs = performance.now() + ENOUGH_MS;
+    for (const [i, { log, fromMs, toMs }] of (await this.inOrder(logs)).entries()) {
+      // This log and the following ones have no line on the near side of this key.
+      const edge = keyBefore(backward ? Math.min(toMs, keyTimeMs(below)) + 1 : fromMs);
+      const { reached } = this.found;
+      if (reached !== undefined && (backward ? edge < reached : edge > reached)) break;
+      if (i > 0 && edge > above && edge < below && (this.signal.aborted || performance.now() > untilMs)) {
+        this.merge(edge);
+        break;
+      }
+      if (!(await this.attempt(log, 0))) large.push(log);
+    }
     for (const one of large) await this.attempt(one, PAGE_BYTES / large.length);
     this.merge();
     return { ...this.found, gaps: [...this.gaps.values()] };
+  }
+
+  /** The logs that may have lines in the range, the nearest first. */
+  private async inOrder(logs: readonly SelectedLog[]): Promise<LogSpan[]> {
+    const { above, below, backward } = this.question.range;
+    const spans: LogSpan[] = [];
+    for (const [i, log] of logs.entries()) {
+      if (i % SPANS_PER_TURN === 0) await nextTurn();
+      // Output that is not rotated has no times.
+      const span = findSpan(this.maxFiles === Infinity ? { ...log, startedMs: undefined } : log);
+      if (span !== null && span.toMs >= keyTimeMs(above) && span.fromMs <= keyTimeMs(below)) spans.push(span);
+    }
+    return spans.sort((a, b) => (backward ? b.toMs - a.toMs : a.fromMs - b.fromMs) || 0);
   }
 
   private async attempt(selected: SelectedLog, shareBytes: number): Promise<boolean> {
