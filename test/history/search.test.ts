@@ -218,7 +218,7 @@ describe('searching logs and events with history', () => {
       '5B 1ms': 2,
       '200 GET': 0,
     })) {
-      const { code, stdout } = await runCli(cluster, red, ...args.with(-1, text));
+      const { code, stdout } = await runCli(cluster, red, ...args.slice(0, -1), text);
       assert.deepEqual([code, printedLines(stdout).length], [0, count], text);
     }
   });
