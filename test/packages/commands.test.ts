@@ -117,6 +117,8 @@ commands:
       60_000,
     );
     assert.equal(await output(run('catalog', 'run', 'frail', 'look')), 'ill\n');
+    await output(run('services', 'stop', 'frail/app'));
+    assert.match(await output(run('catalog', 'status', 'frail')), /\) is stopped/);
     await output(run('uninstall', 'frail'));
   });
 

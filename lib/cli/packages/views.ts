@@ -53,7 +53,9 @@ function servicesOf(services: readonly Service[], installation: string): Service
 
 /** An installation is down if all of its services that should run are. */
 function shownState(services: readonly Service[], { name, state }: { name: string; state: string }): string {
-  const wanted = servicesOf(services, name).filter(({ desired }) => desired > 0);
+  const own = servicesOf(services, name);
+  if (own.length > 0 && own.every((one) => one.state === 'stopped')) return 'stopped';
+  const wanted = own.filter(({ desired }) => desired > 0);
   return wanted.length > 0 && wanted.every((one) => shownServiceState(one) === 'down') ? 'down' : state;
 }
 

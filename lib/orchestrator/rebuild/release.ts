@@ -15,10 +15,12 @@ import {
   heldKey,
   isRestorable,
   type Change,
+  type Lost,
   type MasterAddresses,
   type PackagedRegistry,
   type RebuildState,
 } from './records.js';
+import { fitsNoAgent } from './volumes.js';
 
 export interface Surroundings {
   readonly masters: MasterAddresses;
@@ -28,7 +30,7 @@ export interface Surroundings {
 }
 
 export function stepHeld(state: RebuildState, world: World, surroundings: Surroundings): Change[] {
-  const isWaiting = waitingTest(state, surroundings.awaitedRegistries);
+  const isWaiting = waitingTest(state, world, surroundings.awaitedRegistries);
   return state.held.flatMap((held): Change | [] => {
     const key = heldKey(held.owner);
     const spec = standingSpec(world, held.owner);
@@ -52,10 +54,15 @@ export function stepHeld(state: RebuildState, world: World, surroundings: Surrou
 /** A spec waits for all volumes of its group, since an application often needs its database without saying so. */
 function waitingTest(
   { held, lost }: RebuildState,
+  world: World,
   registries: readonly PackagedRegistry[],
 ): (spec: Spec) => boolean {
   const heldOwners = new Set(held.map(({ owner }) => owner));
-  const restoring = new Set(lost.filter(isRestorable).map(({ holder }) => groupOf(holder.name)));
+  const restoring = new Set(
+    lost
+      .filter((one) => isRestorable(one) && !mayFollowLater(one, world))
+      .map(({ holder }) => groupOf(holder.name)),
+  );
   return (spec) => {
     const borrowed = spec.kind === 'job' && spec.volumesFrom ? [spec.volumesFrom.service] : [];
     const holders = [spec.name, ...spec.sharedVolumes.map(({ from }) => from), ...borrowed];
@@ -65,6 +72,15 @@ function waitingTest(
       registries.some((registry) => registry.service !== spec.name && pullsFrom(spec, registry))
     );
   };
+}
+
+/** All members of a database with an archive get the same files, so those that have an agent need not wait for the others. */
+function mayFollowLater(lost: Lost, world: World): boolean {
+  return (
+    lost.volumes.some(({ backup }) => backup?.replay !== undefined) &&
+    fitsNoAgent(lost, world) &&
+    new ServiceRecords(world, lost.holder.name).slots().some(({ agentId }) => world.agent(agentId) !== null)
+  );
 }
 
 /** A name without a slash is a group of its own. */

@@ -6,6 +6,7 @@ import { lockOutHosts, type KeySet } from '../../pki/index.js';
 import type { Command, Machine, RecordWrite } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import {
+  CLUSTER_KEY,
   REHEARSAL_KEY,
   SETTINGS_KEY,
   backupsWrite,
@@ -13,6 +14,7 @@ import {
   readSettings,
   volumeHistories,
   volumeKey,
+  type History,
 } from '../backups/records.js';
 import { accessWrite } from '../backups/repositories.js';
 import { Mirror, type World } from '../engine/world.js';
@@ -72,6 +74,7 @@ export function planRebuild(machine: Machine, world: World, options: RebuildOpti
       ),
     writes: [
       ...forgetHosts(machine),
+      ...forgetFailures(machine),
       ...backupWrites(machine, options),
       ...changeWrites(machine, beginRebuild(world, beginning)),
     ],
@@ -92,6 +95,15 @@ function forgetHosts(machine: Machine): RecordWrite[] {
       value: null,
     })),
   ];
+}
+
+/** They were those of the old hosts, and the storage has just answered. */
+export function forgetFailures(machine: Pick<Machine, 'store'>): RecordWrite[] {
+  return [CLUSTER_KEY, ...volumeHistories(machine).map(volumeKey)].flatMap((key) => {
+    const { failure, archive, ...rest }: Partial<History> = readHistory(machine, key) ?? {};
+    if ((failure ?? archive?.failure) === undefined) return [];
+    return backupsWrite(machine, key, { ...rest, archive: archive && { ...archive, failure: undefined } });
+  });
 }
 
 function backupWrites(machine: Machine, { keys, access, takeOver, nowMs }: RebuildOptions): RecordWrite[] {

@@ -1,13 +1,13 @@
 // What `tepui status` and the doctor show of a rebuild.
 import type { ApiParts } from '../api/parts.js';
 import { takesTasks, type World } from '../engine/world.js';
-import { WAITING_PART, type WaitingRecord } from '../engine/core.js';
-import { ownerOf, partKey } from '../engine/records.js';
+import { ServiceRecords } from '../services/records.js';
 import { isUnderWay } from '../volumes/core/move-records.js';
 import { lastMoveOf } from '../volumes/stored.js';
 import { manualOption, option, optionGiven, type Remedy } from '../remedies/remedy.js';
 import { JOIN_PATIENCE_MS } from './agents.js';
 import { isRestorable, readRebuild, type Lost, type RebuildState } from './records.js';
+import { fitsNoAgent } from './volumes.js';
 
 /** What the rebuild waits for. It has no names, since every caller may read it. */
 export function describeProgress(state: RebuildState, world: World): string {
@@ -37,16 +37,21 @@ export function rebuildWarnings({ replica, view }: ApiParts): string[] {
 /** Why the holder's volumes do not come back by themselves. Null while all goes well. */
 export function restoreObstacle(lost: Lost, world: World): { cause: string; remedy: Remedy } | null {
   const move = lastMoveOf(world, lost.holder);
-  const waiting = world.record<WaitingRecord>(partKey(ownerOf('service', lost.holder.name), WAITING_PART));
+  const manager = new ServiceRecords(world, lost.holder.name).desired()?.manager ?? '';
+  const installation = /^package:([\w-]+)$/.exec(manager)?.[1];
+  const how =
+    installation === undefined
+      ? ''
+      : `: \`tepui upgrade ${installation} --set constraints=\` lets its instances share a host`;
   const volume = lost.name;
   const replace = { kind: 'replace-volume', volume } as const;
   const empty = optionGiven({ kind: 'data-given-up', volume }, replace);
-  if (move?.state === 'placing' && move.to === undefined && waiting !== null)
+  if (fitsNoAgent(lost, world))
     return {
       cause: 'no agent can take it',
       remedy: [
         option({ kind: 'add-agent' }),
-        manualOption(`Change the constraints. \`tepui explain ${lost.holder.name}\` gives the reason.`),
+        manualOption(`Change the constraints${how}. \`tepui explain ${lost.holder.name}\` gives the reason.`),
       ],
     };
   if (move?.state === 'failed')

@@ -1,5 +1,7 @@
 // Begins the restore of each set of volumes that are mounted together. The core of volumes does the rest.
 import { companionHolders, restoreWrites } from '../backups/restore/writes.js';
+import { WAITING_PART } from '../engine/core.js';
+import { ownerOf, partKey } from '../engine/records.js';
 import { takesTasks, type World } from '../engine/world.js';
 import { isUnderWay } from '../volumes/core/move-records.js';
 import { lastMoveOf, moveWrite, slotOf } from '../volumes/stored.js';
@@ -31,6 +33,12 @@ export function stepLost(state: RebuildState, world: World, nowMs: number): Chan
     changes.push({ rebuild: [], orchestrator: restoreWrites(world, [unit], options) });
   }
   return changes;
+}
+
+export function fitsNoAgent({ holder }: Lost, world: World): boolean {
+  const move = lastMoveOf(world, holder);
+  const waiting = world.record(partKey(ownerOf('service', holder.name), WAITING_PART));
+  return move?.state === 'placing' && move.to === undefined && waiting !== null;
 }
 
 /** It was restored, replaced or removed. A holder without a spec has no slot until its restore begins. */

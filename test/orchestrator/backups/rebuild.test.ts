@@ -10,6 +10,7 @@ import {
   type Rebuild,
   type RebuildState,
 } from '../../../lib/orchestrator/rebuild/records.js';
+import { forgetFailures } from '../../../lib/orchestrator/rebuild/saved-state.js';
 import { chooseSources } from '../../../lib/orchestrator/rebuild/sources.js';
 import { stepRebuild } from '../../../lib/orchestrator/rebuild/step.js';
 import { restoreObstacle } from '../../../lib/orchestrator/rebuild/view.js';
@@ -19,6 +20,7 @@ import { allVolumes } from '../../../lib/orchestrator/volumes/stored.js';
 import { parseResources } from '../../../lib/resources/index.js';
 import type { StoredBackup } from '../../../lib/restic/index.js';
 import type { ServiceInput } from '../../../lib/spec/index.js';
+import type { Machine } from '../../../lib/state/index.js';
 import { ModelCluster } from '../support/model-cluster.js';
 
 const plain = (name: string, more: object = {}): ServiceInput => ({ name, command: 'serve', ...more });
@@ -66,7 +68,7 @@ describe('the rebuild of a cluster', () => {
   function join(...ids: string[]): void {
     for (const id of ids) {
       cluster.addAgent(id);
-      cluster.changeAgent(id, { protocol: 3 });
+      cluster.changeAgent(id, { protocol: 4 });
     }
     lastJoinMs = cluster.time.wallMs();
   }
@@ -149,6 +151,32 @@ describe('the rebuild of a cluster', () => {
     join('new1');
     await run(JOIN_PATIENCE_MS / 1000 + 20);
     assert.deepEqual(running(), ['a-0', 'b-0']);
+  });
+
+  it('starts the members of an archived database that fit, and the others when an agent joins', async () => {
+    await deploy(stateful('db', { instances: 2, startOrder: 'parallel', update: { deadline: 10 } }));
+    const replay = { archive: 'db:data', last: 'a', targetMs: undefined, untilMs: 10 };
+    destroy(plan([0, 1].map((i) => ({ ...backupOf('db'), name: `db:${i}/data`, replay }))));
+    join('new1');
+    cluster.changeAgent('new1', { resources: parseResources('cpus:8;mem:8192;disk:150') });
+    await run(JOIN_PATIENCE_MS / 1000 + 50);
+    assert.deepEqual([running(), obstacles()], [['db-0'], ['no agent can take it']]);
+    join('new2');
+    await run(20);
+    assert.deepEqual([running(), state()], [['db-0', 'db-1'], null]);
+  });
+
+  it('forgets the failed backups of the old hosts', () => {
+    const kept = { name: 'v', role: 'db', last: { startedMs: 1 }, archive: { base: 'b' } };
+    const failed = { ...kept, failure: { message: 'down' }, archive: { base: 'b', failure: 'down' } };
+    const record = { version: 1, value: Buffer.from(JSON.stringify(failed)) };
+    const writes = forgetFailures({
+      store: { list: () => [record], get: () => record },
+    } as unknown as Machine);
+    assert.deepEqual(
+      writes.map(({ value }): unknown => JSON.parse(Buffer.from(value!).toString())),
+      [kept, kept],
+    );
   });
 
   it("uses another agent if a volume does not fit on its old agent's successor", async () => {
