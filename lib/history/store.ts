@@ -58,6 +58,9 @@ const TIMEOUT_MS = 15_000;
 /** Shorter than the servers' minute, so that no request meets a connection that is being closed. */
 const IDLE_MS = 40_000;
 const COMPRESS_FROM_BYTES = 16 << 10;
+/** The stores usually get the same text within moments. */
+const SHARED = { bodies: 8, ms: 500 } as const;
+const compressed = new Map<string, Promise<Buffer>>();
 
 /** A client of one VictoriaLogs or VictoriaMetrics server. Its calls reject with UNREACHABLE. */
 export class Store {
@@ -80,7 +83,7 @@ export class Store {
     if (this.state.isFull === true) throw this.failure('is full');
     const { path, type } = INSERTS[this.kind];
     const isLarge = text.length >= COMPRESS_FROM_BYTES;
-    const body = isLarge ? await compress(text) : text;
+    const body = isLarge ? await compressOnce(text) : text;
     const headers = { 'content-type': type, ...(isLarge && { 'content-encoding': 'gzip' }) };
     await this.collect(await this.post(path, this.address.insertAuthorization, headers, body, options));
   }
@@ -149,6 +152,17 @@ export class Store {
   private failure(what: string): TepuiError {
     return new TepuiError('UNREACHABLE', `the ${this.kind} store on ${this.host} ${what}`);
   }
+}
+
+function compressOnce(text: string): Promise<Buffer> {
+  const known = compressed.get(text);
+  if (known !== undefined) return known;
+  const body = compress(text);
+  if (compressed.size < SHARED.bodies) {
+    compressed.set(text, body);
+    setTimeout(() => compressed.delete(text), SHARED.ms).unref();
+  }
+  return body;
 }
 
 async function compress(text: string): Promise<Buffer> {

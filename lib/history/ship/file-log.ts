@@ -27,7 +27,7 @@ export interface LogFiles {
 
 const SAMPLE_BYTES = 256 << 10;
 const FIRST_LINE_BYTES = 4096;
-const REMEMBERED = { files: 1000, times: 100 } as const;
+const REMEMBERED = { files: 1000, times: 100, batches: 5 } as const;
 const NO_FILE = -1;
 
 export function fileStamp(file: string): ReturnType<LogFiles['stamp']> {
@@ -47,6 +47,8 @@ export class FileLog implements Log {
   private readonly sizes: Map<number, number> = new Map();
   /** For output without marks: when each file was seen to have a size. So all stores get a line with the same time. */
   private readonly growth: Position[] = [];
+  /** What was read since the last poll. Stores that keep up ask for the same. */
+  private readonly batches: Map<string, Batch> = new Map();
   private stamp = { newest: 0, size: 0, hasEnded: false };
   private bytesPerLine = 100;
   private isDeleted = false;
@@ -59,6 +61,7 @@ export class FileLog implements Log {
   }
 
   poll(): void {
+    if (this.batches.size > 0) this.batches.clear();
     const { files, stamp: before } = this;
     if (before.hasEnded || this.isDeleted) return;
     const hasEnded = files.hasEnded?.() ?? false;
@@ -81,14 +84,19 @@ export class FileLog implements Log {
   }
 
   read(from: Position, maxCostBytes: number): Batch {
-    return this.openAt(from, (segments, offset) =>
-      this.encodeLines(
-        new Window(segments, offset, Math.ceil(maxCostBytes / 2) + LONGEST_LINE_BYTES + 1),
-        segments,
-        from,
-        maxCostBytes,
-      ),
-    );
+    const key = `${this.version} ${from.join()} ${maxCostBytes}`;
+    const batch =
+      this.batches.get(key) ??
+      this.openAt(from, (segments, offset) =>
+        this.encodeLines(
+          new Window(segments, offset, Math.ceil(maxCostBytes / 2) + LONGEST_LINE_BYTES + 1),
+          segments,
+          from,
+          maxCostBytes,
+        ),
+      );
+    if (this.batches.size < REMEMBERED.batches) this.batches.set(key, batch);
+    return batch;
   }
 
   skip(from: Position): Batch {
