@@ -28,7 +28,9 @@ export class ShippingSwitch {
 
   start(): void {
     this.unlisten = this.set.listen(() => {
-      this.update().catch((err: unknown) => this.logger.warn({ err }, 'cannot send logs to the history stores'));
+      this.update().catch((err: unknown) =>
+        this.logger.warn({ err }, 'cannot send logs to the history stores'),
+      );
     });
   }
 
@@ -42,7 +44,8 @@ export class ShippingSwitch {
     if (this.set.stores('logs').length === 0) return this.switchOff();
     const create = await this.load();
     const stores = this.set.stores('logs');
-    if (this.unlisten !== undefined && stores.length > 0) (this.shipping ??= create()).shipper.setStores(stores);
+    if (this.unlisten !== undefined && stores.length > 0)
+      (this.shipping ??= create()).shipper.setStores(stores);
   }
 
   private switchOff(): void {

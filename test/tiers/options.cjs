@@ -20,7 +20,7 @@ const SEPARATE = [
   under('foreign/marathon'),
   under('frameworks'),
   under('gangs'),
-  under('history'),
+  built('history/*'),
   under('outages'),
   under('production'),
   under('root'),

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const LIB = fileURLToPath(new URL('../../../lib', import.meta.url));
 /** Commands, which a person watches and can interrupt. */
-const COMMANDS = /^(cli|dev|setup)\/|^packages\/registries/;
+const COMMANDS = /^(cli|dev|setup)\/|^packages\/(registries|download-tools|micromamba)/;
 /** These may use `spawn` and `fork`, for what is not a tool. */
 const STARTERS = [
   // Commands of users, with the limits that they chose.

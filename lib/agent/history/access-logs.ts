@@ -60,7 +60,12 @@ export class AccessLogs {
       fields: { source: 'access', kind: 'service', ...route, ...this.agent },
       hasRunningOffsets: true,
       stamp: () => fileStamp(`${this.sandbox}/${DIRECTORY}/${owner}.${offsets().at(-1)}`),
-      withSegments: (use) => use(offsets().map((offset) => this.segmentOf(owner, offset)).filter(({ size }) => size > 0)),
+      withSegments: (use) =>
+        use(
+          offsets()
+            .map((offset) => this.segmentOf(owner, offset))
+            .filter(({ size }) => size > 0),
+        ),
       timeOf: (line) => Number(line.slice(line.lastIndexOf('\t') + 1)),
     };
   }

@@ -163,6 +163,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui backups prune',
   'tepui backups resume',
   'tepui backups restore db --at 2h',
+  'tepui backups recover postgres --at 2h --as old',
   'tepui backups restores',
   'tepui backups dump db',
   'tepui volumes remove shop/uploads',

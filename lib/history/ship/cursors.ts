@@ -57,9 +57,13 @@ export class Cursors {
     this.boot = boot;
     const { checkpoint } = this;
     if (checkpoint !== undefined && seenMs < checkpoint.atMs + SAVED_AFTER_MS) return false;
-    for (const [cursor, saved, savedVersion] of checkpoint?.sent ?? []) Object.assign(cursor, { saved, savedVersion });
+    for (const [cursor, saved, savedVersion] of checkpoint?.sent ?? [])
+      Object.assign(cursor, { saved, savedVersion });
     const moved = [...this.cursors.values()].filter(({ sent, saved }) => sent !== saved);
-    this.checkpoint = moved.length === 0 ? undefined : { atMs: nowMs, sent: moved.map((one) => [one, one.sent, one.version]) };
+    this.checkpoint =
+      moved.length === 0
+        ? undefined
+        : { atMs: nowMs, sent: moved.map((one) => [one, one.sent, one.version]) };
     return checkpoint !== undefined;
   }
 
@@ -75,6 +79,7 @@ export class Cursors {
   private rewind(): void {
     this.generation++;
     this.checkpoint = undefined;
-    for (const cursor of this.cursors.values()) [cursor.sent, cursor.version] = [cursor.saved, cursor.savedVersion];
+    for (const cursor of this.cursors.values())
+      [cursor.sent, cursor.version] = [cursor.saved, cursor.savedVersion];
   }
 }

@@ -98,11 +98,13 @@ export class Feed {
     if (text === '') return nextTurn(true);
     try {
       await this.store.insert(text);
-      if (this.failure !== undefined) logger.info({ store: this.store.host }, 'the history store takes lines again');
+      if (this.failure !== undefined)
+        logger.info({ store: this.store.host }, 'the history store takes lines again');
       this.failure = undefined;
     } catch (error) {
       const { message } = error as Error;
-      if (this.failure === undefined && !this.isStopped) logger.info({ why: message }, 'lines wait for a history store');
+      if (this.failure === undefined && !this.isStopped)
+        logger.info({ why: message }, 'lines wait for a history store');
       this.failure = { sinceMs: this.failure?.sinceMs ?? clock.monotonicMs(), message };
     }
     return this.failure === undefined;
@@ -113,7 +115,8 @@ export class Feed {
     const found = new Map<string, Cursor[]>();
     for (const log of this.ports.logs) {
       const cursor = this.cursors.of(log);
-      if (cursor === undefined || cursor.version === log.version || done?.get(cursor) === log.version) continue;
+      if (cursor === undefined || cursor.version === log.version || done?.get(cursor) === log.version)
+        continue;
       if (found.get(log.owner)?.push(cursor) === undefined) found.set(log.owner, [cursor]);
     }
     return found;
@@ -174,7 +177,11 @@ export class Feed {
     const dueMs = (cursor.unfinishedMs ??= nowMs) + UNFINISHED.ms + unfinished.length * UNFINISHED.msPerByte;
     if (nowMs < dueMs && !this.isFlushing) return { cursor, batch, version: -1 };
     cursor.unfinishedMs = undefined;
-    const longer = { ...batch, text: batch.text + unfinished, costBytes: batch.costBytes + unfinished.length };
+    const longer = {
+      ...batch,
+      text: batch.text + unfinished,
+      costBytes: batch.costBytes + unfinished.length,
+    };
     return { cursor, batch: longer, version: log.version };
   }
 }

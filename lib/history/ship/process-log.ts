@@ -8,7 +8,8 @@ export function processLog(file: string, fields: SourceFields, clock: Clock): Fi
   const withSegments = <T>(use: (segments: readonly Segment[]) => T): T => {
     const fds: number[] = [];
     try {
-      for (let name = file; fs.existsSync(name); name = `${file}.${fds.length}`) fds.unshift(fs.openSync(name, 'r'));
+      for (let name = file; fs.existsSync(name); name = `${file}.${fds.length}`)
+        fds.unshift(fs.openSync(name, 'r'));
       return use(fds.map(segmentOf).filter(({ size }) => size > 0));
     } finally {
       for (const fd of fds) fs.closeSync(fd);

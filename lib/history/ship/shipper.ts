@@ -43,7 +43,8 @@ export class Shipper {
   get problem(): string | undefined {
     const untilMs = this.options.clock.monotonicMs() - PROBLEM_AFTER_MS;
     return [...this.feeds.values()].find(
-      ({ failure, store: { state } }) => failure && failure.sinceMs < untilMs && !state.problem && !state.isFull,
+      ({ failure, store: { state } }) =>
+        failure && failure.sinceMs < untilMs && !state.problem && !state.isFull,
     )?.failure?.message;
   }
 
@@ -60,10 +61,12 @@ export class Shipper {
   /** To be called after each probe of the stores. The first call starts the shipper. */
   setStores(stores: readonly Store[]): void {
     const { feeds, logs, counts, options } = this;
-    for (const [id, feed] of feeds) if (!stores.some((store) => store.id === id)) feed.isStopped = feeds.delete(id);
+    for (const [id, feed] of feeds)
+      if (!stores.some((store) => store.id === id)) feed.isStopped = feeds.delete(id);
     let hasMoved = false;
     for (const store of stores) {
-      const feed = feeds.get(store.id) ?? new Feed(store, this.readPositions(store), { ...options, logs, counts });
+      const feed =
+        feeds.get(store.id) ?? new Feed(store, this.readPositions(store), { ...options, logs, counts });
       feeds.set(store.id, feed);
       feed.store = store;
       if (feed.cursors.review(store.state, options.clock.monotonicMs())) hasMoved = true;
@@ -93,7 +96,9 @@ export class Shipper {
     for (const log of this.logs) this.attempt(() => log.poll());
     const feeds = [...this.feeds.values()];
     for (const log of this.retired) {
-      const isAwaited = feeds.some(({ cursors }) => (cursors.of(log)?.version ?? log.version) !== log.version);
+      const isAwaited = feeds.some(
+        ({ cursors }) => (cursors.of(log)?.version ?? log.version) !== log.version,
+      );
       if ((isAwaited && this.retired.size <= MOST_RETIRED) || !this.logs.delete(log)) continue;
       this.retired.delete(log);
       for (const { cursors } of feeds) cursors.forget(log);
@@ -103,7 +108,11 @@ export class Shipper {
 
   private readPositions({ id }: Store): SavedPositions {
     try {
-      return (JSON.parse(fs.readFileSync(this.options.positionsFile, 'utf8')) as Record<string, SavedPositions>)[id] ?? {};
+      return (
+        (JSON.parse(fs.readFileSync(this.options.positionsFile, 'utf8')) as Record<string, SavedPositions>)[
+          id
+        ] ?? {}
+      );
     } catch {
       return {};
     }
@@ -111,7 +120,10 @@ export class Shipper {
 
   private writePositions(): void {
     const { positionsFile: file } = this.options;
-    const all = [...this.feeds].map(([id, { cursors }]) => [id, cursors.saved([...this.logs, ...this.added])]);
+    const all = [...this.feeds].map(([id, { cursors }]) => [
+      id,
+      cursors.saved([...this.logs, ...this.added]),
+    ]);
     this.attempt(() => {
       fs.writeFileSync(`${file}.new`, JSON.stringify(Object.fromEntries(all)), { mode: 0o600 });
       fs.renameSync(`${file}.new`, file);

@@ -6,11 +6,21 @@ import type { Recorder } from '../timeline/recorder.js';
 import { EventLog } from './event-log.js';
 
 /** Ships the master's own log and the timeline. */
-export function masterShipping({ replica, host, clock, timers, logger }: ObservedMaster, recorder: Recorder): Shipping {
-  const shipper = new Shipper({ positionsFile: path.join(host.dataDir, 'history-positions.json'), clock, timers, logger });
+export function masterShipping(
+  { replica, host, clock, timers, logger }: ObservedMaster,
+  recorder: Recorder,
+): Shipping {
+  const shipper = new Shipper({
+    positionsFile: path.join(host.dataDir, 'history-positions.json'),
+    clock,
+    timers,
+    logger,
+  });
   const events = new EventLog(recorder.history.newest(() => true));
   shipper.add(events);
-  shipper.add(processLog(path.join(host.dataDir, 'log.jsonl'), { source: 'master', host: replica.memberId }, clock));
+  shipper.add(
+    processLog(path.join(host.dataDir, 'log.jsonl'), { source: 'master', host: replica.memberId }, clock),
+  );
   recorder.onEvent = (event) => events.add(event);
   return { shipper, detach: () => void (recorder.onEvent = undefined) };
 }

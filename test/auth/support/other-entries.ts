@@ -104,7 +104,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     }),
     ...entries('Coordination', 'openSession closeSession write'),
     ...entries('Secrets', 'setSecret deleteSecret deleteUnusedSecret'),
-    ...entries('Software', 'writeSoftware'),
+    ...entries('Software', 'getSoftware writeSoftware'),
     ...entries('Uploads', 'writeUpload deleteUpload'),
     'Backups removeBackups',
   ],
