@@ -1,15 +1,28 @@
 'use strict';
 // The memory of an agent or a load balancer is taken from the host's tasks. Options in the environment would reach those, so V8 is set up from within.
+const { subscribe } = require('node:diagnostics_channel');
 const { setFlagsFromString } = require('node:v8');
 
 /** Long enough for the start, whose parsers run hot once and never again. */
 const START_MS = 5000;
+const CALM_MS = 10_000;
+
+function favourSize(isOn) {
+  // The young generation stays at 2 MiB, where it would grow to 16 or 32.
+  setFlagsFromString(`--semi-space-growth-factor=${isOn ? 1 : 2}`);
+  setFlagsFromString(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
+}
 
 /** Call it before the command's code is loaded. */
 function keepHeapSmall() {
-  // The young generation stays at 2 MiB, where it would grow to 16 or 32.
-  setFlagsFromString('--semi-space-growth-factor=1');
-  setFlagsFromString('--optimize-for-size');
+  favourSize(true);
+  // With a small heap, collecting the garbage of many log lines costs several times as much as sending them.
+  let calm;
+  subscribe('tepui:bulk-work', () => {
+    clearTimeout(calm);
+    favourSize(false);
+    calm = setTimeout(() => favourSize(true), CALM_MS).unref();
+  });
   // Baseline code is several times the size of its bytecode, and V8 never discards it.
   setFlagsFromString('--no-sparkplug');
   // The optimising compiler's threads never return the 5 MiB that they would use meanwhile.
