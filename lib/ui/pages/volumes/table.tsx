@@ -108,9 +108,9 @@ const COLUMNS: readonly Column<api.NamedVolume>[] = [
   },
   { title: 'State', from: 'medium', width: 128, cell: ({ state }) => <VolumeState of={state} /> },
   { title: 'Agent and copies', from: 'medium', width: 156, cell: (volume) => <Agents volume={volume} /> },
-  { title: 'Use and size', from: 'wide', width: 180, cell: (volume) => <VolumeUse volume={volume} /> },
+  { title: 'Use and size', from: 'medium', width: 180, cell: (volume) => <VolumeUse volume={volume} /> },
   { title: 'Backup', width: 116, cell: ({ backup }) => <LastBackup backup={backup} /> },
-  { title: 'Proved', from: 'medium', width: 148, cell: ({ backup }) => <LastDrill drill={backup?.drill} /> },
+  { title: 'Proved', from: 'wide', width: 148, cell: ({ backup }) => <LastDrill drill={backup?.drill} /> },
 ];
 
 export function VolumeTable({
