@@ -254,7 +254,7 @@ describe('daily work in the web UI', () => {
     await signIn(viewer);
     await tab.shows('mem: 64');
     const tabs = tab.main.getByRole('navigation', { name: 'Sections' }).getByRole('link');
-    assert.deepEqual(await tabs.allInnerTexts(), ['Overview', 'Versions', 'Timeline', 'Spec']);
+    assert.deepEqual(await tabs.allInnerTexts(), ['Overview', 'History', 'Versions', 'Timeline', 'Spec']);
     for (const [route, text] of [
       ['services/web/terminal', 'Rollout of version'],
       ['services', 'Restarts'],
