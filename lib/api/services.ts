@@ -183,7 +183,7 @@ export const SERVICES: readonly ServiceRow[] = [
     doctor: 'doctor.read',
     whatIf: 'doctor.read',
     timeline: 'state.read',
-    searchLogs: 'state.read',
+    searchLogs: 'sandbox.read',
     containerSupport: 'service.read',
     logLevel: 'logging.update',
     supportFiles: 'support.read',
