@@ -1,6 +1,4 @@
 // `npm test -- history`: logs and metrics in real stores, which are built with Go. The package's tests need root on Debian 12.
-const { common, filesUnder, share } = require('./options.cjs');
+const { WITH_STORES, common, share } = require('./options.cjs');
 
-const files = filesUnder('history').filter((file) => !file.includes('/ship/'));
-
-module.exports = { ...common, spec: share(files), timeout: 900_000, slow: 120_000 };
+module.exports = { ...common, spec: share(WITH_STORES), timeout: 900_000, slow: 120_000 };

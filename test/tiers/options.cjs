@@ -5,6 +5,8 @@ const path = require('node:path');
 const built = (file) => `dist/test/${file}.test.js`;
 const under = (directory) => built(`${directory}/**/*`);
 
+const WITH_STORES = filesUnder('history').filter((file) => !file.includes('/ship/'));
+
 /** Tests that need root, third-party software or the git history. Each has a tier of its own. */
 const SEPARATE = [
   under('applications'),
@@ -20,7 +22,7 @@ const SEPARATE = [
   under('foreign/marathon'),
   under('frameworks'),
   under('gangs'),
-  built('history/*'),
+  ...WITH_STORES.map(built),
   under('outages'),
   under('production'),
   under('root'),
@@ -75,4 +77,4 @@ function share(files, which = process.env.TEST_SHARE ?? '1/1') {
   return files.filter((_, i) => i % n === k - 1).map(built);
 }
 
-module.exports = { allExcept, built, common, filesUnder, share, under };
+module.exports = { WITH_STORES, allExcept, built, common, filesUnder, share, under };
