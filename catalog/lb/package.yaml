@@ -133,6 +133,9 @@ services:
       VRRP_PASSWORD: ${% if params.floatingAddress != '' %}packages/${{ name }}/vrrp${% endif %}
       PROVIDER_TOKEN: ${{ params.moveSecret }}
       TEPUI_TOKEN: ${{ params.tokenSecret }}
+    secretFiles: { when: api.tls and params.masters == empty, masters: 'packages/${{ name }}/api-masters' }
+    # The masters keep their addresses and the CA current in the secret files. No program exits on SIGWINCH.
+    onChange: { secrets: signal, signal: SIGWINCH, delay: 1s }
     # Another HOME hides the saved contexts of the host's user, which may hold an admin token.
     # HAProxy reads the keys from files in TMPDIR, which must not reach a disk.
     # `tepui apply` reads status.json, to say where a Compose file's ports are served.
@@ -142,6 +145,7 @@ services:
       rm -f status.json floating
       [ -z "$LB_PREVIOUS_SANDBOX" ] || [ -e routes.access ] || mv "$LB_PREVIOUS_SANDBOX/routes.access" . 2> /dev/null
       export HOME="$MESOS_SANDBOX"
+      [ ! -s masters ] || export LB_MASTERS_FILE=masters TEPUI_MASTERS="$(cat masters)"
       [ ! -d /dev/shm ] || export TMPDIR=/dev/shm
       [ -x "$TEPUI_PROGRAM" ] && command -v node > /dev/null || TEPUI_PROGRAM=${{ params.program | default: 'tepui' }}
       stopping='--stop-delay ${{ params.stopDelay }} --stop-grace ${{ params.stopGrace }}${% if params.readyPort > 0 %} --ready-port ${{ params.readyPort }}${% endif %}'

@@ -13,6 +13,7 @@ from contextlib import suppress
 import admission
 import archive
 import control
+import masters
 import psutil
 import psycopg2
 import settings
@@ -30,7 +31,7 @@ def start_patroni(may_bootstrap: bool) -> psutil.Process:
     env = {name: os.environ[name] for name in ("HOME", "PATH", "PYTHONPATH", "LC_ALL")}
     env |= {"TZ": "UTC", "PATRONI_CONFIGURATION": json.dumps(settings.patroni(may_bootstrap))}
     pid = subprocess.check_output(
-        ["sh", "-c", "python3 -m patroni >&2 & echo $!"], env=env, start_new_session=True
+        ["sh", "-c", "python3 masters.py >&2 & echo $!"], env=env, start_new_session=True
     )
     return psutil.Process(int(pid))
 
@@ -142,6 +143,7 @@ def main() -> None:
     control.PROMOTION_REQUEST.unlink(missing_ok=True)
     volume.SPOOL.mkdir(mode=0o700, exist_ok=True)
     volume.ARCHIVE_STATE.unlink(missing_ok=True)
+    masters.follow()
     is_founder = False if volume.is_original() else admission.wait_for_admission()
     patroni = start_patroni(may_bootstrap=is_founder)
     threading.Thread(target=keep_repairing, daemon=True).start()

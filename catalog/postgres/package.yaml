@@ -112,12 +112,16 @@ services:
       SUPERUSER_PASSWORD: packages/${{ name }}/password
       REPLICATION_PASSWORD: packages/${{ name }}/replication-password
       REST_PASSWORD: packages/${{ name }}/patroni-password
+    secretFiles: { when: zookeeper.tls, zookeeper-servers: 'packages/${{ name }}/zookeeper-servers' }
+    # The masters keep their addresses and the CA current in the secret files. No program exits on SIGWINCH.
+    onChange: { secrets: signal, secretVariables: ignore, signal: SIGWINCH, delay: 1s }
     files:
       - { path: run, from: run.sh, template: false, executable: true }
       - { path: bin/postgres, from: with-prefix.sh, template: false, executable: true }
       - { path: bin/initdb, from: with-prefix.sh, template: false, executable: true }
       - { path: bin/pg_rewind, from: with-prefix.sh, template: false, executable: true }
       - { path: member.py, from: member.py, template: false }
+      - { path: masters.py, from: masters.py, template: false }
       - { path: admission.py, from: admission.py, template: false }
       - { path: volume.py, from: volume.py, template: false }
       - { path: settings.py, from: settings.py, template: false }

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import { Option, type Command } from 'commander';
 import { UNITS, parseQuantity, type Unit, TepuiError } from '../base/index.js';
@@ -5,6 +6,7 @@ import { Operator, type ConnectionOptions, type ReadConsistency, type TlsOptions
 import { checkAddresses } from '../client/internal/index.js';
 import { readCredential, readInput } from '../documents/input/index.js';
 import { withColours } from './colours.js';
+import { trustedCa } from './context-ca.js';
 import { findDevClusters, type AddressKind, type DevRecord } from './dev-clusters.js';
 import { CONNECTION_HEADING } from './help/groups.js';
 import type { CliIo } from './io.js';
@@ -125,7 +127,7 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
 
   /** Throws USAGE. */
   get tls(): TlsOptions | null {
-    return tlsOptions(this.flags, this, this.remembered()?.ca);
+    return tlsOptions(this.flags, this, trustedCa(this.remembered()));
   }
 
   /** Throws USAGE. A client certificate takes the place of a saved token. */
@@ -198,7 +200,7 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
   /** The saved context, if both the masters' addresses and their CA come from it. */
   get savedCluster(): SavedContext | undefined {
     const chosen = this.given('masters') === undefined ? this.chosen('masters') : undefined;
-    return chosen?.ca !== undefined && chosen.ca === this.tls?.ca ? chosen : undefined;
+    return chosen?.ca !== undefined && trustedCa(chosen) === this.tls?.ca ? chosen : undefined;
   }
 
   get savedRegistry(): string | undefined {
@@ -290,7 +292,22 @@ export function tlsOptions(
   }
   const own =
     cert === undefined || key === undefined ? {} : { cert: read('--cert', cert), key: read('--key', key) };
-  return { ca: trusted, ...own };
+  return {
+    // Read for each connection, so that a command that runs for long finds a new CA.
+    get ca(): string {
+      return (ca !== undefined && readAgain(ca)) || trusted;
+    },
+    ...own,
+  };
+}
+
+/** Empty for a pipe, or a file that has become unreadable. */
+function readAgain(file: string): string {
+  try {
+    return statSync(file).isFile() ? readCredential(file) : '';
+  } catch {
+    return '';
+  }
 }
 
 /** Throws USAGE. A file is read again for each call, so that a command that runs for long finds a renewed token. */

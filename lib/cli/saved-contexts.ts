@@ -10,11 +10,15 @@ export interface SavedContext {
   readonly servers: readonly string[];
   /** PEM. */
   readonly ca?: string | undefined;
+  /** The file in which this host's master or agent keeps the CAs current. */
+  readonly hostCaFile?: string | undefined;
   readonly token?: string | undefined;
   /** Where `apply --build` pushes: `HOST[:PORT][/PATH]`. */
   readonly registry?: string | undefined;
   /** Commands add the masters that join later. Not set where a user chose the addresses. */
   readonly learnsMasters?: boolean;
+  /** When its token was last found to lack `cluster.read`, which learning needs. */
+  readonly deniedMs?: number;
 }
 
 export interface SavedContexts {

@@ -270,7 +270,9 @@ export class Operator {
   }
 
   /** From now on it also tries the addresses that the cluster's masters advertise, in `status` or when asked. */
-  async learnMasters(status?: ClusterStatus): Promise<void> {
+  async learnMasters(
+    status?: ClusterStatus | { readonly members: readonly { readonly grpc: string }[] },
+  ): Promise<void> {
     this.endpoints.add((status ?? (await this.status())).members.flatMap(({ grpc }) => grpc ?? []));
   }
 

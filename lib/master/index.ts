@@ -19,3 +19,4 @@ export * from './access/index.js';
 export { CALL_METHODS, PUSH_TOPICS, bootOfStream } from './numbers.js';
 export { groupTasksOf } from './scheduler/task-groups.js';
 export { acceptTaskOf } from './scheduler/task-specs.js';
+export { voterAddresses } from './cluster/voter-addresses.js';

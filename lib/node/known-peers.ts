@@ -12,7 +12,8 @@ const fileIn = (keysDir: string): string => path.join(keysDir, 'peers.json');
 
 /**
  * The master of `tepui init` has only itself under `members`. It keeps the others' addresses beside its keys, so that it
- * does not form a second cluster after the loss of its data directory.
+ * does not form a second cluster after the loss of its data directory. A master that joined keeps them because the
+ * masters that it joined through may all have left by then.
  */
 export class KnownPeers {
   private readonly config: MasterConfig;
@@ -21,23 +22,28 @@ export class KnownPeers {
   private peers: Addresses;
 
   constructor(config: MasterConfig, logger: Logger) {
-    const { tls, keysDir, members } = config;
+    const { tls, keysDir, members, join } = config;
     this.config = config;
     this.logger = logger;
-    const isFirst = tls?.managed === true && Object.keys(members).length === 1;
-    this.file = isFirst && keysDir !== undefined ? fileIn(keysDir) : null;
+    const isKept = tls?.managed === true && (join !== undefined || Object.keys(members).length === 1);
+    this.file = isKept && keysDir !== undefined ? fileIn(keysDir) : null;
     this.peers = this.file === null ? {} : readPeers(this.file);
   }
 
   /** The masters to ask for the cluster, including this one. */
   founders(hasData: boolean): Addresses {
     const ids = Object.keys(this.peers);
-    if (hasData || ids.length === 0) return this.config.members;
+    if (hasData || ids.length === 0 || this.config.join !== undefined) return this.config.members;
     this.logger.warn(
       {},
       `the data directory is new, so this master rejoins ${ids.join(', ')}; to form a new cluster instead, delete ${this.file} and restart`,
     );
     return { ...this.peers, ...this.config.members };
+  }
+
+  /** The addresses through which a master that joined finds the cluster again. */
+  contacts(): string[] {
+    return [...new Set([...(this.config.join?.masters ?? []), ...Object.values(this.peers)])];
   }
 
   remember({ group, members }: ReturnType<Replica['status']>): void {

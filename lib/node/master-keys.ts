@@ -1,7 +1,7 @@
 import path from 'node:path';
 import type { Logger } from '../base/index.js';
 import { SYSTEM } from '../client/internal/index.js';
-import { KeyExchange, KeyFile, KeyRing } from '../pki/index.js';
+import { KeyExchange, KeyFile, KeyRing, currentKey } from '../pki/index.js';
 import type { Replica } from '../replica/index.js';
 import { channelCredentials, type GrpcServer, type TlsMaterial } from '../net/index.js';
 import { peerKeysService } from '../wire/index.js';
@@ -36,6 +36,11 @@ export class MasterKeys {
 
   serve(peerServer: GrpcServer): void {
     peerServer.add(peerKeysService, this.exchange.handlers(this.ring));
+  }
+
+  /** Of the newest CA; 0 without one. */
+  caCreatedMs(): number {
+    return currentKey(this.ring.keys, 'ca')?.createdMs ?? 0;
   }
 
   renew(tls: TlsMaterial): void {

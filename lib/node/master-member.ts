@@ -22,6 +22,7 @@ interface MemberSource {
   readonly logger: FileLogger;
   readonly disk: DataFolder;
   readonly members: MasterConfig['members'];
+  readonly contacts: readonly string[];
   readonly timings: MasterTimings;
   readonly transport: ReplicaOptions['transport'];
 }
@@ -65,8 +66,7 @@ export function makeMember(source: MemberSource): Member {
     memberId: config.id as MemberId,
     peers: new Map(others),
     peersOnly: config.membersOnly,
-    invitation:
-      config.join === undefined ? null : { token: config.join.token, contacts: config.join.masters },
+    invitation: config.join === undefined ? null : { token: config.join.token, contacts: source.contacts },
     doors: {
       http: config.advertise.http ?? listen.http,
       grpc: config.advertise.grpc ?? listen.grpc,

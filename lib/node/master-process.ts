@@ -49,6 +49,7 @@ import type { Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
 import { SoftwareStore } from './software/store.js';
 import { SpaceWatch, absentWithoutRoom } from './space-watch.js';
+import { PackageSecrets } from './package-secrets.js';
 import { RegistryFollower } from './registry-follower.js';
 import { every } from './every.js';
 import { makeAgentService, type AgentFeeds } from './master-agents.js';
@@ -111,6 +112,7 @@ export class MasterProcess {
       logger,
       disk,
       members: peers.founders(disk.isFormed),
+      contacts: peers.contacts(),
       timings: this.timings,
       transport: (handlers) => (this.transport = this.makeTransport(handlers, () => software)),
     });
@@ -189,6 +191,7 @@ export class MasterProcess {
       duplicates: () => replica.duplicates(),
       volumes: (access) => visibleVolumes({ ...orchestrator, relay: agents.relay }, access),
       registries: () => protection.registries.list(),
+      caCreatedMs: () => this.keys.caCreatedMs(),
       missingKeys: () => this.keys.ring.findMissing(protection.secrets.keyIdsInUse()),
       specWarnings: async (access) => [
         ...(await storedWarnings(orchestrator.view, replica.machine, access)),
@@ -253,6 +256,8 @@ export class MasterProcess {
     const { secrets, registries } = protection;
     this.stops.push(new RebuildLoop({ ...orchestrator, secrets, registries }, logger).start());
     this.stops.push(new RegistryFollower({ ...orchestrator, secrets, registries }, logger).start());
+    const ring = config.tls?.managed === true ? this.keys.ring : null;
+    this.stops.push(new PackageSecrets({ ...context, replica, secrets, ring }).start());
     this.stops.push(history.start(), stores.start());
     await door.start();
     this.stops.push(() => door.stop());

@@ -29,6 +29,7 @@ type MasterParts = Pick<
   | 'volumes'
   | 'registries'
   | 'missingKeys'
+  | 'caCreatedMs'
   | 'specWarnings'
   | 'claimConflicts'
   | 'acmeHosts'

@@ -40,6 +40,8 @@ export interface ObservedMaster extends MasterContext {
   readonly diskIsFull: () => boolean;
   readonly duplicates: () => readonly Duplicate[];
   readonly backups: () => Promise<BackupFacts>;
+  /** Of the newest CA; 0 unless the cluster runs its own. */
+  readonly caCreatedMs: () => number;
   /** The ids of keys that secrets need, and that no master has. */
   readonly missingKeys: () => Promise<readonly string[]>;
   /** Of the stored services and jobs that the caller may read. */

@@ -91,13 +91,24 @@ export function zooKeeperPath(name: string): string {
   return `/package-${name}`;
 }
 
-export function zooKeeperSecrets(name: string): Readonly<Record<'token' | 'jaas' | 'ca', string>> {
+export function zooKeeperSecrets(
+  name: string,
+): Readonly<Record<'token' | 'jaas' | 'ca' | 'servers', string>> {
   const prefix = `packages/${name}/zookeeper`;
-  return { token: `${prefix}-token`, jaas: `${prefix}-jaas`, ca: `${prefix}-ca` };
+  return {
+    token: `${prefix}-token`,
+    jaas: `${prefix}-jaas`,
+    ca: `${prefix}-ca`,
+    servers: `${prefix}-servers`,
+  };
 }
 
-export function apiSecrets(name: string): Readonly<Record<'token' | 'ca', string>> {
-  return { token: `packages/${name}/api-token`, ca: `packages/${name}/api-ca` };
+export function apiSecrets(name: string): Readonly<Record<'token' | 'ca' | 'masters', string>> {
+  return {
+    token: `packages/${name}/api-token`,
+    ca: `packages/${name}/api-ca`,
+    masters: `packages/${name}/api-masters`,
+  };
 }
 
 export function registrySecrets(name: string): Readonly<Record<'cert' | 'key' | 'users', string>> {

@@ -24,10 +24,10 @@ export type Entry = readonly ['services' | 'jobs', number];
 const INVENTED_ADDRESS = '192.0.2.1:31000';
 
 function expressionsOf(
-  { name, id, params, zookeeper, archives }: Installation,
+  { name, id, params, zookeeper, api, archives }: Installation,
   find: FindEndpoints,
 ): Expressions {
-  return new Expressions({ name, id, params, zookeeper, archives }, find);
+  return new Expressions({ name, id, params, zookeeper, api, archives }, find);
 }
 
 function listOf(value: unknown): unknown[] {

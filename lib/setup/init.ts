@@ -110,7 +110,14 @@ export async function setUpCluster(flags: InitFlags, io: CliIo): Promise<NewClus
     tokens === null
       ? null
       : remember(
-          { masters, servers, ca: authority.bundle, token: tokens.admin, learnsMasters: true },
+          {
+            masters,
+            servers,
+            ca: authority.bundle,
+            hostCaFile: config.tls?.ca,
+            token: tokens.admin,
+            learnsMasters: true,
+          },
           flags,
           io,
         );

@@ -38,6 +38,7 @@ export const onChange = z.strictObject({
   secrets: reaction
     .default('ignore')
     .describe('The same when a secret is set again. With `signal`, a secret in a variable causes a restart.'),
+  secretVariables: z.enum(['ignore']).optional().describe('Limits `onChange.secrets` to `secretFiles`.'),
   signal: z
     .enum(['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'])
     .default('SIGHUP')

@@ -21,6 +21,7 @@ function render(given: string, settings: Record<string, string> = {}, servers = 
     params,
     archives: Object.fromEntries(archives),
     zookeeper: needs.zookeeper ? { servers, path: '/package-one', secure: true, tls: true } : undefined,
+    api: needs.api && { masters: '192.0.2.3:5060', token: true, tls: true, plaintextToken: false },
     operations: packages.operationsSection(found),
   };
   return packages.previewOf(found, installation, () => ['192.0.2.2:9092']);

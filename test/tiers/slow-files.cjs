@@ -88,6 +88,7 @@ const NIGHTLY_ONLY = [
   'orchestrator/lookups',
   'orchestrator/lookups-live',
   'orchestrator/services',
+  'packages/changing-masters',
   'packages/commands',
   'packages/software',
   'processes/agent-authority',

@@ -12,7 +12,8 @@ export async function withOperator<T>(
   await context.findCluster('masters');
   const operator = context.operator();
   try {
-    const [result] = await Promise.all([action(operator), learnMasters(context, operator)]);
+    const command = action(operator);
+    const [result] = await Promise.all([command, learnMasters(context, operator, command)]);
     return result;
   } catch (error) {
     throw await explained(error, operator);

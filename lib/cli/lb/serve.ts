@@ -20,6 +20,7 @@ import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import { forwardingSettings, ipv6ListenAddress, newFloatingAddress } from './entry.js';
+import { followMasters } from './follow-masters.js';
 import { httpsPortOf, savedRoutesFile, settingsOf, stopSettings, type LbFlags } from './settings.js';
 import { labelReporter, reporter, warnOfExpiry, DAY_MS } from './reports.js';
 import { newTraffic } from './traffic.js';
@@ -28,7 +29,6 @@ type Service = api.DiscoveredService;
 
 /** How often a change that failed is tried again, and a stopped HAProxy started. The saved routes wait as long for newer ones. */
 const RETRY_MS = 2000;
-const LEARN_MS = 30_000;
 const DENIALS: readonly string[] = ['UNAUTHENTICATED', 'PERMISSION_DENIED'];
 const DENIED_RETRY_MS = 5000;
 
@@ -106,8 +106,8 @@ export async function serve(
     delay = setTimeout(() => wake({ stopped: true }), delayMs).unref();
   });
   const timer = setInterval(() => wake({ due: true }), RETRY_MS);
-  const learn = (): void => void operator.learnMasters().catch(() => {});
-  const learning = flags.learnMasters === true ? setInterval(learn, LEARN_MS) : undefined;
+  const stopLearning =
+    flags.learnMasters === true ? followMasters(operator, io.env['LB_MASTERS_FILE']) : undefined;
   // A list may be old, so only what a watch sent is saved.
   let isWatched = false;
   const reportLabels = labelReporter(context);
@@ -164,7 +164,6 @@ export async function serve(
   try {
     await readiness.start();
     watch();
-    if (flags.learnMasters === true) learn();
     void warnOfExpiry(operator, warn);
     if (hasSaved && !state.stopped) await new Promise<void>((resolve) => (state.wake = resolve));
     if (hasSaved && !isWatched && !state.stopped)
@@ -190,7 +189,8 @@ export async function serve(
     const farewell = confirmations.close();
     clearInterval(timer);
     hosts.close();
-    for (const one of [learning, daily, again]) clearTimeout(one);
+    stopLearning?.();
+    for (const one of [daily, again]) clearTimeout(one);
     await copy.close();
     if (isInCharge) await haproxy.stop(graceMs);
     await floating?.close();

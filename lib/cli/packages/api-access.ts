@@ -38,11 +38,12 @@ export async function grantApiAccess(
   context: Context,
   operator: Operator,
   name: string,
-  { token, tls }: Api,
+  { masters, token, tls }: Api,
   actions: readonly string[],
 ): Promise<void> {
   const secrets = apiSecrets(name);
   if (tls) await storeSecret(operator, secrets.ca, context.tls!.ca);
+  if (tls) await storeSecret(operator, secrets.masters, masters);
   if (!token) return;
   const [principal, description] = [principalOf(name), `API access of the installed package ${name}`];
   await putPolicy(operator, principal, description, [{ actions: [...actions] }]);

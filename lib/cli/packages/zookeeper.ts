@@ -53,12 +53,13 @@ export async function grantZooKeeper(
   context: Context,
   operator: Operator,
   name: string,
-  { path, secure, tls }: ZooKeeper,
+  { servers, path, secure, tls }: ZooKeeper,
 ): Promise<void> {
   const names = zooKeeperSecrets(name);
   const store = storeSecret.bind(null, operator);
   await withTree(context, (tree) => tree.create(path).catch(unless('NODE_EXISTS')));
   if (tls) await store(names.ca, context.tls!.ca);
+  if (tls) await store(names.servers, servers);
   if (!secure || (await storedSecrets(operator)).has(names.jaas)) return;
   const principal = principalOf(name);
   const rules = [{ actions: ['tree.read', 'tree.write'], paths: [path] }];

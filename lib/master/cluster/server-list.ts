@@ -89,14 +89,16 @@ function missing(machine: Machine, group: GroupMembers): PlainCommand | null {
   return { kind: 'coordination-members', servers: lines, mzxid };
 }
 
-function serversOf(machine: Machine, { voters, learners }: GroupMembers): Server[] | null {
+type KnownServer = Server & Pick<MemberView, 'doors'>;
+
+export function serversOf(machine: Machine, { voters, learners }: GroupMembers): KnownServer[] | null {
   const known = new Map<MemberId, MemberView>();
   for (const view of machine.cluster.members()) {
     const id = memberOf(view.node);
     // Of several folders, the one that told last.
     if ((known.get(id)?.revision ?? -1) < view.revision) known.set(id, view);
   }
-  const servers: Server[] = [];
+  const servers: KnownServer[] = [];
   for (const member of [...voters, ...learners]) {
     const view = known.get(member);
     const votes = voters.includes(member);

@@ -78,6 +78,13 @@ export class SecretStore {
     return this.open(this.recordOf(name));
   }
 
+  /** From this master's own state. */
+  versions(prefix: string): { name: string; version: number }[] {
+    return this.replica.machine.store
+      .list(NAMESPACE, prefix)
+      .map(({ key, version }) => ({ name: key, version }));
+  }
+
   keyIdsInUse(): Set<string> {
     const records = this.replica.machine.store.list(NAMESPACE);
     return new Set(records.map(({ value }) => sealedKeyId(STORED.decode(value).sealed)));

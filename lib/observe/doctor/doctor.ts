@@ -1,7 +1,14 @@
 import { FULL_ACCESS, type Access } from '../../auth/index.js';
-import { askSilentAgents } from '../../master/index.js';
+import { askSilentAgents, voterAddresses } from '../../master/index.js';
 import type { Observation } from '../../notify/index.js';
-import { listRestores, parseVolumeName, readLastRuns, volumesUnder } from '../../orchestrator/index.js';
+import {
+  ServiceRecords,
+  listRestores,
+  parseVolumeName,
+  readLastRuns,
+  volumesUnder,
+} from '../../orchestrator/index.js';
+import { isRebuilding } from '../../orchestrator/rebuild/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
 import { failoverNotices } from '../failovers.js';
@@ -36,6 +43,7 @@ import {
 } from './masters.js';
 import { encryptionFindings } from './encryption.js';
 import { examineNetwork } from './network.js';
+import { packageFindings } from './packages.js';
 import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
@@ -183,6 +191,7 @@ async function examineFully(
     ...acmeFindings(acmeHosts, nowMs),
     ...routeFindings(routes, services, source.directory.services),
     ...ofHistory,
+    ...examinePackages(source, services),
     ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),
@@ -207,6 +216,19 @@ async function examineFully(
       volumesUnder(source.orchestrator.world(), parseVolumeName(name).name).find((one) => one.name === name),
     unprobed: network.unprobed,
   };
+}
+
+function examinePackages(source: ObservedMaster, services: Sight['services']): Finding[] {
+  const masters = {
+    grpc: voterAddresses(source.replica, 'grpc'),
+    zookeeper: voterAddresses(source.replica, 'zookeeper'),
+    caCreatedMs: source.caCreatedMs(),
+  };
+  // A rebuild gives packages the new addresses itself.
+  if (isRebuilding(source.replica.machine)) return [];
+  return packageFindings(services, masters, (name) =>
+    new ServiceRecords(source.orchestrator.world(), name).instances().map(({ launchedMs }) => launchedMs),
+  );
 }
 
 /** An agent that is refused tries every master, and each reports it. */

@@ -148,6 +148,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'restore-failed': restore,
   'software-missing': anyMaster,
   'software-not-backed-up': ({ backups }) => !backups.enabled,
+  'package-stale': anyMaster,
   'volume-full': unmeasured,
   'volume-filling': unmeasured,
   'volume-unavailable': outage,

@@ -236,7 +236,8 @@ function secretsOf(spec: ServiceSpec): Record<'variables' | 'files', string[]> {
   const passwords = containersOf(spec).flatMap(({ networkShares }) =>
     networkShares.flatMap(({ passwordSecret }) => passwordSecret?.replace(/^\//, '') ?? []),
   );
-  return { variables: [...named('secrets'), ...passwords], files: named('secretFiles') };
+  const variables = onChangeOf(spec).secretVariables === 'ignore' ? [] : [...named('secrets'), ...passwords];
+  return { variables, files: named('secretFiles') };
 }
 
 function digestsOf(spec: ServiceSpec, values: InputValues): InputDigests | undefined {

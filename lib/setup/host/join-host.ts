@@ -39,7 +39,8 @@ export async function joinHost(given: JoinHostFlags, io: CliIo): Promise<void> {
   if (agent !== null) await startUnit('agent', agent.changed);
   const expected = { master: master?.id ?? null, agent: plan.agent?.config ?? null };
   const status = plan.isOffline ? null : await waitUntilServing(contact, expected);
-  if (status !== null) saveContext(status.trust!, io);
+  if (status !== null)
+    saveContext(status.trust!, (master === null ? plan.agent : plan.master)?.config.tls?.ca, io);
   const result = {
     changed: agent?.changed === true || master?.changed === true,
     id,
@@ -144,13 +145,17 @@ async function addMaster(flags: JoinHostFlags, contact: Contact, io: CliIo): Pro
 }
 
 /** Commands on this host then need only a token. */
-function saveContext({ masters, servers, ca }: api.ClusterTrust, io: CliIo): void {
+function saveContext(
+  { masters, servers, ca }: api.ClusterTrust,
+  hostCaFile: string | undefined,
+  io: CliIo,
+): void {
   try {
     const { contexts } = readContexts(io.env);
     if (contexts.size === 0)
       writeContexts(io.env, {
         current: 'default',
-        contexts: contexts.set('default', { masters, servers, ca, learnsMasters: true }),
+        contexts: contexts.set('default', { masters, servers, ca, hostCaFile, learnsMasters: true }),
       });
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;

@@ -186,6 +186,7 @@ export const LATER_KEYS: readonly LaterKey[] = [
     { kind, path: ['ports', '*', 'hostAddress'], level: 15 },
   ]),
   { kind: 'service', path: ['networkUsers'], level: 15 },
+  { kind: 'service', path: ['onChange', 'secretVariables'], level: 15 },
   ...ofContainers(['tty'], { default: false, level: 15 }),
   ...ofContainers(['stdinOpen'], { default: false, level: 15 }),
   ...(['service', 'job'] as const).flatMap((kind) => [

@@ -31,6 +31,7 @@ export const FINDING_CODES = [
   'restore-failed',
   'software-missing',
   'software-not-backed-up',
+  'package-stale',
   'volume-full',
   'volume-filling',
   'volume-unavailable',
