@@ -176,20 +176,102 @@ describe('a volume as a tar file', () => {
     assert.deepEqual(reader.notes.lines(), ['left out a socket, named pipe or device: "pipe"']);
   });
 
-  it('is refused with the cause if it is compressed, sparse, doubled or too large', async () => {
+  it('is refused with the cause if it is compressed, doubled or too large', async () => {
     const whole = Buffer.concat(await chunksOf(new TreeReader(source).entries()));
     await assert.rejects(unpack([gzipSync(whole)]), /decompress it first/);
     await assert.rejects(unpack([whole, whole]), /data after its end mark/);
     await assert.rejects(unpack([whole], 2 ** 18), /more than the volume's size of 0.25 MB/);
-    const sparse = fresh();
-    fs.writeFileSync(path.join(sparse, 'holes'), '');
-    fs.truncateSync(path.join(sparse, 'holes'), 4 << 20);
-    for (const format of ['gnu', 'posix'])
-      await assert.rejects(
-        unpack([execFileSync('tar', ['-cS', `--format=${format}`, '.'], { cwd: sparse })]),
-        /without --sparse/,
+  });
+
+  describe('with sparse files', () => {
+    let sparse: string;
+    const pack = (directory: string): Promise<Buffer[]> =>
+      chunksOf(new TreeReader(directory, { sparse: true }).entries());
+    const gnuTar = (cwd: string, ...flags: string[]): Buffer[] => [
+      execFileSync('tar', ['-cS', ...flags, '.'], { cwd }),
+    ];
+
+    function writeSparse(name: string, size: number, offsets: readonly number[]): void {
+      const fd = fs.openSync(name, 'w');
+      for (const offset of offsets) fs.writeSync(fd, `at ${offset}`, offset);
+      fs.ftruncateSync(fd, size);
+      fs.closeSync(fd);
+    }
+
+    function assertSparseCopy(directory: string): void {
+      assert.deepEqual(listing(directory, 0), listing(sparse, 0));
+      assert.ok(Number.parseInt(sh(directory, 'du -sk')) < 512);
+    }
+
+    before(() => {
+      sparse = fresh();
+      writeSparse(`${sparse}/only-hole`, 2 << 20, []);
+      writeSparse(`${sparse}/${'ü'.repeat(100)}`, 1_000_005, [1_000_000]);
+      writeSparse(
+        `${sparse}/striped`,
+        3_000_001,
+        Array.from({ length: 60 }, (_, i) => i * 20_000),
       );
-    const { directory } = await unpack(await chunksOf(new TreeReader(sparse).entries()), 2 ** 18);
-    assert.equal(fs.statSync(`${directory}/holes`).size, 4 << 20);
+      sh(sparse, 'ln striped linked; echo dense > dense');
+    });
+
+    it('leaves out the holes, which GNU tar and an import put back', async () => {
+      const chunks = await pack(sparse);
+      assert.ok(Buffer.concat(chunks).length < 300_000);
+      const copy = fresh();
+      execFileSync('tar', ['-xp'], { cwd: copy, input: Buffer.concat(chunks) });
+      assertSparseCopy(copy);
+      assertSparseCopy((await unpack(chunks, 300_000)).directory);
+    });
+
+    it('has the digest that a reader of every byte computes', async () => {
+      const reader = new TreeReader(sparse, { sparse: true });
+      await chunksOf(reader.entries());
+      assert.equal(reader.digest, await digestOf(sparse));
+    });
+
+    it("is read from GNU tar's formats", async () => {
+      for (const format of ['gnu', 'posix'])
+        assertSparseCopy((await unpack(gnuTar(sparse, `--format=${format}`))).directory);
+    });
+
+    it('keeps data that follows a hole of 500 GiB', async () => {
+      const [huge, offset] = [fresh(), 500 * 2 ** 30];
+      writeSparse(`${huge}/disk`, offset + 15, [offset]);
+      for (const chunks of [gnuTar(huge, '--format=posix'), gnuTar(huge, '--format=gnu')])
+        assert.equal(
+          sh((await unpack(chunks)).directory, 'stat -c %s disk; tail -c 15 disk'),
+          `${offset + 15}\nat ${offset}`,
+        );
+    });
+
+    it('gets holes for the zeros that earlier releases exported', async () => {
+      const chunks = await chunksOf(new TreeReader(sparse).entries());
+      assert.ok(!Buffer.concat(chunks).includes('GNU.sparse'));
+      assert.deepEqual(listing((await unpack(chunks, 2 << 20)).directory, 6), listing(sparse, 6));
+    });
+
+    it('counts a whole block for each extent against the size of the volume', async () => {
+      const extents = [0, 8192, 16_384].map((offset) => ({ offset, length: 1 }));
+      const chunks = await chunksOf([{ ...file('bits'), size: 20_000, extents } as TreeEntry]);
+      await assert.rejects(unpack(chunks, 10_000), /more than the volume's size/);
+    });
+
+    it('is refused if a map is damaged, too long or in an obsolete format', async () => {
+      const whole = Buffer.concat(await pack(sparse)).toString('latin1');
+      for (const [from, to, message] of [
+        ['61\n0\n4096\n', '61\n0\n4097\n', /damaged map/],
+        ['61\n0\n4096\n', '61\nx\n4096\n', /damaged map/],
+        ['61\n0\n4096\n', '99\n0\n4096\n', /damaged map/],
+        ['\n16384\n', '\n00001\n', /damaged map/],
+        ['realsize=3', 'realsize=1', /damaged map/],
+        ['61\n0\n4096\n', '999999999\n', /more than 250000 holes/],
+      ] as const)
+        await assert.rejects(unpack([Buffer.from(whole.replace(from, to), 'latin1')]), message);
+      await assert.rejects(
+        unpack(gnuTar(sparse, '--format=posix', '--sparse-version=0.1')),
+        /--sparse-version=1.0/,
+      );
+    });
   });
 });

@@ -26,6 +26,8 @@ describe('the data of volumes, on a secure cluster', function () {
     await cluster.deploy('db', WRITER);
     fs.writeFileSync(await cluster.file('db', 'blob'), BLOB);
     fs.writeFileSync(await cluster.file('db', 'note'), 'saved\n');
+    fs.writeFileSync(await cluster.file('db', 'sparse'), 'head');
+    fs.truncateSync(await cluster.file('db', 'sparse'), 20 << 20);
   });
   after(() => cluster.stop());
 
@@ -34,6 +36,7 @@ describe('the data of volumes, on a secure cluster', function () {
     assert.equal(code, 0, err);
     assert.match(err, /^warning: volume db:0\/data is in use/);
     assert.ok(execFileSync('tar', ['-xO', './blob'], { input: out, maxBuffer: 1 << 22 }).equals(BLOB));
+    assert.ok(out.length < 2 * BLOB.length, 'the export has the hole of the sparse file');
     archive = out;
   });
 
@@ -66,6 +69,7 @@ describe('the data of volumes, on a secure cluster', function () {
 
     await cluster.succeeds(`volumes import db 0 -f ${file}`, 'yes');
     assert.equal(await read('db', 'note'), 'saved\n');
+    assert.equal(fs.statSync(await cluster.file('db', 'sparse')).size, 20 << 20);
     assert.ok(!fs.existsSync(await cluster.file('db', 'extra')));
     assert.ok(fs.readFileSync(await cluster.file('db', 'blob')).equals(BLOB));
     await onlyDirectory();

@@ -79,6 +79,13 @@ describe('extended attributes of a volume, beside an agent of release 0.2.0', ()
     assert.ok(listXattrs(fileOn('a1')).includes('user.first'));
   });
 
+  it('are exported with sparse files at their full size, which the old agent can import', async () => {
+    fs.truncateSync(fileOn('a2').path, 1 << 20);
+    const moved = (await volumes()).find((one) => one.move === '')!;
+    const { bytes } = await cluster.operator.volumeData.export(moved, () => Promise.resolve());
+    assert.ok(bytes > 1 << 20);
+  });
+
   it('stop a move to the old agent', async () => {
     setXattr(fileOn('a2'), 'user.second', Buffer.from('2'));
     const { state, message } = await move();

@@ -1,11 +1,9 @@
 // Makes one open file equal to another by writing only the pages that differ. Linux only.
 import fs from 'node:fs';
-import { libc } from '../platform/libc.js';
-import { hasCode } from './directory.js';
+import { nextData } from './holes.js';
 
 const CHUNK_BYTES = 256 << 10;
 const PAGE_BYTES = 4096;
-const SEEK_DATA = 3;
 
 export class FileSync {
   private readonly wanted: Buffer = Buffer.alloc(CHUNK_BYTES);
@@ -42,15 +40,6 @@ export class FileSync {
       this.beforeWrite(end - start);
       while (start < end) start += fs.writeSync(copy, this.wanted, start, end - start, offset + start);
     }
-  }
-}
-
-function nextData(fd: number, offset: number): number {
-  try {
-    return libc('lseek', fd, offset, SEEK_DATA);
-  } catch (error) {
-    if (hasCode(error, 'ENXIO')) return Infinity;
-    throw error;
   }
 }
 

@@ -17,7 +17,7 @@ export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWitho
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
 export { giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';
-export type { TreeEntry, Xattrs } from './tree.js';
+export type { Extent, TreeEntry, Xattrs } from './tree.js';
 export { TreeMirror } from './tree-mirror.js';
 export { TreeReader } from './tree-reader.js';
 export { TreeWriter } from './tree-writer.js';

@@ -1,11 +1,21 @@
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import fs from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ACCESS_ACL, encodeAcl } from '../platform/posix-acl.js';
 import { entriesBeyondAdmission } from './acl.js';
 import { Directory, hasCode, pathOfDescriptor } from './directory.js';
+import { SECTOR_BYTES, findExtents } from './holes.js';
 import { mayBeForeign, protectsHardLinks } from './read.js';
-import { MAX_TREE_DEPTH, Notes, shown, type Attributes, type TreeEntry, type Xattrs } from './tree.js';
+import {
+  MAX_TREE_DEPTH,
+  Notes,
+  shown,
+  type Attributes,
+  type Extent,
+  type TreeEntry,
+  type Xattrs,
+} from './tree.js';
 import { HAS_XATTRS, NOT_PORTABLE_NOTE, getXattr, isPortable, listXattrs, type Inode } from './xattrs.js';
 
 const READ_BYTES = 64 << 10;
@@ -24,6 +34,14 @@ interface Linked {
   namesLeft: number;
 }
 
+interface ReadOptions {
+  /** Default: true. */
+  readonly xattrs?: boolean;
+  /** Gives files with holes their `extents`. */
+  readonly sparse?: boolean;
+  readonly signal?: AbortSignal;
+}
+
 /** Reads a whole tree once. It follows no link, enters no mount point, and opens no device or named pipe. */
 export class TreeReader {
   readonly notes: Notes = new Notes();
@@ -32,15 +50,15 @@ export class TreeReader {
   /** Whether an entry had more extended attributes than a copy can hold. */
   isIncomplete = false;
   private readonly root: string;
-  private readonly readsXattrs: boolean;
+  private readonly options: ReadOptions;
   private readonly linked: Map<string, Linked> = new Map();
   private sum = 0n;
   private mountId = '';
   /** Set where a task can make a hard link to a file that it may not read. */
   private linker: fs.Stats | null = null;
 
-  constructor(root: string, { xattrs = true }: { readonly xattrs?: boolean } = {}) {
-    this.readsXattrs = xattrs;
+  constructor(root: string, options: ReadOptions = {}) {
+    this.options = options;
     this.root = root;
   }
 
@@ -126,7 +144,10 @@ export class TreeReader {
       const hash = createHash('sha256');
       const size = Number(stats.size);
       const xattrs = this.readXattrs({ path: pathOfDescriptor(fd) }, path);
-      yield { ...own, xattrs, type: 'file', size, data: dataOf(fd, size, (part) => hash.update(part)) };
+      const mayHaveHoles = process.platform === 'linux' && Number(stats.blocks) * SECTOR_BYTES < size;
+      const extents = this.options.sparse === true && mayHaveHoles ? await findExtents(fd, size) : undefined;
+      const data = this.readData(fd, size, extents ?? [{ offset: 0, length: size }], hash);
+      yield { ...own, xattrs, type: 'file', size, extents, data };
       const after = fs.fstatSync(fd, { bigint: true });
       if (after.size !== stats.size || after.mtimeNs !== stats.mtimeNs) this.noteChange(path);
       const content = `file ${own.mode} ${hash.digest('hex')}${hashXattrs(xattrs)}`;
@@ -138,8 +159,41 @@ export class TreeReader {
     }
   }
 
+  /** If the file shrinks while it is read, the rest is filled with zeros. */
+  private async *readData(
+    fd: number,
+    size: number,
+    extents: readonly Extent[],
+    hash: Hash,
+  ): AsyncGenerator<Buffer> {
+    let at = 0;
+    for (const { offset, length } of extents) {
+      await this.hashHole(hash, offset - at);
+      for (at = offset; at < offset + length;) {
+        const buffer = Buffer.alloc(Math.min(READ_BYTES, offset + length - at));
+        const { bytesRead } = await read(fd, buffer, 0, buffer.length, at);
+        const part = bytesRead === 0 ? buffer : buffer.subarray(0, bytesRead);
+        at += part.length;
+        hash.update(part);
+        yield part;
+      }
+    }
+    await this.hashHole(hash, size - at);
+  }
+
+  /** A copy has the same digest wherever its file system puts holes. */
+  private async hashHole(hash: Hash, length: number): Promise<void> {
+    if (length === 0) return;
+    const zeros = Buffer.alloc(Math.min(length, READ_BYTES));
+    for (let left = length; left > 0; left -= zeros.length) {
+      hash.update(zeros.subarray(0, left));
+      await setImmediate();
+      this.options.signal?.throwIfAborted();
+    }
+  }
+
   private readXattrs(inode: Inode, path: string): Xattrs | undefined {
-    if (!this.readsXattrs) return undefined;
+    if (this.options.xattrs === false) return undefined;
     const names = this.unlessChanged(path, () => listXattrs(inode)) ?? [];
     if (!names.every(isPortable)) this.notes.add(NOT_PORTABLE_NOTE, path);
     const xattrs = new Map<string, Buffer>();
@@ -205,16 +259,4 @@ function withoutAgentsAccess(xattrs: Xattrs): Xattrs {
   if (entries.length === 0) rest.delete(ACCESS_ACL);
   else rest.set(ACCESS_ACL, encodeAcl(entries));
   return rest;
-}
-
-/** Exactly `size` bytes: zeros stand for what was cut off meanwhile. */
-async function* dataOf(fd: number, size: number, seen: (part: Buffer) => void): AsyncGenerator<Buffer> {
-  for (let offset = 0; offset < size;) {
-    const buffer = Buffer.alloc(Math.min(READ_BYTES, size - offset));
-    const { bytesRead } = await read(fd, buffer, 0, buffer.length, offset);
-    const part = bytesRead === 0 ? buffer : buffer.subarray(0, bytesRead);
-    offset += part.length;
-    seen(part);
-    yield part;
-  }
 }

@@ -88,16 +88,7 @@ export class TreeWriter {
   private async writeFile(file: Buffer, entry: TreeEntry & { type: 'file' }): Promise<void> {
     const fd = fs.openSync(file, O_WRONLY | O_CREAT | O_EXCL, 0o600);
     try {
-      let offset = 0;
-      for await (const part of entry.data) {
-        // A hole keeps a sparse file from growing to its full length.
-        const isHole = part.length >= BLOCK_BYTES && part.equals(ZEROS.subarray(0, part.length));
-        if (!isHole) this.count(part.length);
-        for (let done = isHole ? part.length : 0; done < part.length;)
-          done += (await write(fd, part, done, part.length - done, offset + done)).bytesWritten;
-        offset += part.length;
-      }
-      fs.ftruncateSync(fd, offset);
+      await this.writeData(fd, entry);
       const mode = this.options.keepsPrivileges() ? entry.mode : entry.mode & ~SET_ID;
       if (mode !== entry.mode) this.notes.add('removed a set-uid or set-gid bit', entry.path);
       if (isRoot()) fs.fchownSync(fd, entry.uid, entry.gid);
@@ -108,6 +99,27 @@ export class TreeWriter {
     } finally {
       fs.closeSync(fd);
     }
+  }
+
+  private async writeData(fd: number, { size, data, extents }: TreeEntry & { type: 'file' }): Promise<void> {
+    let [offset, next] = [0, 0];
+    let end = extents === undefined ? Infinity : 0;
+    for await (const part of data) {
+      while (offset === end) {
+        const extent = extents![next++]!;
+        [offset, end] = [extent.offset, extent.offset + extent.length];
+        // The shortest extent takes a whole block of the disk.
+        const blocks = Math.ceil(end / BLOCK_BYTES) - Math.floor(offset / BLOCK_BYTES);
+        this.count(blocks * BLOCK_BYTES - extent.length);
+      }
+      // Zeros become holes too, since not every archive marks its sparse files.
+      const isHole = part.length >= BLOCK_BYTES && part.equals(ZEROS.subarray(0, part.length));
+      if (!isHole) this.count(part.length);
+      for (let done = isHole ? part.length : 0; done < part.length;)
+        done += (await write(fd, part, done, part.length - done, offset + done)).bytesWritten;
+      offset += part.length;
+    }
+    fs.ftruncateSync(fd, size);
   }
 
   private link(target: string, file: Buffer): void {

@@ -17,11 +17,23 @@ export interface Attributes {
   readonly xattrs?: Xattrs | undefined;
 }
 
+/** A part of a sparse file that is not a hole. */
+export interface Extent {
+  readonly offset: number;
+  readonly length: number;
+}
+
 export type TreeEntry = Attributes &
   (
     | { readonly type: 'directory' | 'special' }
     | { readonly type: 'symlink' | 'hardlink'; readonly target: string }
-    | { readonly type: 'file'; readonly size: number; readonly data: AsyncIterable<Buffer> }
+    | {
+        readonly type: 'file';
+        readonly size: number;
+        readonly data: AsyncIterable<Buffer>;
+        /** In ascending order. If set, `data` has only their bytes, and none of its buffers spans two of them. */
+        readonly extents?: readonly Extent[] | undefined;
+      }
   );
 
 export interface WriteOptions {

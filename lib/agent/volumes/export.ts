@@ -9,12 +9,13 @@ export class Export {
   private readonly reader: TreeReader;
   private readonly chunks: AsyncGenerator<Buffer>;
   private readonly exact: boolean;
+  private readonly closed: AbortController = new AbortController();
   private last: Buffer = Buffer.alloc(0);
   private offset = 0;
   private next: Promise<IteratorResult<Buffer>>;
 
-  constructor(directory: string, exact: boolean) {
-    this.reader = new TreeReader(directory);
+  constructor(directory: string, exact: boolean, sparse: boolean = false) {
+    this.reader = new TreeReader(directory, { sparse, signal: this.closed.signal });
     this.chunks = packTar(this.reader.entries(), RELAY_CHUNK_BYTES);
     this.exact = exact;
     this.next = this.fetch();
@@ -37,6 +38,7 @@ export class Export {
   }
 
   close(): void {
+    this.closed.abort();
     this.chunks.return(undefined).catch(() => {});
   }
 

@@ -2,15 +2,21 @@
 // for UTF-8, drops those with a line break, and rounds times.
 import { Header } from 'tar/header';
 import type { TreeEntry } from '../confined/index.js';
+import { BLOCK, Input, PART_BYTES, isZero, padding } from './tar-input.js';
+import {
+  encodeMap,
+  extentBytes,
+  readExtents,
+  readGnuMap,
+  readPosixMap,
+  sparseRecords,
+} from './tar-sparse.js';
 import { isXattrRecord, parseXattrs, xattrRecords } from './tar-xattrs.js';
 
-const BLOCK = 512;
-const MAX_EXTENDED_BYTES = 2 << 20;
 /** Enough for the name of an extended attribute with every byte escaped. */
 const MAX_KEY_BYTES = 1024;
 const LARGEST_ID = 2 ** 32 - 2;
 const NANOS = 1_000_000_000n;
-const PART_BYTES = 64 << 10;
 const TYPES = { file: 'File', directory: 'Directory', symlink: 'SymbolicLink', hardlink: 'Link' } as const;
 
 /**
@@ -33,36 +39,54 @@ export async function* packTar(entries: AsyncIterable<TreeEntry>, maxBytes: numb
   yield Buffer.concat(parts);
 }
 
-async function* piecesOf(
-  entries: AsyncIterable<TreeEntry>,
-): AsyncGenerator<{ readonly bytes: Buffer; readonly promised: boolean }> {
+interface Piece {
+  readonly bytes: Buffer;
+  readonly promised: boolean;
+}
+
+async function* piecesOf(entries: AsyncIterable<TreeEntry>): AsyncGenerator<Piece> {
   for await (const entry of entries) {
     if (entry.type === 'special') continue;
     const { mode, uid, gid, mtimeNs } = entry;
     const path = `./${entry.path}${entry.type === 'directory' && entry.path !== '' ? '/' : ''}`;
     const target = 'target' in entry ? `${entry.type === 'hardlink' ? './' : ''}${entry.target}` : '';
-    const size = entry.type === 'file' ? entry.size : 0;
-    const xattrs = xattrRecords(entry.xattrs).map(([key, value]) => record(key, value));
+    const sparse =
+      entry.type === 'file' && entry.extents ? { size: entry.size, extents: entry.extents } : null;
+    const map = sparse === null ? Buffer.alloc(0) : encodeMap(sparse);
+    const size = map.length + dataBytes(entry);
     const records = Buffer.from(
-      record('path', path) +
+      (sparse === null ? record('path', path) : joinRecords(sparseRecords(path, sparse.size))) +
         (target && record('linkpath', target)) +
         record('mtime', decimal(mtimeNs)) +
-        xattrs.join(''),
+        joinRecords(xattrRecords(entry.xattrs)),
       'latin1',
     );
     const mtime = new Date(Math.max(0, Number(mtimeNs / NANOS)) * 1000);
     const extended = block({ path: 'PaxHeader', type: 'ExtendedHeader', mode: 0o644, size: records.length });
-    const whole = Buffer.concat([extended, records]);
-    for (let at = 0; at < whole.length; at += PART_BYTES)
-      yield { bytes: whole.subarray(at, at + PART_BYTES), promised: true };
-    const names = { path: plain(path), linkpath: plain(target) };
+    yield* promisedParts(Buffer.concat([extended, records]));
+    // A reader that knows no sparse files must not take the map and the extents for the file.
+    const names = {
+      path: plain(sparse === null ? path : `./GNUSparseFile.0/${entry.path}`),
+      linkpath: plain(target),
+    };
     const header = block({ ...names, type: TYPES[entry.type], mode, uid, gid, size, mtime });
     yield { bytes: Buffer.concat([padding(records.length), header]), promised: false };
     if (entry.type !== 'file') continue;
+    yield* promisedParts(map);
     for await (const bytes of entry.data) yield { bytes, promised: true };
     yield { bytes: padding(size), promised: false };
   }
   yield { bytes: Buffer.alloc(2 * BLOCK), promised: false };
+}
+
+function* promisedParts(whole: Buffer): Generator<Piece> {
+  for (let at = 0; at < whole.length; at += PART_BYTES)
+    yield { bytes: whole.subarray(at, at + PART_BYTES), promised: true };
+}
+
+function dataBytes(entry: TreeEntry | null): number {
+  if (entry?.type !== 'file') return 0;
+  return entry.extents === undefined ? entry.size : extentBytes(entry.extents);
 }
 
 function block(fields: ConstructorParameters<typeof Header>[0]): Buffer {
@@ -85,12 +109,12 @@ function record(key: string, value: string): string {
   return `${rest.length + String(rest.length + String(rest.length).length).length}${rest}`;
 }
 
-function decimal(ns: bigint): string {
-  return ns < 0n ? `-${decimal(-ns)}` : `${ns / NANOS}.${String(ns % NANOS).padStart(9, '0')}`;
+function joinRecords(records: readonly (readonly [string, string])[]): string {
+  return records.map(([key, value]) => record(key, value)).join('');
 }
 
-function padding(size: number): Buffer {
-  return Buffer.alloc((BLOCK - (size % BLOCK)) % BLOCK);
+function decimal(ns: bigint): string {
+  return ns < 0n ? `-${decimal(-ns)}` : `${ns / NANOS}.${String(ns % NANOS).padStart(9, '0')}`;
 }
 
 /** Reads POSIX and GNU archives. Throws unless the input is one whole archive, with its end mark. */
@@ -116,9 +140,10 @@ export async function* unpackTar(
       else next.set(flag === 'L' ? 'path' : 'linkpath', untilNul(text));
       continue;
     }
-    const entry = entryOf(header, bytes, new Map([...global, ...next]), input);
+    const entry = await entryOf(header, bytes, new Map([...global, ...next]), input);
     next = new Map();
-    const end = input.offset + (entry?.type === 'file' ? entry.size + padding(entry.size).length : 0);
+    const size = dataBytes(entry);
+    const end = input.offset + size + padding(size).length;
     if (entry !== null) {
       entries++;
       yield { ...entry, xattrs: parseXattrs(xattrs, (text) => warn(text, entry.path)) };
@@ -146,11 +171,19 @@ function headerIn(bytes: Buffer, offset: number): Header {
 }
 
 /** Null for the label of an archive. */
-function entryOf(header: Header, bytes: Buffer, more: Map<string, string>, input: Input): TreeEntry | null {
+async function entryOf(
+  header: Header,
+  bytes: Buffer,
+  more: Map<string, string>,
+  input: Input,
+): Promise<TreeEntry | null> {
   const field = (from: number, length: number): string =>
     untilNul(bytes.toString('latin1', from, from + length));
   const prefix = field(257, 6) === 'ustar' ? field(345, 155) : '';
-  const path = more.get('path') ?? (prefix === '' ? field(0, 100) : `${prefix}/${field(0, 100)}`);
+  const path =
+    more.get('GNU.sparse.name') ??
+    more.get('path') ??
+    (prefix === '' ? field(0, 100) : `${prefix}/${field(0, 100)}`);
   const fault = (text: string): Error =>
     new Error(`${JSON.stringify(Buffer.from(path, 'latin1').toString().slice(0, 200))} ${text}`);
   const number = (key: 'uid' | 'gid' | 'size', most: number): number => {
@@ -159,8 +192,6 @@ function entryOf(header: Header, bytes: Buffer, more: Map<string, string>, input
     throw fault(`has an invalid ${key}`);
   };
   const flag = field(156, 1) || '0';
-  if (flag === 'S' || [...more.keys()].some((key) => key.startsWith('GNU.sparse.')))
-    throw fault('is stored as a sparse file; make the archive without --sparse');
   const time = /^(-?)(\d{1,12})(?:\.(\d*))?$/.exec(
     more.get('mtime') ?? `${(header.mtime?.getTime() ?? 0) / 1000}`,
   );
@@ -173,9 +204,14 @@ function entryOf(header: Header, bytes: Buffer, more: Map<string, string>, input
     mtimeNs: BigInt(`${time[1]}${time[2]}${(time[3] ?? '').padEnd(9, '0').slice(0, 9)}`),
   };
   if (flag === '5' || (flag === '0' && path.endsWith('/'))) return { ...common, type: 'directory' };
-  if (flag === '0' || flag === '7') {
+  if ('07S'.includes(flag)) {
     const size = number('size', Number.MAX_SAFE_INTEGER);
-    return { ...common, type: 'file', size, data: input.parts(size) };
+    if (flag !== 'S' && ![...more.keys()].some((key) => key.startsWith('GNU.sparse.')))
+      return { ...common, type: 'file', size, data: input.parts(size) };
+    const sparse = await (flag === 'S'
+      ? readGnuMap(input, bytes, size, fault)
+      : readPosixMap(input, more, size, fault));
+    return { ...common, ...sparse, type: 'file', data: readExtents(input, sparse.extents) };
   }
   const target = more.get('linkpath') ?? field(157, 100);
   if (flag === '1' || flag === '2') return { ...common, type: flag === '1' ? 'hardlink' : 'symlink', target };
@@ -195,7 +231,7 @@ function readRecords(text: string, into: Map<string, string>): Map<string, strin
     if (head === undefined || key === undefined || end <= at + head.length || text[end - 1] !== '\n')
       throw new Error('the archive has a damaged extended header');
     // Only these are kept, so that many headers cannot fill the memory.
-    if (/^(?:path|linkpath|size|uid|gid|mtime|GNU\.sparse\.(?:major|size))$/.test(key))
+    if (/^(?:path|linkpath|size|uid|gid|mtime|GNU\.sparse\.(?:major|name|realsize|size))$/.test(key))
       into.set(key, text.slice(at + head.length, end - 1));
     else if (isXattrRecord(key)) xattrs.set(key, text.slice(at + head.length, end - 1));
     at = end;
@@ -205,55 +241,4 @@ function readRecords(text: string, into: Map<string, string>): Map<string, strin
 
 function untilNul(text: string): string {
   return text.split('\0', 1)[0]!;
-}
-
-function isZero(bytes: Buffer): boolean {
-  return bytes.every((byte) => byte === 0);
-}
-
-class Input {
-  offset = 0;
-  private readonly chunks: AsyncIterator<Buffer>;
-  private rest: Buffer = Buffer.alloc(0);
-
-  constructor(chunks: AsyncIterable<Buffer>) {
-    this.chunks = chunks[Symbol.asyncIterator]();
-  }
-
-  async *parts(length: number): AsyncGenerator<Buffer> {
-    for (const end = this.offset + length; this.offset < end;) {
-      if (!(await this.fill()))
-        throw new Error(`the archive is truncated: it ends after ${this.offset} bytes, without its end mark`);
-      const part = this.rest.subarray(0, Math.min(end - this.offset, PART_BYTES));
-      this.rest = this.rest.subarray(part.length);
-      this.offset += part.length;
-      yield part;
-    }
-  }
-
-  async exactly(length: number): Promise<Buffer> {
-    const parts: Buffer[] = [];
-    for await (const part of this.parts(length)) parts.push(part);
-    return Buffer.concat(parts);
-  }
-
-  async text(length: number): Promise<string> {
-    if (length > MAX_EXTENDED_BYTES)
-      throw new Error(`the archive has an extended header of more than ${MAX_EXTENDED_BYTES} bytes`);
-    return (await this.exactly(length + padding(length).length)).toString('latin1', 0, length);
-  }
-
-  async restIsZero(): Promise<boolean> {
-    for (; await this.fill(); this.rest = Buffer.alloc(0)) if (!isZero(this.rest)) return false;
-    return true;
-  }
-
-  private async fill(): Promise<boolean> {
-    while (this.rest.length === 0) {
-      const next = await this.chunks.next();
-      if (next.done === true) return false;
-      this.rest = next.value;
-    }
-    return true;
-  }
 }

@@ -6,6 +6,7 @@ import type { ApiParts } from '../api/parts.js';
 import { PROTOCOL_OF_COPIES } from './core/move-records.js';
 
 const PROTOCOL_OF_XATTRS = 3;
+const PROTOCOL_OF_SPARSE_FILES = 4;
 
 export interface VolumeParts extends ApiParts {
   readonly relay: AgentService['relay'];
@@ -25,13 +26,24 @@ export function copiesXattrs(agent: AgentView): boolean {
   return agent.protocol >= PROTOCOL_OF_XATTRS;
 }
 
+/** An export may be imported on any agent. */
+function allImportSparseFiles(agents: readonly AgentView[]): boolean {
+  return agents.every(
+    ({ protocol, status }) => protocol >= PROTOCOL_OF_SPARSE_FILES || status.kind === 'removed',
+  );
+}
+
 export async function callVolumes(
-  { relay }: Pick<VolumeParts, 'relay'>,
+  { relay, replica }: Pick<VolumeParts, 'relay' | 'replica'>,
   agent: AgentView,
   call: Given<api.VolumeCall>,
 ): Promise<api.VolumeAnswer> {
   checkCopies(agent);
-  const request = { agent_id: agent.agentId, volume: volumeCall.encode(call as api.VolumeCall) };
+  const sparse = call.verb === 'START_EXPORT' && allImportSparseFiles(replica.machine.agents.list());
+  const request = {
+    agent_id: agent.agentId,
+    volume: volumeCall.encode({ ...call, ...(sparse && { sparse }) } as api.VolumeCall),
+  };
   const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(request, resolve));
   if (answer instanceof TepuiError) throw answer;
   return volumeAnswer.decode(agentReply.decode(answer).output?.data ?? new Uint8Array(0));

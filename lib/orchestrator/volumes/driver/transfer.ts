@@ -112,6 +112,8 @@ export class MoveCopy {
         while (!(await this.call(target, { verb: 'WRITE', offset, last: true, digest })).done);
         break;
       }
+      // The source sends nothing while it hashes a long hole, and the target ends an import that gets no call.
+      if (data.length === 0) await this.call(target, { verb: 'WRITE', offset });
       for (const from = offset; offset === from && data.length > 0;)
         ({ offset } = await this.call(target, { verb: 'WRITE', offset, data }));
       this.report(this.bytes + offset);
