@@ -5,6 +5,7 @@ import { labelWarnings } from './marathon/haproxy-labels.js';
 import { mountWarnings } from './mounts.js';
 import { nameWarnings } from './host-names.js';
 import type { Spec } from './parse.js';
+import { fieldWarnings } from './placement-fields.js';
 import { specRefusals } from './refusals.js';
 import { routeWarnings } from './route-checks.js';
 import { sandboxWarnings } from './sandbox.js';
@@ -23,6 +24,7 @@ export function specWarnings(spec: Spec): Problem[] {
     ...shellWarnings(spec),
     ...routeWarnings(spec.ports),
     ...mountWarnings(spec),
+    ...fieldWarnings(spec),
     ...nameWarnings(spec),
     ...sandboxWarnings(spec),
     ...surgeWarnings(spec),

@@ -69,6 +69,57 @@ describe("apply's warnings and guards on a cluster", () => {
   const http = (route: string, body: object): ReturnType<GuardedCluster['request']> =>
     cluster.request(`https://${cluster.master('m1').http}${route}`, { token: cluster.adminToken, body });
 
+  it('--validate refuses what every cluster refuses', async () => {
+    const many = (count: number, text: (i: number) => string, between = '---\n'): string =>
+      Array.from({ length: count }, (_, i) => text(i)).join(between);
+    const looksUp = (name: string, service: string, port: string): string =>
+      idle(name, `ports: [main]\nlookups: {peer: {service: ${service}, port: ${port}}}`);
+    writeFileSync(path.join(folder.path, 'large'), 'x'.repeat(60_000));
+    for (const [text, message, ...flags] of [
+      [many(1_001, (i) => idle(`s${i}`)), /one apply takes 1000 services/],
+      [many(75, (i) => idle(`s${i}`, 'files: [{path: a, from: large}]')), /4194304/],
+      [idle('a'), /manager has 201 characters/, '--manager', 'm'.repeat(201)],
+      [idle('a', `secrets: {${many(257, (i) => `S${i}: s${i}`, ', ')}}`), /line \d.*256/],
+      [idle('a', 'image: x\nnetwork: no such'), /line 4: service a: image: cannot be launched/],
+      [`${looksUp('a', 'b', 'other')}---\n${idle('b', 'ports: [main]')}`, /b has no port other/],
+      [`${looksUp('a', 'b', 'main')}---\n${looksUp('b', 'a', 'main')}`, /b waits for a too/],
+      [
+        `${idle('a', 'sharedVolumes: [{from: b, path: data}]')}---\n${idle('b')}`,
+        /sharedVolumes.0.from: .*shared volume/,
+      ],
+    ] as const) {
+      const offline = await apply(text, ['--validate', ...flags]);
+      const online = await apply(text, ['--dry-run', ...flags]);
+      for (const { err } of [offline, online]) assert.match(err, message);
+      assert.equal(offline.exitCode, online.exitCode);
+    }
+    for (const text of [many(1_000, (i) => idle(`s${i}`)), looksUp('a', 'elsewhere', 'main')])
+      assert.equal((await apply(text, ['--validate'])).exitCode, 0);
+  });
+
+  it('warns of a misspelt name in any rule of placement', async () => {
+    for (const [rule, message] of [
+      [
+        'spread: [hostnme]',
+        /line 4: spread.0: no agent has the attribute hostnme, so this has no effect; did you mean hostname\?/,
+      ],
+      ['constraints: [shelf IS a]', /constraints.0: no agent has the attribute shelf, so no task can start/],
+      ['constraints: [Hostname UNLIKE a]', /no effect; did you mean hostname\?/],
+      ['affinity: [shelf IS a]', /affinity.0: no agent has the attribute shelf/],
+      ['affinity: [{service: absent}]', /affinity.0.service: there is no service absent/],
+      ["spread: [hostname, '@zone']\nconstraints: [shelf UNLIKE a]\naffinity: [{service: a}]", /^$/],
+    ] as const) {
+      const { err, exitCode } = await apply(idle('a', rule), ['--dry-run']);
+      assert.match(err, message);
+      assert.equal(exitCode, 0);
+    }
+    for (const text of [
+      idle('a', "spread: ['@zome']"),
+      "kind: job\nname: a\ncommand: run\ncount: 2\ngang: {within: '@zome'}",
+    ])
+      assert.match((await apply(text, ['--validate'])).err, /@zome is not a property of agents/);
+  });
+
   it('--validate and --dry-run show warnings and the schedule, and --strict changes nothing', async () => {
     for (const [flags, exitCode, warnings] of [
       [['--validate'], 0, BOTH.slice(0, 1)],

@@ -35,6 +35,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
   const { files, warnings } = load(context);
   const specs = files.loaded.map(({ spec }) => spec);
   if (validate === true) {
+    await checkAsMasters(context, files);
     checkStrict(context, warnings.all);
     const schedules = describeSchedules(specs, Date.now());
     sayHints(context, files.compose?.notes ?? []);
@@ -123,6 +124,18 @@ export function diff(context: Context<ApplyFlags>): Promise<number> {
     sayHints(context, copyHints(changes));
     return differs ? EXIT.endedBadly : EXIT.done;
   });
+}
+
+async function checkAsMasters({ flags }: Context<ApplyFlags>, { loaded, compose }: SpecFiles): Promise<void> {
+  const { validateApply } = await import('../../orchestrator/validate/index.js');
+  try {
+    validateApply(
+      loaded.map(({ spec }) => spec),
+      flags.manager ?? compose?.manager ?? '',
+    );
+  } catch (error) {
+    throw withPlaces(error, loaded);
+  }
 }
 
 function sayHints(context: Context, hints: readonly string[]): void {

@@ -17,3 +17,4 @@ export { camel } from '../camel.js';
 export { LogPages, logQuery, type LogQuery } from '../logs/pages.js';
 export { LONGEST_LINE_BYTES, endOfLine } from '../logs/lines.js';
 export { isLostOutput } from '../logs/stored.js';
+export { specsToApply } from '../apply-request.js';

@@ -14,6 +14,7 @@ import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
 import { faultLine, keyed, kindOf, type Problem, type Spec } from '../../spec/index.js';
 import { admissionWarnings } from './admission-warnings.js';
+import { FAULTS_SHOWN } from './apply-limits.js';
 import { checkExpected, isScaling, type Expectation } from './conflicts.js';
 import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
@@ -27,6 +28,7 @@ import { withKeptTiming } from './kept-timing.js';
 import { checkKeysKnown, checkRulesKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
+import { affinityWarnings } from './placement-warnings.js';
 import {
   dependentsAmong,
   hasReference,
@@ -39,8 +41,6 @@ import { checkWrite, inheritedGrant, mayWrite, renewedGrant } from './rights.js'
 import { servicePortFaults, withoutEchoedPorts } from './service-ports.js';
 import { sharingFaults } from './sharing-faults.js';
 import { borrowFaults, resizeFaults, volumeFaults } from './volume-faults.js';
-
-export const FAULTS_SHOWN = 20;
 
 interface Submitted extends Expectation {
   readonly spec: Spec;
@@ -247,6 +247,7 @@ function planSpec(
     ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
+    ...affinityWarnings(proposal, spec),
   ];
   const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
     change: {

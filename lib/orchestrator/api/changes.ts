@@ -9,7 +9,8 @@ import { ServiceRecords, isOf, type DesiredService, type Slot, type Version } fr
 import { goodVersions } from '../services/verdicts.js';
 import { changeIdOf, rescaled, revertedTo, versionWrites } from '../services/versions.js';
 import { releaseWrite } from '../volumes/stored.js';
-import { FAULTS_SHOWN, planApply, type Situation } from './apply.js';
+import { FAULTS_SHOWN } from './apply-limits.js';
+import { planApply, type Situation } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
 import { checkLevel } from './levels.js';

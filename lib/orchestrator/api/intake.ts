@@ -8,16 +8,12 @@ import type { api } from '../../wire/index.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, type Kind } from '../engine/records.js';
 import type { OrchestratorView } from '../host/view.js';
-import { FAULTS_SHOWN, type Application } from './apply.js';
+import { FAULTS_SHOWN, checkApplyLimits } from './apply-limits.js';
+import type { Application } from './apply.js';
 import { DIGEST_SPEC, adopt, jsonOf, withoutAutoReplacement, type Digest } from './digest.js';
 import { prepareJobEffects } from './job-changes.js';
 import { prepareReferences } from './references.js';
 import { prepareLabels } from './service-ports.js';
-
-/** An update takes up to four records, and one commit takes 10,000. */
-const SPECS_PER_APPLY = 1_000;
-const REMOVALS_PER_APPLY = 2_000;
-const LONGEST_MANAGER = 200;
 
 /** Throws if the request is too large, names a role that the caller lacks, or has an invalid spec. */
 export async function readApplication(
@@ -26,18 +22,7 @@ export async function readApplication(
   request: api.ApplyRequest,
 ): Promise<Application> {
   const { remove, prune, manager } = request;
-  if (request.specs.length > SPECS_PER_APPLY)
-    throw new TepuiError(
-      'TOO_LARGE',
-      `one apply takes ${SPECS_PER_APPLY} services and jobs; split it, and give each part its own --manager, or --prune deletes the other parts`,
-    );
-  if (remove.length > REMOVALS_PER_APPLY)
-    throw new TepuiError('TOO_LARGE', `one apply deletes ${REMOVALS_PER_APPLY} services and jobs; split it`);
-  if (manager.length > LONGEST_MANAGER)
-    throw new TepuiError(
-      'INVALID_ARGUMENT',
-      `manager has ${manager.length} characters; the limit is ${LONGEST_MANAGER}`,
-    );
+  checkApplyLimits(request);
   const texts = request.specs.map(({ json }) => json);
   await mapInSlices(texts, (text) => checkRole(access, text));
   const sizeBytes = texts.reduce((sum, text) => sum + text.length, 0);

@@ -4,14 +4,9 @@ import type { ServiceSpec, Spec } from '../../spec/index.js';
 import type { Readable } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import {
-  awaitedBy,
-  cycleFinder,
-  movedBy,
-  type CycleFinder,
-  type SpecByName,
-} from '../services/lookup-cycles.js';
+import type { SpecByName } from '../services/lookup-cycles.js';
 import { ServiceRecords } from '../services/records.js';
+import { cycleFaultFinder, portFaults } from './lookup-faults.js';
 import { standing, type Proposal } from './references.js';
 
 const asSet = remembered((owners: Proposal['removed']) => new Set(owners));
@@ -31,9 +26,9 @@ function storedReadable(world: World, { kind, name }: Spec): readonly Readable[]
 /** Throws PERMISSION_DENIED for a service that the caller may not read. Returns the other faults. */
 export function lookupFaults(proposal: Proposal): string[] {
   const specOf = servicesAfter(proposal);
-  const finders = [awaitedBy, movedBy].map((edgesOf) => cycleFinder(edgesOf, specOf));
+  const cycleFaults = cycleFaultFinder(specOf);
   return [...proposal.given.values()].flatMap((spec) =>
-    [...targetFaults(proposal, spec, specOf), ...cycleFaults(spec, finders)].map(
+    [...targetFaults(proposal, spec, specOf), ...cycleFaults(spec)].map(
       (fault) => `${spec.kind} ${spec.name}: ${fault}`,
     ),
   );
@@ -54,27 +49,8 @@ function targetFaults({ world, access, given }: Proposal, spec: Spec, specOf: Sp
       if (!(cause instanceof TepuiError)) throw cause;
       throw new TepuiError(cause.code, `${spec.kind} ${spec.name}: ${at}: ${cause.message}`, { cause });
     }
-    const names = target.ports.map(({ name }) => name);
-    if (names.length === 0) return `${at}: ${service} has no port; give it one, as in \`ports: [main]\``;
-    return port === undefined || names.includes(port)
-      ? []
-      : `${at}: ${service} has no port ${port}; it has ${names.join(', ')}`;
+    return portFaults(at, target, port);
   });
-}
-
-function cycleFaults(spec: Spec, finders: readonly CycleFinder[]): string[] {
-  if (spec.kind === 'job' || spec.lookups === undefined) return [];
-  const at = (service: string | undefined): string | undefined =>
-    Object.entries(spec.lookups ?? {}).find(
-      ([, one]) => one.service === service && service !== spec.name,
-    )?.[0];
-  const [awaited, moving] = finders.map((find) => find(spec.name));
-  return [
-    at(awaited) &&
-      `lookups.${at(awaited)}: ${awaited} waits for ${spec.name} too, so neither could start first; give one of their lookups \`optional: true\``,
-    at(moving) &&
-      `lookups.${at(moving)}: ${moving} restarts when ${spec.name} does, so they would restart each other for ever; set onChange.lookups to signal or ignore in one of them`,
-  ].filter((fault) => fault !== undefined);
 }
 
 /**

@@ -13,6 +13,7 @@ import type { OrchestratorView } from '../host/view.js';
 import type { Situation } from './apply.js';
 import { ownWarnings } from './digest.js';
 import { sizeWarnings } from './faults.js';
+import { fieldWarningFinder } from './placement-warnings.js';
 import { sandboxDataWarnings } from './sandbox-data.js';
 
 const MOST_PER_SPEC = 20;
@@ -30,11 +31,13 @@ export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) 
     return mergeRanges([null, ...roleAndAncestors(role)].flatMap((one) => ports.get(one) ?? []));
   };
   const knowsDirectPorts = agents.some(({ hostAccess }) => hostAccess !== undefined);
+  const fieldWarnings = fieldWarningFinder(agents, cluster.access);
   return (spec, byAdmin) =>
     [
       ...sandboxDataWarnings(world, spec),
       ...sizeWarnings(spec, agents),
       ...ownWarnings(spec),
+      ...fieldWarnings(spec),
       ...secretWarnings(spec, cluster),
       ...(knowsDirectPorts && byAdmin && canMapAnyPort(spec) ? [] : portWarnings(spec, offeredTo)),
     ]

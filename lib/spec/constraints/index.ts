@@ -8,6 +8,14 @@ const LONGEST_PATTERN = 1_024;
 const LARGEST_PROGRAM = 2_000;
 const COUNT = /^[1-9]\d{0,8}$/;
 
+/** Why no agent can have the field, or null. */
+export function fieldFault(field: string): string | null {
+  if (field === '') return 'the field is empty; write hostname, @region, @zone or the name of an attribute';
+  if (field.startsWith('@') && !PROPERTIES.includes(field))
+    return `${field} is not a property of agents; write ${PROPERTIES.join(', ')} or the name of an attribute`;
+  return null;
+}
+
 /** Why the constraint is invalid, or null. */
 export function constraintFault(constraint: {
   readonly field: string;
@@ -15,9 +23,8 @@ export function constraintFault(constraint: {
   readonly value?: string | undefined;
 }): string | null {
   const { field, operator, value = '' } = constraint;
-  if (field === '') return 'the field is empty; write hostname, @region, @zone or the name of an attribute';
-  if (field.startsWith('@') && !PROPERTIES.includes(field))
-    return `${field} is not a property of agents; write ${PROPERTIES.join(', ')} or the name of an attribute`;
+  const fault = fieldFault(field);
+  if (fault !== null) return fault;
   switch (operator) {
     case 'UNIQUE':
       return value === '' ? null : 'UNIQUE takes no value; use MAX_PER to allow more than one task';
