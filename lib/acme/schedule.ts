@@ -1,4 +1,5 @@
 // When each host's next order is due. The limits are below those of Let's Encrypt.
+import { exactBackoffMs } from '../base/index.js';
 import {
   HOUR_MS,
   ORDER_WINDOW_MS,
@@ -14,7 +15,7 @@ import {
 /** For the other load balancers to load what the first has announced. */
 const SETTLE_MS = 5000;
 const RENEW_AT_SHARE = 2 / 3;
-const BACK_OFF = { firstMs: 60_000, factor: 4, longestMs: 6 * HOUR_MS, shareOfLifetime: 1 / 24 } as const;
+const BACK_OFF = { firstMs: 60_000, factor: 4, maxMs: 6 * HOUR_MS, shareOfLifetime: 1 / 24 } as const;
 const FAILURES_PER_HOUR = 4;
 /** In `ORDER_WINDOW_MS`. First orders stop earlier, so that they cannot keep a certificate from being renewed. */
 const ORDERS = { first: { team: 60, account: 200 }, renewal: { team: 120, account: 290 } } as const;
@@ -179,8 +180,7 @@ function dueTime(record: HostRecord, directory: string, correctedMs: number): nu
   const lifetimeMs = certificate === undefined ? Infinity : certificate.expiresMs - certificate.issuedMs;
   if (tries > 0) {
     if (attempts.at(-1)!.atMs < correctedMs) return 0;
-    const { firstMs, factor, longestMs, shareOfLifetime } = BACK_OFF;
-    const waitMs = Math.min(firstMs * factor ** (tries - 1), longestMs, lifetimeMs * shareOfLifetime);
+    const waitMs = Math.min(exactBackoffMs(BACK_OFF, tries - 1), lifetimeMs * BACK_OFF.shareOfLifetime);
     return attempts.at(-1)!.atMs + Math.round(waitMs);
   }
   if (certificate?.directory !== directory) return 0;

@@ -7,8 +7,13 @@ export interface BackoffOptions {
   readonly factor: number;
 }
 
-/** The delay before attempt `attempt` (0 is the first retry), with full jitter in the upper half. */
+/** The delay before attempt `attempt` (0 is the first retry). */
+export function exactBackoffMs({ firstMs, maxMs, factor }: BackoffOptions, attempt: number): number {
+  return Math.min(maxMs, firstMs * factor ** attempt);
+}
+
+/** As `exactBackoffMs`, with full jitter in the upper half. */
 export function backoffMs(options: BackoffOptions, attempt: number, random: Random): number {
-  const ceiling = Math.min(options.maxMs, options.firstMs * options.factor ** attempt);
+  const ceiling = exactBackoffMs(options, attempt);
   return ceiling / 2 + (random.uint32() / 0x1_0000_0000) * (ceiling / 2);
 }

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../base/index.js';
+import { exactBackoffMs, type TimerHandle } from '../../base/index.js';
 import type { MasterContext } from '../../master/index.js';
 import {
   SOFTWARE_NAMESPACE,
@@ -26,7 +26,9 @@ import { SoftwareFiles } from './files.js';
 import { SoftwarePeers, type PeerDialing } from './peers.js';
 import { ABANDONED_MS, SoftwareReceiver } from './receiver.js';
 
-const DELAYS = { changeMs: 20, firstRetryMs: 1_000, lastRetryMs: 60_000, idleMs: 3_600_000 } as const;
+const DELAYS = { changeMs: 20, idleMs: 3_600_000 } as const;
+const RETRY = { firstMs: 1_000, maxMs: 60_000, factor: 2 } as const;
+const QUIET_FAILURES = 3;
 
 /** Serves the archives of packages, and keeps this master's files in step with their records. */
 export class SoftwareStore {
@@ -39,7 +41,7 @@ export class SoftwareStore {
   private namedBySpecs: (() => ReadonlySet<string>) | null = null;
   private wake: { readonly atMs: number; readonly timer: TimerHandle } | null = null;
   private lastReview: Promise<void> = Promise.resolve();
-  private retryMs: number = DELAYS.firstRetryMs;
+  private failures = 0;
 
   constructor(
     context: MasterContext,
@@ -135,7 +137,7 @@ export class SoftwareStore {
       this.context.logger.warn({ sha256 }, "a package's archive is damaged, and is copied again");
       await this.files.remove(sha256);
     }
-    this.reviewIn(DELAYS.firstRetryMs);
+    this.reviewIn(RETRY.firstMs);
     return false;
   }
 
@@ -156,12 +158,11 @@ export class SoftwareStore {
     this.lastReview = this.lastReview.then(async () => {
       try {
         await this.reconcile();
-        this.retryMs = DELAYS.firstRetryMs;
+        this.failures = 0;
       } catch (error) {
-        if (this.retryMs > DELAYS.lastRetryMs / 10)
+        if (this.failures >= QUIET_FAILURES)
           this.context.logger.warn({ why: String(error) }, 'cannot copy the software of packages');
-        this.reviewIn(this.retryMs);
-        this.retryMs = Math.min(2 * this.retryMs, DELAYS.lastRetryMs);
+        this.reviewIn(exactBackoffMs(RETRY, this.failures++));
       }
     });
     return this.lastReview;

@@ -1,4 +1,5 @@
 // What is backed up or maintained, when each is due, and what state it is in.
+import { exactBackoffMs } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import { CLUSTER_SUBJECT } from '../../restic/index.js';
 import { parseSchedule } from '../../spec/index.js';
@@ -125,8 +126,8 @@ export function dueMs(subject: Subject, settings: Settings): number {
   if (failure?.cancelled === true) return nextSlotMs(subject, settings, failure.atMs);
   if (failure !== undefined) {
     // A check that follows a failed one reads the whole repository.
-    const [firstMs, longestMs] = kind === 'check' ? [HOUR_MS, EVERY_MS.check] : [FIRST_RETRY_MS, HOUR_MS / 2];
-    return failure.atMs + Math.min(firstMs * 2 ** (failure.count - 1), longestMs);
+    const [firstMs, maxMs] = kind === 'check' ? [HOUR_MS, EVERY_MS.check] : [FIRST_RETRY_MS, HOUR_MS / 2];
+    return failure.atMs + exactBackoffMs({ firstMs, maxMs, factor: 2 }, failure.count - 1);
   }
   if (kind === 'cluster' && last === undefined) return sinceMs;
   const slotMs = nextSlotMs(subject, settings, last?.startedMs ?? sinceMs);

@@ -1,6 +1,7 @@
 // What instances are given besides their spec: the endpoints of `lookups`, and secrets. A change is adopted once it has lasted.
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import { exactBackoffMs } from '../../base/index.js';
 import {
   canonicalJson,
   containersOf,
@@ -25,7 +26,7 @@ import {
 /** Values that never rest are adopted after this many times `onChange.delay`. */
 const LONGEST_WAIT_IN_DELAYS = 6;
 /** The pause between restarts for endpoints doubles from the first to the longest. A quiet time of twice the pause ends that. */
-const PAUSE_MS = { first: 10_000, longest: 300_000 } as const;
+const PAUSE = { firstMs: 10_000, maxMs: 300_000, factor: 2 } as const;
 
 /** How long a first start waits for further instances of a service that has a ready one. */
 const STARTING_MS = 10_000;
@@ -167,7 +168,7 @@ export class Inputs {
     const sinceMs = pending?.digest === digest ? pending.sinceMs : nowMs;
     const isUrgent =
       digestOf(live.secrets) !== digestOf(before.values.secrets) || isCutOff(before.values, live);
-    const pauseMs = Math.min(PAUSE_MS.first * 2 ** before.streak, PAUSE_MS.longest);
+    const pauseMs = exactBackoffMs(PAUSE, before.streak);
     const isDue = (): boolean => {
       const hasLasted =
         pass.hasLasted(sinceMs, delay * 1000) ||
@@ -177,7 +178,7 @@ export class Inputs {
       const isUnderWay = own.some(
         ({ instance }) => instance.inputs?.restart !== restart || instance.readyMs === undefined,
       );
-      if (pass.hasAged(before.adoptedMs, isUnderWay ? PAUSE_MS.longest : pauseMs)) return true;
+      if (pass.hasAged(before.adoptedMs, isUnderWay ? PAUSE.maxMs : pauseMs)) return true;
       pass.notes.push(
         'its lookups have changed again, and the next restart waits so as not to follow the last at once',
       );

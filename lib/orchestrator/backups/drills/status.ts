@@ -1,4 +1,5 @@
 // When a volume's drill is due, and what state it is in.
+import { exactBackoffMs } from '../../../base/index.js';
 import type { api } from '../../../wire/index.js';
 import type { Volume } from '../../volumes/volume.js';
 import type { History } from '../records.js';
@@ -35,7 +36,8 @@ function plannedMs(subject: Drilled): number {
   const { sinceMs, proof, failure } = subject.drill;
   const { verifyEvery } = subject.volume!.backup || {};
   const everyMs = verifyEvery === undefined ? DELAYS.everyMs : Math.ceil(verifyEvery * 1000);
-  if (failure !== undefined) return failure.atMs + Math.min(everyMs, HOUR_MS * 2 ** (failure.count - 1));
+  if (failure !== undefined)
+    return failure.atMs + exactBackoffMs({ firstMs: HOUR_MS, maxMs: everyMs, factor: 2 }, failure.count - 1);
   return proof === undefined ? sinceMs : proof.atMs + everyMs;
 }
 
