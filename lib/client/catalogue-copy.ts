@@ -1,5 +1,6 @@
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { swapFile } from '../files/index.js';
 import { CATALOGUE_CHANGE, type api } from '../wire/index.js';
 
 /** The file is written at most this often. */
@@ -93,8 +94,7 @@ export class CatalogueCopy {
         tasks: [...this.tasks.values()],
       });
       await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-      await writeFile(`${file}.new`, bytes, { mode: 0o600, flush: true });
-      await rename(`${file}.new`, file);
+      await swapFile(file, bytes, { mode: 0o600, flush: true });
       this.hasWarned = false;
     } catch (error) {
       this.isSaved = false;

@@ -1,5 +1,4 @@
 /** The flags of `tepui lb` for how clients reach it: through a floating address, or through a load balancer in front. */
-import { renameSync, writeFileSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
@@ -11,6 +10,7 @@ import {
   type Forwarding,
   type Haproxy,
 } from '../../discovery/balancer/index.js';
+import { swapFileSync } from '../../files/index.js';
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import { collect, type ClientFlags, type Context } from '../context.js';
@@ -158,8 +158,7 @@ function report({ flags, io }: Context<EntryFlags>, { state, reason }: FloatingS
   const file = flags.floatingStatusFile;
   if (file === undefined) return;
   try {
-    writeFileSync(`${file}.new`, line);
-    renameSync(`${file}.new`, file);
+    swapFileSync(file, line);
   } catch (error) {
     io.err(`tepui: warning: cannot write ${file}: ${(error as Error).message}\n`);
   }

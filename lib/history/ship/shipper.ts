@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { repeat, type Clock, type Logger, type TimerHandle, type Timers } from '../../base/index.js';
+import { swapFileSync } from '../../files/index.js';
 import type { Store } from '../store.js';
 import type { SavedPositions } from './cursors.js';
 import { Feed } from './feed.js';
@@ -125,8 +126,7 @@ export class Shipper {
       cursors.saved([...this.logs, ...this.added]),
     ]);
     this.attempt(() => {
-      fs.writeFileSync(`${file}.new`, JSON.stringify(Object.fromEntries(all)), { mode: 0o600 });
-      fs.renameSync(`${file}.new`, file);
+      swapFileSync(file, JSON.stringify(Object.fromEntries(all)), { mode: 0o600 });
     });
   }
 

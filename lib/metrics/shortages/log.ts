@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { swapFile } from '../../files/index.js';
 import type { api } from '../../wire/index.js';
 import { NO_SHORTAGES, noteMeasurements, reportShortages, type ShortageState } from './shortages.js';
 
@@ -39,8 +40,7 @@ export class ShortageLog {
   private async save(): Promise<void> {
     const text = JSON.stringify(this.state);
     if (text === this.savedText) return;
-    await fs.promises.writeFile(`${this.file}.new`, text, { mode: 0o600 });
-    await fs.promises.rename(`${this.file}.new`, this.file);
+    await swapFile(this.file, text, { mode: 0o600 });
     this.savedText = text;
   }
 }

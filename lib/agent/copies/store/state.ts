@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../../base/index.js';
+import { swapFile } from '../../../files/index.js';
 import type { ShutdownNotice, ShutdownStage } from '../../../leases/index.js';
 import { replaceFile } from '../../../pki/index.js';
 import type { VolumeName, api, mesos } from '../../../wire/index.js';
@@ -118,9 +119,5 @@ export function readJson(file: string): unknown {
 
 /** For what is safe to lose. It is not synced, and a failure is ignored. */
 export async function writeHint(file: string, value: unknown): Promise<void> {
-  const draft = `${file}.new`;
-  await fs.promises
-    .writeFile(draft, JSON.stringify(value), { mode: 0o600 })
-    .then(() => fs.promises.rename(draft, file))
-    .catch(() => {});
+  await swapFile(file, JSON.stringify(value), { mode: 0o600 }).catch(() => {});
 }

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { swapFileSync } from '../../../files/index.js';
 import { runTool } from '../../../tools/index.js';
 import type { ImageHealthcheck } from '../../checks/image-check.js';
 import { openToAll, removeTree } from '../../confined/index.js';
@@ -126,8 +127,7 @@ async function deleteContainer(bundle: string): Promise<void> {
 }
 
 function write(file: string, value: object): void {
-  fs.writeFileSync(`${file}.new`, JSON.stringify(value));
-  fs.renameSync(`${file}.new`, file);
+  swapFileSync(file, JSON.stringify(value));
 }
 
 /** Undefined if it is missing, or a power failure has left it empty. */

@@ -1,10 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { FLOATING_LABELS, vrrpRouterId } from '../../../base/index.js';
+import { swapFileSync } from '../../../files/index.js';
 import { raiseSession, toolPath } from '../../../tools/index.js';
 import { signalIfAlive } from '../haproxy.js';
 import { LIFETIME_SECONDS, addressWords, type Placement } from './host-address.js';
@@ -77,8 +78,7 @@ export class Keepalived {
     // While it starts, SIGHUP would kill it.
     const isChanged = config !== this.config && this.state !== 'starting';
     if (isChanged) {
-      writeFileSync(`${file}.new`, config, { mode: 0o600 });
-      renameSync(`${file}.new`, file);
+      swapFileSync(file, config, { mode: 0o600 });
       this.config = config;
     }
     if (this.child === null) this.start(file);

@@ -78,6 +78,7 @@ const fs: object = {
   renameSync: rename,
   rmSync: rm,
   promises: {
+    rm: async (file: string) => rm(file),
     writeFile: async (file: string, text: string) => put(file, text),
     rename: async (from: string, to: string) => rename(from, to),
   },

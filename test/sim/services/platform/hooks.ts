@@ -14,7 +14,7 @@ const STAND_INS: readonly (readonly [RegExp, string])[] = [
   [/\/agent\/(backups\/staging\/space|volumes\/first-content|volumes\/store)\.js$/, 'trees'],
 ];
 const RELINKED =
-  /\/lib\/(agent\/(copies\/|leases\/|names\.js)|orchestrator\/backups\/(scheduler|master-runs)\.js)/;
+  /\/lib\/(files\/|agent\/(copies\/|leases\/|names\.js)|orchestrator\/backups\/(scheduler|master-runs)\.js)/;
 
 /** @public Node calls it. */
 export const resolve: ResolveHook = async (specifier, context, next) => {
