@@ -1,10 +1,5 @@
 /** What the orchestrator would do if some agents were lost. */
 export { agentFacts } from '../host/facts.js';
-export {
-  forecastReplacements,
-  type AgentSpace,
-  type Outcome,
-  type QuotaSpace,
-  type RoomDemand,
-} from './replacements.js';
+export { forecastReplacements } from './replacements.js';
+export type { AgentSpace, Outcome, QuotaSpace, RoomDemand } from './types.js';
 export { isJobWithoutRetries, runningWorkload, type Workload } from './workloads.js';

@@ -6,13 +6,9 @@ import type { Write } from '../../../engine/core.js';
 import { liveTasks } from '../../../engine/placement.js';
 import { ownerOfKey } from '../../../engine/records.js';
 import { takesTasks, type AgentFacts, type Claim, type World } from '../../../engine/world.js';
-import {
-  findRoom,
-  fitsIn,
-  type AgentSpace,
-  type Room,
-  type RoomDemand,
-} from '../../../forecast/replacements.js';
+import { fitsIn } from '../../../forecast/forecast.js';
+import { findRoom } from '../../../forecast/replacements.js';
+import type { AgentSpace, Room, RoomDemand } from '../../../forecast/types.js';
 import { runningService, runningWorkload } from '../../../forecast/workloads.js';
 import { requestOf } from '../../../launch/demand.js';
 import { findDirectPorts } from '../../../launch/host-access.js';
