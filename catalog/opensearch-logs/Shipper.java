@@ -28,7 +28,6 @@ import java.util.UUID;
 /** Sends the lines of stdout and stderr in each sandbox of this agent to OpenSearch. */
 public final class Shipper {
   private static final Path SANDBOX = Path.of(System.getenv("MESOS_SANDBOX"));
-  private static final String[] NODES = System.getenv("NODES").split(",");
   private static final String INDEX = System.getenv("INDEX");
   private static final String HOST = System.getenv("HOST");
   /** The sandboxes of this service's instances, past and present. */
@@ -66,7 +65,7 @@ public final class Shipper {
           System.err.println("Will try again: " + e);
         }
         lastError = e.toString();
-        node = (node + 1) % NODES.length;
+        node++;
       }
       Thread.sleep(more ? 0 : 2000);
     }
@@ -236,9 +235,16 @@ public final class Shipper {
     return json.append('"').toString();
   }
 
+  /** The agent rewrites the file when nodes move. It is empty while the lookup finds none. */
+  private static String address() throws IOException {
+    String found = Files.readString(SANDBOX.resolve("nodes")).trim();
+    String[] nodes = (found.isEmpty() ? System.getenv("NODES") : found).split(",");
+    return nodes[Math.floorMod(node, nodes.length)];
+  }
+
   private static String request(String method, String path, String body) throws IOException {
     HttpURLConnection http =
-        (HttpURLConnection) URI.create("http://" + NODES[node] + path).toURL().openConnection();
+        (HttpURLConnection) URI.create("http://" + address() + path).toURL().openConnection();
     http.setRequestMethod(method);
     http.setConnectTimeout(5000);
     http.setReadTimeout(90_000);

@@ -1,5 +1,5 @@
 name: opensearch-logs
-version: 1.0.0
+version: 1.1.0
 description: Ships the stdout and stderr of all tasks into OpenSearch
 
 parameters:
@@ -25,7 +25,11 @@ services:
       INDEX: ${{ params.index }}
       DAYS: ${{ params.days }}
     command: rm -f connected && exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError Shipper.java
+    lookups:
+      nodes: { service: '${{ params.opensearch }}/node', port: http, optional: true }
+    onChange: { lookups: signal, signal: SIGWINCH }
     files:
+      - { path: nodes, content: "{{ lookups.nodes.addresses | join: ',' }}" }
       - { path: Shipper.java, from: Shipper.java, template: false }
       - { path: template.json, from: template.json.liquid }
     ready: { command: test -e connected }

@@ -43,6 +43,12 @@ export class BalancerLinks {
     return () => void this.links.delete(link);
   }
 
+  /** The principals of the watchers that run another release, or name none. */
+  principalsNotOn(release: string): string[] {
+    const others = [...this.links].filter(({ identity }) => identity?.release !== release);
+    return [...new Set(others.map(({ access }) => access.principal.name))];
+  }
+
   answered(answer: api.BalancerAnswer): void {
     this.open.get(answer.id)?.(answer);
   }

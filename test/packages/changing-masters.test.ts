@@ -5,7 +5,7 @@ import { freePort } from '../../chaos/cluster/ports.js';
 import { readContexts, writeContexts } from '../../lib/cli/index.js';
 import type { Operator } from '../../lib/client/index.js';
 import { loadPackage } from '../../lib/packages/index.js';
-import type { api } from '../../lib/wire/index.js';
+import { discoveryService, type api } from '../../lib/wire/index.js';
 import { InitCluster } from '../support/init-cluster.js';
 import { writePackage } from './support.js';
 
@@ -56,9 +56,9 @@ describe('installed packages, when the masters and the CA change', function () {
     return stdout;
   }
 
-  function admin(master: string): Operator {
+  function admin(master: string, token: string = cluster.initialized.token): Operator {
     const tls = { ca: cluster.material('master', master).ca.toString() };
-    return cluster.connect({ addresses: [cluster.address(master)], token: cluster.initialized.token, tls });
+    return cluster.connect({ addresses: [cluster.address(master)], token, tls });
   }
 
   async function followingInstances(master: string): Promise<string[]> {
@@ -176,6 +176,17 @@ describe('installed packages, when the masters and the CA change', function () {
       /TLS|certificate/,
     );
     await succeed('agents', '--context', 'host');
+  });
+
+  it('get a finding while a load balancer runs another release', async function () {
+    if (!HAS_HAPROXY) this.skip();
+    const token = (await succeed('tokens', 'create', 'package-lb.api', '--policy', 'package-lb.api')).trim();
+    const old = admin('m2', token);
+    await new Promise((message, ended) =>
+      old.watch(discoveryService.methods.watch, { request: () => ({}), message, ended }),
+    );
+    assert.deepEqual(await remedies(), ['tepui services restart lb/proxy']);
+    old.close();
   });
 
   it('start a load balancer from its stored spec', async function () {

@@ -5,6 +5,7 @@ import { AccessLog, Traffic, type Haproxy } from '../../discovery/balancer/index
 import { parseAddress } from '../../net/index.js';
 import type { api } from '../../wire/index.js';
 import type { Context } from '../context.js';
+import { release } from '../release.js';
 import { savedRoutesFile, type LbFlags } from './settings.js';
 
 /** The access log is beside the saved routes. The id names that log, so a reader goes on after a restart. */
@@ -23,6 +24,10 @@ export function newTraffic(
       : directory;
   return {
     traffic: new Traffic(haproxy, new AccessLog(directory, warn), parseAddress(context.flags.listen).port),
-    identity: { id: createHash('sha256').update(`${host} ${place}`).digest('hex').slice(0, 32), host },
+    identity: {
+      id: createHash('sha256').update(`${host} ${place}`).digest('hex').slice(0, 32),
+      host,
+      release: release(),
+    },
   };
 }

@@ -43,7 +43,7 @@ import {
 } from './masters.js';
 import { encryptionFindings } from './encryption.js';
 import { examineNetwork } from './network.js';
-import { packageFindings } from './packages.js';
+import { balancerFindings, packageFindings } from './packages.js';
 import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
@@ -128,12 +128,13 @@ async function examineFully(
   access: Access,
 ): Promise<Examined> {
   const { replica, clock, timing } = source;
-  const [masters, network, missingKeys, workloads, routes] = await Promise.all([
+  const [masters, network, missingKeys, workloads, routes, outdated] = await Promise.all([
     survey(source, peers),
     examineNetwork(replica.machine, source.agents.relay),
     source.missingKeys(),
     examineWorkloads(volumeParts(source), access),
     listRoutes(source, traffic, access, ''),
+    traffic.outdated(),
   ]);
   const visible = visibleTo(access, replica.machine);
   const answering = masters.filter(({ probe }) => probe !== null).map(({ id }) => id);
@@ -164,12 +165,13 @@ async function examineFully(
   const expiringTokens = masters
     .flatMap(({ report }) => report?.expiringTokens ?? [])
     .filter(({ id }) => id === access.principal.tokenId || access.allows('token.read'));
+  const ofVersions = versionFindings(masters);
   const all = [
     ...quorumFindings(masters, status),
     ...duplicateFindings(masters),
     ...peerFindings(masters, replica.memberId, timing.heartbeatMs),
     ...skewFindings(masters),
-    ...versionFindings(masters),
+    ...(ofVersions.length > 0 ? ofVersions : balancerFindings(services, outdated)),
     ...backupFindings(masters, nowMs, backups.enabled),
     ...authFindings(masters),
     ...tokenFindings(expiringTokens, nowMs),

@@ -1,4 +1,4 @@
-// Installed packages that keep the masters' addresses or the CA from their start.
+// Installed packages that keep the masters' addresses, the CA or the release from their start.
 import { z } from 'zod';
 import type { ServiceView } from '../../orchestrator/index.js';
 import { argument, listed } from '../words.js';
@@ -50,6 +50,24 @@ export function packageFindings(
           : `tepui services restart ${argument(name)}`,
       }));
   });
+}
+
+/** `outdated` has the principals of the load balancers that run another release than the cluster. */
+export function balancerFindings(services: readonly ServiceView[], outdated: ReadonlySet<string>): Finding[] {
+  return services
+    .filter(({ spec }) => outdated.has(`package-${spec.name.split('/')[0]}.api`))
+    .filter((one) => readRecord(one)?.origin === 'lb' && !one.spec.env['TEPUI_PROGRAM'])
+    .map(({ spec: { name } }) => ({
+      code: 'package-stale',
+      severity: 'warning',
+      subject_kind: 'service',
+      subject: name,
+      identity: `${name} release`,
+      summary: `${name} runs another release of Tepui than the cluster`,
+      evidence: ['an upgrade of Tepui restarts no load balancer'],
+      remedy: 'Run the command, which closes the ports for a few seconds, on one host at a time.',
+      command: `tepui services restart ${argument(name)}`,
+    }));
 }
 
 /** Whoever applies a service can write any text there. */

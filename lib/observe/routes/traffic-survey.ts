@@ -30,6 +30,7 @@ export interface HostReport extends api.TrafficReport {
 }
 
 type Question =
+  | { readonly kind: 'outdated' }
   | { readonly kind: 'traffic'; readonly service: string }
   | { readonly kind: 'log'; readonly owner: string; readonly request: api.ReadAccessLogRequest }
   | { readonly kind: 'answer'; readonly answer: api.BalancerAnswer };
@@ -81,6 +82,12 @@ export class TrafficSurvey {
     // A load balancer that changes its master may briefly watch both.
     const byId = new Map(parts.flatMap(({ pages }) => pages).map((page) => [page.balancer!.id, page]));
     return { pages: [...byId.values()], gaps };
+  }
+
+  /** The principals of the load balancers that run another release than their master. */
+  async outdated(): Promise<Set<string>> {
+    const { parts } = await this.askMasters<{ principals: string[]; gaps: [] }>({ kind: 'outdated' });
+    return new Set(parts.flatMap(({ principals }) => principals));
   }
 
   /** A load balancer may call another master than the one that it watches. */
@@ -143,6 +150,8 @@ export class TrafficSurvey {
   private async answerPeer(question: Question): Promise<unknown> {
     const watchers = this.links.size;
     if (question.kind === 'traffic') return { watchers, ...(await this.ownTraffic(question.service)) };
+    if (question.kind === 'outdated')
+      return { watchers, gaps: [], principals: this.links.principalsNotOn(this.source.host.release) };
     if (question.kind === 'log')
       return { watchers, ...(await this.ownPages(question.owner, question.request)) };
     return this.links.answered(question.answer);
