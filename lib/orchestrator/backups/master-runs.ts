@@ -49,7 +49,7 @@ export async function saveState(
 /** The rules count backups and not their age, and each kind by itself. So only a newer backup of its own kind displaces one. */
 export async function prune(
   repository: Repository,
-  keep: Retention,
+  keep: Retention & { readonly hourly?: number },
   bases?: ReadonlySet<string>,
 ): Promise<void> {
   const rules = Object.entries(keep).map(([period, count]) => `--keep-${period}=${count}`);

@@ -80,6 +80,8 @@ export interface Running {
 export interface Completed {
   readonly startedMs: number;
   readonly bytes: number;
+  /** For the state: of the versions of its secrets and specs. */
+  readonly digest?: string;
   /** The volume had no files, so the repository has no snapshot of this run. */
   readonly empty?: true | undefined;
   /** The spec names a dump, and no instance was running. */

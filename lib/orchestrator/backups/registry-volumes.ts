@@ -6,11 +6,23 @@ import type { World } from '../engine/world.js';
 import { volumeOwner } from '../volumes/stored.js';
 import { isWanted, type Subject } from './subjects.js';
 
+type Registry = Pick<api.RegistryInfo, 'address' | 'manager'>;
+
+/** The registry whose images the subject's volume holds. */
+export function registryOf(
+  world: World,
+  { volume }: Subject,
+  registries: readonly Registry[],
+): Registry | undefined {
+  const desired = volume && world.record<Desired<Spec>>(volumeOwner(volume.holder.name))?.value;
+  return registries.find(({ manager }) => manager !== '' && manager === desired?.manager);
+}
+
 /** Whether it is a registry's volume whose last backup is older than the state's, and than a spec with one of its images. */
 export function lacksDeployedImages(
   world: World,
   subject: Subject,
-  registries: readonly Pick<api.RegistryInfo, 'address' | 'manager'>[],
+  registries: readonly Registry[],
   { stateSavedMs, nowMs }: { readonly stateSavedMs: number; readonly nowMs: number },
 ): boolean {
   const { volume, history } = subject;
@@ -25,9 +37,7 @@ export function lacksDeployedImages(
   // A time in the future would cause one backup after another.
   const isLater = (timeMs: number): boolean => timeMs > startedMs && timeMs <= nowMs;
   const desiredOf = (owner: string): Desired<Spec> | undefined => world.record<Desired<Spec>>(owner)?.value;
-  const registry = registries.find(
-    ({ manager }) => manager !== '' && manager === desiredOf(volumeOwner(volume.holder.name))?.manager,
-  );
+  const registry = registryOf(world, subject, registries);
   if (registry === undefined || !isLater(stateSavedMs)) return false;
   return world
     .owners()

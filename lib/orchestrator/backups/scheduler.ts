@@ -11,12 +11,13 @@ import type { BackupParts } from './parts.js';
 import { TURN_MS, chooseBatches, type Batch, type Turns } from './plan.js';
 import { BACKUPS_NAMESPACE, readHistory, readSettings, type History, type Settings } from './records.js';
 import { activeSettings, dueMs, hasArchive, isWanted, listSubjects, type Subject } from './subjects.js';
+import { UnsavedChanges } from './unsaved-changes.js';
 import { hasUnsavedSoftware } from './unsaved-software.js';
 import { backUpVolumes, mountedTogether, type Run } from './volume-run.js';
-import { lacksDeployedImages } from './registry-volumes.js';
+import { lacksDeployedImages, registryOf } from './registry-volumes.js';
 import type { api } from '../../wire/index.js';
 
-/** `idleMs` is how soon a new volume, a changed schedule or the end of a move is noticed. */
+/** `idleMs` is how soon a new volume, a changed spec or secret, or the end of a move is noticed. */
 const DELAYS = { changeMs: 20, errorMs: 5_000, idleMs: 20_000 } as const;
 
 export interface SchedulerParts extends BackupParts {
@@ -45,6 +46,7 @@ export class BackupScheduler {
   private readonly parts: SchedulerParts;
   private readonly drills: DrillRunner;
   private readonly running: Map<Batch, Attempt> = new Map();
+  private readonly changes: UnsavedChanges = new UnsavedChanges();
   /** Since when the backup of the state has been due and not running, by the monotonic clock. */
   private stateDueMs: number | null = null;
   private office: Office | null = null;
@@ -63,7 +65,9 @@ export class BackupScheduler {
     const changed = (): void => this.reviewIn(DELAYS.changeMs);
     const stopListening = this.parts.replica.listen({
       leadership: changed,
+      reset: () => this.changes.forget(),
       applied: (events) => {
+        this.changes.applied(events);
         if (
           events.some(
             (one) =>
@@ -205,7 +209,10 @@ export class BackupScheduler {
     const { replica, view } = this.parts;
     const isOutdated =
       all.some(isNew) || hasUnsavedSoftware(replica.machine, view.world(), savedMs, times.nowMs);
-    return isOutdated ? Math.min(atMs, savedMs) : atMs;
+    return Math.min(
+      atMs,
+      isOutdated ? savedMs : this.changes.dueMs(replica.machine, history.last, times.nowMs),
+    );
   }
 
   /** Gives new subjects a record, notes which opt out, and drops the records of removed volumes that have no backup. */
@@ -301,6 +308,8 @@ export class BackupScheduler {
       return [
         {
           saved: {
+            // It is taken first, so a change during the backup causes another one.
+            digest: this.changes.digest(this.parts.replica.machine),
             bytes: await saveState(repository, {
               run: run.id,
               lineage,
@@ -310,11 +319,19 @@ export class BackupScheduler {
           },
         },
       ];
-    const archived = (await listSubjects(this.parts)).filter((one) => one.role === role && hasArchive(one));
+    const inRepository = (await listSubjects(this.parts)).filter((one) => one.role === role);
+    const archived = inRepository.filter(hasArchive);
     // A master that has lost its office has aborted the run, so it cannot prune without the bases.
     const maintenance = archived.length > 0 ? this.archives?.maintenance : undefined;
-    if (kind === 'prune') await prune(repository, keep, await maintenance?.expire(role, archived));
-    else {
+    if (kind === 'prune') {
+      const registries = await this.parts.listRegistries().catch(() => []);
+      const followsChanges = inRepository.some(
+        (one) => one.kind === 'cluster' || registryOf(this.parts.view.world(), one, registries) !== undefined,
+      );
+      // Otherwise a few deployments would displace the backups of the hours before them.
+      const rules = followsChanges ? { ...keep, hourly: keep.last } : keep;
+      await prune(repository, rules, await maintenance?.expire(role, archived));
+    } else {
       await check(repository, history!, clock.wallMs());
       // A lock would keep the agents from archiving.
       await maintenance?.inTurn(
