@@ -12,3 +12,4 @@ export { FAILED_CHECKS_BYTES, FAILED_CHECKS_FILE } from './failed-checks.js';
 export { errorStreamFlag } from './error-stream.js';
 export { formatRequest, lineTimeMs, parseAccessLine, type AccessEntry } from './access-lines.js';
 export { lineHasText, withoutEscapes } from './escapes.js';
+export { hasFailedLately, isRouteFailing } from './routes.js';

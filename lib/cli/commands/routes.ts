@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { TepuiError } from '../../base/index.js';
+import { TepuiError, isRouteFailing } from '../../base/index.js';
 import { routesService, type api } from '../../wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
@@ -50,7 +50,8 @@ function routeState(route: api.RouteStatus, hasGaps: boolean): string {
   if (route.maintenance) return 'maintenance';
   if (route.balancers === 0) return hasGaps ? 'unknown' : 'no-balancer';
   if (route.ready === 0 && route.redirect_to === '') return 'no-instances';
-  return route.lacks_certificate ? 'no-certificate' : 'serving';
+  if (route.lacks_certificate) return 'no-certificate';
+  return isRouteFailing(route.recent) ? 'failing' : 'serving';
 }
 
 function list(context: Context, service: string): Promise<number> {
@@ -96,6 +97,12 @@ function list(context: Context, service: string): Promise<number> {
     warn(context, [
       ...gaps,
       ...routes.flatMap(({ url, closed }) => (closed === '' ? [] : `${url} is closed: ${closed}`)),
+      ...items
+        .filter(({ state }) => state === 'failing')
+        .map(
+          (one) =>
+            `${one.url} answers 5xx; check that ${one.service} listens on its port ${one.port}, and read its logs`,
+        ),
       ...routes.flatMap((one) => one.faults.map((text) => `${one.service}: ${text}`)),
     ]);
     return EXIT.done;

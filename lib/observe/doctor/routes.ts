@@ -1,11 +1,10 @@
-import { index } from '../../base/index.js';
+import { hasFailedLately, index, isRouteFailing } from '../../base/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
 import type { api } from '../../wire/index.js';
 import type { Finding } from './finding.js';
 
 /** Errors in several periods of 10 s are more than the burst of one restart. */
 const FAILING = { errors: 10, share: 0.2, periods: 3 };
-const LAST_TWO_MINUTES = 0xfff;
 const MOST_EVIDENCE = 5;
 
 export function routeFindings(
@@ -28,9 +27,9 @@ export function routeFindings(
 function keepsFailing({ recent, maintenance }: api.RouteStatus): boolean {
   if (recent === undefined || maintenance) return false;
   const { requests, server_errors: errors, error_periods: periods } = recent;
-  const lasts =
-    periods.toString(2).replaceAll('0', '').length >= FAILING.periods && (periods & LAST_TWO_MINUTES) !== 0;
-  return lasts && errors >= Math.max(FAILING.errors, requests * FAILING.share);
+  const lasts = periods.toString(2).replaceAll('0', '').length >= FAILING.periods;
+  const hasMany = hasFailedLately(recent) && errors >= Math.max(FAILING.errors, requests * FAILING.share);
+  return lasts && (hasMany || isRouteFailing(recent));
 }
 
 function failingFinding(service: string, routes: readonly api.RouteStatus[]): Finding[] {

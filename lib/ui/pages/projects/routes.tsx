@@ -1,3 +1,4 @@
+import { isRouteFailing } from '../../../base/text/index.js';
 import { Action } from '../../components/action.js';
 import { State } from '../../components/basics.js';
 import { Card, Gaps } from '../../components/page.js';
@@ -42,6 +43,7 @@ function RouteState({ route }: { route: api.RouteStatus }) {
   if (route.closed !== '') return <State of="closed" tone="bad" />;
   if (route.balancers === 0) return <State of="not-served" tone="warn" />;
   if (route.lacks_certificate) return <State of="no-certificate" tone="warn" />;
+  if (route.ready > 0 && isRouteFailing(route.recent)) return <State of="failing" tone="bad" />;
   return <State of={route.ready === 0 && route.redirect_to === '' ? 'down' : 'ready'} />;
 }
 
