@@ -64,6 +64,7 @@ export function instances(count: number): string {
 
 /** For a stopped service. */
 export function startHint({ name, stop }: Service): string {
+  if (stop?.byRebuild === true) return "it waits for the cluster's rebuild; see `tepui status`";
   const what = stop?.instances === undefined ? 'one instance per agent' : instances(stop.instances);
   return `\`tepui services start ${name}\` starts ${what}`;
 }

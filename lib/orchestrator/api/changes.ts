@@ -63,6 +63,7 @@ export function scaleWrites(
 }
 
 function refuseIfStopped({ spec: { name }, stopped }: DesiredService): void {
+  if (stopped?.byRebuild) invalid(`service ${name} waits for the cluster's rebuild; see \`tepui status\``);
   if (stopped !== undefined)
     invalid(`service ${name} is stopped; run \`tepui services start ${name}\` first`);
 }

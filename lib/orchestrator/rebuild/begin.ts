@@ -62,7 +62,7 @@ function stopService(world: World, name: string, nowMs: number): Halted {
   const desired = records.desired()!;
   if (desired.stopped !== undefined || declarationOf(world, name) !== null)
     return { writes: [], wasActive: false };
-  const value = { ...desired, stopped: { sinceMs: nowMs }, after: undefined };
+  const value = { ...desired, stopped: { sinceMs: nowMs, byRebuild: true }, after: undefined };
   return { writes: [{ key: records.key, value }], wasActive: true };
 }
 

@@ -74,10 +74,9 @@ function waitingTest(
   };
 }
 
-/** All members of a database with an archive get the same files, so those that have an agent need not wait for the others. */
+/** As after the loss of a host, the instances that have an agent run without those that fit on none. */
 function mayFollowLater(lost: Lost, world: World): boolean {
   return (
-    lost.volumes.some(({ backup }) => backup?.replay !== undefined) &&
     fitsNoAgent(lost, world) &&
     new ServiceRecords(world, lost.holder.name).slots().some(({ agentId }) => world.agent(agentId) !== null)
   );

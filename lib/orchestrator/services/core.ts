@@ -15,6 +15,7 @@ import { concernsDependants } from './dependencies.js';
 import { advance, begin, unlessCancelled } from './deployment.js';
 import { withFinished } from './finished.js';
 import { Inputs } from './inputs.js';
+import { returningCount } from './instance-volumes.js';
 import { stepMoves } from '../volumes/core/moves.js';
 import { observe } from './observe.js';
 import { stopOtherBuilds } from './other-builds.js';
@@ -99,7 +100,8 @@ function runPass(pass: Pass): Step {
   // An earlier service of this name may have left volumes that are being restored.
   if (!spec.stateful) stepMoves(pass, null);
   stopOtherBuilds(rollout);
-  releaseUnused(pass, spec.stateful ? rollout.count : 0);
+  if (spec.stateful) releaseUnused(pass, rollout.count, returningCount(rollout));
+  else releaseUnused(pass, 0);
   const { deliveries, signalled } = stepSignals(rollout);
   const awaitsBalancer = holdKills(pass);
   const status = {

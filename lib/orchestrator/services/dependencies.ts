@@ -161,6 +161,8 @@ function dependencyFault(
 ): string | null {
   if (desired === null || desired.deleted === true)
     return `its dependency ${name} was removed; apply both again, or take it out of dependsOn`;
+  if (desired.stopped?.byRebuild)
+    return `its dependency ${name} waits for the cluster's rebuild; see \`tepui status\`, and apply again`;
   if (desired.stopped !== undefined)
     return `its dependency ${name} is stopped; run \`tepui services start ${name}\`, and apply again`;
   const remedy = `see \`tepui rollout status ${name}\`, repair it, and apply both again`;

@@ -4,12 +4,14 @@ import type { Want } from '../engine/core.js';
 import { demandOf, requestOf, storedGrant } from '../launch/index.js';
 import { describeSplit, volumeOwners } from '../volumes/core/lookup.js';
 import { whyNotStop } from '../volumes/core/move-groups.js';
-import { isUnderWay, type Move } from '../volumes/core/move-records.js';
+import { isRestore, isUnderWay, type Move } from '../volumes/core/move-records.js';
 import type { Mover } from '../volumes/core/move-steps.js';
+import { valueConstraints } from '../volumes/core/placing.js';
 import { reserveWant, type Needs } from '../volumes/core/reservations.js';
 import { slotFault } from '../volumes/core/slots.js';
 import { sharedVolume } from '../volumes/stored.js';
 import { instanceVolumeName } from '../volumes/volume.js';
+import { countToResume } from './autoscale.js';
 import { isActive, type Member, type Pass } from './pass.js';
 import type { Slot } from './records.js';
 import type { Rollout } from './rollout.js';
@@ -57,12 +59,21 @@ export function instanceFault(pass: Pass, spec: ServiceSpec, slot: Slot | null):
   return null;
 }
 
+/** How many ordinals run, or will run after a start. A service that was scaled to 0 may get any of them back. */
+export function returningCount({ count, desired, status }: Rollout): number {
+  return count || countToResume(desired, status) || Infinity;
+}
+
 export function instanceMover(rollout: Rollout): Mover {
   const { pass, spec } = rollout;
   return {
     needs: needsOf(pass, spec),
     subject: ({ ordinal }) => `instance ${ordinal}`,
-    choose: (want) => want,
+    // A rebuild must not wait for a further host for the volumes that a scale-down has left.
+    choose: (want, move) =>
+      isRestore(move) && move.restore.retries && move.ordinal >= returningCount(rollout)
+        ? { ...want, request: { ...want.request, constraints: valueConstraints(spec) } }
+        : want,
     isUsed: (move) => memberOf(pass, move) !== undefined,
     stopUsers: (move) => stopInstance(rollout, move),
   };

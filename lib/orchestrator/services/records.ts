@@ -41,7 +41,7 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   /** Its HTTP routes show the maintenance page. */
   readonly maintenance?: true | undefined;
   /** It runs no instance, whatever the spec says. */
-  readonly stopped?: { readonly sinceMs: number };
+  readonly stopped?: { readonly sinceMs: number; readonly byRebuild?: true };
   /** What the same call stopped, deleted or started, and goes first. See `sequence.ts`. */
   readonly after?: readonly Owner[] | undefined;
   /** The jobs of `dependsOn`, as they were when a caller was last allowed to run them. */
@@ -140,6 +140,8 @@ export interface InputValues {
 export interface InputsRecord {
   readonly values: InputValues;
   readonly adoptedMs: number;
+  /** Present if the change of `adoptedMs` restarts instances. Without secrets, a lookup has changed. */
+  readonly restartsFor?: { readonly secrets: readonly string[] };
   /** How many changes have come soon after the one before. */
   readonly streak: number;
   /** The cluster has had other values since `firstMs`, and those with this digest since `sinceMs`. */
@@ -175,6 +177,8 @@ export interface Slot {
   readonly volumes?: readonly string[];
   /** Those that an instance has run with, so that their directories must exist. */
   readonly used?: readonly string[] | undefined;
+  /** The last restore from the trash, for the timeline. */
+  readonly fromTrash?: { readonly atMs: number; readonly volumes: readonly string[] };
   /** The key of the copy set that it last joined. Read it with `copySetOf`. */
   readonly copySet?: string;
   /** Present once the slot has a shared volume. Only `volumes/stored.ts` reads it. */

@@ -120,8 +120,8 @@ export function serviceView(
 function stopView(desired: DesiredService, status: Status | null): api.ServiceStop | undefined {
   const { spec, stopped, deleted } = desired;
   if (stopped === undefined || deleted === true) return undefined;
-  if (spec.instances === 'per-agent') return { since_ms: stopped.sinceMs };
-  return { since_ms: stopped.sinceMs, instances: countToResume(desired, status) };
+  const stop = { since_ms: stopped.sinceMs, ...(stopped.byRebuild && { by_rebuild: true }) };
+  return spec.instances === 'per-agent' ? stop : { ...stop, instances: countToResume(desired, status) };
 }
 
 /** Whatever holds up the version of a stopped service, clients have only the end of its instances to wait for. */

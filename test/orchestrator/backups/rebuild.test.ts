@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { startHint } from '../../../lib/cli/services/progress.js';
+import { camel } from '../../../lib/client/camel.js';
 import { planStop } from '../../../lib/orchestrator/api/stop-start.js';
 import type { History } from '../../../lib/orchestrator/backups/records.js';
 import { JOIN_PATIENCE_MS } from '../../../lib/orchestrator/rebuild/agents.js';
@@ -164,6 +166,41 @@ describe('the rebuild of a cluster', () => {
     join('new2');
     await run(20);
     assert.deepEqual([running(), state()], [['db-0', 'db-1'], null]);
+  });
+
+  const unique = (instances: number): ServiceInput =>
+    stateful('db', { instances, constraints: ['hostname UNIQUE'], update: { deadline: 10 } });
+  const memberBackups = [0, 1, 2].map((i) => ({ ...backupOf('db'), name: `db:${i}/data` }));
+
+  it('keeps UNIQUE instances apart, and meanwhile runs those that fit and their dependents', async () => {
+    join('old3');
+    await deploy(unique(3), plain('web', { dependsOn: ['db'] }));
+    destroy(plan(memberBackups));
+    join('new1');
+    await run(JOIN_PATIENCE_MS / 1000 + 90);
+    assert.deepEqual([running(), obstacles()], [['db-0', 'web'], Array(2).fill('no agent can take it')]);
+    join('new2', 'new3');
+    await run(40);
+    assert.deepEqual([places(), running().length, state()], [['new1', 'new2', 'new3'], 4, null]);
+    assert.equal(cluster.service('db').state, 'healthy');
+  });
+
+  it('needs no further host for the volume that a scale-down has left', async () => {
+    await deploy(unique(2), unique(1));
+    destroy(plan(memberBackups));
+    join('new1');
+    await run(JOIN_PATIENCE_MS / 1000 + 50);
+    assert.deepEqual([places(), running(), state()], [['new1', 'new1'], ['db-0'], null]);
+  });
+
+  it('advises a start only for a service that was stopped before', async () => {
+    await deploy(stateful('a'), plain('stopped'));
+    cluster.call((situation) => planStop(situation, { names: ['stopped'] }).writes);
+    destroy(plan([backupOf('a')]));
+    cluster.apply(stateful('a', { mem: 200 }));
+    const hint = (name: string): string => startHint({ ...camel(cluster.service(name)), spec: null });
+    assert.match(hint('a'), /^it waits for the cluster's rebuild/);
+    assert.match(hint('stopped'), /services start stopped/);
   });
 
   it('forgets the failed backups of the old hosts', () => {

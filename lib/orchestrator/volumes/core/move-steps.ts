@@ -18,7 +18,7 @@ export interface Mover {
   /** What notes call it. */
   subject(move: Move): string;
   /** Completes the want that chooses the new agent. */
-  choose(want: Want): Want;
+  choose(want: Want, move: Move): Want;
   /** Whether a task may have the old copy. */
   isUsed(move: Move): boolean;
   /** Takes a move that has its new reservation through `waiting` and `stopping` to `copying`. */
@@ -62,7 +62,7 @@ export function giveUp(pass: Pass, move: FillingMove, why: string): Move {
 export function wantTarget(pass: Pass, mover: Mover, move: FillingMove, slot: Slot): void {
   const want = targetWant(pass, mover.needs, move, slot);
   const first = followedMove(pass, move);
-  if (first === move) pass.wants.push(move.kind === 'adoption' ? want : mover.choose(want));
+  if (first === move) pass.wants.push(move.kind === 'adoption' ? want : mover.choose(want, move));
   else if (first?.target !== undefined)
     pass.wants.push({ ...want, request: { ...want.request, agentId: first.target.agentId } });
 }

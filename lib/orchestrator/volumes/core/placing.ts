@@ -18,6 +18,10 @@ import { declarationOf } from '../stored.js';
 /** The other operators compare an instance with its siblings. */
 const VALUE_OPERATORS: ReadonlySet<string> = new Set(['IS', 'LIKE', 'UNLIKE', 'CLUSTER']);
 
+export function valueConstraints({ constraints }: Pick<Spec, 'constraints'>): Spec['constraints'] {
+  return constraints.filter(({ operator, value }) => VALUE_OPERATORS.has(operator) && value !== undefined);
+}
+
 /** The want of the volume that chooses the agent for all its companions. It reserves only its own space. */
 export function withRoomFor(
   world: World,
@@ -31,9 +35,7 @@ export function withRoomFor(
       demandWithVolumes(spec),
     ),
   );
-  const constraints = [...kept, ...users]
-    .flatMap((spec) => spec.constraints)
-    .filter(({ operator, value }) => VALUE_OPERATORS.has(operator) && value !== undefined);
+  const constraints = [...kept, ...users].flatMap(valueConstraints);
   const room = footprintOf(demands.reduce(add, space));
   const disk = Math.max(room.scalars?.['disk'] ?? 0, want.request.scalars?.['disk'] ?? 0);
   const network =

@@ -65,8 +65,9 @@ export function slotFault(world: World, slot: Slot, role: string, name: string):
 /**
  * Gives back the reservations that no instance needs: those of ordinals from `count` on, except for their volumes, and
  * all of those that were released. It runs for every service, since volumes outlive their service.
+ * Placement still counts the slots below `returning`, because their instances will start where those slots are.
  */
-export function releaseUnused(pass: Pass, count: number): void {
+export function releaseUnused(pass: Pass, count: number, returning: number = count): void {
   const { world, records } = pass;
   const inUse = new Set(pass.members.map(({ instance }) => instance.reservation));
   const unused = [
@@ -87,7 +88,7 @@ export function releaseUnused(pass: Pass, count: number): void {
     pass.watches.push(owner);
   }
   for (const { slot, key, all } of unused) {
-    pass.uncounted.add(key);
+    if (!('ordinal' in slot) || slot.ordinal >= returning) pass.uncounted.add(key);
     if (inUse.has(slot.reservation) || ('ordinal' in slot && awaitsAdoption(pass, slot))) continue;
     if ('ordinal' in slot && hasRestore(world, records.name, slot)) continue;
     if ('ordinal' in slot && world.agent(slot.agentId) === null && hasCopies(world, slot)) continue;

@@ -96,14 +96,14 @@ function makeRoom(pass: Pass, mover: Mover | null, move: Move, target: Slot): Mo
         return { writes: write(writes[0]!.value as Slot), operations };
       },
     });
-  else if (first === move) pass.wants.push(roomCheck(world, mover, target, write(target)));
+  else if (first === move) pass.wants.push(roomCheck(world, mover, move, target, write(target)));
   else return placed;
   return move;
 }
 
 /** It is granted if the users of a shared volume fit on the agent, and takes nothing. */
-function roomCheck(world: World, mover: Mover, target: Slot, writes: readonly Write[]): Want {
+function roomCheck(world: World, mover: Mover, move: Move, target: Slot, writes: readonly Write[]): Want {
   const held = wantOn(target, holdingOf(world, target).all, []);
-  const want = mover.choose({ ...held, grant: () => ({ writes, operations: [] }) });
+  const want = mover.choose({ ...held, grant: () => ({ writes, operations: [] }) }, move);
   return { ...want, request: { ...want.request, scalars: { ...want.request.scalars, disk: 0 } } };
 }
