@@ -306,7 +306,12 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
       timers,
       logger,
     });
-    const holder = limitStarts(options, new PreparingHolder(supervisor, sandboxes, fetcher, containers));
+    const holder = limitStarts(
+      options,
+      new PreparingHolder(supervisor, sandboxes, fetcher, containers, (name, bytes): void =>
+        table.fetching(name, bytes),
+      ),
+    );
     const fitness = makeFitness(options, { folder, checkpoint, fetcher, containers, sandboxes, volumes });
     const oversubscription = makeOversubscription(options, containers, records, supervisor);
     const outbox = makeOutbox(options);

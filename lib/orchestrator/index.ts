@@ -47,7 +47,14 @@ export { parseVolumeName, type Volume } from './volumes/volume.js';
 export { serviceNames, serviceView, type ServiceView } from './services/view.js';
 export type { Desired, WaitingRecord } from './engine/core.js';
 export { NAMESPACE, decodeRecord, ownerOfKey } from './engine/records.js';
-export { ServiceRecords, type DesiredService, type Status, type Version } from './services/records.js';
+export {
+  ServiceRecords,
+  type DesiredService,
+  type InputsRecord,
+  type Slot,
+  type Status,
+  type Version,
+} from './services/records.js';
 export { restoresHandlers } from './backups/restore/handlers.js';
 export { listRestores } from './backups/restore/status.js';
 export { visibleVolumes, volumesHandlers } from './volumes/handlers.js';

@@ -175,6 +175,11 @@ describe('daily work in the web UI', () => {
     await tab.shows('+ command: "exit 7"', '- command: (hidden)');
     await confirm('Apply');
     await tab.shows(/Version 2 was rolled back\..*status 7/, '2 ready', 'Complete');
+    await tab.follow('Versions');
+    await tab.shows('- command: (hidden)');
+    await button('Show values').first().click();
+    await tab.shows('- command: "exit 7"');
+    await tab.page.goBack();
   });
 
   it('opens a terminal in an instance, which follows the window and says how it ended', async () => {

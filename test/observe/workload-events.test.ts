@@ -3,6 +3,7 @@ import { UNRESTRICTED } from '../../lib/auth/index.js';
 import { WorkloadEvents } from '../../lib/observe/timeline/workload-events.js';
 import { encodeRecord } from '../../lib/orchestrator/engine/records.js';
 import { readNative } from '../../lib/spec/read/index.js';
+import { ModelCluster } from '../orchestrator/support/model-cluster.js';
 
 describe('the events of a service, after a start from a snapshot', () => {
   it('are its changes, and not what its records said before', () => {
@@ -27,5 +28,30 @@ describe('the events of a service, after a start from a snapshot', () => {
       Object.keys(records).flatMap((key) => events.changed(machine, key).map(({ event }) => event)),
       ['maintenance-on'],
     );
+  });
+});
+
+describe('a restart for a secret', () => {
+  it('is one event each time, which names the secret', async () => {
+    const [cluster, events] = [new ModelCluster(1, 1), new WorkloadEvents()];
+    const get = (_: string, key: string) => ({
+      value: encodeRecord(cluster.truth.record<object>(key)!.value),
+    });
+    const news = (): string[] =>
+      events.changed({ store: { get } } as never, 'service/web#inputs').map(({ detail }) => detail);
+    for (const name of ['a', 'b']) cluster.setSecret(name);
+    cluster.apply({
+      name: 'web',
+      command: 'serve',
+      secrets: { A: 'a', B: 'b' },
+      onChange: { secrets: 'restart' },
+    });
+    await cluster.healthy('web');
+    for (let i = 0; i < 2; i++) {
+      assert.deepEqual(news(), []);
+      cluster.setSecret('b');
+      await cluster.run(60_000);
+      assert.deepEqual(news(), ['its instances restart for a new value of b']);
+    }
   });
 });

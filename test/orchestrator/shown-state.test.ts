@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { parseResources } from '../../lib/resources/index.js';
 import { failureLines, servicesTable } from '../../lib/cli/services/views.js';
 import { camel } from '../../lib/client/camel.js';
 import { serviceFindings } from '../../lib/observe/doctor/services.js';
@@ -231,5 +232,20 @@ describe('what is shown of a service', () => {
     cluster.secrets.add('key');
     restart();
     assert.equal(web().version, 2);
+  });
+});
+
+describe('a crashed instance whose successor fits nowhere', () => {
+  it('shows what it waits for, and not its last failure', async () => {
+    const cluster = new ModelCluster(1, 1);
+    const cause = (): string => cluster.service('web').problems[0]?.message ?? '';
+    cluster.apply({ name: 'web', command: 'serve', cpus: 1 });
+    await cluster.healthy('web');
+    await cluster.run(900_000);
+    const [task] = cluster.live();
+    cluster.end(task!, 'TASK_FAILED');
+    cluster.changeAgent(task!.facts.agentId, { resources: parseResources('cpus:0.5;mem:8192;disk:1000') });
+    await cluster.run(60_000);
+    assert.match(cause(), /^1 instance failed, and now waits: .*not enough cpus/);
   });
 });

@@ -70,6 +70,7 @@ describe('the trash of volumes', function () {
     assert.match((await cluster.tepui('volumes restore db:0/data')).err, /would undo an earlier restore/);
     await cluster.succeeds(`volumes restore ${(await trashed('db:0/data'))[0]!.id}`, 'yes');
     await startsWith('db', 'second');
+    assert.match((await cluster.succeeds('timeline db')).out, /db:0\/data got files from the trash/);
   });
 
   it("copies a move's original to the agent that has the volume now, and restarts only that instance", async () => {

@@ -159,6 +159,7 @@ const NIGHTLY_ONLY = [
   'processes/two-hundred-tasks',
   'processes/volume-copies',
   'processes/volume-moves',
+  'processes/slow-download',
   'processes/volume-trash',
   'processes/volumes-and-drain',
   'processes/zookeeper-import',

@@ -11,6 +11,7 @@ import { Workers } from './workers.js';
 
 /** Per command. Each cached one takes a descriptor while the command's files are fetched. */
 const MAX_URIS = 256;
+const PROGRESS_MS = 5_000;
 
 export interface FetcherOptions {
   /** Belongs to the fetcher alone, which deletes what it finds there, except the software of packages. */
@@ -30,6 +31,8 @@ export interface FetchRequest {
   readonly signal: AbortSignal;
   /** The time is up. A worker that hangs in the kernel keeps the promise from settling. */
   readonly onTimeout?: () => void;
+  /** Called every few seconds with the bytes that have come from the masters, and then with null. A quick fetch reports nothing. */
+  readonly onProgress?: (bytes: number | null) => void;
 }
 
 export interface Fetcher {
@@ -65,6 +68,8 @@ class ProcessFetcher implements Fetcher {
   private readonly readUpload: FetcherOptions['readUpload'];
   private readonly cache: Cache;
   private readonly workers: Workers;
+  /** The bytes of each running download from the masters, by its id. */
+  private readonly received: Map<string, number> = new Map();
   private readonly fetches = { succeeded: 0, failed: 0 };
 
   constructor({ cacheDir, limits, logger, readUpload }: FetcherOptions) {
@@ -84,8 +89,17 @@ class ProcessFetcher implements Fetcher {
     const { signal, dispose } = withDeadline(request.signal, this.limits.timeoutMs);
     signal.addEventListener('abort', () => request.onTimeout?.());
     let current = items[0]!.label;
+    const seen = new Map<Item, number>();
+    const reports = setInterval(() => {
+      for (const item of items) {
+        const bytes = 'id' in item.source ? this.received.get(item.source.id) : undefined;
+        seen.set(item, bytes ?? seen.get(item) ?? 0);
+      }
+      request.onProgress?.([...seen.values()].reduce((sum, bytes) => sum + bytes));
+    }, PROGRESS_MS).unref();
     try {
       await this.fetchItems(items, { ...request, signal }, (label) => (current = label));
+      if (seen.size > 0) request.onProgress?.(null);
       this.fetches.succeeded++;
       this.logger.debug({ sandbox, uris: items.map(({ label }) => label) }, 'fetched');
     } catch (error) {
@@ -93,6 +107,7 @@ class ProcessFetcher implements Fetcher {
       this.fetches.failed++;
       throw fetchError(current, error);
     } finally {
+      clearInterval(reports);
       dispose();
     }
   }
@@ -146,6 +161,7 @@ class ProcessFetcher implements Fetcher {
         const part = await readUpload(id, offset, signal);
         if (part.length === 0) break;
         offset += part.length;
+        this.received.set(id, offset);
         if (kind === 'software' && offset > limits.maxDownloadMb * MEGABYTE)
           throw new Error(`it is larger than ${limits.maxDownloadMb} MB (fetcher.maxDownloadMb)`);
         hash?.update(part);
@@ -155,7 +171,8 @@ class ProcessFetcher implements Fetcher {
       if (actual !== id) throw new Error(`its SHA-256 checksum is ${actual}, not ${id}`);
       return PLAIN_MODE;
     };
-    return this.cache.open(kind === 'software' ? id : `upload ${id}`, download, signal, kind === 'upload');
+    const counted: Download = (...args) => download(...args).finally(() => this.received.delete(id));
+    return this.cache.open(kind === 'software' ? id : `upload ${id}`, counted, signal, kind === 'upload');
   }
 
   private openCached(item: Item, user: User | null, signal: AbortSignal): Promise<CachedFile> {

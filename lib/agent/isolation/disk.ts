@@ -82,10 +82,11 @@ export class DiskIsolator implements Isolator {
   }
 
   private checkVolumes(container: Container): Limitation | undefined {
-    for (const { directory, containerPath, limitMb } of this.volumesOf(container)) {
+    for (const volume of this.volumesOf(container)) {
+      const { directory, limitMb } = volume;
       const used = this.sizes.bytesIn(directory) ?? 0;
       if (used <= limitMb * MEGABYTE) continue;
-      const amounts = `the volume ${containerPath} has ${Math.ceil(used / MEGABYTE)} MB, and its size is ${limitMb} MB`;
+      const amounts = `the volume ${shownName(volume)} has ${Math.ceil(used / MEGABYTE)} MB, and its size is ${limitMb} MB`;
       return {
         reason: 'CONTAINER_LIMITATION_DISK',
         message: `Disk limit exceeded: ${amounts}; make it larger`,
@@ -158,4 +159,12 @@ export class DiskIsolator implements Isolator {
       return new Map();
     });
   }
+}
+
+/** The path of a Compose volume is made from its name, as its id is, and users know only the name. */
+function shownName({ volume, containerPath }: VolumeLimit): string {
+  const flatName = /^volumes\/(.+)$/.exec(containerPath)?.[1];
+  return flatName !== undefined && volume.id.startsWith(`${flatName}-0.`)
+    ? flatName.replaceAll('_', '/')
+    : containerPath;
 }

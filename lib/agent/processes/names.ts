@@ -17,6 +17,11 @@ export function executorProcess({ frameworkId, executorId, revision }: RunRef): 
 }
 
 /** The key under which release 0.1.0 would have started the same task. */
-export function keyWithoutRevision({ frameworkId, taskId }: TaskRef): string {
-  return taskKey({ frameworkId, taskId: taskId.split('\0')[0] as TaskId });
+export function keyWithoutRevision(name: TaskRef): string {
+  return taskKey(taskOfProcess(name));
+}
+
+/** For an executor's process, the task id is empty. */
+export function taskOfProcess({ frameworkId, taskId }: TaskRef): TaskRef {
+  return { frameworkId, taskId: taskId.split('\0')[0] as TaskId };
 }

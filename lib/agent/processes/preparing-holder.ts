@@ -8,6 +8,9 @@ import { fetchUnprivileged } from './unprivileged-fetch.js';
 
 const SET_UP_POLL_MS = 20;
 
+/** See `FetchRequest.onProgress`. */
+type FetchListener = (name: TaskRef, bytes: number | null) => void;
+
 interface Preparation {
   readonly name: TaskRef;
   readonly abort: AbortController;
@@ -26,12 +29,20 @@ export class PreparingHolder implements Holder {
   private readonly sandboxes: Sandboxes;
   private readonly fetcher: Fetcher;
   private readonly containers: Containers;
+  private readonly onFetching: FetchListener;
   private readonly preparing: Map<string, Preparation> = new Map();
   /** The pids of the processes whose start is not reported yet. */
   private readonly settingUp: Map<string, number> = new Map();
   private events: HolderEvents | undefined;
 
-  constructor(holder: Holder, sandboxes: Sandboxes, fetcher: Fetcher, containers: Containers) {
+  constructor(
+    holder: Holder,
+    sandboxes: Sandboxes,
+    fetcher: Fetcher,
+    containers: Containers,
+    onFetching: FetchListener,
+  ) {
+    this.onFetching = onFetching;
     this.holder = holder;
     this.sandboxes = sandboxes;
     this.fetcher = fetcher;
@@ -117,7 +128,8 @@ export class PreparingHolder implements Holder {
     const preparation = this.preparing.get(taskKey(order))!;
     const onOver = (): void => void (preparation.fetching = false);
     preparation.fetching = uris !== undefined;
-    const request = { uris, sandbox, user, signal, onTimeout: onOver };
+    const onProgress = (bytes: number | null): void => this.onFetching(preparation.name, bytes);
+    const request = { uris, sandbox, user, signal, onProgress, onTimeout: onOver };
     if (order.imageOnly === true) await fetchUnprivileged(this.fetcher, request);
     else if (uris !== undefined) await this.fetcher.fetch(request);
     onOver();

@@ -19,6 +19,13 @@ export function preparedStatus(launcherKey: string | undefined): Status {
   };
 }
 
+export function fetchStatus(bytes: number | null): Status {
+  if (bytes === null) return { state: 'STARTING', source: 'AGENT', message: 'Fetched its files' };
+  const megabytes = Math.floor(bytes / 2 ** 20);
+  const amount = megabytes > 0 ? `: ${megabytes} MB downloaded` : '';
+  return pullStatus({ message: `Fetching its software and files${amount}`, steps: megabytes });
+}
+
 export function pullStatus(report: PullReport | null): Status {
   if (report === null) return { state: 'STARTING', source: 'AGENT', message: 'Pulled its image' };
   return { state: 'STARTING', source: 'AGENT', message: report.message, pullSteps: report.steps };

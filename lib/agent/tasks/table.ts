@@ -4,14 +4,16 @@ import { ExecutorTable, type ExecutorTableOptions } from '../executors/table.js'
 import type { PullReport } from '../images/store/progress.js';
 import type { Container } from '../isolation/types.js';
 import type { Kill, Launch, UpdateCommitted } from '../link.js';
+import { taskOfProcess } from '../processes/names.js';
 import { Processes, type ProcessesOptions } from '../processes/processes.js';
-import { refOf, type TaskRef, type TaskReport, type TaskToRun } from '../types.js';
+import { refOf, type Status, type TaskRef, type TaskReport, type TaskToRun } from '../types.js';
 import { VolumeGuard, type GuardOptions } from '../volumes/guard.js';
 import { CommandTasks, type CommandOptions } from './commands.js';
 import { TaskLedger, type AgentTask, type LedgerOptions } from './ledger.js';
 import type { TaskRunner } from './runner.js';
 import {
   agentFaultStatus,
+  fetchStatus,
   killedUnstartedStatus,
   overLimitStatus,
   preparedStatus,
@@ -193,14 +195,27 @@ export class TaskTable {
   /** Null: the task has its image. As in Mesos, the tasks of other frameworks report nothing during a pull. */
   pulling({ name, frameworkId, task: info }: Container, report: PullReport | null): void {
     this.processes.yieldStart(name);
-    const task = info && this.ledger.get({ frameworkId, taskId: info.task_id.value as TaskId });
-    if (frameworkId !== ORCHESTRATOR_ID || task?.phase !== 'active') return;
+    if (info) this.reportDownload({ frameworkId, taskId: info.task_id.value as TaskId }, pullStatus(report));
+  }
+
+  /** Null: the task has its URIs. */
+  fetching(name: TaskRef, bytes: number | null): void {
+    this.reportDownload(taskOfProcess(name), fetchStatus(bytes));
+  }
+
+  private reportDownload(ref: TaskRef, status: Status): void {
+    const task = this.ledger.get(ref);
+    if (ref.frameworkId !== ORCHESTRATOR_ID || task?.phase !== 'active') return;
     const { lastState, lastSequence, committedSequence } = task.record;
     if ((lastState ?? 'STARTING') !== 'STARTING') return;
     // Reports must not pile up while the masters are away.
-    if (report !== null && (report.steps === task.pullSteps || committedSequence < lastSequence)) return;
-    task.pullSteps = report?.steps;
-    this.ledger.update(task, pullStatus(report));
+    if (
+      status.pullSteps !== undefined &&
+      (status.pullSteps === task.pullSteps || committedSequence < lastSequence)
+    )
+      return;
+    task.pullSteps = status.pullSteps;
+    this.ledger.update(task, status);
   }
 
   /** This update of the task, and all before it, are replicated. */

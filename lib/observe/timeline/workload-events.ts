@@ -11,13 +11,15 @@ import {
   type Desired,
   type WaitingRecord,
   type DesiredService,
+  type InputsRecord,
+  type Slot,
   type Status,
   type Version,
 } from '../../orchestrator/index.js';
 import type { Machine } from '../../state/index.js';
 import { declineEvents, failoverEvents } from '../failovers.js';
 import { agentName } from '../names.js';
-import { eventOf, type Event, type Happening, type Subject } from './event.js';
+import { eventOf, shortened, type Event, type Happening, type Subject } from './event.js';
 
 /** One thing that a record says. It is an event when it differs from what was last said of that topic. */
 type Statement = readonly [topic: string, happening: Happening, timeMs: number];
@@ -29,7 +31,7 @@ type Main = Desired<{
 }> &
   Partial<Pick<DesiredService, 'cause' | 'maintenance' | 'promoted' | 'rollback' | 'stopped'>>;
 
-const TELLING_KEY = /^(service\/[^#]+(#status|#waiting)?|job\/[^#]+(#waiting)?)$/;
+const TELLING_KEY = /^(service\/[^#]+(#status|#waiting|#inputs|#slot\/\d+)?|job\/[^#]+(#waiting)?)$/;
 
 export class WorkloadEvents {
   private readonly said = new Map<string, Map<string, string>>();
@@ -121,10 +123,13 @@ export function storedWorkloadEvents(machine: Machine, owner: string): Event[] |
     .list(NAMESPACE, `${owner}#version/`)
     .map(({ value }) => decodeRecord(value) as Version)
     .map((one) => versionStatement({ ...one, updatedMs: one.versionMs }));
-  const others = [owner, `${owner}#status`, `${owner}#waiting`].flatMap((key) => {
-    const value = TELLING_KEY.test(key) ? read(machine, key) : null;
-    return value === null ? [] : statementsOf(key, value, 0);
-  });
+  const slots = machine.store.list(NAMESPACE, `${owner}#slot/`).map(({ key }) => key);
+  const others = [owner, `${owner}#status`, `${owner}#waiting`, `${owner}#inputs`, ...slots].flatMap(
+    (key) => {
+      const value = TELLING_KEY.test(key) ? read(machine, key) : null;
+      return value === null ? [] : statementsOf(key, value, 0);
+    },
+  );
   const failovers = machine.store
     .list(NAMESPACE, `${owner}#copies/`)
     .flatMap(({ value }) => failoverEvents(machine, decodeRecord(value) as CopySet, 0))
@@ -161,6 +166,8 @@ function subjectOf(machine: Machine, owner: string): Subject | null {
 /** `nowMs` is the time of what has none of its own. */
 function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   if (key.endsWith('#status')) return statusStatements(value as Status, nowMs);
+  if (key.endsWith('#inputs')) return inputStatements(value as InputsRecord);
+  if (key.includes('#slot/')) return slotStatements(value as Slot);
   if (key.endsWith('#waiting')) {
     const { reasons, sinceMs } = value as WaitingRecord;
     return [['waiting', ['waiting', reasons.map(({ reason }) => reason).join('; '), 'warning'], sinceMs]];
@@ -187,6 +194,25 @@ function statementsOf(key: string, value: object, nowMs: number): Statement[] {
   if (main.promoted === true) statements.push(['promoted', ['promoted', `version ${main.version}`], nowMs]);
   if (main.deleted === true) statements.push(['deleted', ['deleting', 'its tasks are being stopped'], nowMs]);
   return statements;
+}
+
+/** The topic has the time, so a second change of the same secret is an event too. */
+function inputStatements({ restartsFor, adoptedMs }: InputsRecord): Statement[] {
+  if (restartsFor === undefined) return [];
+  const happening: Happening =
+    restartsFor.secrets.length > 0
+      ? [
+          'secret-changed',
+          shortened(`its instances restart for a new value of ${restartsFor.secrets.join(', ')}`),
+        ]
+      : ['lookup-changed', 'its instances need a restart for the new endpoints of a lookup'];
+  return [[`inputs ${adoptedMs}`, happening, adoptedMs]];
+}
+
+function slotStatements({ fromTrash }: Slot): Statement[] {
+  if (fromTrash === undefined) return [];
+  const { atMs, volumes } = fromTrash;
+  return [[`trash ${atMs}`, ['restored', `${volumes.join(', ')} got files from the trash`], atMs]];
 }
 
 function versionStatement({

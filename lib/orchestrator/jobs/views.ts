@@ -195,7 +195,7 @@ export class JobView {
       const pulling = tasks
         .flatMap(({ taskIds }) => taskIds.map((id) => this.world.task(id)))
         .find((task) => task?.pullSteps !== undefined);
-      if (pulling) lines.push(`Run ${run.number} waits for an image (${pulling.message}).`);
+      if (pulling) lines.push(`Run ${run.number} waits for a download (${pulling.message}).`);
       const isInQueue = this.waitingRecord()?.gangs?.some((entry) => entry.run === run.number) === true;
       if (isGangRun(run)) lines.push(...explainGang(this.world, run, tasks, isInQueue));
       const retry = tasks.find(({ taskIds }) => taskIds.length === 0);

@@ -190,7 +190,8 @@ export class Inputs {
     const isQuiet =
       pass.world.ageMs(before.adoptedMs, nowMs) - pass.world.ageMs(firstMs, nowMs) > 2 * pauseMs;
     if (own.length === 0) return { ...rest, values: live };
-    return { values: live, adoptedMs: nowMs, streak: isQuiet ? 0 : Math.min(before.streak + 1, 10) };
+    const streak = isQuiet ? 0 : Math.min(before.streak + 1, 10);
+    return { values: live, adoptedMs: nowMs, streak, ...restartCause(desired.spec, before.values, live) };
   }
 
   private findStale(): Member[] {
@@ -254,6 +255,18 @@ function digestsOf(spec: ServiceSpec, values: InputValues): InputDigests | undef
     secrets: digestOf(restarting),
     signal: digestOf([lookups === 'signal' ? endpoints : [], versions(secrets === 'signal' ? files : [])]),
   };
+}
+
+function restartCause(
+  spec: ServiceSpec,
+  known: InputValues,
+  live: InputValues,
+): Pick<InputsRecord, 'restartsFor'> {
+  const [before, after] = [digestsOf(spec, known), digestsOf(spec, live)];
+  if (before?.restart === after?.restart) return {};
+  const versions = new Map(known.secrets.map(({ name, version }) => [name, version]));
+  const changed = live.secrets.flatMap(({ name, version }) => (versions.get(name) === version ? [] : name));
+  return { restartsFor: { secrets: before?.secrets === after?.secrets ? [] : changed } };
 }
 
 /** Whether a service is up, and instances know none of its endpoints. */

@@ -158,6 +158,19 @@ function crashes({ spec, status, retries }: Evidence, staying: Instances): Probl
   const looping = streaks.filter((streak) => streak >= CRASH_LOOP_STREAK);
   const down = retries.length + staying.filter(({ state }) => state === 'restarting').length;
   if (looping.length + down === 0) return [];
+  const unplaced = status.waiting.find(
+    (one) => one.since_ms > 0 && one.count >= status.desired - heard.length,
+  );
+  // The cause of the failures may be gone, and no instance can start to show that.
+  if (unplaced !== undefined && down === retries.length && heard.every((one) => one.failures_in_a_row === 0))
+    return [
+      problem(
+        'restarting',
+        `${counted(down, 'failed, and now waits', 'failed, and now wait')}: ${unplaced.reason}`,
+        'Provide what the instances wait for, or change the spec.',
+        `tepui explain ${shellWord(spec.name)}`,
+      ),
+    ];
   const cause = failure === undefined ? '' : `: ${failure.message || failure.state}`;
   const download = downloadRemedy(failure?.message ?? '');
   const advice: [remedy: string, command: string] =
@@ -257,7 +270,7 @@ function pullMessage(world: World, { task_ids: ids }: api.InstanceStatus): strin
 function pulling(world: World, all: Instances): Problem[] {
   const instances = all.filter((one) => pullMessage(world, one) !== undefined);
   if (instances.length === 0) return [];
-  const who = `${counted(instances.length, 'waits', 'wait')} for an image, on ${agents(world, instances)}`;
+  const who = `${counted(instances.length, 'waits', 'wait')} for a download, on ${agents(world, instances)}`;
   return [problem('pulling', `${who} (${pullMessage(world, instances[0]!)})`)];
 }
 

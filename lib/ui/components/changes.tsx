@@ -17,7 +17,17 @@ function linesOf(value: unknown): string[] {
 }
 
 /** Of a text with several lines, those between the common beginning and the common end. */
-function Change({ name, from, to }: { name: string; from: unknown; to: unknown }) {
+function Change({
+  name,
+  from,
+  to,
+  showsAll,
+}: {
+  name: string;
+  from: unknown;
+  to: unknown;
+  showsAll: boolean;
+}) {
   const [before, after] = [linesOf(from), linesOf(to)];
   const isText = before.length > 1 || after.length > 1;
   const most = Math.min(before.length, after.length);
@@ -31,7 +41,7 @@ function Change({ name, from, to }: { name: string; from: unknown; to: unknown }
     return (
       <>
         {`${mark} ${prefix}`}
-        {isHiddenValue(name, [from, to]) ? <HiddenValue text={text} /> : text}
+        {!showsAll && isHiddenValue(name, [from, to]) ? <HiddenValue text={text} /> : text}
       </>
     );
   };
@@ -45,7 +55,7 @@ function Change({ name, from, to }: { name: string; from: unknown; to: unknown }
 }
 
 /** What differs between two specs, which are JSON. */
-export function Changes({ from, to }: { from: string; to: string }) {
+export function Changes({ from, to, showsAll = false }: { from: string; to: string; showsAll?: boolean }) {
   const [before, after] = [new Map(flatten(JSON.parse(from))), new Map(flatten(JSON.parse(to)))];
   const keys = [...new Set([...before.keys(), ...after.keys()])].filter(
     (key) => JSON.stringify(before.get(key)) !== JSON.stringify(after.get(key)),
@@ -53,7 +63,7 @@ export function Changes({ from, to }: { from: string; to: string }) {
   return (
     <div class="code changes" hidden={keys.length === 0}>
       {keys.map((key) => (
-        <Change name={key} key={key} from={before.get(key)} to={after.get(key)} />
+        <Change name={key} key={key} from={before.get(key)} to={after.get(key)} showsAll={showsAll} />
       ))}
     </div>
   );

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFileSync, readdirSync, truncateSync } from 'node:fs';
+import { mock } from 'node:test';
 import { createFetcher } from '../../../lib/agent/fetcher/index.js';
 import { softwareUri } from '../../../lib/wire/index.js';
 import { quiet } from '../../support/quiet.js';
@@ -10,6 +11,31 @@ describe('software from the masters', () => {
   let folder: ReturnType<typeof tempFolder>;
   before(() => void (folder = tempFolder()));
   after(() => folder.remove());
+
+  afterEach(() => mock.timers.reset());
+
+  it('reports the progress of a slow download, and nothing when it is cached', async () => {
+    mock.timers.enable({ apis: ['setInterval'] });
+    const uris = [{ value: softwareUri('app', createHash('sha256').update('intact').digest('hex')) }];
+    const fetcher = createFetcher({
+      cacheDir: `${folder.path}/slow-cache`,
+      logger: quiet,
+      readUpload: async (_, offset) => {
+        mock.timers.tick(5000);
+        return Buffer.from('intact'.slice(offset, offset + 4));
+      },
+    });
+    const reports: (number | null)[] = [];
+    const { signal } = new AbortController();
+    for (const name of ['slow', 'quick'])
+      await fetcher.fetch({
+        uris,
+        sandbox: `${folder.path}/${name}`,
+        signal,
+        onProgress: (bytes) => reports.push(bytes),
+      });
+    assert.deepEqual(reports, [0, 4, 6, null]);
+  });
 
   it('is cached only if it has its checksum, also across a restart', async () => {
     const value = softwareUri('app', createHash('sha256').update('intact').digest('hex'));

@@ -110,7 +110,7 @@ describe('the images of a cluster', () => {
     proxy.trickle(slow, 280);
     await client.apply({ ...service('job', 'slow'), kind: 'job', command: 'true' } as never);
     const applied = apply({ ...service('slow'), update: { deadline: 20 } });
-    const progress = /waits for an image.*Pulling 127.0.0.1:5001\/slow:1: [\d.]+ MB downloaded/;
+    const progress = /waits for a download.*Pulling 127.0.0.1:5001\/slow:1: [\d.]+ MB downloaded/;
     await Promise.all(
       ['slow', 'job'].map((name) =>
         eventually(async () => progress.test(await cli('explain', name)), WAIT_MS, name, 1000),

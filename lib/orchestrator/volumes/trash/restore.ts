@@ -9,8 +9,9 @@ import type { Given, api } from '../../../wire/index.js';
 import { killWrites } from '../../api/changes.js';
 import { commitWrites } from '../../api/commit.js';
 import { callVolumes, type VolumeParts } from '../agent-calls.js';
-import type { KnownVolume } from '../inventory.js';
+import { tenantsIn, type KnownVolume } from '../inventory.js';
 import { runningUsers } from '../running-users.js';
+import { slotWrite } from '../stored.js';
 import { entryTarget, findEntry, hasTrash, volumeNameOf, type Entry } from './entries.js';
 import { checkMayRecreate, isBeingPlaced, recreate } from './recreate.js';
 import { checkTarget, findTarget, targetLimitMb } from './targets.js';
@@ -121,7 +122,22 @@ async function advance(parts: VolumeParts, caller: Caller, pairs: readonly Pair[
   for (const { entry, target } of pairs) checkTarget(parts, caller.access, entry, target);
   await Promise.all(pairs.map((pair) => swap(parts, pair)));
   await close(parts, pairs);
+  // The files are in place, so a failure to record that must not fail the restore.
+  await recordRestore(parts, caller, pairs).catch(() => {});
   return { ...progress, state: 'done' };
+}
+
+async function recordRestore(parts: VolumeParts, caller: Caller, pairs: readonly Pair[]): Promise<void> {
+  await commitWrites(parts, caller, ({ world, nowMs }) =>
+    [...tenantsIn(world)].flatMap(([reservation, { service, slot }]) => {
+      const volumes = pairs.flatMap(({ target }) =>
+        target.reservation === reservation ? volumeNameOf(target.resource) : [],
+      );
+      return slot && volumes.length > 0
+        ? slotWrite(service, { ...slot, fromTrash: { atMs: nowMs, volumes } })
+        : [];
+    }),
+  );
 }
 
 async function stage(parts: VolumeParts, pair: Pair, untilMs: number): Promise<api.TransferReply> {

@@ -27,7 +27,7 @@ export function markOf({ kind, event, severity }: api.TimelineEvent): keyof type
   if (kind !== 'service' && kind !== 'job') return null;
   if (['maintenance-on', 'maintenance-off', 'restored', 'moved', 'stopped'].includes(event))
     return 'operation';
-  if (event === 'restarted') return 'restart';
+  if (['restarted', 'secret-changed'].includes(event)) return 'restart';
   return ['created', 'updated', 'undone', 'rolled-back', 'deployment-failed'].includes(event)
     ? 'deployment'
     : null;

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import { Action } from '../../components/action.js';
 import { Ago, State } from '../../components/basics.js';
 import { Changes } from '../../components/changes.js';
@@ -13,6 +14,7 @@ const CAUSES: Readonly<Record<string, string>> = {
 };
 
 export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }) {
+  const [revealed, reveal] = useState<string | null>(null);
   return (
     <Loaded query={useQuery('Orchestrator/ListVersions', { name })}>
       {({ versions }) =>
@@ -25,6 +27,15 @@ export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }
                 {verdict !== '' && <State of={verdict} />}
                 {stable && <State of="stable" tone="good" />}
                 {i === 0 && <State of="current" tone="busy" />}
+                {i + 1 < versions.length && (
+                  <button
+                    type="button"
+                    class="button small"
+                    onClick={() => reveal(revealed === json ? null : json)}
+                  >
+                    {revealed === json ? 'Hide values' : 'Show values'}
+                  </button>
+                )}
                 {i > 0 && mayWrite && (
                   <Action
                     small
@@ -45,7 +56,9 @@ export function Versions({ name, mayWrite }: { name: string; mayWrite: boolean }
             <p class="muted">
               {CAUSES[cause] ?? cause} <Ago ms={createdMs} />
             </p>
-            {i + 1 < versions.length && <Changes from={versions[i + 1]!.spec_json} to={json} />}
+            {i + 1 < versions.length && (
+              <Changes from={versions[i + 1]!.spec_json} to={json} showsAll={revealed === json} />
+            )}
           </Card>
         ))
       }
