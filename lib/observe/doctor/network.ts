@@ -22,15 +22,13 @@ export async function examineNetwork(
     .list()
     .flatMap((one) => (one.status.kind === 'connected' ? one.agentId : []));
   const joined = new Set<string>(connected.filter((id) => state.reports.get(id)?.joined));
-  const unprobed = new Set<string>(connected);
-  const probed = await Promise.all(
-    [...joined].slice(0, MOST_PROBED).map(async (id) => {
-      const probe = await probeOf(relay, id);
-      if (probe !== null) unprobed.delete(id);
-      const peers = probe?.peers.filter(({ agentId }) => joined.has(agentId)) ?? [];
-      return probe === null ? [] : trafficFindings(machine, state, id, { ...probe, peers });
-    }),
+  const asked = [...joined].slice(0, MOST_PROBED);
+  const answers = new Map(
+    await Promise.all(asked.map(async (id) => [id, await probeOf(relay, id)] as const)),
   );
+  const { probes, inconclusive } = withoutLostPeers(answers, joined);
+  const unprobed = new Set<string>(connected.filter((id) => !probes.has(id) || inconclusive.has(id)));
+  const probed = [...probes].map(([id, probe]) => trafficFindings(machine, state, id, probe));
   const isFull =
     freeSubnets(
       state.settings!,
@@ -42,6 +40,26 @@ export async function examineNetwork(
     ...probed.flat(),
   ];
   return { findings, unprobed };
+}
+
+/**
+ * A lost host counts as connected for a while. A peer that does not answer the masters either says nothing about the
+ * cluster network, so the probes that failed to reach it are `inconclusive`.
+ */
+export function withoutLostPeers(
+  answers: ReadonlyMap<string, NetworkProbe | null>,
+  joined: ReadonlySet<string>,
+): { probes: Map<string, NetworkProbe>; inconclusive: Set<string> } {
+  const isLost = (id: string): boolean => answers.get(id) === null;
+  const probes = new Map<string, NetworkProbe>();
+  const inconclusive = new Set<string>();
+  for (const [id, probe] of answers) {
+    if (probe === null) continue;
+    const peers = probe.peers.filter(({ agentId }) => joined.has(agentId));
+    if (peers.some(({ agentId, passes }) => passes !== 'all' && isLost(agentId))) inconclusive.add(id);
+    probes.set(id, { ...probe, peers: peers.filter(({ agentId }) => !isLost(agentId)) });
+  }
+  return { probes, inconclusive };
 }
 
 function about(id: string): Pick<Finding, 'subject_kind' | 'subject' | 'command'> {
