@@ -284,6 +284,16 @@ describe('shared volumes', () => {
     await cluster.until(() => (use()?.id ?? id) !== id);
   });
 
+  for (const stateful of [false, true])
+    it(`are deployed with a new size once their ${stateful ? 'stateful' : 'stateless'} writers are ready again`, async () => {
+      await deploy(volume('v'), user('db', ['v'], { stateful, instances: 2, ports: ['http'], health: '/' }));
+      await cluster.run(600_000);
+      cluster.apply(volume('v', 20));
+      await cluster.until(() => cluster.service('v').deployment!.state === 'complete', 30_000);
+      const limits = cluster.live().map(({ info }) => info.launch!.shared_volumes[0]!.limit_mb);
+      assert.deepEqual([limits, cluster.service('db').ready], [[20, 20], 2]);
+    });
+
   it('end the back-off of their writers when they grow', async () => {
     await deploy(volume('v'), user('db', ['v'], { restart: { delay: 300, maxDelay: 300 } }));
     for (let failures = 0; failures < 2; failures++) {

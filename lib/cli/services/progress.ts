@@ -278,7 +278,15 @@ function progressOf(awaited: Awaited, service: Service | undefined): Progress {
       'awaiting-promotion',
       `version ${version} has ${instances(candidates)} ready. Go on with \`tepui rollout promote ${name}\`, or back with \`tepui rollout undo ${name}\``,
     );
-  if (desired + running === 0) return is('pending', [`version ${version}`, ...obstacles(service)].join('; '));
+  if (desired + running === 0)
+    return is(
+      'pending',
+      [
+        `version ${version}`,
+        ...(deployment?.message && service.waiting.length === 0 ? [deployment.message] : []),
+        ...obstacles(service),
+      ].join('; '),
+    );
   const standing =
     hasOnlyFailures(service) || isUnproven(service)
       ? `waiting for ${instances(desired)} to stay up`

@@ -50,7 +50,12 @@ export interface DesiredService extends Desired<ServiceSpec>, Version {
   readonly scaledFrom?: readonly ServiceSpec['instances'][];
   /** What the last scaling of this version has replaced. */
   readonly instancesBefore?: ServiceSpec['instances'];
-  readonly rollback?: { readonly of: number; readonly reason: string };
+  readonly rollback?: {
+    readonly of: number;
+    readonly reason: string;
+    /** The restored spec was applied since, so only the timeline shows the rollback. */
+    readonly accepted?: boolean;
+  };
 }
 
 /** `#instance/ID`. It is written before its tasks are launched. */
@@ -224,6 +229,14 @@ export interface Deployment {
   readonly vacant?: number;
   /** The places on agents that are still away. Their instances may be forgotten. */
   readonly lost?: readonly (readonly [agentId: string, places: number])[];
+  /** Of a shared volume: the services that restart for its new size. */
+  readonly writers?: readonly AwaitedWriter[] | undefined;
+}
+
+export interface AwaitedWriter {
+  readonly name: string;
+  /** How many of its instances must be ready again. */
+  readonly ready: number;
 }
 
 /** To a deployment, a stop is a scaling to 0. */

@@ -1,6 +1,6 @@
 // Release 0.2.0 and its clients know a shared volume as a service, and wait for its deployment. This keeps that status.
 import { WAITING_PART, type Step } from '../engine/core.js';
-import { partKey } from '../engine/records.js';
+import { ownerOf, partKey } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { stepService } from '../services/core.js';
 import { concernsDependants } from '../services/dependencies.js';
@@ -10,6 +10,8 @@ import { ServiceRecords, type Deployment } from '../services/records.js';
 import { withCopySets } from './core/copies/step.js';
 import { assertInvariants } from './core/invariants.js';
 import { stepVolume } from './core/step.js';
+import { nameSome } from './core/users.js';
+import { awaitedWriters } from './resized-writers.js';
 import { declarationOf, sharedVolume } from './stored.js';
 
 /** The core of the owners `service/NAME`. The core of services also deletes the records of a volume. */
@@ -34,13 +36,30 @@ function stepOwner(name: string, world: World, nowMs: number): Step {
   return { ...pass.finish(), alerts: concernsDependants(records) };
 }
 
-function advanced(pass: Pass, deployment: Deployment, deadlineSeconds: number): Deployment {
+function advanced(pass: Pass, before: Deployment, deadlineSeconds: number): Deployment {
   const { world, records, nowMs } = pass;
-  if (deployment.state === 'complete') return deployment;
-  if (sharedVolume(world, records.name)!.place !== null)
-    return { ...deployment, state: 'complete', message: 'the volume is ready', finishedMs: nowMs };
+  if (before.state === 'complete') return before;
+  const { place, limitMb = 0 } = sharedVolume(world, records.name)!;
+  const { size, unlimited } = declarationOf(world, records.name)!;
+  // A volume never shrinks, and its limit has three decimals.
+  const wantedMb = unlimited ? undefined : Math.max(limitMb, Math.round(size * 1000) / 1000);
+  const writers = place === null ? undefined : awaitedWriters(world, records.name, wantedMb, before.writers);
+  const deployment = { ...before, writers };
+  if (writers?.length === 0)
+    return {
+      ...before,
+      writers: undefined,
+      state: 'complete',
+      message: 'the volume is ready',
+      finishedMs: nowMs,
+    };
+  const names = writers?.map(({ name }) => name) ?? [];
+  pass.watches.push(...names.map((name) => ownerOf('service', name)));
   if (deployment.state === 'failed') return deployment;
-  const message = 'the volume has no agent yet';
+  const message =
+    place === null
+      ? 'the volume has no agent yet'
+      : `waiting for ${nameSome(names)} to restart with the new size`;
   const { isLate, ...stall } = stallOf(pass, deployment, deadlineSeconds * 1000);
   if (!isLate) return { ...deployment, ...stall, message, awaitsInstances: true };
   const reason = [`no progress for ${deadlineSeconds} s: ${message}`, ...pass.notes.slice(0, 1)].join('; ');
