@@ -153,7 +153,10 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
       (this.chosen(kind) ?? this.devCluster)?.[kind].join(',') ??
       ADDRESSES[kind].fallback;
     if (text === '' && this.given(kind) === undefined)
-      throw new TepuiError('USAGE', `the context has no ZooKeeper addresses: give --${kind}`);
+      throw new TepuiError(
+        'USAGE',
+        'the context has no ZooKeeper addresses: give --servers together with --context NAME, or save them with `tepui context add --servers`',
+      );
     const addresses = text.split(',').map((address) => address.trim());
     asUsage(`--${kind}`, () => checkAddresses(addresses));
     return addresses;
@@ -226,7 +229,7 @@ export class Context<Flags extends ClientFlags = ClientFlags> {
     return name;
   }
 
-  private given(kind: AddressKind): string | undefined {
+  given(kind: AddressKind): string | undefined {
     return this.flags[kind] ?? this.env[ADDRESSES[kind].variable];
   }
 

@@ -29,7 +29,7 @@ const KEPT_ADDRESSES = 9;
 export async function learnMasters(
   context: Context,
   operator: Operator,
-  command: Promise<unknown>,
+  command?: Promise<unknown>,
 ): Promise<void> {
   try {
     const { env, savedCluster: used } = context;
@@ -63,16 +63,19 @@ export async function learnMasters(
 async function askTrust(
   context: Context,
   { deniedMs = 0 }: SavedContext,
-  command: Promise<unknown>,
+  command: Promise<unknown> | undefined,
 ): Promise<api.ClusterTrust | 'denied' | 'unknown'> {
   if (Math.abs(Date.now() - deniedMs) < DENIED_PAUSE_MS) return 'unknown';
   const operator = context.operator();
-  const late = command.then(
+  const late = command?.then(
     () => setTimeout(GRACE_MS, 'unknown' as const, { ref: false }),
     () => 'unknown' as const,
   );
   try {
-    return await Promise.race([operator.invoke(keysService.methods.getTrust, {}), late]);
+    return await Promise.race([
+      operator.invoke(keysService.methods.getTrust, {}),
+      ...(late === undefined ? [] : [late]),
+    ]);
   } catch (error) {
     const isOwnToken = context.token.token === context.savedCluster?.token;
     return isOwnToken && error instanceof TepuiError && error.code === 'PERMISSION_DENIED'
@@ -94,7 +97,8 @@ async function withJoinedMasters(used: SavedContext, operator: Operator): Promis
 }
 
 function withTrust(used: SavedContext, { ca, masters, servers }: api.ClusterTrust): SavedContext {
-  if (used.learnsMasters !== true) return { ...used, ca };
+  if (used.learnsMasters !== true)
+    return { ...used, ca, servers: used.servers.length > 0 ? used.servers : servers };
   return {
     ...used,
     ca,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { readContexts, writeContexts, type SavedContext } from '../../lib/cli/index.js';
@@ -51,6 +52,31 @@ describe('a context that was saved before the other masters joined', () => {
   it('keeps the addresses that a user chose', async () => {
     save(ADDED);
     assert.deepEqual(await savedAfterCommand(), ADDED);
+  });
+
+  it('learns the ZooKeeper addresses for `tepui zk`, whose errors advise --context until then', async () => {
+    const server = createServer((socket) =>
+      socket.on('error', () => {}).once('data', () => socket.destroy()),
+    );
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const list = async (...flags: string[]): Promise<string> =>
+      (await harness.run('zk', 'ls', '/', '--timeout', '1s', ...flags)).err;
+    try {
+      save(ADDED);
+      assert.match(await list('--context', 'default'), /give --servers together with --context/);
+      assert.match(await list('--servers', address), /did not use TLS; add --context/);
+      harness.group.answers.set('getTrust', () => ({
+        ca: ADDED.ca,
+        fingerprint: '',
+        masters: ADDRESSES,
+        servers: [address],
+      }));
+      assert.match(await list('--context', 'default'), /\[TLS\]/);
+      assert.deepEqual(readContexts(harness.env).contexts.get('default'), { ...ADDED, servers: [address] });
+    } finally {
+      server.close();
+    }
   });
 
   it('fails no command if it cannot be written', async () => {

@@ -5,6 +5,7 @@ import { addLoginFlags, addZkFlags, nodePath, type ZkFlags } from '../zk/context
 import { diff, type DiffFlags } from '../zk/diff.js';
 import { get, ls, stat, sync, whoAmI, type LsFlags } from '../zk/read.js';
 import { rm, type RmFlags } from '../zk/remove.js';
+import { learnServers, withTlsAdvice } from '../zk/saved-servers.js';
 import { watch, type WatchFlags } from '../zk/watch.js';
 import { create, set, type CreateFlags, type SetFlags } from '../zk/write.js';
 
@@ -17,7 +18,10 @@ export function addZk(program: Command, runCommand: Run): void {
   const run: Run = (flags, action) =>
     runCommand(flags, async (context) => {
       await context.findCluster('servers');
-      return action(context);
+      await learnServers(context);
+      return action(context).catch((error: unknown) => {
+        throw withTlsAdvice(context, error);
+      });
     });
   const zk = program.command('zk').description('Read and write znodes on Tepui or on any ZooKeeper server');
   addReads(zk, run);
