@@ -172,6 +172,16 @@ describe('what is shown of a service', () => {
     );
   });
 
+  for (const instances of [1, 2])
+    it(`applying the restored spec with a count of ${instances} ends the finding of a rollback`, async () => {
+      await deploy();
+      cluster.apply({ ...WEB, env: { FAULT: 'crash' } });
+      await cluster.until(() => web().version === 3 && web().state === 'healthy');
+      assert.deepEqual(codes(), ['warning deployment-failed']);
+      await deploy({ instances });
+      assert.deepEqual([codes(), web().version, web().deployment!.rollback_of], [[], 3, 0]);
+    });
+
   it('a deployment that completed without an instance stops saying so once that is back', async () => {
     const spec = { instances: 3, constraints: ['hostname UNIQUE'] };
     await deploy(spec);

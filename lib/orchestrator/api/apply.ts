@@ -269,8 +269,13 @@ function planSpec(
   const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };
   const renewed = before === null ? grant : renewedGrant(access, before.grant, grant);
   const readable = readableAfter(proposal, spec);
+  // Whoever applies the spec that a rollback has restored accepts that rollback.
+  const rollback = kind === 'service' ? records.desired()?.rollback : undefined;
+  const accepted = rollback !== undefined &&
+    rollback.accepted !== true && { rollback: { ...rollback, accepted: true } };
   if (before_json === after_json) {
     const isCurrent =
+      accepted === false &&
       !isTakeover &&
       jobs === undefined &&
       isDeepStrictEqual(before!.grant, renewed) &&
@@ -284,7 +289,15 @@ function planSpec(
         : [
             {
               key,
-              value: { ...before, manager, grant: renewed, readable, ...identities, ...(jobs && { jobs }) },
+              value: {
+                ...before,
+                manager,
+                grant: renewed,
+                readable,
+                ...accepted,
+                ...identities,
+                ...(jobs && { jobs }),
+              },
             },
           ],
     );
@@ -313,6 +326,7 @@ function planSpec(
         key,
         value: {
           ...rescaled(records.desired()!, spec, nowMs, isConditional),
+          ...(!isConditional && accepted),
           manager,
           grant: renewed,
           readable,

@@ -230,6 +230,7 @@ function deploymentView(
 ): api.DeploymentStatus {
   const deployment = isOf(status?.deployment, desired) ? status!.deployment : null;
   const state = deployment?.state ?? 'running';
+  const rollback = desired.rollback?.accepted === true ? undefined : desired.rollback;
   const promoted = state === 'awaiting-promotion' && desired.promoted === true;
   return {
     version: desired.version,
@@ -239,8 +240,8 @@ function deploymentView(
     message: state === 'complete' && isWhole ? '' : (deployment?.message ?? ''),
     started_ms: deployment?.startedMs ?? desired.updatedMs,
     finished_ms: deployment?.finishedMs ?? 0,
-    rollback_of: desired.rollback?.of ?? 0,
-    rollback_reason: desired.rollback?.reason ?? '',
+    rollback_of: rollback?.of ?? 0,
+    rollback_reason: rollback?.reason ?? '',
     awaits_promotion_of: state === 'blocked' ? (status?.prerequisites?.promotionOf ?? '') : '',
     ...(deployment?.unconfirmedOn && { unconfirmed_on: deployment.unconfirmedOn.join(', ') }),
   };
