@@ -57,6 +57,11 @@ export function ownCodec<T>(
   return schemaCodec(name, { limitBytes, isInput: false }, () => ownLayout(name, file));
 }
 
+/** Like `ownCodec`, with the checks of a request. */
+export function requestCodec<T>(name: string, limitBytes: number, file: string): MessageCodec<T> {
+  return schemaCodec(name, { limitBytes, isInput: true }, () => ownLayout(name, file));
+}
+
 interface CodecOptions {
   readonly limitBytes: number;
   /** See `checkInput`. */

@@ -44,6 +44,8 @@ export {
   PEER_MESSAGE_LIMIT_BYTES,
   PEER_WINDOW_BYTES,
   RELAY_CHUNK_BYTES,
+  VOLUME_PART_BYTES,
+  DOWNLOAD_WINDOW_BYTES,
 } from './limits.js';
 export { mesosCodecs, mesosJson, type MesosCodecs, type MesosMessages } from './mesos/mesos-codecs.js';
 export {
@@ -103,6 +105,7 @@ export type * as agent from './mesos/generated/agent.js';
 export {
   agentReply,
   agentRequest,
+  largeAgentRequest,
   volumeAnswer,
   volumeCall,
   rewriteCall,

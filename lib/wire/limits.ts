@@ -18,6 +18,12 @@ export const CLIENT_REPLY_LIMIT_BYTES: number = 64 * MIB;
 /** The most file data or output in one relayed request or reply. */
 export const RELAY_CHUNK_BYTES: number = 128 * KIB;
 
+/** The most data in one part of a volume's export. An agent's heartbeat waits behind one part at most. */
+export const VOLUME_PART_BYTES: number = 512 * KIB;
+
+/** The HTTP/2 window for downloads from a master. With the default, each 64 KiB waits for a round trip. */
+export const DOWNLOAD_WINDOW_BYTES: number = 1 * MIB;
+
 /** One message of the agent door: a registration reports every task the agent holds. */
 export const AGENT_MESSAGE_LIMIT_BYTES: number = 16 * MIB;
 

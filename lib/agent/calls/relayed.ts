@@ -3,7 +3,7 @@ import { ORCHESTRATOR_ID, TepuiError } from '../../base/index.js';
 import { SEARCH_QUESTION_START, type SearchQuestion } from '../../history/index.js';
 import {
   agentReply,
-  agentRequest,
+  largeAgentRequest,
   refusalOf,
   ENCRYPTION_PROBE,
   IMAGE_PROBE,
@@ -69,7 +69,7 @@ export class RelayedCalls {
     const timer = setTimeout(() => abort.abort(), LIMITS.waitMs);
     try {
       return agentReply.encode(
-        (await serve(agentRequest.decode(body), this.context, abort.signal)) as api.AgentReply,
+        (await serve(largeAgentRequest.decode(body), this.context, abort.signal)) as api.AgentReply,
       );
     } finally {
       clearTimeout(timer);

@@ -7,7 +7,7 @@ import {
   type ClientStream,
   type TlsFiles,
 } from '../../net/index.js';
-import { agentService } from '../../wire/index.js';
+import { DOWNLOAD_WINDOW_BYTES, agentService } from '../../wire/index.js';
 import type * as wire from '../../wire/index.js';
 import type { AgentMessage, LinkEvents, MasterConnector, MasterLink } from '../link.js';
 import type { Registration } from '../types.js';
@@ -28,7 +28,11 @@ export function grpcConnector(tls: TlsFiles | null): MasterConnector {
   const open = new Set<GrpcLink>();
   return {
     connect: (address, registration, events) => {
-      const link = new GrpcLink(new GrpcChannel(address, { credentials }), events, () => open.delete(link));
+      const link = new GrpcLink(
+        new GrpcChannel(address, { credentials, windowBytes: DOWNLOAD_WINDOW_BYTES }),
+        events,
+        () => open.delete(link),
+      );
       open.add(link);
       link.register(registration);
       return link;

@@ -1,5 +1,5 @@
 import { TepuiError } from '../../base/index.js';
-import { RELAY_CHUNK_BYTES, type api } from '../../wire/index.js';
+import { RELAY_CHUNK_BYTES, VOLUME_PART_BYTES, type api } from '../../wire/index.js';
 import { TreeReader } from '../confined/index.js';
 import { packTar } from './tar.js';
 import { copyFailure, unlessAborted } from './waiting.js';
@@ -14,9 +14,16 @@ export class Export {
   private offset = 0;
   private next: Promise<IteratorResult<Buffer>>;
 
-  constructor(directory: string, exact: boolean, sparse: boolean = false) {
-    this.reader = new TreeReader(directory, { sparse, signal: this.closed.signal });
-    this.chunks = packTar(this.reader.entries(), RELAY_CHUNK_BYTES);
+  constructor(
+    directory: string,
+    exact: boolean,
+    format: Pick<api.VolumeCall, 'sparse' | 'large_parts'> = {},
+  ) {
+    this.reader = new TreeReader(directory, { sparse: format.sparse === true, signal: this.closed.signal });
+    this.chunks = packTar(
+      this.reader.entries(),
+      format.large_parts === true ? VOLUME_PART_BYTES : RELAY_CHUNK_BYTES,
+    );
     this.exact = exact;
     this.next = this.fetch();
   }

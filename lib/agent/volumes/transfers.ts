@@ -147,13 +147,13 @@ export class VolumeTransfers {
     }
     if (call.verb === 'START_EXPORT' && call.trash_entry !== '') {
       const { files, release } = store.trash.borrow(call.trash_entry);
-      return { work: new Export(files, true, call.sparse === true), release };
+      return { work: new Export(files, true, call), release };
     }
     if (call.verb === 'START_EXPORT') {
       if (call.used && !store.exists(volume))
         throw new Error(`the directory of volume ${volume.id} is missing on its agent`);
       if (call.exact && (guard.mayBeUsed(volume) || users.isWritten(directory))) throw inUse(volume);
-      const work = new Export(store.open(volume), call.exact, call.sparse === true);
+      const work = new Export(store.open(volume), call.exact, call);
       return { work, release: users.hold(directory, call.exact ? 'write' : 'read') };
     }
     if (guard.mayBeUsed(volume) || users.isUsed(directory)) throw inUse(volume);

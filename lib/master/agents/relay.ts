@@ -10,6 +10,7 @@ import { isTerminal } from '../../state/index.js';
 import {
   PROTOCOL_OF_TUNNELS,
   agentRequest,
+  largeAgentRequest,
   errorOf,
   refusalOf,
   relayedCall,
@@ -130,7 +131,7 @@ export class AgentRelay {
     const member = this.masterOf(request);
     if (this.pending.size >= LIMITS.calls)
       throw new TepuiError('OVERLOADED', `${LIMITS.calls} calls to agents wait at this master`);
-    const body = agentRequest.encode(request);
+    const body = (request.volume === undefined ? agentRequest : largeAgentRequest).encode(request);
     if (!this.admits(member, body)) throw tooMuchData();
     // A random start keeps a late reply to an earlier process from matching.
     const id = (this.lastId = (this.lastId ?? random.uint32() * 2 ** 20) + 1);

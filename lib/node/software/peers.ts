@@ -2,7 +2,7 @@ import { TepuiError } from '../../base/index.js';
 import { findSoftware, masterIds } from '../../master/uploads/index.js';
 import { GrpcChannel, identityOf, type ChannelSecurity, type Handlers } from '../../net/index.js';
 import type { Replica } from '../../replica/index.js';
-import { peerSoftwareService, type PeerSoftwareMethods } from '../../wire/index.js';
+import { DOWNLOAD_WINDOW_BYTES, peerSoftwareService, type PeerSoftwareMethods } from '../../wire/index.js';
 
 /** Before the first part, the other master verifies its file. */
 const READ_MS = 120_000;
@@ -81,7 +81,10 @@ export class SoftwarePeers {
     clearTimeout(this.idle);
     this.idle = setTimeout(() => this.close(), READ_MS).unref();
     if (!this.channels.has(address))
-      this.channels.set(address, new GrpcChannel(address, { credentials: this.dialing.security }));
+      this.channels.set(
+        address,
+        new GrpcChannel(address, { credentials: this.dialing.security, windowBytes: DOWNLOAD_WINDOW_BYTES }),
+      );
     return this.channels.get(address)!;
   }
 }

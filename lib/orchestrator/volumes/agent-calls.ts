@@ -26,7 +26,7 @@ export function copiesXattrs(agent: AgentView): boolean {
   return agent.protocol >= PROTOCOL_OF_XATTRS;
 }
 
-/** An export may be imported on any agent. */
+/** An export may be imported on any agent. Those that accept sparse files also accept large parts. */
 function allImportSparseFiles(agents: readonly AgentView[]): boolean {
   return agents.every(
     ({ protocol, status }) => protocol >= PROTOCOL_OF_SPARSE_FILES || status.kind === 'removed',
@@ -42,7 +42,7 @@ export async function callVolumes(
   const sparse = call.verb === 'START_EXPORT' && allImportSparseFiles(replica.machine.agents.list());
   const request = {
     agent_id: agent.agentId,
-    volume: volumeCall.encode({ ...call, ...(sparse && { sparse }) } as api.VolumeCall),
+    volume: volumeCall.encode({ ...call, ...(sparse && { sparse, large_parts: true }) } as api.VolumeCall),
   };
   const answer = await new Promise<Uint8Array | TepuiError>((resolve) => relay.call(request, resolve));
   if (answer instanceof TepuiError) throw answer;
