@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { shellLine } from '../lib/base/index.js';
+import { TepuiError, shellLine } from '../lib/base/index.js';
 import { EXIT, type CliIo } from '../lib/cli/index.js';
 import type { ChaosCommand, ChaosFlags } from '../lib/main/chaos-commands.js';
 import { runner } from '../lib/offline/runner.js';
@@ -9,10 +9,12 @@ import { FAULT_KINDS } from './faults/plan.js';
 import { readHistory } from './history/read.js';
 import { runHostLoss } from './host-loss/command.js';
 import { CASE_NAMES } from './host-loss/evidence.js';
+import { runOperationsCommand } from './operations/command.js';
+import { KIND_NAMES } from './operations/kinds.js';
 import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { runScenario } from './run-scenario.js';
-import { HOST_LOSS, readScenario, shippedScenarios } from './scenario.js';
+import { HOST_LOSS, OPERATIONS, readScenario, shippedScenarios } from './scenario.js';
 import { WORKLOADS } from './workloads/names.js';
 
 /** The entry of `tepui chaos`; its flags are in `lib/main/chaos-commands.ts`. */
@@ -22,6 +24,8 @@ export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
   await guarded(flags, async () => {
     if (verb === 'list') return list(flags, io);
     if (verb === 'check') return check(argument, flags, io);
+    if (argument === OPERATIONS.name) return runOperationsCommand(flags, io);
+    if (flags.events !== undefined) throw new TepuiError('USAGE', '--events needs the scenario operations');
     return argument === HOST_LOSS.name
       ? runHostLoss(flags, io)
       : runScenario(readScenario(argument), flags, io);
@@ -31,7 +35,7 @@ export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
 
 function list({ json }: ChaosFlags, io: CliIo): number {
   const scenarios = shippedScenarios().map(readScenario);
-  const names = { faults: FAULT_KINDS, workloads: WORKLOADS, checkers: CHECKERS, cases: CASE_NAMES };
+  const names = { faults: FAULT_KINDS, workloads: WORKLOADS, checkers: CHECKERS, cases: CASE_NAMES, events: KIND_NAMES };
   if (json === true) {
     io.out(`${JSON.stringify({ scenarios, ...names })}\n`);
     return EXIT.done;

@@ -160,7 +160,7 @@ function upgradeFirst(plan: Plan): Plan {
   return { ...plan, faults: [first!, ...others].map((fault, i) => ({ ...fault, number: i + 1 })) };
 }
 
-function numberFlag(
+export function numberFlag(
   flag: string,
   text: string | undefined,
   min: number,

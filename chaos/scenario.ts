@@ -59,6 +59,16 @@ export const HOST_LOSS: Scenario = {
   checkers: ['application'],
 };
 
+/** `chaos/operations` draws its events. */
+export const OPERATIONS: Scenario = {
+  ...HOST_LOSS,
+  name: 'operations',
+  description: 'Deployments, reboots, new hosts, power cuts and outages, on hosts with systemd; needs root',
+  seconds: 1200,
+  overlap: true,
+  checkers: ['operations'],
+};
+
 /** How many times slower than at full pace the scenario's clients run on a host with so many cores. */
 export function slowdownOn(hostCores: number, { cores }: Pick<Scenario, 'cores'>): number {
   return Math.max(1, cores / hostCores);
@@ -67,13 +77,14 @@ export function slowdownOn(hostCores: number, { cores }: Pick<Scenario, 'cores'>
 export function shippedScenarios(): string[] {
   return readdirSync(SHIPPED)
     .map((file) => path.basename(file, '.yaml'))
-    .concat(HOST_LOSS.name)
+    .concat(HOST_LOSS.name, OPERATIONS.name)
     .sort();
 }
 
 /** A shipped scenario by its name, or a file. Throws USAGE. */
 export function readScenario(name: string): Scenario {
   if (name === HOST_LOSS.name) return HOST_LOSS;
+  if (name === OPERATIONS.name) return OPERATIONS;
   const shipped = shippedScenarios();
   const file = shipped.includes(name) ? path.join(SHIPPED, `${name}.yaml`) : name;
   if (!existsSync(file) || statSync(file).isDirectory()) {

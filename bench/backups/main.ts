@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { table, wholeNumber } from '../../lib/cli/index.js';
 import { BackupCluster, PASSWORD } from '../../test/backups/support/backup-cluster.js';
-import { S3_KEYS } from '../../test/backups/support/s3.js';
+import { S3_KEYS } from '../../chaos/outside/s3.js';
 import { report } from '../support/report.js';
 import { percentile } from '../support/statistics.js';
 

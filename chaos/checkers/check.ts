@@ -9,6 +9,7 @@ import { checkApplication } from './application.js';
 import { checkFailovers } from './failovers.js';
 import { checkFramework, taskKillers } from './framework.js';
 import { checkService, checkUsage, checkVolume } from './ledgers.js';
+import { checkOperations } from './operations.js';
 
 type Checker = (events: readonly HistoryEvent[]) => Judgement | string[];
 
@@ -47,6 +48,7 @@ const BY_NAME = {
   traffic: (events) => evidenceOf(events, 'traffic').flatMap(checkTraffic),
   application: checkApplication,
   failovers: checkFailovers,
+  operations: checkOperations,
 } satisfies Record<string, Checker>;
 
 export type CheckerName = keyof typeof BY_NAME;

@@ -40,3 +40,22 @@ export async function waitFor<T>(
     await pause(pollMs);
   }
 }
+
+/** Repeats `attempt` until it resolves. After `limitMs`, it rejects with the last failure. */
+export async function untilSuccess<T>(
+  what: string,
+  limitMs: number,
+  attempt: () => Promise<T>,
+  { periodMs = LONGEST_POLL_MS, signal }: { readonly periodMs?: number; readonly signal?: AbortSignal } = {},
+): Promise<T> {
+  const untilMs = performance.now() + limitMs;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (cause) {
+      if (performance.now() > untilMs)
+        throw new Error(`not within ${limitMs / 1000} s: ${what}: ${(cause as Error).message}`, { cause });
+    }
+    await pause(periodMs, undefined, { signal });
+  }
+}

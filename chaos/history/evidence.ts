@@ -3,6 +3,7 @@ import type { JobEvidence } from '../judges/jobs.js';
 import type { Register } from '../judges/register.js';
 import type { Traces } from '../judges/tasks.js';
 import type { TrafficEvidence } from '../judges/traffic.js';
+import type { OperationsEvidence } from '../operations/evidence.js';
 import type { HistoryEvent } from './history.js';
 
 /** A line that a task appended to a file that several share. The order of the lines is the order in time. */
@@ -43,6 +44,7 @@ export type Evidence =
   | Excuse
   | Expectation
   | Failover
+  | OperationsEvidence
   | {
       readonly kind: 'service';
       readonly name: string;

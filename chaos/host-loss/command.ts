@@ -1,22 +1,17 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { fileURLToPath } from 'node:url';
 import { findObstacle } from '../../lib/agent/copies/obstacle.js';
 import { TepuiError } from '../../lib/base/index.js';
-import { EXIT, type CliIo } from '../../lib/cli/index.js';
+import type { CliIo } from '../../lib/cli/index.js';
 import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
-import { canUnshare } from '../cluster/namespaces.js';
-import { runInBox } from '../hosts/box.js';
+import { checkHost, hasProgram, startInBox, type Packages } from '../hosts/scenario.js';
 import { fetchSoftware } from '../postgres/software.js';
 import { prepareReport } from '../report/publish.js';
 import { CASE_NAMES, DATABASE_CASES, type CaseName } from './evidence.js';
 
-const MAIN = fileURLToPath(new URL('box-main.js', import.meta.url));
 const CNI_DIRS = ['/opt/cni/bin', '/usr/lib/cni', '/usr/libexec/cni'];
 
-/** Debian's packages, and how to see that a host has their programs. */
-export const HOST_PACKAGES: Readonly<Record<string, () => boolean>> = {
+export const HOST_PACKAGES: Packages = {
   conntrack: () => hasProgram('conntrack'),
   'containernetworking-plugins': () => CNI_DIRS.some((dir) => existsSync(`${dir}/bridge`)),
   'docker-registry': () => hasProgram('docker-registry'),
@@ -36,7 +31,7 @@ export async function runHostLoss(flags: ChaosFlags, io: CliIo): Promise<number>
       throw new TepuiError('USAGE', `host-loss runs fixed cases on hosts of its own: leave out --${flag}`);
   }
   const cases = chosenCases(flags);
-  checkHost();
+  checkHost('host-loss', HOST_PACKAGES);
   const hasDatabases = DATABASE_CASES.some((name) => cases.includes(name));
   const obstacle = hasDatabases ? await findObstacle(tmpdir()) : '';
   if (obstacle !== '')
@@ -46,12 +41,8 @@ export async function runHostLoss(flags: ChaosFlags, io: CliIo): Promise<number>
     );
   prepareReport(flags);
   const software = hasDatabases ? fetchSoftware() : null;
-  const interrupt = new AbortController();
-  const release = io.onInterrupt(() => interrupt.abort());
-  const command = [process.execPath, MAIN, JSON.stringify({ cases, software, flags })];
-  return (
-    (await runInBox(command, { TMPDIR: tmpdir() }, interrupt.signal).finally(release)) ?? EXIT.endedBadly
-  );
+  const repeat = `tepui chaos run host-loss${flags.only === undefined ? '' : ` --only ${cases.join()}`}`;
+  return startInBox(new URL('box-main.js', import.meta.url), { name: 'host-loss', repeat, flags, selection: { cases, software } }, io);
 }
 
 function chosenCases({ only }: ChaosFlags): readonly CaseName[] {
@@ -64,19 +55,4 @@ function chosenCases({ only }: ChaosFlags): readonly CaseName[] {
       `--only: there is no case ${JSON.stringify(unknown)}; choose among ${CASE_NAMES.join(', ')}`,
     );
   return CASE_NAMES.filter((name) => names.includes(name));
-}
-
-function checkHost(): void {
-  if (!canUnshare('mnt'))
-    throw new TepuiError('USAGE', 'host-loss needs Linux, and root with the right to make namespaces');
-  const missing = Object.entries(HOST_PACKAGES).flatMap(([name, isInstalled]) => (isInstalled() ? [] : name));
-  if (missing.length > 0)
-    throw new TepuiError(
-      'USAGE',
-      `host-loss needs more programs; on Debian, run \`apt-get install ${missing.join(' ')}\``,
-    );
-}
-
-function hasProgram(name: string): boolean {
-  return spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin:/sbin; command -v "$0"', name]).status === 0;
 }

@@ -15,7 +15,7 @@ const CHECK_PERIOD_MS = 500;
 const CHECK_TIMEOUT_MS = 2000;
 const REQUEST_PERIOD_MS = 125;
 
-async function outcomeOf(sent: HttpRequest): Promise<Outcome> {
+export async function outcomeOf(sent: HttpRequest): Promise<Outcome> {
   try {
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
     // From here on, the response reports the errors.

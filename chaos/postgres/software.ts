@@ -39,7 +39,7 @@ export function fetchSoftware(...flags: readonly string[]): Software {
   if (status !== 0)
     throw new TepuiError(
       'USAGE',
-      'the database cases need `tepui catalog fetch postgres`, which failed; fix that, or choose other cases with --only',
+      'the databases need `tepui catalog fetch postgres`, which failed; fix that first',
     );
   const lines = [...stdout.matchAll(/^(\w+)=(.*)#sha256=/gm)];
   return Object.fromEntries(lines.map(([, key, file]) => [key, file])) as Software;

@@ -13,6 +13,12 @@ export interface Psql {
   readonly env: NodeJS.ProcessEnv;
 }
 
+interface WriterOptions {
+  readonly periodMs?: number;
+  /** Called when a write has been acknowledged or has failed. */
+  readonly onEnd?: (write: Write) => void;
+}
+
 /**
  * Inserts one row after the other, and connects again after an error. Like most applications, it sets no time limit on a
  * statement. Results come through a pipe, so those of a host that is cut off count too.
@@ -21,11 +27,13 @@ export class Writer {
   readonly name: string;
   readonly writes: Write[] = [];
   private readonly findPsql: () => Psql | null;
+  private readonly options: WriterOptions;
   private running: Promise<void> | null = null;
   private stopping: AbortController = new AbortController();
 
   /** `findPsql` returns null while the client's host is down. */
-  constructor(name: string, findPsql: () => Psql | null) {
+  constructor(name: string, findPsql: () => Psql | null, options: WriterOptions = {}) {
+    this.options = options;
     this.name = name;
     this.findPsql = findPsql;
   }
@@ -58,9 +66,10 @@ export class Writer {
       const write: Write = { row: `${this.name}-${this.writes.length}`, sentMs: performance.now() };
       this.writes.push(write);
       child.stdin.write(`INSERT INTO written VALUES ('${write.row}');\n`);
-      if ((await lines.next()).value !== 'INSERT 0 1') break;
-      write.acknowledgedMs = performance.now();
-      await pause(PERIOD_MS);
+      if ((await lines.next()).value === 'INSERT 0 1') write.acknowledgedMs = performance.now();
+      this.options.onEnd?.(write);
+      if (write.acknowledgedMs === undefined) break;
+      await pause(this.options.periodMs ?? PERIOD_MS);
     }
     child.stdin.end();
   }

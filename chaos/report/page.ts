@@ -2,9 +2,9 @@ import { describeStarvation, percent } from '../history/starvation.js';
 import { describeCounts, hasRequests, type ApplicationReport } from './application.js';
 import { latencyChart, leadersChart, requestsChart, throughputChart, timelineChart } from './charts.js';
 import { Markup, markup } from './markup.js';
+import { list, seconds, table } from './parts.js';
 import type { Outage, Report } from './report.js';
-
-const MAX_LISTED = 50;
+import { stepsSections } from './steps-page.js';
 
 export const VERDICTS: Readonly<Record<Report['verdict'], string>> = {
   passed: 'Passed: no checker found a violation',
@@ -39,7 +39,8 @@ export function describeHost({ host }: Report): string | null {
     : `On the host's ${cores}, ${wait}.`;
 }
 
-export function describeWork({ application, operations }: Report): string {
+export function describeWork({ application, events, operations }: Report): string {
+  if (events !== null) return `Requests and writes: ${describeCounts(events)}.`;
   if (application !== null)
     return hasRequests(application)
       ? `Requests: ${describeCounts(application)}.`
@@ -68,14 +69,18 @@ ${operationCharts(report)}${applicationSections(report)}
 ${report.leaders.length === 0 ? '' : markup`<h2>Leaders and terms</h2>${leadersChart(report)}`}
 ${unavailability(report)}
 ${outages(report)}
-<h2>Faults</h2>${table(
+${report.events === null ? faultSection(report) : stepsSections(report, report.events)}
+</html>
+`.text;
+}
+
+function faultSection({ faults }: Report): Markup {
+  return markup`<h2>Faults</h2>${table(
     ['#', 'Fault', 'Victims', 'At', 'Confirmed by'],
     faults.map(({ number, kind, victims, beginMs, confirmed }) => {
       return [String(number), kind, victims.join(', '), seconds(beginMs), confirmed ?? 'nothing'];
     }),
-  )}
-</html>
-`.text;
+  )}`;
 }
 
 /** Services and jobs alone make no operations. */
@@ -165,18 +170,3 @@ function outages(report: Report): Markup | '' {
 ${table(['At', 'Length', 'Faults', 'Processes'], rows)}`;
 }
 
-function list(heading: string, items: readonly string[]): Markup | '' {
-  if (items.length === 0) return '';
-  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more in result.json`] : [];
-  const shown = [...items.slice(0, MAX_LISTED), ...more];
-  return markup`<h2>${heading}</h2><ul>${shown.map((item) => markup`<li>${item}</li>`)}</ul>`;
-}
-
-function table(headings: readonly string[], rows: readonly (readonly string[])[]): Markup {
-  const body = rows.map((cells) => markup`<tr>${cells.map((cell) => markup`<td>${cell}</td>`)}</tr>`);
-  return markup`<table><tr>${headings.map((heading) => markup`<th>${heading}</th>`)}</tr>${body}</table>`;
-}
-
-export function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(2)} s`;
-}

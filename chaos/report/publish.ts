@@ -4,9 +4,12 @@ import { TepuiError } from '../../lib/base/index.js';
 import { EXIT, type CliIo } from '../../lib/cli/index.js';
 import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
 import { describeStarvation } from '../history/starvation.js';
+import { describeStep } from '../operations/kinds.js';
 import { describeCounts, hasRequests } from './application.js';
-import { VERDICTS, describeFaults, describeHost, describeWork, pageOf, seconds } from './page.js';
+import { seconds } from './parts.js';
+import { VERDICTS, describeFaults, describeHost, describeWork, pageOf } from './page.js';
 import type { Report } from './report.js';
+import { describeLoss, eventsFile } from './steps-page.js';
 
 const MAX_LISTED = 20;
 const MAX_OUTAGES = 5;
@@ -31,6 +34,7 @@ export function publish(report: Report, history: string, flags: ChaosFlags, io: 
     const file = (name: string) => path.resolve(flags.report!, name);
     writeFileSync(file('result.json'), `${JSON.stringify(report, null, 2)}\n`);
     writeFileSync(file('index.html'), pageOf(report));
+    if (report.events !== null) writeFileSync(file('events.yaml'), eventsFile(report.events));
     copyFileSync(history, file('history.jsonl'));
     lines.push(`Report: ${file('index.html')}`);
   }
@@ -64,6 +68,9 @@ function summaryOf(report: Report): string[] {
       ({ case: name, from, database, pauseMs, lostRows, lostMs }) =>
         `  ${name} of ${from}: the ${database} paused for ${seconds(pauseMs)}, and lost ${lostRows === 0 ? 'nothing' : `${seconds(lostMs)} of writes`}`,
     ),
+    ...(report.events?.steps ?? []).map(
+      (step) => `  ${step.number} ${describeStep(step.events)}: paused for at most ${seconds(Math.max(...Object.values(step.pausesMs)))}, and lost ${describeLoss(step)}`,
+    ),
     ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
     ...longest.map(
       (outage) =>
@@ -71,5 +78,6 @@ function summaryOf(report: Report): string[] {
     ),
     ...(host === null ? [] : [host]),
     `Repeat: ${repeat}`,
+    ...(report.events === null || verdict === 'passed' ? [] : ['To narrow it down, save these lines, delete some, and run them with --events FILE:', eventsFile(report.events).trimEnd()]),
   ];
 }

@@ -5,6 +5,7 @@ import { faultsOf, type RecordedFault } from '../history/windows.js';
 import type { Judgement } from '../judges/judge.js';
 import { applicationReport, type ApplicationReport } from './application.js';
 import { counterExampleOf, type CounterExample } from './counter-example.js';
+import { stepsReport, type StepsReport } from './steps.js';
 
 /** Times count from the start of the history. */
 export interface Report {
@@ -33,6 +34,8 @@ export interface Report {
   readonly counterExample: CounterExample | null;
   /** Null except in the scenario `host-loss`. */
   readonly application: ApplicationReport | null;
+  /** Null except in the scenario `operations`. */
+  readonly events: StepsReport | null;
 }
 
 export interface Starvation {
@@ -121,6 +124,7 @@ export function reportOf(
     host: host === undefined ? null : { cores: host.cores, ...starvation(shareOf(fromNs, toNs)) },
     counterExample: counterExampleOf(events, violations),
     application: applicationReport(events, fromNs, toNs),
+ events: stepsReport(events, fromNs, toNs),
   };
 }
 

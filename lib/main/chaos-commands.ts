@@ -6,6 +6,7 @@ export interface ChaosFlags {
   readonly seconds?: string;
   readonly seed?: string;
   readonly only?: string;
+  readonly events?: string;
   readonly report?: string;
   readonly keep?: boolean;
   readonly workload?: string;
@@ -37,7 +38,7 @@ export const addChaos: AddCommands = (program, _run, { io, finish }) => {
     .description('Inject faults into a cluster under load, and check what its clients saw');
   chaos
     .command('list')
-    .description('List the scenarios, faults, workloads and checkers, and the cases of host-loss')
+    .description('List the scenarios, faults, workloads and checkers, the cases of host-loss, and the events of operations')
     .option('--json', 'print JSON')
     .action((flags: ChaosFlags) => call('list', '', flags));
   chaos
@@ -47,6 +48,7 @@ export const addChaos: AddCommands = (program, _run, { io, finish }) => {
     .option('--seconds <duration>', "the length of the plan of faults (default: the scenario's)")
     .option('--seed <n>', 'the same seed gives the same plan (default: random)')
     .option('--only <case,…>', 'with host-loss: run only these of its cases')
+    .option('--events <file>', 'with operations: run the events in this file, not those of a seed')
     .option('--report <dir>', REPORT_HELP)
     .option('--workload <command>', 'also run your framework, a shell command, and check its tasks')
     .option('--from <program>', 'the bin/tepui of the release that `rolling-upgrade` starts from')

@@ -14,7 +14,7 @@ import { debianPackages } from '../support/debian-packages.js';
 import { eventually } from '../support/eventually.js';
 import { tempFolder } from '../support/temp-folder.js';
 import { BackupAgent } from './support/backup-agent.js';
-import { S3Server } from './support/s3.js';
+import { S3Server } from '../../chaos/outside/s3.js';
 import { installTools, laterResticDirectory } from './support/tools.js';
 
 /** At any moment, the log of `a` is as long as that of `b`, or one byte longer. */

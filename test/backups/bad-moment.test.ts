@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { setInterval as ticks } from 'node:timers/promises';
 import { Repository, clusterAccess } from '../../lib/restic/index.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { S3Server } from './support/s3.js';
+import { S3Server } from '../../chaos/outside/s3.js';
 import { installTools } from './support/tools.js';
 
 /** Longer than Tepui lets one request fail. */

@@ -7,7 +7,7 @@ import { prune } from '../../lib/orchestrator/backups/master-runs.js';
 import { Repository, clusterAccess, type BackupKind } from '../../lib/restic/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { S3Server } from './support/s3.js';
+import { S3Server } from '../../chaos/outside/s3.js';
 import { startSftp } from './support/sftp.js';
 import { installTools, laterResticDirectory } from './support/tools.js';
 

@@ -9,7 +9,7 @@ import { clusterAccess, roleAccess } from '../../lib/restic/index.js';
 import { WebhookReceiver } from '../support/webhook-receiver.js';
 import { ROOT } from '../upgrade/release.js';
 import { BackupCluster, PASSWORD, until } from './support/backup-cluster.js';
-import { S3_KEYS } from './support/s3.js';
+import { S3_KEYS } from '../../chaos/outside/s3.js';
 
 // Each test goes on with the cluster as the one before it left it.
 describe('the backups of a cluster', () => {

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { HOST_PACKAGES } from '../../chaos/host-loss/command.js';
-import { rclone } from '../backups/support/tools.js';
+import { rclone } from '../../chaos/outside/s3.js';
 import { runInBox } from '../root/images/box.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';

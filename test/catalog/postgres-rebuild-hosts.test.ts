@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { SUBNET } from '../../chaos/hosts/host.js';
-import { S3Server, S3_KEYS } from '../backups/support/s3.js';
+import { S3Server, S3_KEYS } from '../../chaos/outside/s3.js';
 import { SOFTWARE_DIR } from './cluster.js';
 import { PostgresSite, SERVICE, usePostgresSite } from './postgres-site.js';
 

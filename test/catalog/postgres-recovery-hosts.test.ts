@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { SUBNET } from '../../chaos/hosts/host.js';
 import { CREATE_TABLE, SELECT_ROWS, lostWrites } from '../../chaos/postgres/rows.js';
-import { S3Server, S3_KEYS } from '../backups/support/s3.js';
+import { S3Server, S3_KEYS } from '../../chaos/outside/s3.js';
 import { until } from './host-loss.js';
 import { usePostgresSite } from './postgres-site.js';
 

@@ -8,7 +8,8 @@ import {
   nextDebianPackage,
   packagesDirectory,
 } from './support/packages.js';
-import { SUPPORT, freshRoot } from './support/tools.js';
+import { freshRoot } from '../../chaos/servers/root.js';
+import { SUPPORT } from './support/tools.js';
 
 describe('the Debian package, in a fresh root with systemd', () => {
   let network: Network;

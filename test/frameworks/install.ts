@@ -1,56 +1,17 @@
 // Installs the third-party software that tests in this folder run. Each function installs on first use, into a cache
 // outside the repository, and throws with the installer's output when it cannot.
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { exclusively } from '../support/host-lock.js';
+import { CACHE, cached, condaPackage, runTool } from '../../chaos/software/cache.js';
+import { exclusively } from '../../chaos/software/host-lock.js';
 
-export const CACHE: string = path.join(
-  process.env['XDG_CACHE_HOME'] ?? path.join(homedir(), '.cache'),
-  'tepui-tests',
-);
-
-/** Runs a program to its end and returns its standard output. Throws if it is missing or fails. */
-export function runTool(command: string, args: readonly string[], env = process.env): string {
-  const result = spawnSync(command, args, { encoding: 'utf8', env, maxBuffer: 64 * 1024 * 1024 });
-  if (result.error !== undefined) {
-    throw new Error(`Cannot run ${command}; install it and put it on PATH`, { cause: result.error });
-  }
-  if (result.status !== 0) {
-    const output = (result.stdout + result.stderr).slice(-4000);
-    throw new Error(`${command} ${args.join(' ')} exited with ${result.status}:\n${output}`);
-  }
-  return result.stdout;
-}
-
-/** The cache directory `name`, filled by `install` unless an earlier call completed. */
-export function cached(name: string, install: (directory: string) => void): string {
-  const directory = path.join(CACHE, name.replaceAll(/[^\w.-]+/g, '-'));
-  const marker = `${directory}.installed`;
-  mkdirSync(CACHE, { recursive: true });
-  exclusively(`${directory}.lock`, () => {
-    if (existsSync(marker) && existsSync(directory)) return;
-    for (const one of [marker, directory]) rmSync(one, { recursive: true, force: true });
-    install(directory);
-    writeFileSync(marker, '');
-  });
-  return directory;
-}
+export { CACHE, cached, condaPackage, runTool };
 
 function onPath(program: string): string | undefined {
   return (process.env['PATH'] ?? '')
     .split(path.delimiter)
     .map((directory) => path.join(directory, program))
     .find((file) => existsSync(file));
-}
-
-/** Installs `name=version` from conda-forge with micromamba. Returns the directory that holds its programs. */
-export function condaPackage(spec: string): string {
-  const prefix = cached(`conda-${spec}`, (directory) =>
-    runTool('micromamba', ['create', '--quiet', '--yes', '-p', directory, '-c', 'conda-forge', spec]),
-  );
-  return path.join(prefix, 'bin');
 }
 
 /** Installs `name@version` from npm, without install scripts. Returns the `node_modules` that holds it. */

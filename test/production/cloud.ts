@@ -1,10 +1,9 @@
 // A provider's network. This process is its gateway.
 import { existsSync, writeFileSync } from 'node:fs';
 import { BRIDGE_ADDRESS, SUBNET, ip } from '../../chaos/hosts/host.js';
-import { rootWith } from '../deploy/support/tools.js';
+import { rootWith, serverRoot } from '../../chaos/servers/root.js';
 import { runTool } from '../frameworks/install.js';
-import type { SystemdHost } from './host.js';
-import { serverRoot } from './site.js';
+import type { SystemdHost } from '../../chaos/servers/host.js';
 
 const MTU = 1400;
 const BRIDGE_FILTER = '/proc/sys/net/bridge/bridge-nf-call-iptables';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import path from 'node:path';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { PATIENCE_MS, type SystemdHost } from '../../chaos/servers/host.js';
 import { suiteSite } from './run-suite.js';
 
 const PORTS = { master: 5060, balanced: 8081, undeclared: 8082, public: 8083, foreign: 8084 };

@@ -10,7 +10,7 @@ import { debianPackage } from '../deploy/support/packages.js';
 import { runTool } from '../frameworks/install.js';
 import { blocksOf, commandsOf, shapeOf } from '../support/document.js';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { PATIENCE_MS, type SystemdHost } from '../../chaos/servers/host.js';
 import { FLOATING_ADDRESS, Outside, SHOP } from './outside.js';
 import { suiteSite } from './run-suite.js';
 import { captureDuring, failuresDuring, fetchPage } from './traffic.js';

@@ -1,6 +1,6 @@
-import { rclone } from '../backups/support/tools.js';
+import { rclone } from '../../chaos/outside/s3.js';
 import { debianPackages } from '../support/debian-packages.js';
-import { installPebble } from '../support/pebble.js';
+import { installPebble } from '../support/debian-packages.js';
 import { runProductionSuite } from './run-suite.js';
 
 describe('the way from one server to three', () => {

@@ -3,7 +3,7 @@ import { copyFileSync } from 'node:fs';
 import path from 'node:path';
 import { create } from 'tar';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { PATIENCE_MS, type SystemdHost } from '../../chaos/servers/host.js';
 import { suiteSite } from './run-suite.js';
 
 const COMPOSE = `

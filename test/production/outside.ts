@@ -4,11 +4,11 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { BRIDGE_ADDRESS, SUBNET } from '../../chaos/hosts/host.js';
-import { S3Server, S3_KEYS } from '../backups/support/s3.js';
+import { S3Server, S3_KEYS } from '../../chaos/outside/s3.js';
 import { ACCOUNT, Registry } from '../root/images/registry.js';
-import { Pebble } from '../support/pebble.js';
-import type { SystemdHost } from './host.js';
-import type { ProductionSite } from './site.js';
+import { Pebble } from '../../chaos/outside/pebble.js';
+import type { SystemdHost } from '../../chaos/servers/host.js';
+import type { ProductionSite } from '../../chaos/servers/site.js';
 
 export const SHOP = 'shop.example.com';
 export const FLOATING_ADDRESS: string = `${SUBNET}.10`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS } from './host.js';
+import { PATIENCE_MS } from '../../chaos/servers/host.js';
 import { suiteSite } from './run-suite.js';
 
 const SPEC = {

@@ -14,9 +14,9 @@ import { DATA_DIR, writePostgresLayer, type Software } from '../../chaos/postgre
 import { Writer, type Psql } from '../../chaos/postgres/writer.js';
 import { Registry } from '../root/images/registry.js';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { PATIENCE_MS, type SystemdHost } from '../../chaos/servers/host.js';
 import { REGISTRY, SHOP, logIn } from './outside.js';
-import type { ProductionSite } from './site.js';
+import type { ProductionSite } from '../../chaos/servers/site.js';
 
 export const PASSWORD = 'the password of the shop';
 const REPORT_PORT = 8098;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { get } from 'node:http';
 import { longestPauseMs, type Write } from '../../chaos/postgres/rows.js';
 import type { Software } from '../../chaos/postgres/software.js';
-import type { SystemdHost } from './host.js';
+import type { SystemdHost } from '../../chaos/servers/host.js';
 import { FLOATING_ADDRESS, SHOP } from './outside.js';
 import { PASSWORD, Shop, WrittenDatabase, until } from './reboot-shop.js';
 import { suiteSite } from './run-suite.js';

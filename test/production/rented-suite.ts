@@ -4,7 +4,7 @@ import type { ClusterStatus } from '../../lib/client/index.js';
 import { eventually } from '../support/eventually.js';
 import type { Initialized } from '../support/init-cluster.js';
 import { cloudRoot, moveIntoCloud, openSshTunnel, publicAddress } from './cloud.js';
-import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { PATIENCE_MS, type SystemdHost } from '../../chaos/servers/host.js';
 import { Outside } from './outside.js';
 import { suiteSite } from './run-suite.js';
 

@@ -1,5 +1,5 @@
-import { rclone } from '../backups/support/tools.js';
-import { installPebble } from '../support/pebble.js';
+import { rclone } from '../../chaos/outside/s3.js';
+import { installPebble } from '../support/debian-packages.js';
 import { cloudRoot } from './cloud.js';
 import { runProductionSuite } from './run-suite.js';
 

@@ -3,7 +3,8 @@ import { createBridge } from '../../chaos/hosts/host.js';
 import { debianPackage, packagesDirectory } from '../deploy/support/packages.js';
 import { runNetworkSuite } from '../root/network/run-suite.js';
 import { tempFolder } from '../support/temp-folder.js';
-import { ProductionSite, serverRoot } from './site.js';
+import { serverRoot } from '../../chaos/servers/root.js';
+import { ProductionSite } from '../../chaos/servers/site.js';
 
 const LOGS = `
   journalctl -q -n 5

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ClusterStatus } from '../../lib/client/index.js';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS, type SystemdHost } from './host.js';
+import { PATIENCE_MS, type SystemdHost } from '../../chaos/servers/host.js';
 import { suiteSite } from './run-suite.js';
 
 /** On host1 itself, this name resolves to a loopback address. */

@@ -8,7 +8,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
 import { eventually } from '../support/eventually.js';
-import { PATIENCE_MS } from './host.js';
+import { PATIENCE_MS } from '../../chaos/servers/host.js';
 import { SHOP } from './outside.js';
 
 const REQUEST_LIMIT_MS = 30_000;

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { BRIDGE_ADDRESS, SUBNET, ip } from '../../chaos/hosts/host.js';
 import { eventually } from '../support/eventually.js';
 import { Knot } from '../support/knot.js';
-import { Pebble } from '../support/pebble.js';
-import { PATIENCE_MS } from './host.js';
+import { Pebble } from '../../chaos/outside/pebble.js';
+import { PATIENCE_MS } from '../../chaos/servers/host.js';
 import { suiteSite } from './run-suite.js';
 
 /** Knot and Pebble end with the box. */

@@ -1,5 +1,5 @@
 import { installKnot } from '../support/knot.js';
-import { installPebble } from '../support/pebble.js';
+import { installPebble } from '../support/debian-packages.js';
 import { runProductionSuite } from './run-suite.js';
 
 describe('a host with the Debian package and a DNS zone', () => {

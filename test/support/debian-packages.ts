@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { cached, runTool } from '../frameworks/install.js';
-import { exclusively } from './host-lock.js';
+import { exclusively } from '../../chaos/software/host-lock.js';
 
 /** apt does not wait for its locks on the package lists and the downloads. Shell scripts take this one with `flock`. */
 const APT_LOCK = '/var/lock/tepui-tests-apt';
@@ -28,4 +28,9 @@ export function unpackedDebianPackages(...names: string[]): string {
     mkdirSync(directory);
     exclusively(APT_LOCK, () => runTool('sh', ['-ec', script, directory, ...names]));
   });
+}
+
+/** Call it before entering a network namespace that has no way out. */
+export function installPebble(): void {
+  debianPackages('pebble', 'curl');
 }

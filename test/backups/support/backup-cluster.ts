@@ -4,7 +4,7 @@ import { backupsService, type api } from '../../../lib/wire/index.js';
 import type { DevClusterOptions } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { PATIENCE_MS, VolumeCluster } from '../../support/volume-cluster.js';
-import { S3Server, S3_KEYS } from './s3.js';
+import { S3Server, S3_KEYS } from '../../../chaos/outside/s3.js';
 import { installTools } from './tools.js';
 
 export const PASSWORD = 'correct horse battery staple';

@@ -9,7 +9,7 @@ import { Repository, clusterAccess, roleAccess } from '../../../lib/restic/index
 import { registriesService } from '../../../lib/wire/index.js';
 import { tempFolder } from '../../support/temp-folder.js';
 import { PASSWORD } from './backup-cluster.js';
-import { S3Server, S3_KEYS } from './s3.js';
+import { S3Server, S3_KEYS } from '../../../chaos/outside/s3.js';
 
 const BACKUPS = 10;
 const RESTORED = '127.0.0.1';

@@ -11,7 +11,7 @@ import { Site } from '../../../chaos/hosts/site.js';
 import { renewAgentCertificate } from '../../../lib/node/index.js';
 import type { RebuildReport } from '../../../lib/setup/rebuild/report.js';
 import { backupsService, diagnosticsService } from '../../../lib/wire/index.js';
-import { S3Server, S3_KEYS } from './s3.js';
+import { S3Server, S3_KEYS } from '../../../chaos/outside/s3.js';
 
 const PATIENCE_MS = 300_000;
 

@@ -1,12 +1,7 @@
 // The third-party programs of the tests of backups. A box has no way out, so `installTools` runs before it is entered.
-import path from 'node:path';
+import { rclone } from '../../../chaos/outside/s3.js';
 import { condaPackage } from '../../frameworks/install.js';
 import { debianPackages } from '../../support/debian-packages.js';
-
-/** Debian's rclone cannot serve S3. */
-export function rclone(): string {
-  return path.join(condaPackage('rclone=1.73.3'), 'rclone');
-}
 
 /** The directory of a later restic than Debian's 0.14. */
 export function laterResticDirectory(): string {

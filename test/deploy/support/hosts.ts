@@ -5,7 +5,7 @@ import path from 'node:path';
 import { runTool } from '../../frameworks/install.js';
 import { eventually } from '../../support/eventually.js';
 import { tempFolder } from '../../support/temp-folder.js';
-import { SUPPORT } from './tools.js';
+import { HOST_SCRIPT } from '../../../chaos/servers/root.js';
 
 export const PATIENCE_MS = 300_000;
 
@@ -63,7 +63,7 @@ export class Network {
       '/lib/systemd/systemd',
       '--unit=sysinit.target',
     ];
-    const parent = this.start(['sh', path.join(SUPPORT, 'host.sh'), ...boot], {
+    const parent = this.start(['sh', HOST_SCRIPT, ...boot], {
       CGROUP: cgroup,
       SHARED: shared.join(' '),
     });

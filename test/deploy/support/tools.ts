@@ -1,45 +1,12 @@
 // Installs what these tests run into the cache. Nothing is installed on the host itself.
 import { readdirSync, realpathSync } from 'node:fs';
 import path from 'node:path';
+import { HOST_SCRIPT, rootWith } from '../../../chaos/servers/root.js';
 import { ROOT } from '../../docs/pages.js';
 import { cached, python, runTool } from '../../frameworks/install.js';
 
 export const SUPPORT: string = path.join(ROOT, 'test/deploy/support');
 export const DEPLOY: string = path.join(ROOT, 'deploy');
-
-/** A Debian 12 root with nothing but systemd. */
-export function freshRoot(): string {
-  const unpacked = cached('debootstrap', (directory) => {
-    const script = 'mkdir "$0" && cd "$0" && apt-get download debootstrap && dpkg-deb -x debootstrap_*.deb .';
-    runTool('sh', ['-c', script, directory]);
-  });
-  const env = { ...process.env, DEBOOTSTRAP_DIR: path.join(unpacked, 'usr/share/debootstrap') };
-  return cached('root-bookworm', (directory) => {
-    const debootstrap = [
-      path.join(unpacked, 'usr/sbin/debootstrap'),
-      '--variant=minbase',
-      '--include=systemd',
-    ];
-    runTool(
-      'unshare',
-      ['--mount', '--pid', '--fork', '--mount-proc', ...debootstrap, 'bookworm', directory],
-      env,
-    );
-  });
-}
-
-/** The layers of the fresh root with these packages added. */
-export function rootWith(...packages: readonly string[]): string {
-  const base = freshRoot();
-  const layer = cached(`root-${packages.join('-')}`, (directory) => {
-    const install = ['sh', path.join(SUPPORT, 'add-packages.sh'), ...packages];
-    runTool('sh', [path.join(SUPPORT, 'host.sh'), base, directory, ...install], {
-      ...process.env,
-      SHARED: SUPPORT,
-    });
-  });
-  return `${path.join(layer, 'upper')}:${base}`;
-}
 
 export function managedRoot(): string {
   return rootWith('python3', 'python3-apt', 'puppet-agent');
@@ -48,7 +15,7 @@ export function managedRoot(): string {
 /** Runs a shell script in a root that has rpm, cloud-init and RuboCop. It has no network, and is never booted. */
 export function inToolsRoot(scratch: string, shared: readonly string[], script: string): string {
   const host = [
-    path.join(SUPPORT, 'host.sh'),
+    HOST_SCRIPT,
     rootWith('rpm', 'cloud-init', 'rubocop'),
     path.join(scratch, 'tools'),
   ];

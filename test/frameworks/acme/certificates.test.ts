@@ -7,7 +7,7 @@ import type { Operator } from '../../../lib/client/index.js';
 import { acmeService, discoveryService } from '../../../lib/wire/index.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { InitCluster } from '../../support/init-cluster.js';
-import type { Pebble } from '../../support/pebble.js';
+import type { Pebble } from '../../../chaos/outside/pebble.js';
 import { BusyCa } from './busy-ca.js';
 import { AcmeCluster, site, until } from './cluster.js';
 

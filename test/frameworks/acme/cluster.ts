@@ -12,7 +12,8 @@ import { acmeService, type api } from '../../../lib/wire/index.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { eventually } from '../../support/eventually.js';
 import { InitCluster } from '../../support/init-cluster.js';
-import { Pebble, installPebble } from '../../support/pebble.js';
+import { installPebble } from '../../support/debian-packages.js';
+import { Pebble } from '../../../chaos/outside/pebble.js';
 
 const SERVER = `exec ${process.execPath} -e "require('http').createServer((_, r) => r.end('app')).listen($PORT_HTTP)"`;
 

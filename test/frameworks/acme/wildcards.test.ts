@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { acmeService } from '../../../lib/wire/index.js';
 import { eventually } from '../../support/eventually.js';
 import { Knot } from '../../support/knot.js';
-import type { Pebble } from '../../support/pebble.js';
+import type { Pebble } from '../../../chaos/outside/pebble.js';
 import { AcmeCluster, site, until } from './cluster.js';
 
 const { methods } = acmeService;

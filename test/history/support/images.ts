@@ -4,30 +4,18 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { BRIDGE_ADDRESS } from '../../../chaos/hosts/host.js';
-import { cached, runTool } from '../../frameworks/install.js';
+import { runTool } from '../../frameworks/install.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { eventually } from '../../support/eventually.js';
 import { PATIENCE_MS, Program } from '../../support/program.js';
-import { PROGRAMS, storeProgram } from './install.js';
+import { PROGRAMS, storeImages } from '../../../chaos/software/history-stores.js';
 
-const NAMES = Object.keys(PROGRAMS) as (keyof typeof PROGRAMS)[];
 const MIRRORS = '/etc/containers/registries.conf.d';
 
 /** Returns an OCI layout with a tag for each program. */
 export function buildStoreImages(): string {
   debianPackages('umoci', 'skopeo', 'docker-registry');
-  return cached(`history-images-${NAMES.map((name) => PROGRAMS[name].version).join('-')}`, (layout) => {
-    runTool('umoci', ['init', '--layout', layout]);
-    for (const name of NAMES) {
-      const [image, root] = [['--image', `${layout}:${name}`], path.join(layout, 'root')];
-      fs.cpSync(storeProgram(name), path.join(root, `${name}-prod`));
-      runTool('tar', ['-cf', `${root}.tar`, '-C', root, '.']);
-      runTool('umoci', ['new', ...image]);
-      runTool('umoci', ['raw', 'add-layer', ...image, `${root}.tar`]);
-      runTool('umoci', ['config', ...image, '--config.entrypoint', `/${name}-prod`]);
-      for (const one of [root, `${root}.tar`]) fs.rmSync(one, { recursive: true });
-    }
-  });
+  return storeImages();
 }
 
 /** Serves the layout as docker.io to the hosts that boot afterwards. It needs `runInBox` and `createBridge`. */
@@ -38,8 +26,8 @@ export async function serveStoreImages(layout: string, directory: string): Promi
   fs.writeFileSync(config, stringify({ version: '0.1', storage, http: { addr }, log: { level: 'error' } }));
   const registry = new Program('docker-registry', ['serve', config]);
   await eventually(() => fetch(`http://${addr}/v2/`), PATIENCE_MS, 'the registry listens', 100);
-  for (const name of NAMES) {
-    const target = `docker://${addr}/victoriametrics/${name}:${PROGRAMS[name].version}`;
+  for (const [name, { version }] of Object.entries(PROGRAMS)) {
+    const target = `docker://${addr}/victoriametrics/${name}:${version}`;
     runTool('skopeo', ['copy', '-q', '--dest-tls-verify=false', `oci:${layout}:${name}`, target]);
   }
   runTool('mount', ['-t', 'tmpfs', 'tmpfs', MIRRORS]);

@@ -6,7 +6,7 @@ import { secretsService } from '../../../lib/wire/index.js';
 import { eventually } from '../../support/eventually.js';
 import { PATIENCE_MS, Program } from '../../support/program.js';
 import { tempFolder } from '../../support/temp-folder.js';
-import { storeProgram } from './install.js';
+import { storeProgram } from '../../../chaos/software/history-stores.js';
 
 /** A real VictoriaLogs or VictoriaMetrics on loopback, without credentials. */
 export class TestStore {

@@ -1,7 +1,7 @@
 // A whole Debian server with ufw, Docker and Tepui's package.
 import path from 'node:path';
 import { debianPackage } from '../../../deploy/support/packages.js';
-import { SUPPORT, rootWith } from '../../../deploy/support/tools.js';
+import { HOST_SCRIPT, rootWith } from '../../../../chaos/servers/root.js';
 import { ROOT } from '../../../docs/pages.js';
 import { runTool } from '../../../frameworks/install.js';
 import { addKernel, makeInitrd, type Guest } from '../image.js';
@@ -22,7 +22,7 @@ export function makeServer(directory: string): Guest {
   const base = rootWith(...OF_SERVER, ...OF_TEPUI, ...OF_CHECKS);
   const [layer, disk] = [path.join(directory, 'server'), path.join(directory, 'disk')];
   const install = ['sh', path.join(SCRIPTS, 'install.sh'), debianPackage()];
-  runTool('unshare', ['--net', 'sh', path.join(SUPPORT, 'host.sh'), base, layer, ...install], {
+  runTool('unshare', ['--net', 'sh', HOST_SCRIPT, base, layer, ...install], {
     ...process.env,
     SHARED: `${SCRIPTS} ${path.dirname(debianPackage())}`,
   });

@@ -1,5 +1,5 @@
 #!/bin/sh
-# install.sh PACKAGE: prepares the guest's root, in deploy/support/host.sh.
+# install.sh PACKAGE: prepares the guest's root, in chaos/servers/scripts/host.sh.
 set -eu
 [ "${container:-}" = tepui-test ]
 dpkg --install "$1"

@@ -4,10 +4,9 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { freePort } from '../../chaos/cluster/ports.js';
-import { authority, certificate } from './certificates.js';
-import { debianPackages } from './debian-packages.js';
-import { eventually } from './eventually.js';
+import { selfSignedServer } from '../../lib/pki/index.js';
+import { freePort } from '../cluster/ports.js';
+import { untilSuccess } from '../cluster/wait.js';
 
 export interface PebbleOptions {
   /** For its files. It is created. */
@@ -20,11 +19,6 @@ export interface PebbleOptions {
   readonly lifetimeSeconds?: number;
   /** `ADDRESS:PORT` of a DNS server that it asks in place of its own. */
   readonly dnsServer?: string | undefined;
-}
-
-/** Call it before entering a network namespace that has no way out. */
-export function installPebble(): void {
-  debianPackages('pebble', 'curl');
 }
 
 export class Pebble {
@@ -41,7 +35,7 @@ export class Pebble {
     const local = (offset: number): string => `127.0.0.1:${port + offset}`;
     this.listen = {
       acme: `${address}:${port}`,
-      management: local(1),
+      management: `${address}:${port + 1}`,
       dns: local(2),
       dnsManagement: local(3),
     };
@@ -64,10 +58,9 @@ export class Pebble {
       fs.writeFileSync(path.join(dir, name), content);
       return path.join(dir, name);
     };
-    const ca = authority('pebble-ca');
-    const { cert, key } = certificate('pebble', [address, '127.0.0.1'], ca, 'pebble-ca');
+    const { cert, key } = await selfSignedServer(address, Date.now());
     fs.mkdirSync(dir, { recursive: true });
-    fs.writeFileSync(pebble.caFile, ca.cert);
+    fs.writeFileSync(pebble.caFile, cert);
     const config = {
       listenAddress: acme,
       managementListenAddress: management,
@@ -84,13 +77,12 @@ export class Pebble {
       '-dnsserver',
       dnsServer ?? dns,
     ]);
-    const answers = async (): Promise<boolean> => {
+    const answers = async (): Promise<void> => {
       await pebble.curl('-o', pebble.rootFile, `https://${management}/roots/0`);
       await pebble.curl(pebble.directory);
       await pebble.point('ready.test', '127.0.0.1');
-      return true;
     };
-    await eventually(answers, 120_000, 'Pebble answers', 250).catch(async (error: unknown) => {
+    await untilSuccess('Pebble answers', 120_000, answers).catch(async (error: unknown) => {
       await pebble.stop();
       throw error;
     });

@@ -1,10 +1,16 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
-import type { api } from '../../../lib/wire/index.js';
-import { rclone } from './tools.js';
+import path from 'node:path';
+import type { api } from '../../lib/wire/index.js';
+import { condaPackage } from '../software/cache.js';
 
 export const S3_KEYS = { AWS_ACCESS_KEY_ID: 'test-key', AWS_SECRET_ACCESS_KEY: 'test-secret-of-s3' } as const;
+
+/** Debian's rclone cannot serve S3. */
+export function rclone(): string {
+  return path.join(condaPackage('rclone=1.73.3'), 'rclone');
+}
 
 /** rclone's S3 server. Its buckets are the subdirectories of `directory`. */
 export class S3Server {

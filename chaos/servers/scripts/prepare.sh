@@ -1,5 +1,5 @@
 #!/bin/sh
-# prepare.sh DIRECTORY: adds to a root of deploy/support/host.sh what an agent needs for containers and volumes.
+# prepare.sh DIRECTORY: adds to a root of host.sh what an agent needs for containers and volumes.
 set -eu
 root=$1/root
 

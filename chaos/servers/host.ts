@@ -2,15 +2,15 @@ import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_proces
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { hierarchies } from '../../chaos/hosts/box.js';
-import { BRIDGE_ADDRESS, SUBNET, childOf, ip } from '../../chaos/hosts/host.js';
+import { hierarchies } from '../hosts/box.js';
+import { BRIDGE_ADDRESS, SUBNET, childOf, ip } from '../hosts/host.js';
 import { readControl, writeControl } from '../../lib/agent/platform/cgroup-files.js';
-import { SUPPORT } from '../deploy/support/tools.js';
-import { ROOT } from '../docs/pages.js';
-import { eventually } from '../support/eventually.js';
+import { untilSuccess } from '../cluster/wait.js';
+import { Disk } from './disk.js';
+import { HOST_SCRIPT, SCRIPTS } from './root.js';
 
 export const PATIENCE_MS = 300_000;
-export const SCRIPTS: string = path.join(ROOT, 'test/production');
+export const MEMORY_MB = 4096;
 
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' };
 /** systemd starts once the network is up, and cannot set the clock, load a module or reboot the kernel. */
@@ -23,12 +23,12 @@ export interface Outcome {
   readonly stderr: string;
 }
 
-/** A Debian host with its own root, address and cgroups, and systemd as process 1. Its files outlast a power cut. */
+/** A Debian host with its own disk, memory, address and uptime, and systemd as process 1. */
 export class SystemdHost {
   readonly name: string;
   readonly address: string;
+  readonly disk: Disk;
   private readonly number: number;
-  private readonly dir: string;
   private readonly layers: string;
   private unshare: ChildProcess | null = null;
   private boots = 0;
@@ -37,21 +37,26 @@ export class SystemdHost {
     this.name = `host${number}`;
     this.address = `${SUBNET}.${number}`;
     this.number = number;
-    this.dir = path.join(siteDir, this.name);
+    this.disk = new Disk(path.join(siteDir, this.name));
     this.layers = layers;
   }
 
   /** Resolves when the enabled units have started. */
   async boot(): Promise<void> {
     this.boots++;
+    await this.disk.mount();
+    const uptimeSeconds = process.hrtime()[0];
     const enter = this.createCgroups().map((cgroup) => `echo 0 > ${cgroup}/cgroup.procs`);
     const command = [
       'unshare',
       '--net',
+      '--time',
+      `--monotonic=-${uptimeSeconds}`,
+      `--boottime=-${uptimeSeconds}`,
       'sh',
-      path.join(SUPPORT, 'host.sh'),
+      HOST_SCRIPT,
       this.layers,
-      this.dir,
+      this.disk.mountPoint,
       'sh',
       '-c',
       INIT,
@@ -70,35 +75,40 @@ export class SystemdHost {
     await this.sh(`
       mount --make-rshared /
       ip link set lo up
-      ip link set eth0 address 02:00:00:00:01:0${this.number} up
+      ip link set eth0 address 02:00:00:00:01:${this.number.toString(16).padStart(2, '0')} up
       ip address add ${this.address}/24 dev eth0
       ip route add default via ${BRIDGE_ADDRESS}
       echo nameserver ${BRIDGE_ADDRESS} > /etc/resolv.conf`);
     unshare.stdin.end('\n');
-    await eventually(
+    await untilSuccess(`${this.name} boots`, PATIENCE_MS,
       () => this.sh('systemctl start multi-user.target && systemctl is-active basic.target'),
-      PATIENCE_MS,
     );
   }
 
   /** Resolves when systemd has stopped every unit and exited. The host stays off until `boot`. */
   async shutDown(verb: 'reboot' | 'poweroff' | 'start tepui-reboot'): Promise<void> {
-    const exited = once(this.unshare!, 'exit');
-    await this.attempt(`systemctl ${verb}`);
-    await exited;
+    const exited = once(this.unshare!, 'exit', { signal: AbortSignal.timeout(3 * PATIENCE_MS) });
+    await Promise.all([exited, this.attempt(`systemctl ${verb}`)]);
     this.unshare = null;
     // The kernel removes the link with the namespace, at some time.
     spawnSync('ip', ['link', 'set', this.link, 'nomaster']);
+    await this.disk.unmount();
   }
 
-  /** The cable goes first, so that the other hosts see no connection end. */
+  /** The cable goes first, so that the other hosts see no connection end. The disk loses what was not synced. */
   async pullPlug(): Promise<void> {
     if (this.unshare === null) return;
-    ip(`link set ${this.link} nomaster`);
+    this.setCable('out');
+    this.disk.fail();
     const exited = once(this.unshare, 'exit');
     process.kill(this.pid, 'SIGKILL');
     this.unshare = null;
     await exited;
+    await this.disk.unmount();
+  }
+
+  setCable(state: 'in' | 'out'): void {
+    ip(`link set ${this.link} ${state === 'in' ? 'master hub' : 'nomaster'}`);
   }
 
   /** Runs a script as root, in /root. */
@@ -124,7 +134,7 @@ export class SystemdHost {
   }
 
   write(file: string, content: string): void {
-    writeFileSync(`/proc/${this.pid}/root${file}`, content);
+    writeFileSync(`/proc/${this.pid}/root${file}`, content, { flush: true });
   }
 
   get isOn(): boolean {
@@ -149,6 +159,8 @@ export class SystemdHost {
       }
       for (const controller of readControl(mountPoint, 'cgroup.controllers')?.match(/\w+/g) ?? [])
         writeControl(mountPoint, 'cgroup.subtree_control', `+${controller}`);
+      for (const file of ['memory.limit_in_bytes', 'memory.max'])
+        if (readControl(cgroup, file) !== undefined) writeControl(cgroup, file, `${MEMORY_MB}M`);
       return cgroup;
     });
   }

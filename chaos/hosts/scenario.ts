@@ -1,0 +1,58 @@
+// A scenario with whole hosts runs in namespaces that vanish with it.
+import { spawnSync } from 'node:child_process';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { TepuiError } from '../../lib/base/index.js';
+import { EXIT, processIo, type CliIo } from '../../lib/cli/index.js';
+import type { ChaosFlags } from '../../lib/main/chaos-commands.js';
+import { runner } from '../../lib/offline/runner.js';
+import { canUnshare } from '../cluster/namespaces.js';
+import { runAndReport, type Finished, type Surroundings } from '../run-scenario.js';
+import { CACHE } from '../software/cache.js';
+import { runInBox } from './box.js';
+
+interface BoxedRun<Selection> {
+  readonly name: string;
+  readonly repeat: string;
+  readonly flags: ChaosFlags;
+  readonly selection: Selection;
+}
+
+/** Debian's packages, and how to see that a host has their programs. */
+export type Packages = Readonly<Record<string, () => boolean>>;
+
+export function hasProgram(name: string): boolean {
+  return spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin:/sbin; command -v "$0"', name]).status === 0;
+}
+
+/** Throws USAGE. */
+export function checkHost(scenario: string, packages: Packages): void {
+  if (!canUnshare('mnt')) throw new TepuiError('USAGE', `${scenario} needs Linux, and root with the right to make namespaces`);
+  const missing = Object.entries(packages).flatMap(([name, isInstalled]) => (isInstalled() ? [] : name));
+  if (missing.length > 0)
+    throw new TepuiError('USAGE', `${scenario} needs more programs; on Debian, run \`apt-get install ${missing.join(' ')}\``);
+}
+
+/** `main` calls `continueInBox`. Resolves with the exit code. */
+export async function startInBox<Selection>(main: URL, run: BoxedRun<Selection>, io: CliIo): Promise<number> {
+  const interrupt = new AbortController();
+  const release = io.onInterrupt(() => interrupt.abort());
+  const command = [process.execPath, fileURLToPath(main), JSON.stringify(run)];
+  const variables = { TMPDIR: tmpdir(), XDG_CACHE_HOME: path.dirname(CACHE) };
+  return (await runInBox(command, variables, interrupt.signal).finally(release)) ?? EXIT.endedBadly;
+}
+
+/** It exits this process, and so ends the servers that the run has started. */
+export async function continueInBox<Selection>(run: (selection: Selection, surroundings: Surroundings) => Promise<Finished>): Promise<void> {
+  const { selection, flags, ...about } = JSON.parse(process.argv[2]!) as BoxedRun<Selection>;
+  const io = processIo();
+  // Tasks must be able to read the image's files and enter their sandboxes.
+  process.umask(0o022);
+  process.stdin.once('end', () => process.kill(process.pid, 'SIGTERM'));
+  process.stdin.resume().unref();
+  await runner(io, (code) => (process.exitCode = code))(flags, () =>
+    runAndReport((surroundings) => run(selection, surroundings), about, flags, io),
+  );
+  process.stdout.write('', () => process.exit());
+}

@@ -1,0 +1,33 @@
+import type { History } from '../../history/history.js';
+import type { Attempt } from '../evidence.js';
+import type { Stream } from '../kinds.js';
+
+/** What all clients have tried so far. */
+export class Attempts {
+  readonly all: Attempt[] = [];
+  readonly history: History;
+
+  constructor(history: History) {
+    this.history = history;
+  }
+
+  record(stream: Stream, client: string, fromNs: number, error?: string): void {
+    const attempt: Attempt = { kind: 'attempt', stream, client, fromNs, toNs: this.history.now(), ...(error !== undefined && { error }) };
+    this.all.push(attempt);
+    this.history.add({ type: 'evidence', data: attempt });
+  }
+
+  /** For a client outside the cluster. */
+  async measure(stream: Stream, attempt: () => Promise<void>): Promise<void> {
+    const fromNs = this.history.now();
+    const error = await attempt().then(() => undefined, ({ message }: Error) => message);
+    this.record(stream, 'outside', fromNs, error);
+  }
+
+  /** Throws unless the client's last attempt began within two seconds, and was acknowledged. */
+  assertServed(stream: Stream, client: string): void {
+    const last = this.all.findLast((one) => one.stream === stream && one.client === client);
+    if (last === undefined || last.error !== undefined || last.fromNs < this.history.now() - 2e9)
+      throw new Error(`${stream} does not serve the client ${client}: ${last?.error ?? 'it waits'}`);
+  }
+}

@@ -1,0 +1,65 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { PSQL, clientOn } from '../../postgres/clients.js';
+import { SELECT_ROWS, lostWrites, type Write } from '../../postgres/rows.js';
+import { Writer } from '../../postgres/writer.js';
+import type { Stream } from '../kinds.js';
+import type { Attempts } from './attempts.js';
+
+const PERIOD_MS = 250;
+
+/** A table into which a client on each host writes. */
+export class Table {
+  private readonly stream: Stream;
+  private readonly server: string;
+  private readonly attempts: Attempts;
+  private readonly writers = new Map<string, Writer>();
+  /** The acknowledged writes that are not known to be lost. */
+  private readonly kept = new Set<Write>();
+
+  constructor(stream: Stream, server: string, attempts: Attempts) {
+    this.stream = stream;
+    this.server = server;
+    this.attempts = attempts;
+  }
+
+  async writeFrom(hosts: readonly string[]): Promise<void> {
+    for (const [host, writer] of this.writers) {
+      if (hosts.includes(host)) continue;
+      this.writers.delete(host);
+      await writer.stop();
+    }
+    for (const host of hosts.filter((one) => !this.writers.has(one))) {
+      const onEnd = (write: Write): void => {
+        const isAcknowledged = write.acknowledgedMs !== undefined;
+        if (isAcknowledged) this.kept.add(write);
+        this.attempts.record(this.stream, host, this.toNs(write.sentMs), isAcknowledged ? undefined : 'the insert failed');
+      };
+      const writer = new Writer(host, () => clientOn(host, this.server, PSQL), { periodMs: PERIOD_MS, onEnd });
+      this.writers.set(host, writer);
+      writer.start();
+    }
+  }
+
+  acknowledged(): Write[] {
+    return [...this.kept];
+  }
+
+  /** When each write was acknowledged that is missing, and that no earlier call has returned. */
+  async takeLosses(host: string): Promise<number[]> {
+    const lost = lostWrites(this.acknowledged(), (await this.sql(SELECT_ROWS, host)).split('\n'));
+    for (const write of lost) this.kept.delete(write);
+    return lost.map(({ acknowledgedMs }) => this.toNs(acknowledgedMs!));
+  }
+
+  async sql(statement: string, host: string): Promise<string> {
+    const psql = clientOn(host, this.server, [...PSQL, '-c', statement]);
+    if (psql === null) throw new Error(`no client runs on ${host}`);
+    const options = { env: psql.env, timeout: 30_000, maxBuffer: 2 ** 26 };
+    return (await promisify(execFile)(psql.program, psql.args, options)).stdout.trim();
+  }
+
+  private toNs(performanceMs: number): number {
+    return Math.round(this.attempts.history.now() + (performanceMs - performance.now()) * 1e6);
+  }
+}

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { WEB_SECRET, shopProject, type Version } from '../shop.js';
+import type { Action, Stage } from '../stage.js';
+
+const APPLY = 'tepui apply -f compose.yaml';
+
+async function applyVersion(stage: Stage, change: Partial<Version>): Promise<void> {
+  const { world } = stage;
+  world.version = { ...world.version, ...change };
+  world.terminal.write('compose.yaml', shopProject(world.version));
+  await stage.sh(APPLY);
+}
+
+export const deploy: Action = async (stage) => {
+  const { registry, clients } = stage.world;
+  const release = `release${stage.number}`;
+  await registry.release(release);
+  await applyVersion(stage, { release });
+  await stage.persist(async () => assert.match(await clients.visitor.visit(), new RegExp(`/${release}-`)));
+};
+
+export const badDeploy: Action = async (stage) => {
+  const { terminal, version } = stage.world;
+  terminal.write('compose.yaml', shopProject({ ...version, crashes: true }));
+  await stage.expect(assert.rejects(terminal.sh(APPLY), 'a version that crashes was deployed'));
+  await applyVersion(stage, {});
+};
+
+export const resize: Action = (stage) => applyVersion(stage, { volumeMb: stage.world.version.volumeMb + 100 });
+
+export const newSecret: Action = async (stage) => {
+  const { world } = stage;
+  const value = `key-of-step-${stage.number}`;
+  world.terminal.write('api-key', value);
+  await stage.sh(`tepui secrets set ${WEB_SECRET} --file api-key`);
+  await world.until('all web servers have the new secret', async () => {
+    const hosts = world.cluster.members.filter(({ isOn }) => isOn);
+    const found = await Promise.all(hosts.map((host) => host.attempt('grep -hsz ^API_KEY= /proc/[0-9]*/environ')));
+    assert.equal([...new Set(found.flatMap(({ stdout }) => stdout.split('\0').filter(Boolean)))].join(), `API_KEY=${value}`);
+  });
+};

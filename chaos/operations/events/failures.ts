@@ -1,0 +1,56 @@
+import type { SystemdHost } from '../../servers/host.js';
+import type { Notice } from '../evidence.js';
+import type { Action } from '../stage.js';
+import { addHost, onAllHosts } from './maintenance.js';
+
+/** It takes whatever becomes free, as a runaway log does. */
+const FILL = `set +e; touch /run/filling; mkdir -p /ballast; n=0
+  while [ -e /run/filling ]; do
+    free=$(stat -f -c %a /)
+    [ "$free" = 0 ] || fallocate -l $((free * 4096)) /ballast/$((n += 1))
+    sleep 0.5
+  done
+  rm -r /ballast`;
+
+function naming({ name }: SystemdHost, ...codes: readonly string[]): (notice: Notice) => boolean {
+  return ({ code, summary }) => codes.includes(code) && summary.split(/\W/).includes(name);
+}
+
+export const powerCut: Action = async (stage, host, { seconds }) => {
+  stage.victims.add(host.name);
+  await host.pullPlug();
+  await stage.hold(seconds, naming(host, 'agent-unreachable'));
+  await host.boot();
+};
+
+export const blackout: Action = async (stage) => {
+  await onAllHosts(stage, (host) => host.pullPlug());
+  await onAllHosts(stage, (host) => host.boot());
+};
+
+export const partition: Action = async (stage, host, { seconds }) => {
+  stage.victims.add(host.name);
+  host.setCable('out');
+  await stage.hold(seconds, naming(host, 'agent-unreachable'));
+  host.setCable('in');
+};
+
+/** The host's processes go on until the operator replaces it. */
+export const deadDisk: Action = async (stage, host) => {
+  const { cluster } = stage.world;
+  stage.victims.add(host.name);
+  await cluster.saveLogs(host);
+  host.disk.fail();
+  await stage.hold(undefined, naming(host, 'agent-unreachable', 'agent-fault'));
+  await cluster.scrap(host);
+  await addHost(stage);
+};
+
+export const fullDisk: Action = async (stage, host, { seconds }) => {
+  stage.victims.add(host.name);
+  const filling = host.attempt(FILL);
+  await stage.wait(1);
+  await stage.hold(seconds, naming(host, 'low-disk', 'agent-fault'));
+  await host.sh('rm /run/filling');
+  await filling;
+};

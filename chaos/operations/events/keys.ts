@@ -1,0 +1,29 @@
+import type { Action, Stage } from '../stage.js';
+
+interface Key {
+  readonly id: string;
+  readonly current: boolean;
+  readonly kind: string;
+}
+
+/** The command refuses until every master and agent has the new key. */
+function removeFormerKeys({ world }: Stage, kind: string): Promise<void> {
+  return world.until('the former key is removed', async () => {
+    const { items } = await world.terminal.json<{ items: Key[] }>('tepui keys');
+    for (const { id } of items.filter((key) => key.kind === kind && !key.current)) await world.terminal.sh(`tepui keys remove ${id}`);
+  });
+}
+
+export const rotateSecretsKey: Action = async (stage) => {
+  await stage.sh('tepui keys rotate secrets');
+  await removeFormerKeys(stage, 'secrets');
+};
+
+export const rotateCa: Action = async (stage) => {
+  const { cluster, clients } = stage.world;
+  await stage.sh('tepui keys rotate ca');
+  await stage.sh('tepui context refresh prod');
+  await cluster.reconnect();
+  await clients.reconfigure();
+  await removeFormerKeys(stage, 'ca');
+};

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import type { SystemdHost } from '../../servers/host.js';
+import type { Action, Stage } from '../stage.js';
+
+const COMMIT_FILE = '/opt/tepui/dist/lib/commit.txt';
+
+export async function onAllHosts(stage: Stage, act: (host: SystemdHost) => Promise<void>): Promise<void> {
+  const { members } = stage.world.cluster;
+  for (const { name } of members) stage.victims.add(name);
+  await Promise.all(members.map(act));
+}
+
+export async function addHost(stage: Stage): Promise<void> {
+  const { cluster, clients } = stage.world;
+  const host = cluster.site.addHost();
+  stage.victims.add(host.name);
+  await host.boot();
+  host.write(COMMIT_FILE, await cluster.members[0]!.sh(`cat ${COMMIT_FILE} || :`));
+  const join = /tepui join host .*/.exec(await stage.sh('tepui join-tokens create host'))![0];
+  await cluster.setUp(host, `${join} --master`);
+  await cluster.reconnect();
+  await clients.reconfigure();
+}
+
+export const reboot: Action = async (stage, host, { seconds = 0 }) => {
+  stage.victims.add(host.name);
+  await host.shutDown('reboot');
+  await stage.wait(seconds);
+  await host.boot();
+};
+
+export const rebootAll: Action = (stage) =>
+  onAllHosts(stage, async (host) => {
+    await host.shutDown('reboot');
+    await host.boot();
+  });
+
+/** As the nightly timer does after a new kernel. */
+export const rebootInTurn: Action = (stage) =>
+  onAllHosts(stage, async (host) => {
+    await host.sh('touch /run/reboot-required');
+    await host.shutDown('start tepui-reboot');
+    await host.boot();
+  });
+
+/** The same code under another commit, with the package's own restart. */
+export const upgrade: Action = async (stage) => {
+  const { cluster } = stage.world;
+  const commit = String(stage.number).padStart(8, 'a');
+  const install = `echo ${commit} > ${COMMIT_FILE} && sync ${COMMIT_FILE} && sh /opt/tepui/deploy/packages/restart.sh`;
+  await Promise.all(cluster.members.map((host) => stage.sh(`tepui upgrade-host --run '${install}'`, host)));
+  for (const { release } of (await cluster.operator.status()).members) assert.ok(release.endsWith(commit), `a master still runs ${release}`);
+};
+
+export const drain: Action = async (stage, { name }) => {
+  stage.victims.add(name);
+  await stage.expect(stage.sh(`tepui agents drain ${name}`));
+  await stage.sh(`tepui agents reactivate ${name}`);
+};
+
+export const replaceHost: Action = async (stage, host) => {
+  stage.victims.add(host.name);
+  await addHost(stage);
+  await stage.sh('tepui leave', host);
+  await stage.world.cluster.scrap(host);
+  await stage.world.clients.reconfigure();
+};

@@ -1,0 +1,30 @@
+// Outages of what the cluster uses outside.
+import { run } from '../../software/run.js';
+import { REGISTRY } from '../registry.js';
+import { SITE_NAME } from '../shop.js';
+import type { Action } from '../stage.js';
+
+/** Closes a server's port to the hosts. */
+async function without(address: string, verdict: 'drop' | 'reject with tcp reset', meanwhile: () => Promise<void>): Promise<void> {
+  const port = /:(\d+)/.exec(address)![1]!;
+  await run('nft', `table ip outage${port} { chain input { type filter hook input priority 0; iifname hub tcp dport ${port} ${verdict}; }; }`);
+  await meanwhile().finally(() => run('nft', `delete table ip outage${port}`));
+}
+
+/** A restart must not need the registry. */
+export const registryOutage: Action = (stage, _host, { seconds = 30 }) =>
+  without(REGISTRY, 'drop', async () => {
+    if (stage.step.length === 1) await stage.sh('tepui services restart shop/web');
+    else await stage.wait(seconds);
+  });
+
+export const storageOutage: Action = (stage, _host, { seconds }) =>
+  without(stage.world.storage.location, seconds === undefined ? 'reject with tcp reset' : 'drop', () =>
+    stage.hold(seconds, ({ code }) => code === 'backup-failed' || code === 'archive-failed'),
+  );
+
+export const caOutage: Action = (stage) =>
+  without(stage.world.ca.directory, 'reject with tcp reset', async () => {
+    await stage.sh(`tepui acme renew ${SITE_NAME}`);
+    await stage.hold(undefined, ({ code }) => code === 'acme-not-renewed');
+  });

@@ -1,0 +1,43 @@
+// Restores beside production.
+import assert from 'node:assert/strict';
+import { SELECT_ROWS, lostWrites } from '../../postgres/rows.js';
+import { PROGRAMS_DIR } from '../../postgres/software.js';
+import { stagingProject } from '../shop.js';
+import type { Action } from '../stage.js';
+
+export const restore: Action = async (stage) => {
+  const { world } = stage;
+  const name = `staging${stage.number}`;
+  const before = world.clients.volume.acknowledged();
+  await stage.sh('tepui backups run shop');
+  await stage.sh(`tepui backups restore shop --as ${name} --yes`);
+  world.terminal.write('staging.yaml', stagingProject(name, world.version));
+  await stage.sh('tepui apply -f staging.yaml');
+  const select = `PGPASSWORD=$(cat /run/secrets/password) ${PROGRAMS_DIR}/psql -XAtU postgres -c "${SELECT_ROWS}"`;
+  const rows = await world.until('the restored database answers', () => world.terminal.sh(`tepui exec ${name}/db -- /bin/sh -c '${select}'`));
+  await stage.sh('tepui delete -f staging.yaml --volumes');
+  await stage.sh('tepui backups prune');
+  // What a failover has lost meanwhile is checked as a loss.
+  const present = await world.until('the database answers', () => world.clients.volume.sql(SELECT_ROWS, world.cluster.members.at(-1)!.name));
+  const lost = new Set(lostWrites(before, present.split('\n')));
+  const missing = lostWrites(before, rows.split('\n')).filter((write) => !lost.has(write));
+  assert.ok(missing.length === 0, `the restored volume lacks ${missing.length} rows from before its backup`);
+};
+
+export const recover: Action = async (stage) => {
+  const { world } = stage;
+  const name = `past${stage.number}`;
+  const atMs = await world.until('the archive has a time to recover', async () => {
+    const { archives } = await world.terminal.json<{ archives: { spans: { untilMs: number }[] }[] }>('tepui backups show postgres');
+    return archives[0]!.spans.at(-1)!.untilMs;
+  });
+  await stage.sh(`tepui backups recover postgres --at ${new Date(atMs).toISOString()} --as ${name} --yes`);
+  const rows = new Set((await stage.sh(`tepui catalog run ${name} psql -- postgres -Atc '${SELECT_ROWS}'`)).split('\n'));
+  await stage.sh(`tepui uninstall ${name} --volumes`);
+  const limitMs = atMs - Date.now() + performance.now();
+  const wrong = world.clients.package
+    .acknowledged()
+    // The clocks are compared in whole milliseconds.
+    .filter(({ row, sentMs, acknowledgedMs }) => (rows.has(row) ? sentMs > limitMs + 2 : acknowledgedMs! < limitMs - 2));
+  assert.ok(wrong.length === 0, `the recovered database differs from its moment in ${wrong.length} rows`);
+};

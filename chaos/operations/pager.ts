@@ -1,0 +1,55 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import { json } from 'node:stream/consumers';
+import type { History } from '../history/history.js';
+import { BRIDGE_ADDRESS } from '../hosts/host.js';
+import type { Notice } from './evidence.js';
+
+const PORT = 8099;
+export const PAGER_URL: string = `http://${BRIDGE_ADDRESS}:${PORT}/`;
+
+interface Message {
+  readonly findings: readonly (Pick<Notice, 'id' | 'code' | 'subject' | 'summary'> & { sinceMs: number; endedMs: number | null })[];
+}
+
+/** The webhook that gets the cluster's notifications. */
+export class Pager {
+  readonly notices: Notice[] = [];
+  private readonly history: History;
+  private readonly server: Server = createServer((request, response) => {
+    json(request).then(
+      (message) => {
+        this.record(message as Message);
+        response.end();
+      },
+      () => response.destroy(),
+    );
+  });
+
+  constructor(history: History) {
+    this.history = history;
+  }
+
+  async listen(): Promise<void> {
+    await once(this.server.listen(PORT, BRIDGE_ADDRESS), 'listening');
+  }
+
+  close(): void {
+    this.server.close().closeAllConnections();
+  }
+
+  /** The problems whose end has not been reported. A failover has no end. */
+  open(): Notice[] {
+    const latest = new Map(this.notices.map((notice) => [notice.id, notice]));
+    return [...latest.values()].filter(({ code, endedNs }) => endedNs === null && code !== 'failover');
+  }
+
+  private record({ findings }: Message): void {
+    const toNs = (ms: number): number => this.history.now() + (ms - Date.now()) * 1e6;
+    for (const { id, code, subject, summary, sinceMs, endedMs } of findings) {
+      const notice: Notice = { kind: 'notice', id, code, subject, summary, sinceNs: toNs(sinceMs), endedNs: endedMs && toNs(endedMs) };
+      this.notices.push(notice);
+      this.history.add({ type: 'evidence', data: notice });
+    }
+  }
+}

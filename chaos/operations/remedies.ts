@@ -1,0 +1,32 @@
+// Reads a finding as an operator would.
+import type { api } from '../../lib/wire/index.js';
+
+/** These tell of the past for a time that the manual names, or of the one machine that all hosts share. */
+export const ACCEPTED_CODES: readonly string[] = [
+  'agent-flapping',
+  'archive-gap',
+  'history-dropping',
+  'low-memory',
+  'slow-disk',
+  'slow-peer',
+];
+
+/** The volumes whose data their service has elsewhere too. */
+const REPLICATED = /^(?:postgres|history)\//;
+
+/**
+ * The commands of the finding's first option whose conditions hold, as they are printed. Without one, it is the finding's
+ * next command. `goneHosts` are off for good; all other hosts have been repaired.
+ */
+export function commandsFor({ subject, summary, remedy, command }: api.DoctorFinding, goneHosts: readonly string[]): string[] {
+  const holds = (option: string): boolean => {
+    const host = /\bhost\d+/.exec(`${option} ${summary}`)?.[0] ?? '';
+    if (/for good|is off/.test(option) && !goneHosts.includes(host)) return false;
+    if (/do without/.test(option)) return REPLICATED.test(subject);
+    // No event destroys all of a database's copies.
+    return !/backups restore|join again/.test(option);
+  };
+  const options = remedy.split(/(?<=\.) Or /).filter(holds);
+  const commands = options.map((option) => option.match(/(?<=`)tepui [^`]+/g) ?? []).find(({ length }) => length > 0);
+  return commands ?? (command.startsWith('tepui ') ? [command] : []);
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { checkStep, grownMeasures } from '../checkers/operations.js';
+import { evidenceOf } from '../history/evidence.js';
+import { costOf } from './costs.js';
+import { ACTIONS } from './events/index.js';
+import type { StepRecord } from './evidence.js';
+import { STREAM_NAMES, describeStep, type Step } from './kinds.js';
+import { recover } from './recovery.js';
+import { ACCEPTED_CODES } from './remedies.js';
+import { JOB } from './shop.js';
+import { Stage } from './stage.js';
+import { chooseHosts } from './targets.js';
+import { measureUsage } from './usage.js';
+import type { World } from './world.js';
+
+/** Longer than the retention of sandboxes and of the trash. */
+const CLEAN_UP_MS = 150_000;
+
+/** Resolves with whether the cluster has recovered. */
+export async function runStep(world: World, number: number, events: Step, isLast: boolean, progress: (line: string) => void): Promise<boolean> {
+  const { history, clients, pager } = world;
+  const stage = new Stage(world, number, events);
+  const hosts = await world.until('the targets are found', () => chooseHosts(world, events));
+  const aims = events.flatMap(({ host }, i) => (host === undefined ? [] : `${hosts[i]!.name} (${host})`));
+  const mark = (more: object): number => history.add({ type: 'fault', data: { number, kind: describeStep(events), ...more } });
+  progress(`${number} ${describeStep(events)} ${aims.join(', ')}`);
+  const fromNs = mark({ victims: aims });
+  await Promise.all(events.map((event, i) => stage.expect(stage.wait(event.after ?? 0).then(() => ACTIONS[event.event](stage, hosts[i]!, event)))));
+  mark({ confirmed: 'its commands' });
+  const lostNs = await recoverAndCount(stage, fromNs).catch(({ message }: Error) => void stage.problems.push(message));
+  if (lostNs !== undefined && isLast) await stage.expect(comeToRest(world));
+  world.signal.throwIfAborted();
+  const { victims, problems, remedies } = stage;
+  const step: StepRecord = { kind: 'step', number, events, fromNs, toNs: mark({ over: true }), victims: [...victims], lostNs: lostNs ?? {}, remedies, problems };
+  history.add({ type: 'evidence', data: step });
+  history.flush();
+  const pauses = STREAM_NAMES.map((stream) => `${stream} ${(costOf(step, stream, clients.attempts.all).pauseMs / 1000).toFixed(1)} s`);
+  progress(`${number} took ${Math.round((step.toNs - fromNs) / 1e9)} s; longest pauses: ${pauses.join(', ')}`);
+  for (const violation of checkStep(step, clients.attempts.all, pager.notices)) progress(`FAILED: ${violation}`);
+  return lostNs !== undefined;
+}
+
+export async function recordUsage({ cluster, history }: World): Promise<void> {
+  history.add({ type: 'evidence', data: { kind: 'usage', levels: await measureUsage(cluster) } });
+}
+
+async function recoverAndCount(stage: Stage, fromNs: number): Promise<StepRecord['lostNs']> {
+  const { world } = stage;
+  await recover(world, stage.remedies);
+  const lostNs = await world.clients.takeLosses();
+  const isNotified = (): boolean => world.pager.notices.some(({ code, sinceNs }) => code === 'failover' && sinceNs > fromNs);
+  if (lostNs.volume!.length > 0)
+    await stage.expect(world.until('the loss is notified', () => assert.ok(isNotified(), 'no message names a failover'), 60_000));
+  await stage.expect(world.clients.assertExpiredTokenRefused());
+  await stage.expect(recordUsage(world));
+  return lostNs;
+}
+
+/** Gives retentions and notifications their time. */
+async function comeToRest(world: World): Promise<void> {
+  const first = evidenceOf(world.history.events, 'usage')[0]!.levels;
+  const assertLevel = async (): Promise<void> => assert.equal(grownMeasures(first, await measureUsage(world.cluster)).join(), '');
+  // The checker reports what stays too high.
+  await world.until('nothing is left over', assertLevel, CLEAN_UP_MS).catch(() => undefined);
+  await recordUsage(world);
+  await world.until('the end of each problem is notified', () => {
+    const open = world.pager.open().filter(({ code }) => !ACCEPTED_CODES.includes(code));
+    assert.ok(open.length === 0, open.map(({ summary }) => summary).join('; '));
+  });
+  const firstRun = world.clients.runs().find(({ of }) => of === 'job')!.succeeded.toSorted()[0]!.slice(0, 19);
+  assert.ok((await world.terminal.sh(`tepui logs ${JOB} --since 1d --grep ${firstRun}`)).includes(firstRun), "history has lost the output of the job's first run");
+}

@@ -1,0 +1,132 @@
+import { mkdirSync, readFileSync, writeFileSync, chmodSync } from 'node:fs';
+import path from 'node:path';
+import { shellLine } from '../../lib/base/index.js';
+import { volumesService, type api } from '../../lib/wire/index.js';
+import { untilSuccess } from '../cluster/wait.js';
+import type { History } from '../history/history.js';
+import { BRIDGE_ADDRESS } from '../hosts/host.js';
+import { Pebble } from '../outside/pebble.js';
+import { S3Server, S3_KEYS } from '../outside/s3.js';
+import { CREATE_TABLE } from '../postgres/rows.js';
+import type { Software } from '../postgres/software.js';
+import type { Surroundings } from '../run-scenario.js';
+import { Clients } from './clients/clients.js';
+import { Visitor } from './clients/visitor.js';
+import { Cluster } from './cluster.js';
+import { PAGER_URL, Pager } from './pager.js';
+import { REGISTRY, Registry } from './registry.js';
+import { CLIENT_POLICY, FLOATING_ADDRESS, JOB_SPEC, SITE_NAME, VOLUME, WEB_SECRET, shopProject, type Version } from './shop.js';
+import { Terminal } from './terminal.js';
+
+const PATIENCE_MS = 300_000;
+const CERTIFICATE_SECONDS = 600;
+
+/** The cluster, its application, its clients, and what it uses outside. It needs `runInBox` and `createBridge`. */
+export class World {
+  readonly history: History;
+  readonly signal: AbortSignal;
+  readonly terminal: Terminal;
+  readonly cluster: Cluster;
+  readonly registry: Registry;
+  readonly storage: S3Server;
+  readonly pager: Pager;
+  readonly ca: Pebble;
+  readonly clients: Clients;
+  /** What the operator wants to run. */
+  version: Version = { release: 'web', volumeMb: 500 };
+
+  private constructor({ dir, signal }: Surroundings, history: History, ca: Pebble) {
+    this.history = history;
+    this.signal = signal;
+    this.ca = ca;
+    this.terminal = new Terminal(dir);
+    this.cluster = new Cluster(dir, this.terminal);
+    this.registry = new Registry(path.join(dir, 'registry'));
+    this.storage = new S3Server(path.join(dir, 'storage'), BRIDGE_ADDRESS);
+    this.pager = new Pager(history);
+    this.clients = new Clients(this.cluster, this.terminal, new Visitor(readFileSync(ca.rootFile, 'utf8')), history);
+  }
+
+  static async create(surroundings: Surroundings, history: History): Promise<World> {
+    const dir = path.join(surroundings.dir, 'ca');
+    return new World(surroundings, history, await Pebble.start({ dir, address: BRIDGE_ADDRESS, lifetimeSeconds: CERTIFICATE_SECONDS }));
+  }
+
+  async start(software: Software): Promise<void> {
+    const { cluster, clients } = this;
+    this.terminal.open();
+    await cluster.site.start();
+    await Promise.all([cluster.create(), this.registry.start(software), this.storage.start(), this.pager.listen()]);
+    await this.ca.point(SITE_NAME, FLOATING_ADDRESS);
+    this.writeFiles();
+    await this.deploy();
+    for (const table of [clients.volume, clients.package])
+      await this.until('the database answers', () => table.sql(CREATE_TABLE, 'host1'));
+    await clients.start();
+  }
+
+  async stop(): Promise<void> {
+    await this.clients.stop();
+    this.pager.close();
+    await Promise.all(this.cluster.site.hosts.map((host) => this.cluster.scrap(host)));
+  }
+
+  /** `commands.log` gets each new reason for which it waits. */
+  until<T>(what: string, attempt: () => T | Promise<T>, limitMs: number = PATIENCE_MS): Promise<T> {
+    let reason = '';
+    const noted = async (): Promise<T> => {
+      try {
+        return await attempt();
+      } catch (error) {
+        const { message } = error as Error;
+        if (message !== reason) this.terminal.note(`waiting until ${what}: ${message}`);
+        reason = message;
+        throw error;
+      }
+    };
+    return untilSuccess(what, limitMs, noted, { periodMs: 1000, signal: this.signal });
+  }
+
+  async volume(): Promise<api.NamedVolume> {
+    return (await this.cluster.operator.invoke(volumesService.methods.listNamedVolumes, { name: VOLUME })).volumes[0]!;
+  }
+
+  private writeFiles(): void {
+    const { terminal } = this;
+    terminal.write('compose.yaml', shopProject(this.version));
+    terminal.write('job.yaml', JOB_SPEC);
+    terminal.write('policy.yaml', CLIENT_POLICY);
+    terminal.write('password', 'a password for this run only');
+    terminal.write('s3.env', Object.entries(S3_KEYS).map(([name, value]) => `${name}=${value}\n`).join(''));
+    const ledgers = path.join(this.cluster.site.shared, 'ledgers');
+    mkdirSync(ledgers);
+    for (const file of [`${ledgers}/job`, `${ledgers}/framework`]) {
+      writeFileSync(file, '');
+      chmodSync(file, 0o666);
+    }
+  }
+
+  private async deploy(): Promise<void> {
+    const inTurn = async (...commands: readonly string[]): Promise<void> => {
+      for (const command of commands) await this.terminal.sh(`tepui ${command} --timeout 60s`);
+    };
+    await Promise.all([
+      inTurn('install postgres --set disk=2G --set mem=512M --set archiveKeep=1h'),
+      inTurn(
+        `acme configure --email ops@example.com --agree-tos ${shellLine(this.ca.flags)}`,
+        `install lb --floating-address ${FLOATING_ADDRESS}`,
+        `install history --set images=${REGISTRY}`,
+        `secrets set ${WEB_SECRET} --file password`,
+        'policies apply -f policy.yaml',
+        'zk create /counter',
+        'apply -f job.yaml',
+      ),
+    ]);
+    const retention = '--keep-last 2 --keep-daily 0 --keep-weekly 0 --keep-monthly 0';
+    await inTurn(
+      'apply -f compose.yaml',
+      `backups configure --repository ${this.storage.location} --password @password --env-file s3.env --schedule '*/5 * * * *' ${retention}`,
+      `notifications add pager --webhook ${PAGER_URL} --after 5s`,
+    );
+  }
+}

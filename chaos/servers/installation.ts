@@ -1,0 +1,41 @@
+import fs from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { runTool } from '../software/cache.js';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const PARTS = ['package.json', 'bin', 'catalog', 'deploy', 'protos', 'dist/lib', 'dist/bundle'];
+
+/** Copies this Tepui with its libraries and its Node, whether it is a system package, an npm package or a clone. */
+export function copyInstallation(target: string): void {
+  const copy = (from: string, to: string): void => {
+    fs.mkdirSync(path.dirname(path.join(target, to)), { recursive: true });
+    // A bundle is valid only with the modification times of its sources.
+    runTool('cp', ['-rHT', '--preserve=mode,timestamps', from, path.join(target, to)]);
+  };
+  for (const part of PARTS) if (fs.existsSync(path.join(ROOT, part))) copy(path.join(ROOT, part), part);
+  for (const [directory, name] of findLibraries()) copy(directory, `node_modules/${name}`);
+  copy(process.execPath, 'node');
+}
+
+/** The directory and name of each library that is not nested in another. */
+function findLibraries(): [string, string][] {
+  const found = new Map([[ROOT, '']]);
+  for (const [directory] of found) {
+    const file = path.join(directory, 'package.json');
+    const manifest = JSON.parse(fs.readFileSync(file, 'utf8')) as Record<string, object | undefined>;
+    for (const name of Object.keys({ ...manifest['dependencies'], ...manifest['optionalDependencies'] })) {
+      const library = locate(name, file);
+      if (library !== undefined) found.set(library, name);
+    }
+  }
+  return [...found].filter(([directory, name]) => name !== '' && locate(name, path.join(ROOT, 'package.json')) === directory);
+}
+
+function locate(name: string, importer: string): string | undefined {
+  return createRequire(importer)
+    .resolve.paths(`${name}/package.json`)!
+    .map((parent) => path.join(parent, name))
+    .find((directory) => fs.existsSync(directory));
+}
