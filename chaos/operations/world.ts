@@ -118,7 +118,7 @@ export class World {
         `install history --set images=${REGISTRY}`,
         `secrets set ${WEB_SECRET} --file password`,
         'policies apply -f policy.yaml',
-        'zk create /counter',
+        `zk create /counter --servers ${this.cluster.addresses(2181).join()}`,
         'apply -f job.yaml',
       ),
     ]);

@@ -2,6 +2,7 @@ import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_proces
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { hierarchies } from '../hosts/box.js';
 import { BRIDGE_ADDRESS, SUBNET, childOf, ip } from '../hosts/host.js';
 import { readControl, writeControl } from '../../lib/agent/platform/cgroup-files.js';
@@ -63,10 +64,10 @@ export class SystemdHost {
     ];
     const unshare = spawn('sh', ['-ec', [...enter, 'exec "$@"'].join('\n'), 'sh', ...command], {
       env: { ...ENVIRONMENT, PREPARE: path.join(SCRIPTS, 'prepare.sh') },
-      stdio: ['pipe', 'pipe', 'inherit'],
     });
+    const errors = text(unshare.stderr);
     await once(unshare.stdout, 'readable');
-    if (unshare.stdout.read() === null) throw new Error(`${this.name} did not boot`);
+    if (unshare.stdout.read() === null) throw new Error(`${this.name} did not boot: ${await errors}`);
     this.unshare = unshare;
     ip(
       `link add ${this.link} type veth peer name eth0 netns ${this.pid}`,
