@@ -4,6 +4,7 @@ import { json } from 'node:stream/consumers';
 import type { History } from '../history/history.js';
 import { BRIDGE_ADDRESS } from '../hosts/host.js';
 import type { Notice } from './evidence.js';
+import type { Terminal } from './terminal.js';
 
 const PORT = 8099;
 export const PAGER_URL: string = `http://${BRIDGE_ADDRESS}:${PORT}/`;
@@ -16,6 +17,7 @@ interface Message {
 export class Pager {
   readonly notices: Notice[] = [];
   private readonly history: History;
+  private readonly terminal: Terminal;
   private readonly server: Server = createServer((request, response) => {
     json(request).then(
       (message) => {
@@ -26,7 +28,8 @@ export class Pager {
     );
   });
 
-  constructor(history: History) {
+  constructor(history: History, terminal: Terminal) {
+    this.terminal = terminal;
     this.history = history;
   }
 
@@ -48,6 +51,7 @@ export class Pager {
     const toNs = (ms: number): number => this.history.now() + (ms - Date.now()) * 1e6;
     for (const { id, code, subject, summary, sinceMs, endedMs } of findings) {
       const notice: Notice = { kind: 'notice', id, code, subject, summary, sinceNs: toNs(sinceMs), endedNs: endedMs && toNs(endedMs) };
+      this.terminal.note(`pager: ${endedMs === null ? '' : 'resolved: '}${summary} [${code}]`);
       this.notices.push(notice);
       this.history.add({ type: 'evidence', data: notice });
     }

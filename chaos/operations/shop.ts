@@ -38,7 +38,7 @@ export function shopProject({ release, volumeMb, crashes }: Version): string {
   };
   const client = {
     ...POSTGRES,
-    command: ['/bin/sh', '-c', 'PSQL_CLIENT=$$HOST exec sleep infinity'],
+    command: ['/bin/sh', '-c', 'PSQL_CLIENT=host$${TEPUI_HOST_IP##*.} exec sleep infinity'],
     init: true,
     deploy: { mode: 'global' },
   };
@@ -62,7 +62,7 @@ export function hogProject(name: string, host: string, script: string): string {
 export const JOB_SPEC: string = stringify({
   kind: 'job',
   name: JOB,
-  schedule: '*/10 * * * * *',
+  schedule: '*/15 * * * * *',
   command: `echo $TEPUI_JOB_DUE | tee -a ${LEDGERS}/job`,
 });
 

@@ -18,9 +18,9 @@ const ON_A_HOST: Readonly<Record<Exclude<Measure, 'records'>, string>> = {
   rules: 'with_router nft list ruleset | wc -l',
   'network devices': 'with_router ip -o link | wc -l',
   addresses: `{ with_router ip -o -4 address; with_router ip -o route; find /run/tepui agent -maxdepth 5 -regex '.*/[0-9]+\\.[0-9]+\\.[0-9]+\\.[0-9]+'; } | wc -l`,
-  'MB of images': 'du -xsm agent/images | cut -f1',
-  sandboxes: `find agent/sandboxes -maxdepth 6 -name stdout | wc -l`,
-  'MB of other files': 'du -xscm --exclude=images --exclude=volumes --exclude=copies . /tmp /run | tail -n 1 | cut -f1',
+  'MB of images': 'du -xsm agent/meta/image-cache | cut -f1',
+  sandboxes: 'ls -d agent/tasks/*/* | wc -l',
+  'MB of other files': 'du -xscm --exclude=image-cache --exclude=tasks --exclude=volumes --exclude=copies . /tmp /run | tail -n 1 | cut -f1',
 };
 
 export async function measureUsage(cluster: Cluster): Promise<Levels> {

@@ -43,7 +43,7 @@ export class World {
     this.cluster = new Cluster(dir, this.terminal);
     this.registry = new Registry(path.join(dir, 'registry'));
     this.storage = new S3Server(path.join(dir, 'storage'), BRIDGE_ADDRESS);
-    this.pager = new Pager(history);
+    this.pager = new Pager(history, this.terminal);
     this.clients = new Clients(this.cluster, this.terminal, new Visitor(readFileSync(ca.rootFile, 'utf8')), history);
   }
 
@@ -84,7 +84,7 @@ export class World {
         throw error;
       }
     };
-    return untilSuccess(what, limitMs, noted, { periodMs: 1000, signal: this.signal });
+    return untilSuccess(what, limitMs, noted, { periodMs: 2000, signal: this.signal });
   }
 
   async volume(): Promise<api.NamedVolume> {
@@ -118,15 +118,15 @@ export class World {
         `install history --set images=${REGISTRY}`,
         `secrets set ${WEB_SECRET} --file password`,
         'policies apply -f policy.yaml',
-        `zk create /counter --servers ${this.cluster.addresses(2181).join()}`,
         'apply -f job.yaml',
       ),
     ]);
+    await this.terminal.sh('tepui zk create /counter', this.cluster.members[0]);
     const retention = '--keep-last 2 --keep-daily 0 --keep-weekly 0 --keep-monthly 0';
     await inTurn(
       'apply -f compose.yaml',
       `backups configure --repository ${this.storage.location} --password @password --env-file s3.env --schedule '*/5 * * * *' ${retention}`,
-      `notifications add pager --webhook ${PAGER_URL} --after 5s`,
+      `notifications add pager --webhook ${PAGER_URL} --after 10s`,
     );
   }
 }

@@ -16,7 +16,7 @@ export interface Psql {
 interface WriterOptions {
   readonly periodMs?: number;
   /** Called when a write has been acknowledged or has failed. */
-  readonly onEnd?: (write: Write) => void;
+  readonly onEnd?: (write: Write, error?: string) => void;
 }
 
 /**
@@ -57,7 +57,9 @@ export class Writer {
   }
 
   private async writeUntilError({ program, args, env }: Psql, signal: AbortSignal): Promise<void> {
-    const child = spawn(program, args, { env, signal, stdio: ['pipe', 'pipe', 'ignore'] });
+    const child = spawn(program, args, { env, signal });
+    let error = 'psql has exited';
+    child.stderr.once('data', (data: Buffer) => (error = data.toString().split('\n')[0]!));
     const reader = createInterface({ input: child.stdout });
     const lines = reader[Symbol.asyncIterator]();
     child.on('error', () => reader.close());
@@ -67,7 +69,7 @@ export class Writer {
       this.writes.push(write);
       child.stdin.write(`INSERT INTO written VALUES ('${write.row}');\n`);
       if ((await lines.next()).value === 'INSERT 0 1') write.acknowledgedMs = performance.now();
-      this.options.onEnd?.(write);
+      this.options.onEnd?.(write, write.acknowledgedMs === undefined ? error : undefined);
       if (write.acknowledgedMs === undefined) break;
       await pause(this.options.periodMs ?? PERIOD_MS);
     }

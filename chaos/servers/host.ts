@@ -13,6 +13,8 @@ import { HOST_SCRIPT, SCRIPTS } from './root.js';
 export const PATIENCE_MS = 300_000;
 export const MEMORY_MB = 4096;
 
+/** For both versions of cgroups. A host gets as much of a busy CPU as three threads outside it. */
+const LIMITS = { 'memory.limit_in_bytes': `${MEMORY_MB}M`, 'memory.max': `${MEMORY_MB}M`, 'cpu.shares': '3072' };
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' };
 /** systemd starts once the network is up, and cannot set the clock, load a module or reboot the kernel. */
 const INIT =
@@ -160,8 +162,8 @@ export class SystemdHost {
       }
       for (const controller of readControl(mountPoint, 'cgroup.controllers')?.match(/\w+/g) ?? [])
         writeControl(mountPoint, 'cgroup.subtree_control', `+${controller}`);
-      for (const file of ['memory.limit_in_bytes', 'memory.max'])
-        if (readControl(cgroup, file) !== undefined) writeControl(cgroup, file, `${MEMORY_MB}M`);
+      for (const [file, value] of Object.entries(LIMITS))
+        if (readControl(cgroup, file) !== undefined) writeControl(cgroup, file, value);
       return cgroup;
     });
   }

@@ -1,18 +1,23 @@
 import type { History } from '../../history/history.js';
 import type { Attempt } from '../evidence.js';
 import type { Stream } from '../kinds.js';
+import type { Terminal } from '../terminal.js';
 
 /** What all clients have tried so far. */
 export class Attempts {
   readonly all: Attempt[] = [];
   readonly history: History;
+  private readonly terminal: Terminal;
 
-  constructor(history: History) {
+  constructor(history: History, terminal: Terminal) {
+    this.terminal = terminal;
     this.history = history;
   }
 
   record(stream: Stream, client: string, fromNs: number, error?: string): void {
     const attempt: Attempt = { kind: 'attempt', stream, client, fromNs, toNs: this.history.now(), ...(error !== undefined && { error }) };
+    const tookMs = Math.round((attempt.toNs - fromNs) / 1e6);
+    if (error !== undefined || tookMs > 2000) this.terminal.note(`client: ${stream} from ${client}: ${error ?? 'acknowledged'} after ${tookMs} ms`);
     this.all.push(attempt);
     this.history.add({ type: 'evidence', data: attempt });
   }

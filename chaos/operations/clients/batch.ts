@@ -3,7 +3,7 @@ import { LEDGERS } from '../shop.js';
 import type { Login } from './login.js';
 
 const SIZE = { cpus: 0.01, memMb: 16 };
-const PERIOD_SECONDS = 5;
+const PERIOD_SECONDS = 10;
 
 /** A gRPC framework that launches a short task every few seconds. */
 export class Batch {

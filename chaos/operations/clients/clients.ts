@@ -39,7 +39,7 @@ export class Clients {
     this.cluster = cluster;
     this.terminal = terminal;
     this.visitor = visitor;
-    this.attempts = new Attempts(history);
+    this.attempts = new Attempts(history, terminal);
     this.counter = new Counter(history);
     this.volume = new Table('volume', 'db', this.attempts);
     this.package = new Table('package', 'primary.postgres', this.attempts);
@@ -74,7 +74,7 @@ export class Clients {
     await this.batch.assertWorking();
     const succeeded = (await this.cluster.operator.jobs.history(JOB)).filter(({ state }) => state === 'succeeded');
     for (const { dueMs } of succeeded) this.jobRuns.add(new Date(dueMs).toISOString());
-    assert.ok(succeeded.some(({ dueMs }) => dueMs > Date.now() - 20_000), 'the job has no recent run');
+    assert.ok(succeeded.some(({ dueMs }) => dueMs > Date.now() - 30_000), 'the job has no recent run');
   }
 
   async assertExpiredTokenRefused(): Promise<void> {

@@ -30,10 +30,9 @@ export class Table {
       await writer.stop();
     }
     for (const host of hosts.filter((one) => !this.writers.has(one))) {
-      const onEnd = (write: Write): void => {
-        const isAcknowledged = write.acknowledgedMs !== undefined;
-        if (isAcknowledged) this.kept.add(write);
-        this.attempts.record(this.stream, host, this.toNs(write.sentMs), isAcknowledged ? undefined : 'the insert failed');
+      const onEnd = (write: Write, error?: string): void => {
+        if (error === undefined) this.kept.add(write);
+        this.attempts.record(this.stream, host, this.toNs(write.sentMs), error);
       };
       const writer = new Writer(host, () => clientOn(host, this.server, PSQL), { periodMs: PERIOD_MS, onEnd });
       this.writers.set(host, writer);

@@ -19,11 +19,11 @@ export const deploy: Action = async (stage) => {
   await stage.persist(async () => assert.match(await clients.visitor.visit(), new RegExp(`/${release}-`)));
 };
 
-export const badDeploy: Action = async (stage) => {
+export const badDeploy: Action = async (stage, ...rest) => {
   const { terminal, version } = stage.world;
   terminal.write('compose.yaml', shopProject({ ...version, crashes: true }));
   await stage.expect(assert.rejects(terminal.sh(APPLY), 'a version that crashes was deployed'));
-  await applyVersion(stage, {});
+  await deploy(stage, ...rest);
 };
 
 export const resize: Action = (stage) => applyVersion(stage, { volumeMb: stage.world.version.volumeMb + 100 });

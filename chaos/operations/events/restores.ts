@@ -15,7 +15,7 @@ export const restore: Action = async (stage) => {
   await stage.sh('tepui apply -f staging.yaml');
   const select = `PGPASSWORD=$(cat /run/secrets/password) ${PROGRAMS_DIR}/psql -XAtU postgres -c "${SELECT_ROWS}"`;
   const rows = await world.until('the restored database answers', () => world.terminal.sh(`tepui exec ${name}/db -- /bin/sh -c '${select}'`));
-  await stage.sh('tepui delete -f staging.yaml --volumes');
+  await stage.sh('tepui delete -f staging.yaml --volumes --yes');
   await stage.sh('tepui backups prune');
   // What a failover has lost meanwhile is checked as a loss.
   const present = await world.until('the database answers', () => world.clients.volume.sql(SELECT_ROWS, world.cluster.members.at(-1)!.name));
@@ -33,7 +33,7 @@ export const recover: Action = async (stage) => {
   });
   await stage.sh(`tepui backups recover postgres --at ${new Date(atMs).toISOString()} --as ${name} --yes`);
   const rows = new Set((await stage.sh(`tepui catalog run ${name} psql -- postgres -Atc '${SELECT_ROWS}'`)).split('\n'));
-  await stage.sh(`tepui uninstall ${name} --volumes`);
+  await stage.sh(`tepui uninstall ${name} --volumes --yes`);
   const limitMs = atMs - Date.now() + performance.now();
   const wrong = world.clients.package
     .acknowledged()
