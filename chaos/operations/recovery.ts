@@ -15,10 +15,11 @@ export async function recover(world: World, remedies: string[]): Promise<void> {
   const gone = cluster.site.hosts.filter((host) => !cluster.members.includes(host)).map(({ name }) => name);
   await world.until('the cluster recovers', async () => {
     const findings = (await cluster.findings()).filter(({ code }) => !ACCEPTED_CODES.includes(code));
+    for (const key of dueMs.keys()) if (!findings.some(({ code, subject }) => key === `${code} ${subject}`)) dueMs.delete(key);
     for (const finding of findings) {
       const { code, subject, summary, evidence, remedy } = finding;
       const key = `${code} ${subject}`;
-      const isUrgent = NO_GRACE.includes(code) || gone.some((host) => `${summary} ${remedy}`.split(/\W/).includes(host));
+      const isUrgent = NO_GRACE.includes(code) || gone.some((host) => `${summary} ${remedy} ${finding.command}`.split(/\W/).includes(host));
       if (!dueMs.has(key)) dueMs.set(key, performance.now() + (isUrgent ? 0 : GRACE_MS));
       if (performance.now() < dueMs.get(key)!) continue;
       dueMs.set(key, performance.now() + GRACE_MS);

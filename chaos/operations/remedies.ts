@@ -20,7 +20,7 @@ const REPLICATED = /^(?:postgres|history)\//;
  */
 export function commandsFor({ subject, summary, remedy, command }: api.DoctorFinding, goneHosts: readonly string[]): string[] {
   const holds = (option: string): boolean => {
-    const host = /\bhost\d+/.exec(`${option} ${summary}`)?.[0] ?? '';
+    const host = /\bhost\d+/.exec(`${option} ${summary} ${command}`)?.[0] ?? '';
     if (/for good|is off/.test(option) && !goneHosts.includes(host)) return false;
     if (/do without/.test(option)) return REPLICATED.test(subject);
     // No event destroys all of a database's copies.
@@ -28,5 +28,5 @@ export function commandsFor({ subject, summary, remedy, command }: api.DoctorFin
   };
   const options = remedy.split(/(?<=\.) Or /).filter(holds);
   const commands = options.map((option) => option.match(/(?<=`)tepui [^`]+/g) ?? []).find(({ length }) => length > 0);
-  return commands ?? (command.startsWith('tepui ') ? [command] : []);
+  return commands ?? (options.length > 0 && command.startsWith('tepui ') ? [command] : []);
 }

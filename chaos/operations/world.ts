@@ -111,7 +111,7 @@ export class World {
       for (const command of commands) await this.terminal.sh(`tepui ${command} --timeout 60s`);
     };
     await Promise.all([
-      inTurn('install postgres --set disk=2G --set mem=512M --set archiveKeep=1h'),
+      inTurn('install postgres --set disk=2G --set mem=512M --set archiveKeep=1h --set backupSchedule=@daily'),
       inTurn(
         `acme configure --email ops@example.com --agree-tos ${shellLine(this.ca.flags)}`,
         `install lb --floating-address ${FLOATING_ADDRESS}`,

@@ -67,13 +67,19 @@ export async function runRestic(
     // If restic outlived this process, it would take the closed pipe for the end of a dump, and save it.
     const setpriv = findProgram('setpriv');
     const tether = setpriv === undefined ? [] : [setpriv, '--pdeathsig', 'KILL'];
-    const [program, ...rest] = [...tether, ...(options.wrapper ?? []), restic];
+    const [program, ...rest] = [...tether, ...yielding(args[0]!), ...(options.wrapper ?? []), restic];
     const call = { name: 'restic', env, cleanEnv: true, cwd: options.cwd ?? scratch, timeoutMs: Infinity };
     const tool = startTool(program, [...rest, ...storage.args, ...args], call);
     return await supervise(tool, args[0]!, storage.sshLog, options);
   } finally {
     await fs.promises.rm(scratch, { recursive: true, force: true });
   }
+}
+
+/** At the usual priority, each of restic's threads weighs as much as ten tasks of the default size. A restore keeps that. */
+function yielding(command: string): string[] {
+  const nice = findProgram('nice');
+  return nice !== undefined && ['backup', 'check', 'forget', 'prune'].includes(command) ? [nice, '-n', '10'] : [];
 }
 
 async function supervise(

@@ -2,7 +2,7 @@ import { Framework, hasEnded, taskInfo, timesFitting, type Offer } from '../../.
 import { LEDGERS } from '../shop.js';
 import type { Login } from './login.js';
 
-const SIZE = { cpus: 0.01, memMb: 16 };
+const SIZE = { cpus: 0.1, memMb: 16 };
 const PERIOD_SECONDS = 10;
 
 /** A gRPC framework that launches a short task every few seconds. */
