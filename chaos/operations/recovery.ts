@@ -5,7 +5,7 @@ import type { World } from './world.js';
 /** How long a finding may last before the operator acts on it, and acts again. */
 const GRACE_MS = 45_000;
 /** These need a decision, or wait for minutes until Tepui tries again. */
-const NO_GRACE = ['failover-kept-writes', 'backup-failed', 'drill-failed', 'acme-not-renewed'];
+const NO_GRACE = ['failover-kept-writes', 'drill-failed', 'acme-not-renewed'];
 const SERVICES = ['shop/web', 'shop/db', 'shop/client', 'postgres/server', 'lb/proxy', 'history/store'];
 
 /** Waits until the cluster serves everyone and could lose any host. `remedies` gets the commands that this took. */

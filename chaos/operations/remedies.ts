@@ -11,20 +11,16 @@ export const ACCEPTED_CODES: readonly string[] = [
   'slow-peer',
 ];
 
-/** The volumes whose data their service has elsewhere too. */
-const REPLICATED = /^(?:postgres|history)\//;
-
 /**
  * The commands of the finding's first option whose conditions hold, as they are printed. Without one, it is the finding's
  * next command. `goneHosts` are off for good; all other hosts have been repaired.
  */
-export function commandsFor({ subject, summary, remedy, command }: api.DoctorFinding, goneHosts: readonly string[]): string[] {
+export function commandsFor({ summary, remedy, command }: api.DoctorFinding, goneHosts: readonly string[]): string[] {
   const holds = (option: string): boolean => {
     const host = /\bhost\d+/.exec(`${option} ${summary} ${command}`)?.[0] ?? '';
     if (/for good|is off/.test(option) && !goneHosts.includes(host)) return false;
-    if (/do without/.test(option)) return REPLICATED.test(subject);
     // No event destroys all of a database's copies.
-    return !/backups restore|join again/.test(option);
+    return !/do without|backups restore|join again/.test(option);
   };
   const options = remedy.split(/(?<=\.) Or /).filter(holds);
   const commands = options.map((option) => option.match(/(?<=`)tepui [^`]+/g) ?? []).find(({ length }) => length > 0);

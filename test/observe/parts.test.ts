@@ -137,6 +137,13 @@ describe('the doctor', () => {
     assert.equal(quorumFindings([master(1, 0)], status)[0]!.command, 'tepui join-tokens create host');
   });
 
+  it('advises to remove a dead master whose successor has joined', () => {
+    const commandAmong = (...ids: number[]): string =>
+      quorumFindings(ids.map((n) => master(n, n === 2 ? null : 1)), status)[0]!.command;
+    assert.equal(commandAmong(1, 2, 3), 'tepui members replace m2');
+    assert.equal(commandAmong(1, 2, 3, 4), 'tepui members remove m2');
+  });
+
   it('blames the master that it runs on if all others seem skewed or far', () => {
     const masters = [master(1, 0), master(2, 300, 5000), master(3, 300, 5010)];
     assert.deepEqual(brief([...skewFindings(masters), ...peerFindings(masters, 'm1', 100)]), [

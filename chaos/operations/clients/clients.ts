@@ -15,7 +15,7 @@ import type { Login } from './login.js';
 import { Table } from './table.js';
 import type { Visitor } from './visitor.js';
 
-const PERIOD_MS = 250;
+const PERIOD_MS = 400;
 const TOKEN_MINUTES = 5;
 const RENEWAL_MS = 60_000;
 

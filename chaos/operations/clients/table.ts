@@ -6,7 +6,7 @@ import { Writer } from '../../postgres/writer.js';
 import type { Stream } from '../kinds.js';
 import type { Attempts } from './attempts.js';
 
-const PERIOD_MS = 250;
+const PERIOD_MS = 400;
 
 /** A table into which a client on each host writes. */
 export class Table {

@@ -45,8 +45,10 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
       },
     ];
   }
-  const restart =
-    'Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, this prints the command to run on a new one:';
+  // The new host has joined already, and with an even number of voters the dead one only raises the quorum.
+  const isSurplus = voters > 3 && voters % 2 === 0;
+  const restart = `Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, ${isSurplus ? 'remove it' : 'this prints the command to run on a new one'}:`;
+  const replaceCommand = ({ id }: Surveyed): string => `tepui members ${isSurplus ? 'remove' : 'replace'} ${argument(id)}`;
   if (quorumMargin(masters) <= 0) {
     const summary = 'The loss of one more master would stop the cluster';
     const cure =
@@ -80,10 +82,6 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
     remedy: restart,
     command: replaceCommand(master),
   }));
-}
-
-function replaceCommand({ id }: Surveyed): string {
-  return `tepui members replace ${argument(id)}`;
 }
 
 export function duplicateFindings(masters: readonly Surveyed[]): Finding[] {

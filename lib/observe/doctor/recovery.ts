@@ -16,6 +16,11 @@ interface Source {
   readonly options: Remedy;
 }
 
+const REPLICA_READY: Precondition = {
+  kind: 'cause-removed',
+  advice: 'Check that another instance is ready, from which this one can copy the database without a loss.',
+};
+
 export function isAway(agent: AgentState | null): boolean {
   return agent === null || ['silent', 'lost', 'removed'].includes(agent.state);
 }
@@ -51,7 +56,10 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
     given: [{ kind: 'data-given-up', volume }, ...hostOff(agent)],
     steps: [{ kind: 'replace-volume', volume }],
   };
-  return [...revival, ...newestFirst([...copies, ...backupSources(facts)]), ...(hasData ? [] : [empty])];
+  const sources = newestFirst([...copies, ...backupSources(facts)]);
+  if (facts.hasReplica === true)
+    return [...revival, { ...empty, given: [REPLICA_READY, ...hostOff(agent)] }, ...sources];
+  return [...revival, ...sources, ...(hasData ? [] : [empty])];
 }
 
 /** No failover begins while a restore lasts. */

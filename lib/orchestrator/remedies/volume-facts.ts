@@ -43,6 +43,8 @@ export interface VolumeFacts {
   /** The agent that has returned with their files under a new id. */
   readonly orphanedOn: NamedAgent | null;
   readonly set: SetFacts | null;
+  /** Instances that share an archive hold one database, and another of them is on a working agent. */
+  readonly hasReplica?: boolean;
   /** `isPartial`: a volume that must be restored with `volume` has no backup. */
   readonly backup: { readonly volume: string; readonly ageMs: number; readonly isPartial: boolean } | null;
 }
@@ -95,9 +97,21 @@ export async function readVolumeFacts(parts: VolumeParts, names: readonly string
       operation: operationOn(volume, set),
       orphanedOn: orphan === undefined ? null : { id: orphan.agent_id, name: orphan.agent_name },
       set: set && setFacts(parts, name, volume, set, reportsOn(set)),
+      hasReplica: hasReplica(parts, volume),
       backup: newestBackup(parts, volume),
     };
   });
+}
+
+function hasReplica(parts: VolumeParts, { holder }: Volume): boolean {
+  const world = parts.view.world();
+  return (
+    volumesOf(world, holder).every(({ backup }) => backup !== false && backup?.archive !== undefined) &&
+    volumesUnder(world, holder.name).some(
+      ({ holder: other, place }) =>
+        other.name === holder.name && other.ordinal !== holder.ordinal && place?.id && agentState(parts, place.agentId).state === 'working',
+    )
+  );
 }
 
 function agentState({ view, replica }: VolumeParts, id: string): AgentState {
