@@ -6,6 +6,7 @@ import { MEMORY_MB, type SystemdHost } from '../servers/host.js';
 import { serverRoot } from '../servers/root.js';
 import { ProductionSite } from '../servers/site.js';
 import { REGISTRY } from './registry.js';
+import { HOST_CPUS } from './shop.js';
 import type { Terminal } from './terminal.js';
 
 /** Short lifetimes and small limits stand in for the years. A host cannot tell its own memory from the machine's. */
@@ -17,6 +18,7 @@ const SETTINGS = [
   '--set-agent volumes.trashMs=60s',
   '--set-agent containers.imageCacheMb=300',
   `--set-agent resources.mem=${MEMORY_MB - 1024}`,
+  `--set-agent resources.cpus=${HOST_CPUS}`,
 ].join(' ');
 
 /** Hosts that are set up with the commands of the production guide. */

@@ -20,15 +20,23 @@ export interface Version {
   readonly crashes?: true;
 }
 
+/**
+ * What the web servers and databases reserve, of `HOST_CPUS`. Real hosts have cores beside those that a master and an agent
+ * can keep busy. These hosts may have half a core each, of which a task with the default weight would then get 0.2 %.
+ */
+export const SERVER_CPUS = 6;
+export const HOST_CPUS = 48;
+
+const RESERVED = { resources: { reservations: { cpus: String(SERVER_CPUS) } } };
 const POSTGRES = { image: `${REGISTRY}/shop:postgres`, secrets: ['password'] };
-const DATABASE = { ...POSTGRES, command: ['/start'], stop_signal: 'SIGINT', volumes: [`data:${DATA_DIR}`] };
+const DATABASE = { ...POSTGRES, command: ['/start'], deploy: RESERVED, stop_signal: 'SIGINT', volumes: [`data:${DATA_DIR}`] };
 const SECRETS = { password: { external: true, name: 'packages/postgres/password' } };
 
 export function shopProject({ release, volumeMb, crashes }: Version): string {
   const web = {
     image: `${REGISTRY}/shop:${release}`,
     command: crashes ? [process.execPath, '/missing.js'] : [...SERVER_COMMAND, release],
-    deploy: { replicas: 2 },
+    deploy: { replicas: 2, ...RESERVED },
     'x-tepui': {
       ports: [{ name: 'http', containerPort: 8080, lb: { hosts: [SITE_NAME], acme: true } }],
       health: { path: '/' },

@@ -15,7 +15,7 @@ import { Visitor } from './clients/visitor.js';
 import { Cluster } from './cluster.js';
 import { PAGER_URL, Pager } from './pager.js';
 import { REGISTRY, Registry } from './registry.js';
-import { CLIENT_POLICY, FLOATING_ADDRESS, JOB_SPEC, SITE_NAME, VOLUME, WEB_SECRET, shopProject, type Version } from './shop.js';
+import { CLIENT_POLICY, FLOATING_ADDRESS, JOB_SPEC, SERVER_CPUS, SITE_NAME, VOLUME, WEB_SECRET, shopProject, type Version } from './shop.js';
 import { Terminal } from './terminal.js';
 
 const PATIENCE_MS = 300_000;
@@ -111,7 +111,7 @@ export class World {
       for (const command of commands) await this.terminal.sh(`tepui ${command} --timeout 60s`);
     };
     await Promise.all([
-      inTurn('install postgres --set disk=2G --set mem=512M --set archiveKeep=1h --set backupSchedule=@daily'),
+      inTurn(`install postgres --set cpus=${SERVER_CPUS} --set disk=2G --set mem=512M --set archiveKeep=1h --set backupSchedule=@daily`),
       inTurn(
         `acme configure --email ops@example.com --agree-tos ${shellLine(this.ca.flags)}`,
         `install lb --floating-address ${FLOATING_ADDRESS}`,
