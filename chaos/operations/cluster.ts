@@ -11,7 +11,7 @@ import type { Terminal } from './terminal.js';
 
 /** Short lifetimes and small limits stand in for the years. A host cannot tell its own memory from the machine's. */
 const SETTINGS = [
-  '--set tls.lifetimeMs=5m',
+  '--set tls.lifetimeMs=2m',
   '--set audit.maxChanges=50',
   '--set-agent sandboxes.maxAgeMs=60s',
   '--set-agent sandboxes.minAgeMs=10s',
