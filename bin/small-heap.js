@@ -16,7 +16,7 @@ function favourSize(isOn) {
 /** Call it before the command's code is loaded. */
 function keepHeapSmall() {
   favourSize(true);
-  // With a small heap, collecting the garbage of many log lines costs several times as much as sending them.
+  // With a small heap, collecting the garbage of many log lines or of a volume costs more than sending them.
   let calm;
   subscribe('tepui:bulk-work', () => {
     clearTimeout(calm);

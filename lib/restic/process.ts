@@ -79,7 +79,7 @@ export async function runRestic(
 /** At the usual priority, each of restic's threads weighs as much as ten tasks of the default size. A restore keeps that. */
 function yielding(command: string): string[] {
   const nice = findProgram('nice');
-  return nice !== undefined && ['backup', 'check', 'forget', 'prune'].includes(command) ? [nice, '-n', '10'] : [];
+  return nice !== undefined && !['restore', 'dump'].includes(command) ? [nice, '-n', '10'] : [];
 }
 
 async function supervise(

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
 import type { Logger } from '../../base/index.js';
+import { announceBulkWork } from '../../tools/index.js';
 import { makeRoot } from '../confined/index.js';
 import { Cache, PLAIN_MODE, type CachedFile, type Download } from './cache.js';
 import { fetchError, itemOf, type Item, type Uri } from './item.js';
@@ -162,6 +163,7 @@ class ProcessFetcher implements Fetcher {
         if (part.length === 0) break;
         offset += part.length;
         this.received.set(id, offset);
+        if (kind === 'software') announceBulkWork();
         if (kind === 'software' && offset > limits.maxDownloadMb * MEGABYTE)
           throw new Error(`it is larger than ${limits.maxDownloadMb} MB (fetcher.maxDownloadMb)`);
         hash?.update(part);

@@ -1,4 +1,5 @@
 import { TepuiError } from '../../base/index.js';
+import { announceBulkWork } from '../../tools/index.js';
 import { RELAY_CHUNK_BYTES, VOLUME_PART_BYTES, type api } from '../../wire/index.js';
 import { TreeReader } from '../confined/index.js';
 import { packTar } from './tar.js';
@@ -38,6 +39,7 @@ export class Export {
     if (next === undefined) return { offset };
     if (next.done === true)
       return { offset, done: true, warnings: this.reader.notes.lines(), digest: this.reader.digest };
+    announceBulkWork();
     this.last = next.value;
     this.offset += this.last.length;
     this.next = this.fetch();

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { TepuiError } from '../../base/index.js';
+import { announceBulkWork } from '../../tools/index.js';
 import { syncFileSystem } from '../../tools/index.js';
 import type { api } from '../../wire/index.js';
 import { TreeReader, TreeWriter, removeTree } from '../confined/index.js';
@@ -43,6 +44,7 @@ export class Import {
   }
 
   async write(call: api.VolumeCall, signal: AbortSignal): Promise<Partial<api.TransferReply>> {
+    announceBulkWork();
     if (this.input.writableNeedDrain)
       await once(this.input, 'drain', { signal: AbortSignal.any([signal, this.closed.signal]) }).catch(
         () => {},

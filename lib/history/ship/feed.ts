@@ -1,6 +1,6 @@
-import { channel } from 'node:diagnostics_channel';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock, Logger } from '../../base/index.js';
+import { announceBulkWork } from '../../tools/index.js';
 import type { Store } from '../store.js';
 import { Cursors, type Cursor, type SavedPositions } from './cursors.js';
 import type { Batch, Log } from './log.js';
@@ -10,8 +10,6 @@ const OWNER_BYTES_PER_SECOND = 4 << 20;
 /** A request is built in one turn of the event loop. After a failure it is small, since it will probably fail too. */
 const REQUEST = { bytes: 512 << 10, bytesAfterFailure: 8 << 10, logs: 100 } as const;
 const BURST = { seconds: 2, leastBytes: 8 << 10 } as const;
-/** bin/small-heap.js lets the heap grow meanwhile. */
-const BULK_WORK = channel('tepui:bulk-work');
 const SKIP_EVERY_MS = 10_000;
 /** A line without an end is sent after this long, and again when it has grown. A long one waits longer. */
 const UNFINISHED = { ms: 1500, msPerByte: 1 } as const;
@@ -99,7 +97,7 @@ export class Feed {
   private async send(text: string): Promise<boolean> {
     const { logger, clock } = this.ports;
     if (text === '') return nextTurn(true);
-    if (text.length >= REQUEST.bytes) BULK_WORK.publish(null);
+    if (text.length >= REQUEST.bytes) announceBulkWork();
     try {
       await this.store.insert(text);
       if (this.failure !== undefined)
