@@ -47,8 +47,6 @@ export async function learnMasters(
     await operator.learnMasters({ members: learned.masters.map((grpc) => ({ grpc })) });
     const saved = readContexts(env);
     const names = [...saved.contexts].flatMap(([name, one]) => (isDeepStrictEqual(one, used) ? name : []));
-    if (isDirect && names.length > 0 && !context.json && isOutdated(learned.masters, trust.masters))
-      context.io.err(`tepui: warning: the masters have changed; run \`tepui context refresh ${names[0]}\`\n`);
     if (isDeepStrictEqual(learned, used)) return;
     // Under `sudo -E`, a new file would lock its owner out.
     if (statSync(contextsFile(env)!).uid !== process.geteuid?.()) return;
@@ -97,7 +95,7 @@ async function withJoinedMasters(used: SavedContext, operator: Operator): Promis
 }
 
 function withTrust(used: SavedContext, { ca, masters, servers }: api.ClusterTrust): SavedContext {
-  if (used.learnsMasters !== true)
+  if (used.learnsMasters !== true && !isOutdated(used.masters, masters))
     return { ...used, ca, servers: used.servers.length > 0 ? used.servers : servers };
   return {
     ...used,

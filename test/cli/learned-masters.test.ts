@@ -54,6 +54,19 @@ describe('a context that was saved before the other masters joined', () => {
     assert.deepEqual(await savedAfterCommand(), ADDED);
   });
 
+  it('follows the masters once one that the user chose was replaced', async () => {
+    harness.group.answers.set('getTrust', () => ({
+      ca: ADDED.ca,
+      fingerprint: '',
+      masters: ADDRESSES,
+      servers: [],
+    }));
+    save(ADDED);
+    assert.deepEqual(await savedAfterCommand(), ADDED);
+    save({ ...ADDED, masters: [FIRST, '127.0.0.1:1'] });
+    assert.deepEqual((await savedAfterCommand())!.masters, [...ADDRESSES, '127.0.0.1:1']);
+  });
+
   it('learns the ZooKeeper addresses for `tepui zk`, whose errors advise --context until then', async () => {
     const server = createServer((socket) =>
       socket.on('error', () => {}).once('data', () => socket.destroy()),
