@@ -48,7 +48,8 @@ export function quorumFindings(masters: readonly Surveyed[], status: ReplicaStat
   // The new host has joined already, and with an even number of voters the dead one only raises the quorum.
   const isSurplus = voters > 3 && voters % 2 === 0;
   const restart = `Start it again, or if it runs, check the firewalls between the masters. If its host is gone for good, ${isSurplus ? 'remove it' : 'this prints the command to run on a new one'}:`;
-  const replaceCommand = ({ id }: Surveyed): string => `tepui members ${isSurplus ? 'remove' : 'replace'} ${argument(id)}`;
+  const replaceCommand = ({ id }: Surveyed): string =>
+    `tepui members ${isSurplus ? 'remove' : 'replace'} ${argument(id)}`;
   if (quorumMargin(masters) <= 0) {
     const summary = 'The loss of one more master would stop the cluster';
     const cure =

@@ -57,7 +57,8 @@ export function balancerFindings(services: readonly ServiceView[], outdated: Rea
   return services
     .filter(({ spec }) => outdated.has(`package-${spec.name.split('/')[0]}.api`))
     .filter((one) => readRecord(one)?.origin === 'lb' && !one.spec.env['TEPUI_PROGRAM'])
-    .map(({ spec: { name } }) => ({
+    .map((one) => ({ name: one.spec.name, isOldPackage: keepsCa(one) }))
+    .map(({ name, isOldPackage }) => ({
       code: 'package-stale',
       severity: 'warning',
       subject_kind: 'service',
@@ -66,7 +67,9 @@ export function balancerFindings(services: readonly ServiceView[], outdated: Rea
       summary: `${name} runs another release of Tepui than the cluster`,
       evidence: ['an upgrade of Tepui restarts no load balancer'],
       remedy: 'Run the command, which closes the ports for a few seconds, on one host at a time.',
-      command: `tepui services restart ${argument(name)}`,
+      command: isOldPackage
+        ? `tepui upgrade ${argument(name.split('/')[0]!)}`
+        : `tepui services restart ${argument(name)}`,
     }));
 }
 
