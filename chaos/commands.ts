@@ -35,7 +35,13 @@ export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
 
 function list({ json }: ChaosFlags, io: CliIo): number {
   const scenarios = shippedScenarios().map(readScenario);
-  const names = { faults: FAULT_KINDS, workloads: WORKLOADS, checkers: CHECKERS, cases: CASE_NAMES, events: KIND_NAMES };
+  const names = {
+    faults: FAULT_KINDS,
+    workloads: WORKLOADS,
+    checkers: CHECKERS,
+    cases: CASE_NAMES,
+    events: KIND_NAMES,
+  };
   if (json === true) {
     io.out(`${JSON.stringify({ scenarios, ...names })}\n`);
     return EXIT.done;

@@ -1,8 +1,24 @@
 import { evidenceOf } from '../history/evidence.js';
 import type { HistoryEvent } from '../history/history.js';
 import { costOf, reportedLossMs, type Cost } from '../operations/costs.js';
-import { ALLOWED_GROWTH, type Attempt, type Levels, type Measure, type Notice, type NotifiedFault, type Runs, type StepRecord } from '../operations/evidence.js';
-import { NOISE_SECONDS, STREAM_NAMES, allowedPauseSeconds, describeStep, isPlanned, type Stream } from '../operations/kinds.js';
+import {
+  ALLOWED_GROWTH,
+  type Attempt,
+  type Levels,
+  type Measure,
+  type Notice,
+  type NotifiedFault,
+  type Runs,
+  type StepRecord,
+} from '../operations/evidence.js';
+import {
+  NOISE_SECONDS,
+  STREAM_NAMES,
+  allowedPauseSeconds,
+  describeStep,
+  isPlanned,
+  type Stream,
+} from '../operations/kinds.js';
 
 /** A level that is too high after so many steps in a row is no passing task. */
 const LASTING_SAMPLES = 3;
@@ -20,39 +36,67 @@ export function checkOperations(events: readonly HistoryEvent[]): string[] {
   ];
 }
 
-export function checkStep(step: StepRecord, attempts: readonly Attempt[], notices: readonly Notice[]): string[] {
+export function checkStep(
+  step: StepRecord,
+  attempts: readonly Attempt[],
+  notices: readonly Notice[],
+): string[] {
   const problems = STREAM_NAMES.flatMap((stream) => {
     const cost = costOf(step, stream, attempts);
     const mayLoseMs = stream === 'volume' && !isPlanned(step.events) ? reportedLossMs(step, notices) : 0;
-    return checkCost(cost, allowedPauseSeconds(step.events, stream), mayLoseMs).map((text) => `${stream} ${text}`);
+    return checkCost(cost, allowedPauseSeconds(step.events, stream), mayLoseMs).map(
+      (text) => `${stream} ${text}`,
+    );
   });
-  return [...step.problems, ...problems].map((text) => `step ${step.number} (${describeStep(step.events)}): ${text}`);
+  return [...step.problems, ...problems].map(
+    (text) => `step ${step.number} (${describeStep(step.events)}): ${text}`,
+  );
 }
 
-function checkCost({ pauseMs, errors, lostWrites, lostMs }: Cost, maySeconds: number, mayLoseMs: number): string[] {
+function checkCost(
+  { pauseMs, errors, lostWrites, lostMs }: Cost,
+  maySeconds: number,
+  mayLoseMs: number,
+): string[] {
   const problems: string[] = [];
   const limitMs = 1000 * Math.max(maySeconds, NOISE_SECONDS);
   if (lostWrites > 0 && (mayLoseMs === 0 || lostMs > mayLoseMs))
-    problems.push(`lost ${lostWrites} acknowledged writes of ${lostMs} ms, and may lose ${mayLoseMs === 0 ? 'none' : `the reported ${mayLoseMs} ms`}`);
+    problems.push(
+      `lost ${lostWrites} acknowledged writes of ${lostMs} ms, and may lose ${mayLoseMs === 0 ? 'none' : `the reported ${mayLoseMs} ms`}`,
+    );
   if (pauseMs > limitMs) problems.push(`paused for ${pauseMs} ms, and may for ${limitMs} ms`);
-  if (maySeconds === 0 && errors.length > 0) problems.push(`had ${errors.length} failures, first: ${errors[0]}`);
+  if (maySeconds === 0 && errors.length > 0)
+    problems.push(`had ${errors.length} failures, first: ${errors[0]}`);
   return problems;
 }
 
-function checkResolutions(notices: readonly Notice[], faults: readonly NotifiedFault[], attempts: readonly Attempt[]): string[] {
+function checkResolutions(
+  notices: readonly Notice[],
+  faults: readonly NotifiedFault[],
+  attempts: readonly Attempt[],
+): string[] {
   return notices.flatMap(({ id, code, subject, summary, endedNs }) => {
     if (endedNs === null) return [];
     const stream = code === 'service-degraded' ? DATABASES[subject] : undefined;
     const isFalse =
       faults.some(({ ids, fromNs, toNs }) => ids.includes(id) && endedNs > fromNs && endedNs < toNs) ||
       (stream !== undefined &&
-        !attempts.some((one) => one.stream === stream && one.error === undefined && Math.abs(one.toNs - endedNs) < RESOLVED_WITHIN_NS));
-    return isFalse ? `"${summary}" was reported as resolved at ${Math.round(endedNs / 1e9)} s, while it lasted` : [];
+        !attempts.some(
+          (one) =>
+            one.stream === stream &&
+            one.error === undefined &&
+            Math.abs(one.toNs - endedNs) < RESOLVED_WITHIN_NS,
+        ));
+    return isFalse
+      ? `"${summary}" was reported as resolved at ${Math.round(endedNs / 1e9)} s, while it lasted`
+      : [];
   });
 }
 
 export function grownMeasures(first: Levels, later: Levels): Measure[] {
-  return (Object.keys(ALLOWED_GROWTH) as Measure[]).filter((name) => later[name] > first[name] + ALLOWED_GROWTH[name]);
+  return (Object.keys(ALLOWED_GROWTH) as Measure[]).filter(
+    (name) => later[name] > first[name] + ALLOWED_GROWTH[name],
+  );
 }
 
 /** A reboot clears most leaks, so the last sample alone would miss them. */
@@ -61,7 +105,9 @@ function checkGrowth(samples: readonly Levels[]): string[] {
   const lasting = grown.flatMap((names, i) =>
     names.filter((name) => grown.slice(i, i + LASTING_SAMPLES).every((next) => next.includes(name))),
   );
-  return [...new Set(lasting)].map((name) => `${name} pile up: ${samples.map((levels) => levels[name]).join(', ')}`);
+  return [...new Set(lasting)].map(
+    (name) => `${name} pile up: ${samples.map((levels) => levels[name]).join(', ')}`,
+  );
 }
 
 function checkRuns({ of, started, succeeded }: Runs): string[] {

@@ -42,7 +42,11 @@ export async function runHostLoss(flags: ChaosFlags, io: CliIo): Promise<number>
   prepareReport(flags);
   const software = hasDatabases ? fetchSoftware() : null;
   const repeat = `tepui chaos run host-loss${flags.only === undefined ? '' : ` --only ${cases.join()}`}`;
-  return startInBox(new URL('box-main.js', import.meta.url), { name: 'host-loss', repeat, flags, selection: { cases, software } }, io);
+  return startInBox(
+    new URL('box-main.js', import.meta.url),
+    { name: 'host-loss', repeat, flags, selection: { cases, software } },
+    io,
+  );
 }
 
 function chosenCases({ only }: ChaosFlags): readonly CaseName[] {

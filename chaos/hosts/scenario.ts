@@ -28,10 +28,14 @@ export function hasProgram(name: string): boolean {
 
 /** Throws USAGE. */
 export function checkHost(scenario: string, packages: Packages): void {
-  if (!canUnshare('mnt')) throw new TepuiError('USAGE', `${scenario} needs Linux, and root with the right to make namespaces`);
+  if (!canUnshare('mnt'))
+    throw new TepuiError('USAGE', `${scenario} needs Linux, and root with the right to make namespaces`);
   const missing = Object.entries(packages).flatMap(([name, isInstalled]) => (isInstalled() ? [] : name));
   if (missing.length > 0)
-    throw new TepuiError('USAGE', `${scenario} needs more programs; on Debian, run \`apt-get install ${missing.join(' ')}\``);
+    throw new TepuiError(
+      'USAGE',
+      `${scenario} needs more programs; on Debian, run \`apt-get install ${missing.join(' ')}\``,
+    );
 }
 
 /** `main` calls `continueInBox`. Resolves with the exit code. */
@@ -44,7 +48,9 @@ export async function startInBox<Selection>(main: URL, run: BoxedRun<Selection>,
 }
 
 /** It exits this process, and so ends the servers that the run has started. */
-export async function continueInBox<Selection>(run: (selection: Selection, surroundings: Surroundings) => Promise<Finished>): Promise<void> {
+export async function continueInBox<Selection>(
+  run: (selection: Selection, surroundings: Surroundings) => Promise<Finished>,
+): Promise<void> {
   const { selection, flags, ...about } = JSON.parse(process.argv[2]!) as BoxedRun<Selection>;
   const io = processIo();
   // Tasks must be able to read the image's files and enter their sandboxes.

@@ -51,7 +51,10 @@ export class Cluster {
 
   /** Runs `init --host` or `join host`. */
   async setUp(host: SystemdHost, command: string): Promise<string> {
-    host.write('/etc/containers/registries.conf', `[[registry]]\nlocation = "${REGISTRY}"\ninsecure = true\n`);
+    host.write(
+      '/etc/containers/registries.conf',
+      `[[registry]]\nlocation = "${REGISTRY}"\ninsecure = true\n`,
+    );
     const printed = await this.terminal.sh(`${command} ${SETTINGS}`, host);
     await this.terminal.sh(`tepui firewall --rules nftables --allow ${SUBNET}.0/24 > rules; sh rules`, host);
     this.members = [...new Set([...this.members, host])];
@@ -69,14 +72,20 @@ export class Cluster {
   async saveLogs(host: SystemdHost): Promise<void> {
     if (!host.isOn) return;
     const logs = path.join('/srv/logs', host.name);
-    await host.attempt(`mkdir -p ${logs}; journalctl > ${logs}/journal; cd /var/lib/tepui; cp --parents */log.jsonl* ${logs}`);
+    await host.attempt(
+      `mkdir -p ${logs}; journalctl > ${logs}/journal; cd /var/lib/tepui; cp --parents */log.jsonl* ${logs}`,
+    );
   }
 
   /** After the masters or the CA have changed. */
   async reconnect(): Promise<void> {
     const former = this.ca === '' ? null : this.operator;
     this.ca = await this.terminal.sh('tepui keys ca');
-    this.operator = new Operator({ addresses: this.addresses(5060), tls: { ca: this.ca }, token: this.token });
+    this.operator = new Operator({
+      addresses: this.addresses(5060),
+      tls: { ca: this.ca },
+      token: this.token,
+    });
     former?.close();
   }
 

@@ -45,14 +45,20 @@ export async function runOperationsCommand(flags: ChaosFlags, io: CliIo): Promis
     throw new TepuiError('USAGE', (cause as Error).message, { cause });
   }
   const repeat = shellLine(['tepui', 'chaos', 'run', name, ...choice]);
-  return startInBox(new URL('box-main.js', import.meta.url), { name, repeat, flags, selection: { steps, software: fetchSoftware() } }, io);
+  return startInBox(
+    new URL('box-main.js', import.meta.url),
+    { name, repeat, flags, selection: { steps, software: fetchSoftware() } },
+    io,
+  );
 }
 
 function chooseSteps(flags: ChaosFlags): { steps: Step[]; choice: string[] } {
   for (const flag of ['only', 'workload', 'from', 'against'] as const)
-    if (flags[flag] !== undefined) throw new TepuiError('USAGE', `operations has its own hosts and clients: leave out --${flag}`);
+    if (flags[flag] !== undefined)
+      throw new TepuiError('USAGE', `operations has its own hosts and clients: leave out --${flag}`);
   if (flags.events !== undefined) {
-    if ((flags.seed ?? flags.seconds) !== undefined) throw new TepuiError('USAGE', '--events replaces the drawn plan: leave out --seed and --seconds');
+    if ((flags.seed ?? flags.seconds) !== undefined)
+      throw new TepuiError('USAGE', '--events replaces the drawn plan: leave out --seed and --seconds');
     return { steps: readSteps(flags.events), choice: ['--events', flags.events] };
   }
   const seconds = numberFlag('--seconds', flags.seconds, 1, MAX_SECONDS, UNITS.seconds) ?? OPERATIONS.seconds;
@@ -62,8 +68,14 @@ function chooseSteps(flags: ChaosFlags): { steps: Step[]; choice: string[] } {
 
 async function checkMachine(): Promise<void> {
   if (totalmem() < MIN_MEMORY_GB * 1e9 || !(await kernelHasBtrfs()))
-    throw new TepuiError('USAGE', `operations needs ${MIN_MEMORY_GB} GB of memory and a kernel with btrfs; use another machine`);
+    throw new TepuiError(
+      'USAGE',
+      `operations needs ${MIN_MEMORY_GB} GB of memory and a kernel with btrfs; use another machine`,
+    );
   const { bavail, bsize } = statfsSync(tmpdir());
   if (bavail * bsize < MIN_DISK_GB * 1e9)
-    throw new TepuiError('USAGE', `operations needs ${MIN_DISK_GB} GB in ${tmpdir()}; free some space, or set TMPDIR`);
+    throw new TepuiError(
+      'USAGE',
+      `operations needs ${MIN_DISK_GB} GB in ${tmpdir()}; free some space, or set TMPDIR`,
+    );
 }

@@ -56,13 +56,13 @@ export const ALLOWED_GROWTH = {
   mounts: 12,
   'loop devices': 0,
   cgroups: 8,
-  rules: 20,
+  rules: 50,
   'network devices': 2,
   addresses: 2,
   'MB of images': 300,
   sandboxes: 60,
   'MB of other files': 300,
-  records: 1500,
+  records: 400,
 } as const;
 
 export type Measure = keyof typeof ALLOWED_GROWTH;

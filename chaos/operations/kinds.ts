@@ -19,7 +19,12 @@ export const NOISE_SECONDS = 5;
 
 const HAND_OVER: Pauses = { https: 5, volume: 20, package: 15, zookeeper: 5 };
 const FAILOVER: Pauses = { https: 15, volume: 45, package: 60, zookeeper: 15 };
-export const UNLIMITED: Pauses = { https: Infinity, volume: Infinity, package: Infinity, zookeeper: Infinity };
+export const UNLIMITED: Pauses = {
+  https: Infinity,
+  volume: Infinity,
+  package: Infinity,
+  zookeeper: Infinity,
+};
 
 interface Kind {
   readonly planned: boolean;
@@ -43,17 +48,39 @@ const BY_NAME = {
   recover: { planned: true, seconds: 60, pauses: {} },
   'rotate-secrets-key': { planned: true, seconds: 10, pauses: {} },
   'rotate-ca': { planned: true, seconds: 30, pauses: {}, takes: 'hosts' },
-  upgrade: { planned: true, seconds: 40, pauses: { zookeeper: 5 }, takes: 'hosts' },
+  // The doctor then has the load balancers restarted, which moves the floating address.
+  upgrade: { planned: true, seconds: 60, pauses: { https: 5, zookeeper: 5 }, takes: 'hosts' },
   drain: { planned: true, seconds: 50, pauses: HAND_OVER, takes: 'hosts', aimed: true },
   reboot: { planned: true, seconds: 60, pauses: HAND_OVER, takes: 'one-host', aimed: true, lengths: [0, 20] },
-  'reboot-in-turn': { planned: true, seconds: 150, pauses: HAND_OVER, takes: 'hosts' },
+  'reboot-in-turn': { planned: true, seconds: 200, pauses: HAND_OVER, takes: 'hosts' },
   'reboot-all': { planned: true, seconds: 80, pauses: UNLIMITED, takes: 'hosts' },
-  'replace-host': { planned: true, seconds: 100, pauses: HAND_OVER, takes: 'hosts' },
-  'power-cut': { planned: false, seconds: 70, pauses: FAILOVER, takes: 'one-host', aimed: true, lengths: [0, 12, null, null] },
+  'replace-host': { planned: true, seconds: 140, pauses: HAND_OVER, takes: 'hosts' },
+  'power-cut': {
+    planned: false,
+    seconds: 70,
+    pauses: FAILOVER,
+    takes: 'one-host',
+    aimed: true,
+    lengths: [0, 12, null, null],
+  },
   blackout: { planned: false, seconds: 70, pauses: UNLIMITED, takes: 'hosts' },
-  partition: { planned: false, seconds: 60, pauses: FAILOVER, takes: 'one-host', aimed: true, lengths: [8, 17, null, null] },
+  partition: {
+    planned: false,
+    seconds: 60,
+    pauses: FAILOVER,
+    takes: 'one-host',
+    aimed: true,
+    lengths: [8, 17, null, null],
+  },
   'dead-disk': { planned: false, seconds: 120, pauses: FAILOVER, takes: 'hosts', aimed: true },
-  'full-disk': { planned: false, seconds: 60, pauses: FAILOVER, takes: 'one-host', aimed: true, lengths: [10, null] },
+  'full-disk': {
+    planned: false,
+    seconds: 60,
+    pauses: FAILOVER,
+    takes: 'one-host',
+    aimed: true,
+    lengths: [10, null],
+  },
   'cpu-hog': { planned: false, seconds: 35, pauses: {}, aimed: true, lengths: [25] },
   'memory-hog': { planned: false, seconds: 25, pauses: {}, aimed: true },
   'registry-outage': { planned: false, seconds: 35, pauses: {}, lengths: [30] },
@@ -98,10 +125,15 @@ export function canCoincide(first: KindName, second: KindName): boolean {
 /** Without two of the three hosts, there is no quorum. */
 export function losesQuorum(step: Step): boolean {
   const kinds = step.map(({ event }) => KINDS[event]);
-  return kinds.some(({ pauses }) => pauses === UNLIMITED) || kinds.filter(({ takes }) => takes === 'one-host').length > 1;
+  return (
+    kinds.some(({ pauses }) => pauses === UNLIMITED) ||
+    kinds.filter(({ takes }) => takes === 'one-host').length > 1
+  );
 }
 
 /** Zero if nothing may fail. */
 export function allowedPauseSeconds(step: Step, stream: Stream): number {
-  return losesQuorum(step) ? Infinity : step.reduce((sum, { event }) => sum + (KINDS[event].pauses[stream] ?? 0), 0);
+  return losesQuorum(step)
+    ? Infinity
+    : step.reduce((sum, { event }) => sum + (KINDS[event].pauses[stream] ?? 0), 0);
 }

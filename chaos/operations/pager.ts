@@ -10,7 +10,10 @@ const PORT = 8099;
 export const PAGER_URL: string = `http://${BRIDGE_ADDRESS}:${PORT}/`;
 
 interface Message {
-  readonly findings: readonly (Pick<Notice, 'id' | 'code' | 'subject' | 'summary'> & { sinceMs: number; endedMs: number | null })[];
+  readonly findings: readonly (Pick<Notice, 'id' | 'code' | 'subject' | 'summary'> & {
+    sinceMs: number;
+    endedMs: number | null;
+  })[];
 }
 
 /** The webhook that gets the cluster's notifications. */
@@ -50,7 +53,15 @@ export class Pager {
   private record({ findings }: Message): void {
     const toNs = (ms: number): number => this.history.now() + (ms - Date.now()) * 1e6;
     for (const { id, code, subject, summary, sinceMs, endedMs } of findings) {
-      const notice: Notice = { kind: 'notice', id, code, subject, summary, sinceNs: toNs(sinceMs), endedNs: endedMs && toNs(endedMs) };
+      const notice: Notice = {
+        kind: 'notice',
+        id,
+        code,
+        subject,
+        summary,
+        sinceNs: toNs(sinceMs),
+        endedNs: endedMs && toNs(endedMs),
+      };
       this.terminal.note(`pager: ${endedMs === null ? '' : 'resolved: '}${summary} [${code}]`);
       this.notices.push(notice);
       this.history.add({ type: 'evidence', data: notice });

@@ -3,28 +3,42 @@ import { z } from 'zod';
 import { SeededRandom, below, chance, pick, type Random } from '../../lib/base/index.js';
 import { shuffled } from '../faults/plan.js';
 import { readSettings } from '../settings-file.js';
-import { KINDS, KIND_NAMES, TARGETS, canCoincide, type KindName, type PlannedEvent, type Step } from './kinds.js';
+import {
+  KINDS,
+  KIND_NAMES,
+  TARGETS,
+  canCoincide,
+  type KindName,
+  type PlannedEvent,
+  type Step,
+} from './kinds.js';
 
 const PAIR_CHANCE = 0.5;
 /** So a plan of 20 minutes leaves none of the first three hosts. */
-const SECONDS_PER_NEW_HOST = 400;
+const NEW_HOSTS = { everySeconds: 400, most: 4 };
 /** The hosts' subnet has addresses for a new host in each step. */
-export const MAX_STEPS = 240;
+const MAX_STEPS = 240;
 /** The most common events come twice as often. */
-const DECK: readonly KindName[] = [...KIND_NAMES.filter((name) => name !== 'replace-host'), 'deploy', 'reboot', 'power-cut'];
+const DECK: readonly KindName[] = [
+  ...KIND_NAMES.filter((name) => name !== 'replace-host'),
+  'deploy',
+  'reboot',
+  'power-cut',
+];
 
 /** Steps that take about so long. Every kind of event comes before the deck is shuffled again. */
 export function drawSteps(seed: number, seconds: number): Step[] {
   const random = new SeededRandom(seed);
-  const replacements = Math.floor(seconds / SECONDS_PER_NEW_HOST);
+  const replacements = Math.min(NEW_HOSTS.most, Math.floor(seconds / NEW_HOSTS.everySeconds));
   const steps: Step[] = [];
   let deck: KindName[] = [];
-  for (let left = seconds; left > 0 && steps.length < MAX_STEPS; ) {
+  for (let left = seconds; left > 0 && steps.length < MAX_STEPS;) {
     if (deck.length === 0) deck = shuffled(DECK, random);
     const first = steps.length < replacements ? 'replace-host' : deck.pop()!;
     const step = [drawEvent(first, random)];
     const partner = chance(random, PAIR_CHANCE) ? deck.findIndex((name) => canCoincide(first, name)) : -1;
-    if (partner >= 0) step.push({ ...drawEvent(deck.splice(partner, 1)[0]!, random), after: below(random, 10) });
+    if (partner >= 0)
+      step.push({ ...drawEvent(deck.splice(partner, 1)[0]!, random), after: below(random, 10) });
     steps.push(step);
     left -= Math.max(...step.map(({ event }) => KINDS[event].seconds));
   }
@@ -40,17 +54,30 @@ function drawEvent(event: KindName, random: Random): PlannedEvent {
 const delay = z.number().int().min(0).max(600).optional();
 const eventSchema = z
   .strictObject({ event: z.enum(KIND_NAMES), host: z.enum(TARGETS).optional(), seconds: delay, after: delay })
-  .refine(({ event, host }) => host === undefined || KINDS[event].aimed, 'this event has no host: remove that key')
-  .refine(({ event, seconds }) => seconds === undefined || KINDS[event].lengths, 'this event has no length: remove `seconds`');
+  .refine(
+    ({ event, host }) => host === undefined || KINDS[event].aimed,
+    'this event has no host: remove that key',
+  )
+  .refine(
+    ({ event, seconds }) => seconds === undefined || KINDS[event].lengths,
+    'this event has no length: remove `seconds`',
+  );
 const stepSchema = z
   .array(eventSchema)
   .min(1)
   .max(2)
-  .refine(([a, b]) => b === undefined || canCoincide(a!.event, b.event), 'these events cannot happen at once: give each its own step');
+  .refine(
+    ([a, b]) => b === undefined || canCoincide(a!.event, b.event),
+    'these events cannot happen at once: give each its own step',
+  );
 
 /** Throws USAGE. */
 export function readSteps(file: string): Step[] {
-  return readSettings(file, 'list of events', z.strictObject({ steps: z.array(stepSchema).min(1).max(MAX_STEPS) })).steps;
+  return readSettings(
+    file,
+    'list of events',
+    z.strictObject({ steps: z.array(stepSchema).min(1).max(MAX_STEPS) }),
+  ).steps;
 }
 
 /** One line for each step, so that deleting lines shortens the plan. */

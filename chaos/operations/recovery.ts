@@ -5,7 +5,7 @@ import type { World } from './world.js';
 /** How long a finding may last before the operator acts on it, and acts again. */
 const GRACE_MS = 45_000;
 /** These need a decision, or wait for minutes until Tepui tries again. */
-const NO_GRACE = ['failover-kept-writes', 'drill-failed', 'acme-not-renewed'];
+const NO_GRACE = ['failover-kept-writes', 'package-stale', 'drill-failed', 'acme-not-renewed'];
 const SERVICES = ['shop/web', 'shop/db', 'shop/client', 'postgres/server', 'lb/proxy', 'history/store'];
 
 /** Waits until the cluster serves everyone and could lose any host. `remedies` gets the commands that this took. */
@@ -15,11 +15,14 @@ export async function recover(world: World, remedies: string[]): Promise<void> {
   const gone = cluster.site.hosts.filter((host) => !cluster.members.includes(host)).map(({ name }) => name);
   await world.until('the cluster recovers', async () => {
     const findings = (await cluster.findings()).filter(({ code }) => !ACCEPTED_CODES.includes(code));
-    for (const key of dueMs.keys()) if (!findings.some(({ code, subject }) => key === `${code} ${subject}`)) dueMs.delete(key);
+    for (const key of dueMs.keys())
+      if (!findings.some(({ code, subject }) => key === `${code} ${subject}`)) dueMs.delete(key);
     for (const finding of findings) {
       const { code, subject, summary, evidence, remedy } = finding;
       const key = `${code} ${subject}`;
-      const isUrgent = NO_GRACE.includes(code) || gone.some((host) => `${summary} ${remedy} ${finding.command}`.split(/\W/).includes(host));
+      const isUrgent =
+        NO_GRACE.includes(code) ||
+        gone.some((host) => `${summary} ${remedy} ${finding.command}`.split(/\W/).includes(host));
       if (!dueMs.has(key)) dueMs.set(key, performance.now() + (isUrgent ? 0 : GRACE_MS));
       if (performance.now() < dueMs.get(key)!) continue;
       dueMs.set(key, performance.now() + GRACE_MS);
@@ -40,15 +43,27 @@ async function assertWhole(world: World): Promise<void> {
   const { cluster, clients } = world;
   const hosts = cluster.members.map(({ name }) => name);
   const { members } = await cluster.operator.status();
-  assert.ok(members.length === 3 && members.every(({ voter, healthy }) => voter && healthy), 'three masters do not vote');
+  assert.ok(
+    members.length === 3 && members.every(({ voter, healthy }) => voter && healthy),
+    'three masters do not vote',
+  );
   for (const name of SERVICES) {
     const { state, ready, desired, instances } = await cluster.operator.services.get(name);
-    assert.ok(state === 'healthy' && ready === desired && instances.length === desired, `${name} is ${state}, with ${ready} of ${desired} ready`);
+    assert.ok(
+      state === 'healthy' && ready === desired && instances.length === desired,
+      `${name} is ${state}, with ${ready} of ${desired} ready`,
+    );
   }
   const { copies, automatic } = (await world.volume()).copies!;
-  assert.ok(copies.length === 1 && automatic!.ready_agent_ids.length === 1, 'the volume has no copy that could take over');
+  assert.ok(
+    copies.length === 1 && automatic!.ready_agent_ids.length === 1,
+    'the volume has no copy that could take over',
+  );
   clients.assertServed(hosts);
   const standbys = "SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' ORDER BY 1";
-  assert.ok((await clients.package.sql(standbys, hosts[0]!)) === 'async\nsync', 'the package lacks a standby');
+  assert.ok(
+    (await clients.package.sql(standbys, hosts[0]!)) === 'async\nsync',
+    'the package lacks a standby',
+  );
   await clients.assertTasksRun();
 }

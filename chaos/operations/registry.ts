@@ -23,14 +23,18 @@ export class Registry {
   async start(software: Software): Promise<void> {
     await mkdir(this.dir);
     const storage = { filesystem: { rootdirectory: this.file('data') } };
-    await writeFile(this.file('config.yml'), JSON.stringify({ version: '0.1', storage, http: { addr: REGISTRY } }));
+    await writeFile(
+      this.file('config.yml'),
+      JSON.stringify({ version: '0.1', storage, http: { addr: REGISTRY } }),
+    );
     spawn('docker-registry', ['serve', this.file('config.yml')], { stdio: 'ignore' }).unref();
     await untilSuccess('the registry listens', 60_000, () => fetch(`http://${REGISTRY}/v2/`));
     await run('umoci', 'init', '--layout', this.file('layout'));
     await run('umoci', 'new', '--image', this.file('layout:empty'));
     await this.build('empty', 'web', writeLayer);
     await this.build('empty', 'postgres', (file) => writePostgresLayer(software, file));
-    for (const [name, { version }] of Object.entries(PROGRAMS)) await push(`${storeImages()}:${name}`, `${name}:${version}`);
+    for (const [name, { version }] of Object.entries(PROGRAMS))
+      await push(`${storeImages()}:${name}`, `${name}:${version}`);
   }
 
   /** Gives `web` another top layer, so that the agents' caches fill. */
@@ -55,5 +59,12 @@ export class Registry {
 }
 
 function push(image: string, name: string): Promise<string> {
-  return run('skopeo', 'copy', '--quiet', '--dest-tls-verify=false', `oci:${image}`, `docker://${REGISTRY}/${name}`);
+  return run(
+    'skopeo',
+    'copy',
+    '--quiet',
+    '--dest-tls-verify=false',
+    `oci:${image}`,
+    `docker://${REGISTRY}/${name}`,
+  );
 }

@@ -15,7 +15,10 @@ export const ACCEPTED_CODES: readonly string[] = [
  * The commands of the finding's first option whose conditions hold, as they are printed. Without one, it is the finding's
  * next command. `goneHosts` are off for good; all other hosts have been repaired.
  */
-export function commandsFor({ summary, remedy, command }: api.DoctorFinding, goneHosts: readonly string[]): string[] {
+export function commandsFor(
+  { summary, remedy, command }: Pick<api.DoctorFinding, 'summary' | 'remedy' | 'command'>,
+  goneHosts: readonly string[],
+): string[] {
   const holds = (option: string): boolean => {
     const host = /\bhost\d+/.exec(`${option} ${summary} ${command}`)?.[0] ?? '';
     if (/for good|is off/.test(option) && !goneHosts.includes(host)) return false;
@@ -23,6 +26,8 @@ export function commandsFor({ summary, remedy, command }: api.DoctorFinding, gon
     return !/do without|backups restore|join again/.test(option);
   };
   const options = remedy.split(/(?<=\.) Or /).filter(holds);
-  const commands = options.map((option) => option.match(/(?<=`)tepui [^`]+/g) ?? []).find(({ length }) => length > 0);
+  const commands = options
+    .map((option) => option.match(/(?<=`)tepui [^`]+/g) ?? [])
+    .find(({ length }) => length > 0);
   return commands ?? (options.length > 0 && command.startsWith('tepui ') ? [command] : []);
 }

@@ -18,7 +18,10 @@ export interface Selection {
 }
 
 /** Takes a new cluster through the steps. It needs `runInBox`, and rejects when interrupted. */
-export async function runOperations({ steps, software }: Selection, surroundings: Surroundings): Promise<Finished> {
+export async function runOperations(
+  { steps, software }: Selection,
+  surroundings: Surroundings,
+): Promise<Finished> {
   const { dir } = surroundings;
   createBridge();
   writeFileSync(path.join(dir, 'events.yaml'), formatSteps(steps));
@@ -34,10 +37,15 @@ export async function runOperations({ steps, software }: Selection, surroundings
     await recover(world, []);
     await recordUsage(world);
     const fromNs = history.now();
-    for (const [i, step] of steps.entries()) if (!(await runStep(world, i + 1, step, i === steps.length - 1, progress))) break;
+    for (const [i, step] of steps.entries())
+      if (!(await runStep(world, i + 1, step, i === steps.length - 1, progress))) break;
     for (const data of world.clients.runs()) history.add({ type: 'evidence', data });
     history.add({ type: 'evidence', data: { kind: 'end', fromNs, toNs: history.now(), failures: [] } });
-    await world.terminal.sh('tepui timeline --notable --since 1d > ../timeline.log; tepui logs postgres/server --since 1d --until now > ../postgres.log').catch(() => undefined);
+    await world.terminal
+      .sh(
+        'tepui timeline --notable --since 1d > ../timeline.log; tepui logs postgres/server --since 1d --until now > ../postgres.log',
+      )
+      .catch(() => undefined);
   };
   try {
     await Promise.race([work(), once(surroundings.signal, 'abort')]);
@@ -45,7 +53,8 @@ export async function runOperations({ steps, software }: Selection, surroundings
   } finally {
     await world.stop();
     history.close();
-    for (const name of ['installed', 'registry', 'storage']) rmSync(path.join(dir, name), { recursive: true, force: true, maxRetries: 3 });
+    for (const name of ['installed', 'registry', 'storage'])
+      rmSync(path.join(dir, name), { recursive: true, force: true, maxRetries: 3 });
   }
   return { events: history.events, judgement: checkHistory(history.events, ['operations']), notes: [] };
 }

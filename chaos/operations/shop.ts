@@ -29,7 +29,13 @@ export const HOST_CPUS = 48;
 
 const RESERVED = { resources: { reservations: { cpus: String(SERVER_CPUS) } } };
 const POSTGRES = { image: `${REGISTRY}/shop:postgres`, secrets: ['password'] };
-const DATABASE = { ...POSTGRES, command: ['/start'], deploy: RESERVED, stop_signal: 'SIGINT', volumes: [`data:${DATA_DIR}`] };
+const DATABASE = {
+  ...POSTGRES,
+  command: ['/start'],
+  deploy: RESERVED,
+  stop_signal: 'SIGINT',
+  volumes: [`data:${DATA_DIR}`],
+};
 const SECRETS = { password: { external: true, name: 'packages/postgres/password' } };
 
 export function shopProject({ release, volumeMb, crashes }: Version): string {
@@ -51,7 +57,12 @@ export function shopProject({ release, volumeMb, crashes }: Version): string {
     deploy: { mode: 'global' },
   };
   const data = { 'x-tepui': { size: `${volumeMb}M`, copies: 2, failover: 'automatic' } };
-  return stringify({ name: 'shop', services: { web, client, db: DATABASE }, volumes: { data }, secrets: SECRETS });
+  return stringify({
+    name: 'shop',
+    services: { web, client, db: DATABASE },
+    volumes: { data },
+    secrets: SECRETS,
+  });
 }
 
 /** The database alone, for a restored copy of its volume. */
@@ -63,7 +74,13 @@ export function stagingProject(name: string, { volumeMb }: Version): string {
 /** A Compose service without limits that runs a script for Node. */
 export function hogProject(name: string, host: string, script: string): string {
   const deploy = { placement: { constraints: [`node.hostname == ${host}`] } };
-  const hog = { image: `${REGISTRY}/shop:web`, command: [process.execPath, '-e', script], init: true, restart: 'always', deploy };
+  const hog = {
+    image: `${REGISTRY}/shop:web`,
+    command: [process.execPath, '-e', script],
+    init: true,
+    restart: 'always',
+    deploy,
+  };
   return stringify({ name, services: { hog } });
 }
 

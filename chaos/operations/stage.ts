@@ -36,7 +36,9 @@ export class Stage {
   }
 
   persist<T>(attempt: () => Promise<T>): Promise<T> {
-    const isHindered = this.step.length > 1 && this.step.some(({ event }) => !KINDS[event].planned || KINDS[event].takes?.includes('host'));
+    const isHindered =
+      this.step.length > 1 &&
+      this.step.some(({ event }) => !KINDS[event].planned || KINDS[event].takes?.includes('host'));
     return isHindered ? this.world.until('the command succeeds', attempt) : attempt();
   }
 
@@ -53,14 +55,30 @@ export class Stage {
   async hold(seconds: number | undefined, reportsIt: (notice: Notice) => boolean): Promise<void> {
     if (seconds !== undefined || losesQuorum(this.step)) return this.wait(seconds ?? NO_QUORUM_SECONDS);
     const { world } = this;
-    const reports = (): string[] => world.pager.open().filter(reportsIt).map(({ id }) => id);
-    const spared = (): string[] => world.cluster.members.map(({ name }) => name).filter((name) => !this.victims.has(name));
+    const reports = (): string[] =>
+      world.pager
+        .open()
+        .filter(reportsIt)
+        .map(({ id }) => id);
+    const spared = (): string[] =>
+      world.cluster.members.map(({ name }) => name).filter((name) => !this.victims.has(name));
     // An earlier problem can still be open, so the fault first gets time to show.
     await this.wait(20);
-    await this.expect(world.until('the fault is notified', () => assert.ok(reports().length > 0, 'no message names it'), NOTICE_LIMIT_MS));
+    await this.expect(
+      world.until(
+        'the fault is notified',
+        () => assert.ok(reports().length > 0, 'no message names it'),
+        NOTICE_LIMIT_MS,
+      ),
+    );
     const [ids, fromNs] = [reports(), world.history.now()];
     await this.wait(LINGER_SECONDS);
-    await this.expect(world.until('the other hosts serve', () => world.clients.assertServed(spared()), FAILOVER_LIMIT_MS));
-    world.history.add({ type: 'evidence', data: { kind: 'notified', ids, fromNs, toNs: world.history.now() } });
+    await this.expect(
+      world.until('the other hosts serve', () => world.clients.assertServed(spared()), FAILOVER_LIMIT_MS),
+    );
+    world.history.add({
+      type: 'evidence',
+      data: { kind: 'notified', ids, fromNs, toNs: world.history.now() },
+    });
   }
 }

@@ -17,26 +17,54 @@ import type { World } from './world.js';
 const CLEAN_UP_MS = 150_000;
 
 /** Resolves with whether the cluster has recovered. */
-export async function runStep(world: World, number: number, events: Step, isLast: boolean, progress: (line: string) => void): Promise<boolean> {
+export async function runStep(
+  world: World,
+  number: number,
+  events: Step,
+  isLast: boolean,
+  progress: (line: string) => void,
+): Promise<boolean> {
   const { history, clients, pager } = world;
   const stage = new Stage(world, number, events);
   const hosts = await world.until('the targets are found', () => chooseHosts(world, events));
   const aims = events.flatMap(({ host }, i) => (host === undefined ? [] : `${hosts[i]!.name} (${host})`));
-  const mark = (more: object): number => history.add({ type: 'fault', data: { number, kind: describeStep(events), ...more } });
+  const mark = (more: object): number =>
+    history.add({ type: 'fault', data: { number, kind: describeStep(events), ...more } });
   progress(`${number} ${describeStep(events)} ${aims.join(', ')}`);
   const fromNs = mark({ victims: aims });
-  await Promise.all(events.map((event, i) => stage.expect(stage.wait(event.after ?? 0).then(() => ACTIONS[event.event](stage, hosts[i]!, event)))));
+  await Promise.all(
+    events.map((event, i) =>
+      stage.expect(stage.wait(event.after ?? 0).then(() => ACTIONS[event.event](stage, hosts[i]!, event))),
+    ),
+  );
   mark({ confirmed: 'its commands' });
-  const lostNs = await recoverAndCount(stage, fromNs).catch(({ message }: Error) => void stage.problems.push(message));
+  const lostNs = await recoverAndCount(stage, fromNs).catch(
+    ({ message }: Error) => void stage.problems.push(message),
+  );
   if (lostNs !== undefined && isLast) await stage.expect(comeToRest(world));
   world.signal.throwIfAborted();
   const { victims, problems, remedies } = stage;
-  const step: StepRecord = { kind: 'step', number, events, fromNs, toNs: mark({ over: true }), victims: [...victims], lostNs: lostNs ?? {}, remedies, problems };
+  const step: StepRecord = {
+    kind: 'step',
+    number,
+    events,
+    fromNs,
+    toNs: mark({ over: true }),
+    victims: [...victims],
+    lostNs: lostNs ?? {},
+    remedies,
+    problems,
+  };
   history.add({ type: 'evidence', data: step });
   history.flush();
-  const pauses = STREAM_NAMES.map((stream) => `${stream} ${(costOf(step, stream, clients.attempts.all).pauseMs / 1000).toFixed(1)} s`);
-  progress(`${number} took ${Math.round((step.toNs - fromNs) / 1e9)} s; longest pauses: ${pauses.join(', ')}`);
-  for (const violation of checkStep(step, clients.attempts.all, pager.notices)) progress(`FAILED: ${violation}`);
+  const pauses = STREAM_NAMES.map(
+    (stream) => `${stream} ${(costOf(step, stream, clients.attempts.all).pauseMs / 1000).toFixed(1)} s`,
+  );
+  progress(
+    `${number} took ${Math.round((step.toNs - fromNs) / 1e9)} s; longest pauses: ${pauses.join(', ')}`,
+  );
+  for (const violation of checkStep(step, clients.attempts.all, pager.notices))
+    progress(`FAILED: ${violation}`);
   return lostNs !== undefined;
 }
 
@@ -48,9 +76,16 @@ async function recoverAndCount(stage: Stage, fromNs: number): Promise<StepRecord
   const { world } = stage;
   await recover(world, stage.remedies);
   const lostNs = await world.clients.takeLosses();
-  const isNotified = (): boolean => world.pager.notices.some(({ code, sinceNs }) => code === 'failover' && sinceNs > fromNs);
+  const isNotified = (): boolean =>
+    world.pager.notices.some(({ code, sinceNs }) => code === 'failover' && sinceNs > fromNs);
   if (lostNs.volume!.length > 0)
-    await stage.expect(world.until('the loss is notified', () => assert.ok(isNotified(), 'no message names a failover'), 60_000));
+    await stage.expect(
+      world.until(
+        'the loss is notified',
+        () => assert.ok(isNotified(), 'no message names a failover'),
+        60_000,
+      ),
+    );
   await stage.expect(world.clients.assertExpiredTokenRefused());
   await stage.expect(recordUsage(world));
   return lostNs;
@@ -59,7 +94,8 @@ async function recoverAndCount(stage: Stage, fromNs: number): Promise<StepRecord
 /** Gives retentions and notifications their time. */
 async function comeToRest(world: World): Promise<void> {
   const first = evidenceOf(world.history.events, 'usage')[0]!.levels;
-  const assertLevel = async (): Promise<void> => assert.equal(grownMeasures(first, await measureUsage(world.cluster)).join(), '');
+  const assertLevel = async (): Promise<void> =>
+    assert.equal(grownMeasures(first, await measureUsage(world.cluster)).join(), '');
   // The checker reports what stays too high.
   await world.until('nothing is left over', assertLevel, CLEAN_UP_MS).catch(() => undefined);
   await recordUsage(world);
@@ -67,6 +103,13 @@ async function comeToRest(world: World): Promise<void> {
     const open = world.pager.open().filter(({ code }) => !ACCEPTED_CODES.includes(code));
     assert.ok(open.length === 0, open.map(({ summary }) => summary).join('; '));
   });
-  const firstRun = world.clients.runs().find(({ of }) => of === 'job')!.succeeded.toSorted()[0]!.slice(0, 19);
-  assert.ok((await world.terminal.sh(`tepui logs ${JOB} --since 1d --grep ${firstRun}`)).includes(firstRun), "history has lost the output of the job's first run");
+  const firstRun = world.clients
+    .runs()
+    .find(({ of }) => of === 'job')!
+    .succeeded.toSorted()[0]!
+    .slice(0, 19);
+  assert.ok(
+    (await world.terminal.sh(`tepui logs ${JOB} --since 1d --grep ${firstRun}`)).includes(firstRun),
+    "history has lost the output of the job's first run",
+  );
 }

@@ -12,10 +12,14 @@ const FINDERS: Readonly<Record<Target, (world: World) => Promise<string | null |
   copy: async (world) => (await world.volume()).copies?.copies[0]?.agent_name,
   async primary({ cluster, clients }) {
     const address = await clients.package.sql('SELECT inet_server_addr()', cluster.members[0]!.name);
-    return (await cluster.operator.services.get('postgres/server')).instances.find((one) => one.address === address)?.host;
+    return (await cluster.operator.services.get('postgres/server')).instances.find(
+      (one) => one.address === address,
+    )?.host;
   },
   async address({ cluster }) {
-    const shown = await Promise.all(cluster.members.map((host) => host.sh(`ip address show to ${FLOATING_ADDRESS}`)));
+    const shown = await Promise.all(
+      cluster.members.map((host) => host.sh(`ip address show to ${FLOATING_ADDRESS}`)),
+    );
     return cluster.members[shown.findIndex(Boolean)]?.name;
   },
 };
@@ -31,6 +35,7 @@ export async function chooseHosts(world: World, step: Step): Promise<SystemdHost
     chosen.push(host);
   }
   const usesHost = step.map(({ event }) => KINDS[event].aimed ?? event === 'replace-host');
-  if (chosen[0] === chosen[1] && usesHost.every(Boolean)) chosen[1] = members.find((one) => one !== chosen[0])!;
+  if (chosen[0] === chosen[1] && usesHost.every(Boolean))
+    chosen[1] = members.find((one) => one !== chosen[0])!;
   return chosen;
 }

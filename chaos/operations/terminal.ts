@@ -47,7 +47,11 @@ export class Terminal {
   }
 
   private attempt(script: string): ReturnType<SystemdHost['attempt']> {
-    const env = { HOME: this.home, PATH: `${this.home}:${process.env['PATH']}`, XDG_CACHE_HOME: process.env['XDG_CACHE_HOME'] };
+    const env = {
+      HOME: this.home,
+      PATH: `${this.home}:${process.env['PATH']}`,
+      XDG_CACHE_HOME: process.env['XDG_CACHE_HOME'],
+    };
     return new Promise((resolve) => {
       execFile('sh', ['-ec', script], { env, cwd: this.home, maxBuffer: 2 ** 26 }, (error, stdout, stderr) =>
         resolve({ code: error === null ? 0 : Number(error.code ?? 1), stdout, stderr }),

@@ -20,16 +20,24 @@ const ON_A_HOST: Readonly<Record<Exclude<Measure, 'records'>, string>> = {
   addresses: `{ with_router ip -o -4 address; with_router ip -o route; find /run/tepui agent -maxdepth 5 -regex '.*/[0-9]+\\.[0-9]+\\.[0-9]+\\.[0-9]+'; } | wc -l`,
   'MB of images': 'du -xsm agent/meta/image-cache | cut -f1',
   sandboxes: 'ls -d agent/tasks/*/* | wc -l',
-  'MB of other files': 'du -xscm --exclude=image-cache --exclude=tasks --exclude=volumes --exclude=copies . /tmp /run | tail -n 1 | cut -f1',
+  'MB of other files':
+    'du -xscm --exclude=image-cache --exclude=tasks --exclude=volumes --exclude=copies . /tmp /run | tail -n 1 | cut -f1',
 };
 
 export async function measureUsage(cluster: Cluster): Promise<Levels> {
   const script = [PRELUDE, ...Object.values(ON_A_HOST).map((command) => `echo "$(${command})"`)].join('\n');
   const outputs = await Promise.all(cluster.members.map((host) => host.sh(script)));
-  const sums = Object.keys(ON_A_HOST).map((name, i): [string, number] => [name, outputs.reduce((sum, output) => sum + parseInt(output.split('\n')[i]!, 10), 0)]);
+  const sums = Object.keys(ON_A_HOST).map((name, i): [string, number] => [
+    name,
+    outputs.reduce((sum, output) => sum + parseInt(output.split('\n')[i]!, 10), 0),
+  ]);
   const host = cluster.members[0]!;
-  const metrics = await host.sh(`echo '${cluster.ca}' > ca.pem; curl -fsS --cacert ca.pem --oauth2-bearer ${cluster.token} https://${host.address}:5050/metrics`);
-  sums.push(['records', Number(/^tepui_state_records (\d+)$/m.exec(metrics)?.[1])]);
+  const metrics = await host.sh(
+    `echo '${cluster.ca}' > ca.pem; curl -fsS --cacert ca.pem --oauth2-bearer ${cluster.token} https://${host.address}:5050/metrics`,
+  );
+  // The masters keep more ended tasks than a run has.
+  const ended = await cluster.operator.tasks({ completed: true });
+  sums.push(['records', Number(/^tepui_state_records (\d+)$/m.exec(metrics)?.[1]) - ended.items.length]);
   for (const [name, sum] of sums) if (!(sum > 0)) throw new Error(`cannot count the ${name}`);
   return Object.fromEntries(sums) as Levels;
 }

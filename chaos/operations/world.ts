@@ -15,7 +15,17 @@ import { Visitor } from './clients/visitor.js';
 import { Cluster } from './cluster.js';
 import { PAGER_URL, Pager } from './pager.js';
 import { REGISTRY, Registry } from './registry.js';
-import { CLIENT_POLICY, FLOATING_ADDRESS, JOB_SPEC, SERVER_CPUS, SITE_NAME, VOLUME, WEB_SECRET, shopProject, type Version } from './shop.js';
+import {
+  CLIENT_POLICY,
+  FLOATING_ADDRESS,
+  JOB_SPEC,
+  SERVER_CPUS,
+  SITE_NAME,
+  VOLUME,
+  WEB_SECRET,
+  shopProject,
+  type Version,
+} from './shop.js';
 import { Terminal } from './terminal.js';
 
 const PATIENCE_MS = 300_000;
@@ -44,19 +54,33 @@ export class World {
     this.registry = new Registry(path.join(dir, 'registry'));
     this.storage = new S3Server(path.join(dir, 'storage'), BRIDGE_ADDRESS);
     this.pager = new Pager(history, this.terminal);
-    this.clients = new Clients(this.cluster, this.terminal, new Visitor(readFileSync(ca.rootFile, 'utf8')), history);
+    this.clients = new Clients(
+      this.cluster,
+      this.terminal,
+      new Visitor(readFileSync(ca.rootFile, 'utf8')),
+      history,
+    );
   }
 
   static async create(surroundings: Surroundings, history: History): Promise<World> {
     const dir = path.join(surroundings.dir, 'ca');
-    return new World(surroundings, history, await Pebble.start({ dir, address: BRIDGE_ADDRESS, lifetimeSeconds: CERTIFICATE_SECONDS }));
+    return new World(
+      surroundings,
+      history,
+      await Pebble.start({ dir, address: BRIDGE_ADDRESS, lifetimeSeconds: CERTIFICATE_SECONDS }),
+    );
   }
 
   async start(software: Software): Promise<void> {
     const { cluster, clients } = this;
     this.terminal.open();
     await cluster.site.start();
-    await Promise.all([cluster.create(), this.registry.start(software), this.storage.start(), this.pager.listen()]);
+    await Promise.all([
+      cluster.create(),
+      this.registry.start(software),
+      this.storage.start(),
+      this.pager.listen(),
+    ]);
     await this.ca.point(SITE_NAME, FLOATING_ADDRESS);
     this.writeFiles();
     await this.deploy();
@@ -88,7 +112,8 @@ export class World {
   }
 
   async volume(): Promise<api.NamedVolume> {
-    return (await this.cluster.operator.invoke(volumesService.methods.listNamedVolumes, { name: VOLUME })).volumes[0]!;
+    return (await this.cluster.operator.invoke(volumesService.methods.listNamedVolumes, { name: VOLUME }))
+      .volumes[0]!;
   }
 
   private writeFiles(): void {
@@ -97,7 +122,12 @@ export class World {
     terminal.write('job.yaml', JOB_SPEC);
     terminal.write('policy.yaml', CLIENT_POLICY);
     terminal.write('password', 'a password for this run only');
-    terminal.write('s3.env', Object.entries(S3_KEYS).map(([name, value]) => `${name}=${value}\n`).join(''));
+    terminal.write(
+      's3.env',
+      Object.entries(S3_KEYS)
+        .map(([name, value]) => `${name}=${value}\n`)
+        .join(''),
+    );
     const ledgers = path.join(this.cluster.site.shared, 'ledgers');
     mkdirSync(ledgers);
     for (const file of [`${ledgers}/job`, `${ledgers}/framework`]) {
@@ -108,10 +138,12 @@ export class World {
 
   private async deploy(): Promise<void> {
     const inTurn = async (...commands: readonly string[]): Promise<void> => {
-      for (const command of commands) await this.terminal.sh(`tepui ${command} --timeout 60s`);
+      for (const command of commands) await this.terminal.sh(`tepui ${command} --timeout 30s`);
     };
     await Promise.all([
-      inTurn(`install postgres --set cpus=${SERVER_CPUS} --set disk=2G --set mem=512M --set archiveKeep=1h --set backupSchedule=@daily`),
+      inTurn(
+        `install postgres --set cpus=${SERVER_CPUS} --set disk=2G --set mem=512M --set archiveKeep=1h --set backupSchedule=@daily`,
+      ),
       inTurn(
         `acme configure --email ops@example.com --agree-tos ${shellLine(this.ca.flags)}`,
         `install lb --floating-address ${FLOATING_ADDRESS}`,

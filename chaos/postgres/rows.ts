@@ -16,7 +16,11 @@ export function lostWrites(writes: readonly Write[], rows: readonly string[]): W
 }
 
 /** The longest part of the period in which one writer got no acknowledgement. */
-export function longestPauseMs(writes: readonly Pick<Write, 'acknowledgedMs'>[], fromMs: number, toMs: number): number {
+export function longestPauseMs(
+  writes: readonly Pick<Write, 'acknowledgedMs'>[],
+  fromMs: number,
+  toMs: number,
+): number {
   const within = writes.flatMap((one) => one.acknowledgedMs ?? []).filter((ms) => ms > fromMs && ms < toMs);
   return [...within, toMs].reduce((longest, ms, i) => Math.max(longest, ms - (within[i - 1] ?? fromMs)), 0);
 }

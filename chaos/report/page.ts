@@ -169,4 +169,3 @@ function outages(report: Report): Markup | '' {
   return markup`<h2>Outages</h2><p>Each time of a second or more without an acknowledged write.</p>
 ${table(['At', 'Length', 'Faults', 'Processes'], rows)}`;
 }
-

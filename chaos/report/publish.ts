@@ -69,7 +69,8 @@ function summaryOf(report: Report): string[] {
         `  ${name} of ${from}: the ${database} paused for ${seconds(pauseMs)}, and lost ${lostRows === 0 ? 'nothing' : `${seconds(lostMs)} of writes`}`,
     ),
     ...(report.events?.steps ?? []).map(
-      (step) => `  ${step.number} ${describeStep(step.events)}: paused for at most ${seconds(Math.max(...Object.values(step.pausesMs)))}, and lost ${describeLoss(step)}`,
+      (step) =>
+        `  ${step.number} ${describeStep(step.events)}: paused for at most ${seconds(Math.max(...Object.values(step.pausesMs)))}, and lost ${describeLoss(step)}`,
     ),
     ...(gaps.length === 0 ? [] : [`Longest unavailability: ${gaps.join(', ')}`]),
     ...longest.map(
@@ -78,6 +79,11 @@ function summaryOf(report: Report): string[] {
     ),
     ...(host === null ? [] : [host]),
     `Repeat: ${repeat}`,
-    ...(report.events === null || verdict === 'passed' ? [] : ['To narrow it down, save these lines, delete some, and run them with --events FILE:', eventsFile(report.events).trimEnd()]),
+    ...(report.events === null || verdict === 'passed'
+      ? []
+      : [
+          'To narrow it down, save these lines, delete some, and run them with --events FILE:',
+          eventsFile(report.events).trimEnd(),
+        ]),
   ];
 }

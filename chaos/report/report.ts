@@ -124,7 +124,7 @@ export function reportOf(
     host: host === undefined ? null : { cores: host.cores, ...starvation(shareOf(fromNs, toNs)) },
     counterExample: counterExampleOf(events, violations),
     application: applicationReport(events, fromNs, toNs),
- events: stepsReport(events, fromNs, toNs),
+    events: stepsReport(events, fromNs, toNs),
   };
 }
 

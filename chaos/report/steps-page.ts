@@ -8,7 +8,9 @@ import type { Report } from './report.js';
 import type { StepReport, StepsReport } from './steps.js';
 
 export function describeLoss({ lostWrites, lostMs, reportedLossMs }: StepReport): string {
-  return lostWrites === 0 ? 'nothing' : `${lostWrites} writes of ${seconds(lostMs)} (reported: ${seconds(reportedLossMs)})`;
+  return lostWrites === 0
+    ? 'nothing'
+    : `${lostWrites} writes of ${seconds(lostMs)} (reported: ${seconds(reportedLossMs)})`;
 }
 
 /** The steps that ran, as a file for `--events`. */
@@ -18,7 +20,9 @@ export function eventsFile({ steps }: StepsReport): string {
 
 export function stepsSections(report: Report, run: StepsReport): Markup {
   const { streams, steps, usage, accepted } = run;
-  const charts = streams.map((stream) => markup`<p><b>${stream.name}</b>: ${stream.description}.</p>${requestsChart(report, stream)}`);
+  const charts = streams.map(
+    (stream) => markup`<p><b>${stream.name}</b>: ${stream.description}.</p>${requestsChart(report, stream)}`,
+  );
   const rows = steps.map((step) => [
     `${step.number} ${describeStep(step.events)}`,
     step.victims.join(', '),
@@ -33,7 +37,10 @@ export function stepsSections(report: Report, run: StepsReport): Markup {
 <b class="second">slower</b> and <b class="violated">failed</b>. A dark band is a step's events; a light one lasts until the cluster has recovered.</p>${charts}
 <h2>Pauses and losses</h2><p>A pause is the longest wait of a client whose own host was left alone.</p>
 ${table(['Step', 'Hosts', ...STREAM_NAMES, 'Lost'], rows)}
-${list("Commands from the doctor's findings", steps.flatMap(({ number, remedies }) => remedies.map((command) => `Step ${number}: ${command}`)))}
+${list(
+  "Commands from the doctor's findings",
+  steps.flatMap(({ number, remedies }) => remedies.map((command) => `Step ${number}: ${command}`)),
+)}
 ${list('Findings that a recovery did not wait for', accepted)}
 <h2>Resources</h2><p>Sums over the hosts, between the steps. A value may exceed its limit after two steps in a row, but not at the end.</p>
 ${table(['Resource', 'First', 'Highest', 'Last', 'Limit'], levels)}

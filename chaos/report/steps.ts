@@ -22,7 +22,11 @@ export interface StepsReport extends Counts {
   readonly accepted: readonly string[];
 }
 
-export function stepsReport(events: readonly HistoryEvent[], fromNs: number, toNs: number): StepsReport | null {
+export function stepsReport(
+  events: readonly HistoryEvent[],
+  fromNs: number,
+  toNs: number,
+): StepsReport | null {
   const [attempts, notices] = [evidenceOf(events, 'attempt'), evidenceOf(events, 'notice')];
   const steps = evidenceOf(events, 'step').map((step): StepReport => {
     const costs = STREAM_NAMES.map((stream) => costOf(step, stream, attempts));
@@ -31,7 +35,10 @@ export function stepsReport(events: readonly HistoryEvent[], fromNs: number, toN
       events: step.events,
       victims: step.victims,
       remedies: step.remedies,
-      pausesMs: Object.fromEntries(STREAM_NAMES.map((stream, i) => [stream, costs[i]!.pauseMs])) as Record<Stream, number>,
+      pausesMs: Object.fromEntries(STREAM_NAMES.map((stream, i) => [stream, costs[i]!.pauseMs])) as Record<
+        Stream,
+        number
+      >,
       lostWrites: costs.reduce((sum, { lostWrites }) => sum + lostWrites, 0),
       lostMs: Math.max(...costs.map(({ lostMs }) => lostMs)),
       reportedLossMs: reportedLossMs(step, notices),
@@ -40,20 +47,31 @@ export function stepsReport(events: readonly HistoryEvent[], fromNs: number, toN
   if (steps.length === 0) return null;
   const streams = Object.entries(STREAMS).map(([name, description]) => {
     const seconds = Array.from({ length: Math.floor((toNs - fromNs) / 1e9) }, (): Attempt[] => []);
-    for (const one of attempts) if (one.stream === name) seconds[Math.floor((one.fromNs - fromNs) / 1e9)]?.push(one);
-    return { name, description, series: seconds.map((begun, i) => ({ atMs: Math.round(fromNs / 1e6) + i * 1000, ...countAttempts(begun) })) };
+    for (const one of attempts)
+      if (one.stream === name) seconds[Math.floor((one.fromNs - fromNs) / 1e9)]?.push(one);
+    return {
+      name,
+      description,
+      series: seconds.map((begun, i) => ({
+        atMs: Math.round(fromNs / 1e6) + i * 1000,
+        ...countAttempts(begun),
+      })),
+    };
   });
   return {
     ...countAttempts(attempts.filter((one) => one.fromNs >= fromNs && one.toNs <= toNs)),
     streams,
     steps,
     usage: evidenceOf(events, 'usage').map(({ levels }) => levels),
-    accepted: [...new Set(notices.filter(({ code }) => ACCEPTED_CODES.includes(code)).map(({ summary }) => summary))],
+    accepted: [
+      ...new Set(notices.filter(({ code }) => ACCEPTED_CODES.includes(code)).map(({ summary }) => summary)),
+    ],
   };
 }
 
 function countAttempts(attempts: readonly Attempt[]): Counts {
   const counts = { prompt: 0, slow: 0, failed: 0 };
-  for (const { fromNs, toNs, error } of attempts) counts[error !== undefined ? 'failed' : toNs - fromNs < 1e9 ? 'prompt' : 'slow']++;
+  for (const { fromNs, toNs, error } of attempts)
+    counts[error !== undefined ? 'failed' : toNs - fromNs < 1e9 ? 'prompt' : 'slow']++;
   return counts;
 }

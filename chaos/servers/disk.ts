@@ -46,7 +46,9 @@ export class Disk {
   async unmount(): Promise<void> {
     this.close();
     await run('umount', '--lazy', '--no-canonicalize', this.mountPoint);
-    await untilSuccess(`${this.image} is released`, 120_000, async () => assert.equal(await this.loopDevice(), ''));
+    await untilSuccess(`${this.image} is released`, 120_000, async () =>
+      assert.equal(await this.loopDevice(), ''),
+    );
   }
 
   async discard(): Promise<void> {

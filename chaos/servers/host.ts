@@ -14,7 +14,11 @@ export const PATIENCE_MS = 300_000;
 export const MEMORY_MB = 4096;
 
 /** For both versions of cgroups. A host gets as much of a busy CPU as three threads outside it. */
-const LIMITS = { 'memory.limit_in_bytes': `${MEMORY_MB}M`, 'memory.max': `${MEMORY_MB}M`, 'cpu.shares': '3072' };
+const LIMITS = {
+  'memory.limit_in_bytes': `${MEMORY_MB}M`,
+  'memory.max': `${MEMORY_MB}M`,
+  'cpu.shares': '3072',
+};
 const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' };
 /** systemd starts once the network is up, and cannot set the clock, load a module or reboot the kernel. */
 const INIT =
@@ -83,8 +87,8 @@ export class SystemdHost {
       ip route add default via ${BRIDGE_ADDRESS}
       echo nameserver ${BRIDGE_ADDRESS} > /etc/resolv.conf`);
     unshare.stdin.end('\n');
-    await untilSuccess(`${this.name} boots`, PATIENCE_MS,
-      () => this.sh('systemctl start multi-user.target && systemctl is-active basic.target'),
+    await untilSuccess(`${this.name} boots`, PATIENCE_MS, () =>
+      this.sh('systemctl start multi-user.target && systemctl is-active basic.target'),
     );
   }
 

@@ -25,12 +25,18 @@ function findLibraries(): [string, string][] {
   for (const [directory] of found) {
     const file = path.join(directory, 'package.json');
     const manifest = JSON.parse(fs.readFileSync(file, 'utf8')) as Record<string, object | undefined>;
-    for (const name of Object.keys({ ...manifest['dependencies'], ...manifest['optionalDependencies'], ...manifest['peerDependencies'] })) {
+    for (const name of Object.keys({
+      ...manifest['dependencies'],
+      ...manifest['optionalDependencies'],
+      ...manifest['peerDependencies'],
+    })) {
       const library = locate(name, file);
       if (library !== undefined) found.set(library, name);
     }
   }
-  return [...found].filter(([directory, name]) => name !== '' && locate(name, path.join(ROOT, 'package.json')) === directory);
+  return [...found].filter(
+    ([directory, name]) => name !== '' && locate(name, path.join(ROOT, 'package.json')) === directory,
+  );
 }
 
 function locate(name: string, importer: string): string | undefined {

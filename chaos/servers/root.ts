@@ -45,4 +45,3 @@ export function rootWith(...packages: readonly string[]): string {
 export function serverRoot(): string {
   return rootWith(...TOOLS.map(({ deb }) => deb), 'ca-certificates', 'wireguard-go', 'curl');
 }
-

@@ -29,10 +29,23 @@ export class ProductionSite {
     mkdirSync(this.shared, { recursive: true });
     const packages = debianPackage === undefined ? [] : [debianPackage];
     if (debianPackage === undefined) copyInstallation(`${this.layer}/upper/opt/tepui`);
-    runTool('sh', [HOST_SCRIPT, this.root, this.layer, 'sh', '-c', readFileSync(`${SCRIPTS}/install.sh`, 'utf8'), 'install.sh', ...packages], {
-      ...process.env,
-      SHARED: packages.map((file) => path.dirname(file)).join(),
-    });
+    runTool(
+      'sh',
+      [
+        HOST_SCRIPT,
+        this.root,
+        this.layer,
+        'sh',
+        '-c',
+        readFileSync(`${SCRIPTS}/install.sh`, 'utf8'),
+        'install.sh',
+        ...packages,
+      ],
+      {
+        ...process.env,
+        SHARED: packages.map((file) => path.dirname(file)).join(),
+      },
+    );
     await Promise.all(this.hosts.map((host) => host.boot()));
   }
 

@@ -44,4 +44,3 @@ export function condaPackage(spec: string): string {
   );
   return path.join(prefix, 'bin');
 }
-

@@ -35,4 +35,3 @@ export function storeImages(): string {
     }
   });
 }
-

@@ -38,7 +38,9 @@ export const addChaos: AddCommands = (program, _run, { io, finish }) => {
     .description('Inject faults into a cluster under load, and check what its clients saw');
   chaos
     .command('list')
-    .description('List the scenarios, faults, workloads and checkers, the cases of host-loss, and the events of operations')
+    .description(
+      'List the scenarios, faults, workloads and checkers, the cases of host-loss, and the events of operations',
+    )
     .option('--json', 'print JSON')
     .action((flags: ChaosFlags) => call('list', '', flags));
   chaos

@@ -72,6 +72,17 @@ describe('tepui chaos', () => {
     );
     await refuses(['run', 'host-loss', '--seconds', '9'], /leave out --seconds/);
     await refuses(['run', 'smoke', '--only', 'drain'], /--only needs the scenario host-loss/);
+    const events = (step: string) => [
+      'run',
+      'operations',
+      '--events',
+      write('e.yaml', `steps:\n  - ${step}`),
+    ];
+    await refuses(events('[{ event: flood }]'), /line 2: .*power-cut/);
+    await refuses(events('[{ event: deploy, host: leader }]'), /line 2: .*has no host/);
+    await refuses(events('[{ event: blackout }, { event: reboot }]'), /cannot happen at once/);
+    await refuses([...events('[{ event: deploy }]'), '--seed', '1'], /leave out --seed/);
+    await refuses(['run', 'smoke', '--events', 'e.yaml'], /--events needs the scenario operations/);
     await refuses(['run', 'upgrade'], /rolling-upgrade needs --from/);
     await refuses(['run', 'smoke', '--seconds', '0'], /--seconds/);
     await refuses(['run', 'smoke', '--report', write('file', '')], /--report needs a writable directory/);

@@ -1,10 +1,10 @@
-// Runs shipped scenarios (default: all) with all their optional faults. Needs root on Debian.
+// Runs shipped scenarios (default: all but that of operations-main.ts) with all their optional faults. Needs root on Debian.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { HOST_PACKAGES } from '../../chaos/host-loss/command.js';
 import { APPLICATION_CASES, DATABASE_CASES } from '../../chaos/host-loss/evidence.js';
 import type { Report } from '../../chaos/report/report.js';
-import { HOST_LOSS, readScenario, shippedScenarios } from '../../chaos/scenario.js';
+import { HOST_LOSS, OPERATIONS, readScenario, shippedScenarios } from '../../chaos/scenario.js';
 import { debianPackages } from '../support/debian-packages.js';
 import { TEPUI } from '../support/dev-cluster.js';
 import { buildOldRelease } from '../upgrade/release.js';
@@ -18,7 +18,9 @@ const HOST_LOSS_PARTS: Readonly<Record<string, readonly string[]>> = {
 };
 
 debianPackages('faketime', 'strace', 'nftables', 'iproute2', 'haproxy');
-for (const part of process.argv.length > 2 ? process.argv.slice(2) : [...shippedScenarios(), 'databases']) {
+for (const part of process.argv.length > 2
+  ? process.argv.slice(2)
+  : [...shippedScenarios().filter((name) => name !== OPERATIONS.name), 'databases']) {
   const cases = HOST_LOSS_PARTS[part];
   const name = cases === undefined ? part : HOST_LOSS.name;
   const { faults, optionalFaults } = readScenario(name);

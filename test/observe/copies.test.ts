@@ -138,7 +138,11 @@ describe('the remedy for a volume whose agent is lost', () => {
     ],
     ['reactivates the drained agent of the only copy', { set: copyOn('inactive') }, 'reactivate-agent'],
     ['starts empty only without a copy or a backup', {}, 'data-given-up host-off replace-volume'],
-    ['prefers the other members of a database to its backup', { backup, hasReplica: true }, 'cause-removed host-off replace-volume, host-off restore-backup'],
+    [
+      'prefers the other members of a database to its backup',
+      { backup, hasReplica: true },
+      'cause-removed host-off replace-volume, host-off restore-backup',
+    ],
     ['has no restore during a move', { backup, operation: 'move' }, 'wait, host-gone remove-agent'],
   ];
   for (const [title, facts, expected] of cases)

@@ -139,7 +139,10 @@ describe('the doctor', () => {
 
   it('advises to remove a dead master whose successor has joined', () => {
     const commandAmong = (...ids: number[]): string =>
-      quorumFindings(ids.map((n) => master(n, n === 2 ? null : 1)), status)[0]!.command;
+      quorumFindings(
+        ids.map((n) => master(n, n === 2 ? null : 1)),
+        status,
+      )[0]!.command;
     assert.equal(commandAmong(1, 2, 3), 'tepui members replace m2');
     assert.equal(commandAmong(1, 2, 3, 4), 'tepui members remove m2');
   });

@@ -15,9 +15,17 @@ export class Attempts {
   }
 
   record(stream: Stream, client: string, fromNs: number, error?: string): void {
-    const attempt: Attempt = { kind: 'attempt', stream, client, fromNs, toNs: this.history.now(), ...(error !== undefined && { error }) };
+    const attempt: Attempt = {
+      kind: 'attempt',
+      stream,
+      client,
+      fromNs,
+      toNs: this.history.now(),
+      ...(error !== undefined && { error }),
+    };
     const tookMs = Math.round((attempt.toNs - fromNs) / 1e6);
-    if (error !== undefined || tookMs > 2000) this.terminal.note(`client: ${stream} from ${client}: ${error ?? 'acknowledged'} after ${tookMs} ms`);
+    if (error !== undefined || tookMs > 2000)
+      this.terminal.note(`client: ${stream} from ${client}: ${error ?? 'acknowledged'} after ${tookMs} ms`);
     this.all.push(attempt);
     this.history.add({ type: 'evidence', data: attempt });
   }
@@ -25,7 +33,10 @@ export class Attempts {
   /** For a client outside the cluster. */
   async measure(stream: Stream, attempt: () => Promise<void>): Promise<void> {
     const fromNs = this.history.now();
-    const error = await attempt().then(() => undefined, ({ message }: Error) => message);
+    const error = await attempt().then(
+      () => undefined,
+      ({ message }: Error) => message,
+    );
     this.record(stream, 'outside', fromNs, error);
   }
 

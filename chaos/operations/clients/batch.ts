@@ -31,7 +31,8 @@ export class Batch {
       ...(this.id !== undefined && { id: this.id }),
       saveId: (id) => void (this.id = id),
       handlers: {
-        offers: async (offers) => void (await Promise.all(offers.map((offer) => this.answer(framework, offer)))),
+        offers: async (offers) =>
+          void (await Promise.all(offers.map((offer) => this.answer(framework, offer)))),
         update: ({ task_id: { value: task }, state }) => {
           if (hasEnded(state) || state === 'TASK_UNKNOWN') this.open.delete(task);
           if (state !== 'TASK_FINISHED') return;

@@ -49,7 +49,9 @@ export class Clients {
     const { attempts } = this;
     await this.reconfigure();
     // A visitor does not wait for the one before.
-    this.repeat(PERIOD_MS, () => this.track(attempts.measure('https', async () => void (await this.visitor.visit()))));
+    this.repeat(PERIOD_MS, () =>
+      this.track(attempts.measure('https', async () => void (await this.visitor.visit()))),
+    );
     this.repeat(PERIOD_MS, () => attempts.measure('zookeeper', () => this.counter.write(this.login)));
     // If the token runs out, the clients show it.
     this.repeat(RENEWAL_MS, () => this.reconfigure().catch(() => undefined));
@@ -57,7 +59,9 @@ export class Clients {
 
   /** Gives the clients a new token, and the present hosts and CA. */
   async reconfigure(): Promise<void> {
-    this.tokens.push(await this.terminal.json(`tepui tokens create clients --policy clients --ttl ${TOKEN_MINUTES}m`));
+    this.tokens.push(
+      await this.terminal.json(`tepui tokens create clients --policy clients --ttl ${TOKEN_MINUTES}m`),
+    );
     const { members, ca } = this.cluster;
     this.login = { hosts: members.map(({ address }) => address), ca, token: this.tokens.at(-1)!.token };
     await this.batch.connect(this.login);
@@ -67,41 +71,70 @@ export class Clients {
   /** Throws unless each stream serves its client outside, or those on these hosts. */
   assertServed(hosts: readonly string[]): void {
     for (const stream of ['https', 'zookeeper'] as const) this.attempts.assertServed(stream, 'outside');
-    for (const stream of ['volume', 'package'] as const) for (const host of hosts) this.attempts.assertServed(stream, host);
+    for (const stream of ['volume', 'package'] as const)
+      for (const host of hosts) this.attempts.assertServed(stream, host);
   }
 
   async assertTasksRun(): Promise<void> {
     await this.batch.assertWorking();
-    const succeeded = (await this.cluster.operator.jobs.history(JOB)).filter(({ state }) => state === 'succeeded');
+    const succeeded = (await this.cluster.operator.jobs.history(JOB)).filter(
+      ({ state }) => state === 'succeeded',
+    );
     for (const { dueMs } of succeeded) this.jobRuns.add(new Date(dueMs).toISOString());
-    assert.ok(succeeded.some(({ dueMs }) => dueMs > Date.now() - 30_000), 'the job has no recent run');
+    assert.ok(
+      succeeded.some(({ dueMs }) => dueMs > Date.now() - 30_000),
+      'the job has no recent run',
+    );
   }
 
   async assertExpiredTokenRefused(): Promise<void> {
     const expired = this.tokens.findLast(({ expiresMs }) => expiresMs < Date.now() - 5000);
     if (expired === undefined) return;
     const { cluster } = this;
-    const operator = new Operator({ addresses: cluster.addresses(5060), tls: { ca: cluster.ca }, token: expired.token });
-    await assert.rejects(operator.frameworks().finally(() => operator.close()), { code: 'UNAUTHENTICATED' }, 'an expired token is not refused');
+    const operator = new Operator({
+      addresses: cluster.addresses(5060),
+      tls: { ca: cluster.ca },
+      token: expired.token,
+    });
+    await assert.rejects(
+      operator.frameworks().finally(() => operator.close()),
+      { code: 'UNAUTHENTICATED' },
+      'an expired token is not refused',
+    );
   }
 
   async takeLosses(): Promise<StepRecord['lostNs']> {
     const { name } = this.cluster.members[0]!;
-    return { volume: await this.volume.takeLosses(name), package: await this.package.takeLosses(name), zookeeper: this.counter.takeLosses() };
+    return {
+      volume: await this.volume.takeLosses(name),
+      package: await this.package.takeLosses(name),
+      zookeeper: this.counter.takeLosses(),
+    };
   }
 
   runs(): Runs[] {
-    const read = (name: string): string[] => readFileSync(path.join(this.cluster.site.shared, 'ledgers', name), 'utf8').match(/.+/g) ?? [];
+    const read = (name: string): string[] =>
+      readFileSync(path.join(this.cluster.site.shared, 'ledgers', name), 'utf8').match(/.+/g) ?? [];
     return [
       { kind: 'runs', of: 'framework', started: read('framework'), succeeded: this.batch.succeeded },
-      { kind: 'runs', of: 'job', started: read('job').map((due) => new Date(due).toISOString()), succeeded: [...this.jobRuns] },
+      {
+        kind: 'runs',
+        of: 'job',
+        started: read('job').map((due) => new Date(due).toISOString()),
+        succeeded: [...this.jobRuns],
+      },
     ];
   }
 
   async stop(): Promise<void> {
     this.stopping.abort();
     await Promise.all(this.running);
-    await Promise.all([this.volume.writeFrom([]), this.package.writeFrom([]), this.batch.close(), this.counter.close()]);
+    await Promise.all([
+      this.volume.writeFrom([]),
+      this.package.writeFrom([]),
+      this.batch.close(),
+      this.counter.close(),
+    ]);
   }
 
   private repeat(periodMs: number, work: () => void | Promise<void>): void {

@@ -20,7 +20,8 @@ export class Counter {
       this.session = { client: this.connect(login), login };
     }
     const { version } = await this.session.client.set('/counter', null);
-    while ((this.acknowledged.at(-1)?.version ?? -1) >= version) this.lostNs.push(this.acknowledged.pop()!.ns);
+    while ((this.acknowledged.at(-1)?.version ?? -1) >= version)
+      this.lostNs.push(this.acknowledged.pop()!.ns);
     this.acknowledged.push({ version, ns: this.history.now() });
   }
 
@@ -42,7 +43,12 @@ export class Counter {
     const ended = (): void => {
       if (this.session?.client === client) this.session = null;
     };
-    const client = new ZooKeeper(options, processIo().zooKeeper({ ca }), { event: ignore, interrupted: ignore, resumed: ignore, ended });
+    const client = new ZooKeeper(options, processIo().zooKeeper({ ca }), {
+      event: ignore,
+      interrupted: ignore,
+      resumed: ignore,
+      ended,
+    });
     return client;
   }
 }

@@ -34,7 +34,10 @@ export class Table {
         if (error === undefined) this.kept.add(write);
         this.attempts.record(this.stream, host, this.toNs(write.sentMs), error);
       };
-      const writer = new Writer(host, () => clientOn(host, this.server, PSQL), { periodMs: PERIOD_MS, onEnd });
+      const writer = new Writer(host, () => clientOn(host, this.server, PSQL), {
+        periodMs: PERIOD_MS,
+        onEnd,
+      });
       this.writers.set(host, writer);
       writer.start();
     }

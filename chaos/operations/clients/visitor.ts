@@ -10,7 +10,11 @@ export class Visitor {
   private readonly agent: Agent;
 
   constructor(ca: string) {
-    this.agent = new Agent({ keepAlive: false, maxCachedSessions: 0, secureContext: createSecureContext({ ca }) });
+    this.agent = new Agent({
+      keepAlive: false,
+      maxCachedSessions: 0,
+      secureContext: createSecureContext({ ca }),
+    });
   }
 
   /** Resolves with the name of the web server that answered. */

@@ -26,7 +26,8 @@ export const badDeploy: Action = async (stage, ...rest) => {
   await deploy(stage, ...rest);
 };
 
-export const resize: Action = (stage) => applyVersion(stage, { volumeMb: stage.world.version.volumeMb + 100 });
+export const resize: Action = (stage) =>
+  applyVersion(stage, { volumeMb: stage.world.version.volumeMb + 100 });
 
 export const newSecret: Action = async (stage) => {
   const { world } = stage;
@@ -35,7 +36,12 @@ export const newSecret: Action = async (stage) => {
   await stage.sh(`tepui secrets set ${WEB_SECRET} --file api-key`);
   await world.until('all web servers have the new secret', async () => {
     const hosts = world.cluster.members.filter(({ isOn }) => isOn);
-    const found = await Promise.all(hosts.map((host) => host.attempt('grep -hsz ^API_KEY= /proc/[0-9]*/environ')));
-    assert.equal([...new Set(found.flatMap(({ stdout }) => stdout.split('\0').filter(Boolean)))].join(), `API_KEY=${value}`);
+    const found = await Promise.all(
+      hosts.map((host) => host.attempt('grep -hsz ^API_KEY= /proc/[0-9]*/environ')),
+    );
+    assert.equal(
+      [...new Set(found.flatMap(({ stdout }) => stdout.split('\0').filter(Boolean)))].join(),
+      `API_KEY=${value}`,
+    );
   });
 };

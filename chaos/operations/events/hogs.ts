@@ -7,7 +7,13 @@ const SPIN = `for (let i = 0; i < 4 * os.availableParallelism(); i++) new worker
 /** It stops at the host's size, so that it cannot exhaust the real machine. */
 const GROW = `const kept = []; setInterval(() => kept.length < ${MEMORY_MB / 32} && kept.push(Buffer.alloc(2 ** 25, 1)), 100);`;
 
-async function withHog(stage: Stage, name: string, host: SystemdHost, script: string, meanwhile: () => Promise<void>): Promise<void> {
+async function withHog(
+  stage: Stage,
+  name: string,
+  host: SystemdHost,
+  script: string,
+  meanwhile: () => Promise<void>,
+): Promise<void> {
   stage.world.terminal.write(`${name}.yaml`, hogProject(name, host.name, script));
   await stage.sh(`tepui apply -f ${name}.yaml --detach`);
   await stage.expect(meanwhile());
@@ -17,7 +23,9 @@ async function withHog(stage: Stage, name: string, host: SystemdHost, script: st
 export const cpuHog: Action = (stage, host, { seconds = 25 }) =>
   withHog(stage, 'spin', host, SPIN, async () => {
     const { world } = stage;
-    await world.until('the hog runs', async () => assert.ok((await world.cluster.operator.services.get('spin/hog')).running > 0, 'it waits'));
+    await world.until('the hog runs', async () =>
+      assert.ok((await world.cluster.operator.services.get('spin/hog')).running > 0, 'it waits'),
+    );
     await stage.wait(seconds);
   });
 
@@ -25,6 +33,9 @@ export const memoryHog: Action = (stage, host) =>
   withHog(stage, 'grow', host, GROW, () =>
     stage.world.until('the hog is killed for its memory', async () => {
       const { lastFailure } = await stage.world.cluster.operator.services.get('grow/hog');
-      assert.ok(lastFailure && /memory/i.test(lastFailure.message), lastFailure?.message ?? 'it has not failed');
+      assert.ok(
+        lastFailure && /memory/i.test(lastFailure.message),
+        lastFailure?.message ?? 'it has not failed',
+      );
     }),
   );

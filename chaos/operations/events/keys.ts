@@ -10,7 +10,8 @@ interface Key {
 function removeFormerKeys({ world }: Stage, kind: string): Promise<void> {
   return world.until('the former key is removed', async () => {
     const { items } = await world.terminal.json<{ items: Key[] }>('tepui keys');
-    for (const { id } of items.filter((key) => key.kind === kind && !key.current)) await world.terminal.sh(`tepui keys remove ${id}`);
+    for (const { id } of items.filter((key) => key.kind === kind && !key.current))
+      await world.terminal.sh(`tepui keys remove ${id}`);
   });
 }
 

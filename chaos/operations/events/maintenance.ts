@@ -49,7 +49,8 @@ export const upgrade: Action = async (stage) => {
   const commit = String(stage.number).padStart(8, 'a');
   const install = `echo ${commit} > ${COMMIT_FILE} && sync ${COMMIT_FILE} && sh /opt/tepui/deploy/packages/restart.sh`;
   await Promise.all(cluster.members.map((host) => stage.sh(`tepui upgrade-host --run '${install}'`, host)));
-  for (const { release } of (await cluster.operator.status()).members) assert.ok(release.endsWith(commit), `a master still runs ${release}`);
+  for (const { release } of (await cluster.operator.status()).members)
+    assert.ok(release.endsWith(commit), `a master still runs ${release}`);
 };
 
 export const drain: Action = async (stage, { name }) => {

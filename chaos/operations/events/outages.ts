@@ -5,9 +5,16 @@ import { SITE_NAME } from '../shop.js';
 import type { Action } from '../stage.js';
 
 /** Closes a server's port to the hosts. */
-async function without(address: string, verdict: 'drop' | 'reject with tcp reset', meanwhile: () => Promise<void>): Promise<void> {
+async function without(
+  address: string,
+  verdict: 'drop' | 'reject with tcp reset',
+  meanwhile: () => Promise<void>,
+): Promise<void> {
   const port = /:(\d+)/.exec(address)![1]!;
-  await run('nft', `table ip outage${port} { chain input { type filter hook input priority 0; iifname hub tcp dport ${port} ${verdict}; }; }`);
+  await run(
+    'nft',
+    `table ip outage${port} { chain input { type filter hook input priority 0; iifname hub tcp dport ${port} ${verdict}; }; }`,
+  );
   await meanwhile().finally(() => run('nft', `delete table ip outage${port}`));
 }
 

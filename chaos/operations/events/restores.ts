@@ -14,11 +14,15 @@ export const restore: Action = async (stage) => {
   world.terminal.write('staging.yaml', stagingProject(name, world.version));
   await stage.sh('tepui apply -f staging.yaml');
   const select = `PGPASSWORD=$(cat /run/secrets/password) ${PROGRAMS_DIR}/psql -XAtU postgres -c "${SELECT_ROWS}"`;
-  const rows = await world.until('the restored database answers', () => world.terminal.sh(`tepui exec ${name}/db -- /bin/sh -c '${select}'`));
+  const rows = await world.until('the restored database answers', () =>
+    world.terminal.sh(`tepui exec ${name}/db -- /bin/sh -c '${select}'`),
+  );
   await stage.sh('tepui delete -f staging.yaml --volumes --yes');
   await stage.sh('tepui backups prune');
   // What a failover has lost meanwhile is checked as a loss.
-  const present = await world.until('the database answers', () => world.clients.volume.sql(SELECT_ROWS, world.cluster.members.at(-1)!.name));
+  const present = await world.until('the database answers', () =>
+    world.clients.volume.sql(SELECT_ROWS, world.cluster.members.at(-1)!.name),
+  );
   const lost = new Set(lostWrites(before, present.split('\n')));
   const missing = lostWrites(before, rows.split('\n')).filter((write) => !lost.has(write));
   assert.ok(missing.length === 0, `the restored volume lacks ${missing.length} rows from before its backup`);
@@ -28,16 +32,22 @@ export const recover: Action = async (stage) => {
   const { world } = stage;
   const name = `past${stage.number}`;
   const atMs = await world.until('the archive has a time to recover', async () => {
-    const { archives } = await world.terminal.json<{ archives: { spans: { untilMs: number }[] }[] }>('tepui backups show postgres');
-    return archives[0]!.spans.at(-1)!.untilMs;
+    const { archives } = await world.terminal.json<{ archives?: { spans: { untilMs: number }[] }[] }>(
+      'tepui backups show postgres',
+    );
+    return archives?.[0]?.spans.at(-1)?.untilMs ?? assert.fail('it shows none');
   });
   await stage.sh(`tepui backups recover postgres --at ${new Date(atMs).toISOString()} --as ${name} --yes`);
-  const rows = new Set((await stage.sh(`tepui catalog run ${name} psql -- postgres -Atc '${SELECT_ROWS}'`)).split('\n'));
+  const rows = new Set(
+    (await stage.sh(`tepui catalog run ${name} psql -- postgres -Atc '${SELECT_ROWS}'`)).split('\n'),
+  );
   await stage.sh(`tepui uninstall ${name} --volumes --yes`);
   const limitMs = atMs - Date.now() + performance.now();
   const wrong = world.clients.package
     .acknowledged()
     // The clocks are compared in whole milliseconds.
-    .filter(({ row, sentMs, acknowledgedMs }) => (rows.has(row) ? sentMs > limitMs + 2 : acknowledgedMs! < limitMs - 2));
+    .filter(({ row, sentMs, acknowledgedMs }) =>
+      rows.has(row) ? sentMs > limitMs + 2 : acknowledgedMs! < limitMs - 2,
+    );
   assert.ok(wrong.length === 0, `the recovered database differs from its moment in ${wrong.length} rows`);
 };

@@ -109,7 +109,10 @@ function hasReplica(parts: VolumeParts, { holder }: Volume): boolean {
     volumesOf(world, holder).every(({ backup }) => backup !== false && backup?.archive !== undefined) &&
     volumesUnder(world, holder.name).some(
       ({ holder: other, place }) =>
-        other.name === holder.name && other.ordinal !== holder.ordinal && place?.id && agentState(parts, place.agentId).state === 'working',
+        other.name === holder.name &&
+        other.ordinal !== holder.ordinal &&
+        place?.id &&
+        agentState(parts, place.agentId).state === 'working',
     )
   );
 }

@@ -14,11 +14,7 @@ export function managedRoot(): string {
 
 /** Runs a shell script in a root that has rpm, cloud-init and RuboCop. It has no network, and is never booted. */
 export function inToolsRoot(scratch: string, shared: readonly string[], script: string): string {
-  const host = [
-    HOST_SCRIPT,
-    rootWith('rpm', 'cloud-init', 'rubocop'),
-    path.join(scratch, 'tools'),
-  ];
+  const host = [HOST_SCRIPT, rootWith('rpm', 'cloud-init', 'rubocop'), path.join(scratch, 'tools')];
   const env = { ...process.env, SHARED: shared.join(' ') };
   return runTool('unshare', ['--net', 'sh', ...host, 'sh', '-ec', script], env);
 }
