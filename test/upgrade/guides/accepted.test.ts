@@ -9,12 +9,15 @@ import { Harness } from '../../cli/harness.js';
 import { parseError } from '../../cli/parse-error.js';
 import { authority } from '../../support/certificates.js';
 import { tempFolder } from '../../support/temp-folder.js';
+import { MANUAL_0_2 } from './manual-0.2.js';
+import { MANUAL_0_3 } from './manual-0.3.js';
 import { releasedPages } from './pages.js';
+import type { Manual } from './plans.js';
 
 /** A sentence may name a command without the arguments that it needs. */
 const INCOMPLETE =
   /\.(?:missingArgument|optionMissingArgument|missingMandatoryOptionValue|help|helpDisplayed|version)$/;
-const INCLUDED_FILES = ['app.env', 'staging.env', 'conf/logging.xml', 'nginx.conf.liquid'];
+const INCLUDED_FILES = ['app.env', 'backup.sh', 'staging.env', 'conf/logging.xml', 'nginx.conf.liquid'];
 
 /** The arguments of each `tepui` in a line of shell. */
 function invocations(line: string): string[][] {
@@ -34,8 +37,8 @@ async function refusals(calls: readonly string[][], excused?: RegExp): Promise<s
   return found;
 }
 
-describe('the manual of release 0.2.0', () => {
-  const pages = releasedPages();
+function acceptanceTests({ commit, expected }: Manual): void {
+  const pages = releasedPages(commit);
   let folder: ReturnType<typeof tempFolder>;
 
   before(() => {
@@ -81,6 +84,10 @@ describe('the manual of release 0.2.0', () => {
       await validate('-f', save('compose.yaml', text), '-p', 'shop');
       return 'Compose';
     }
+    if (/^volumes:\n +orders:/.test(text))
+      return check(`${text}services: { db: { image: postgres, volumes: ['orders:/data'] } }\n`);
+    if (/^ports:.*\nsubsets:/.test(text))
+      return check(`name: db\nimage: postgres\nnetwork: cluster\n${text}`);
     if (text.includes('- actions:')) {
       readPolicies(save('policy.yaml', text.startsWith('-') ? `name: team\nrules:\n${text}` : text));
       return 'policy';
@@ -108,15 +115,22 @@ describe('the manual of release 0.2.0', () => {
   it('has only command lines that this CLI parses', async () => {
     const calls = pages.flatMap(({ commands }) => commands.flatMap(({ line }) => invocations(line)));
     assert.deepEqual(await refusals(calls), []);
-    assert.equal(calls.length, 259);
+    assert.equal(calls.length, expected.calls);
   });
 
   it('names only commands and flags that this CLI knows', async () => {
     const calls = pages
       .flatMap(({ text }) => [...text.matchAll(/(?<=`)(?:bin\/)?tepui [^`]+/g)])
-      .flatMap(([mention]) => invocations(mention.replace('COMMAND', 'status').replace('VERSION', '0.3.0')));
+      .flatMap(([mention]) =>
+        invocations(
+          mention
+            .replace('COMMAND', 'status')
+            .replace('tepui --ca', 'tepui status --ca')
+            .replace(/\w*VERSION/, '0.3.0'),
+        ),
+      );
     assert.deepEqual(await refusals(calls, INCOMPLETE), []);
-    assert.equal(calls.length, 249);
+    assert.equal(calls.length, expected.mentions);
   });
 
   it('has only specs, policies and configurations that this release accepts', async () => {
@@ -126,14 +140,9 @@ describe('the manual of release 0.2.0', () => {
         const kind = await check(text).catch((error: unknown) => `refused in ${name}: ${String(error)}`);
         counts[kind] = (counts[kind] ?? 0) + 1;
       }
-    assert.deepEqual(counts, {
-      spec: 23,
-      Compose: 2,
-      policy: 4,
-      master: 10,
-      agent: 4,
-      chaos: 2,
-      'Prometheus, not checked': 1,
-    });
+    assert.deepEqual(counts, expected.blocks);
   });
-});
+}
+
+for (const manual of [MANUAL_0_2, MANUAL_0_3])
+  describe(`the manual of release ${manual.version}`, () => acceptanceTests(manual));

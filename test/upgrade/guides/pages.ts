@@ -1,8 +1,8 @@
-// The README, the guides and the operations pages of release 0.2.0, from the git history.
+// The README, the guides and the operations pages of a release, from the git history.
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import { commandsOf, parseBlocks, type Block } from '../../support/document.js';
-import { RELEASE_0_2, ROOT } from '../release.js';
+import { ROOT } from '../release.js';
 
 export interface ShellCommand {
   readonly line: string;
@@ -34,8 +34,8 @@ export function shellCommands(block: Block): ShellCommand[] {
   return [...text.matchAll(/(?:'[^']*'|.)+/g)].map(([line]) => ({ line, exitCode: 0 }));
 }
 
-function readPage(file: string): Page {
-  const text = git('show', `${RELEASE_0_2.commit}:${file}`);
+function readPage(commit: string, file: string): Page {
+  const text = git('show', `${commit}:${file}`);
   const unindented = text.replaceAll(/^( +)```.*?^\1```$/gms, (block: string, indent: string) =>
     block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''),
   );
@@ -48,9 +48,9 @@ function readPage(file: string): Page {
   };
 }
 
-export function releasedPages(): Page[] {
-  return git('ls-tree', '--name-only', RELEASE_0_2.commit, 'README.md', 'docs/guides/', 'docs/operations/')
+export function releasedPages(commit: string): Page[] {
+  return git('ls-tree', '--name-only', commit, 'README.md', 'docs/guides/', 'docs/operations/')
     .split('\n')
     .filter((file) => file.endsWith('.md'))
-    .map(readPage);
+    .map((file) => readPage(commit, file));
 }

@@ -16,6 +16,8 @@ export class Reader {
   private readonly home = tempFolder();
   private readonly staying: Program[] = [];
   private readonly offset: number;
+  /** The page's `export` commands so far. Each later shell repeats them. */
+  private exports = '';
   private cluster: DevCluster | undefined;
 
   constructor(portOffset: number) {
@@ -52,6 +54,7 @@ export class Reader {
     if (step.stopsCluster === true) await this.cluster!.stop();
     if (until !== undefined) await eventually(() => this.run(until), PATIENCE_MS, until, POLL_MS);
     const typed = replace === undefined ? line : line.replace(...replace);
+    if (typed.startsWith('export ')) this.exports += `${typed}; `;
     if (step.stays !== true) return assert.match(await this.run(typed, step.exitCode ?? exitCode), prints);
     const program = this.start(`exec ${typed.replace(/ &$/, '')}`);
     this.staying.push(program);
@@ -79,7 +82,7 @@ export class Reader {
     const unset = Object.keys(process.env).filter((name) => /^(?:TEPUI|XDG)_|_proxy$/i.test(name));
     return new Program(
       'bash',
-      ['-eo', 'pipefail', '-c', `exec 2>&1 </dev/null; ${this.withOwnPorts(script)}`],
+      ['-eo', 'pipefail', '-c', `exec 2>&1 </dev/null; ${this.withOwnPorts(this.exports + script)}`],
       {
         cwd: this.home.path,
         env: {

@@ -4,18 +4,20 @@ import { debianPackages } from '../../support/debian-packages.js';
 import { blocksOf } from '../../support/document.js';
 import { suiteOffset } from '../../support/suite-offset.js';
 import { ROOT } from '../release.js';
+import { MANUAL_0_2 } from './manual-0.2.js';
+import { MANUAL_0_3 } from './manual-0.3.js';
 import { releasedPages, shellCommands } from './pages.js';
-import { PAGES_LEFT_OUT, PLANS, REASONS, SUCCESSORS, findStep } from './plans.js';
+import { REASONS, findStep, type Manual } from './plans.js';
 import { Reader } from './reader.js';
 
-describe('the commands in the manual of release 0.2.0', () => {
-  const pages = releasedPages();
+function commandTests({ commit, plans, leftOut, successors, expected }: Manual): void {
+  const pages = releasedPages(commit);
   const offset = suiteOffset(3, 2);
 
-  before(() => debianPackages('haproxy', 'curl', 'bind9-dnsutils', 'openssl', 'python3'));
+  before(() => debianPackages('haproxy', 'curl', 'bind9-dnsutils', 'openssl', 'python3', 'restic'));
 
   for (const page of pages) {
-    const plan = PLANS[page.name];
+    const plan = plans[page.name];
     if (plan === undefined) continue;
     it(`work without a terminal: ${page.name}`, async () => {
       const reader = new Reader(offset());
@@ -30,11 +32,11 @@ describe('the commands in the manual of release 0.2.0', () => {
   it('are each run, or left out for a reason', () => {
     const counts: Record<string, number> = {};
     for (const { name, commands } of pages) {
-      const [plan, successor] = [PLANS[name], SUCCESSORS[name]];
+      const [plan, successor] = [plans[name], successors[name]];
       const current =
         successor === undefined ? [] : blocksOf(path.join(ROOT, successor)).flatMap(shellCommands);
       for (const { line } of commands) {
-        const fate = plan === undefined ? PAGES_LEFT_OUT[name] : (findStep(plan, line).leftOut ?? 'run');
+        const fate = plan === undefined ? leftOut[name] : (findStep(plan, line).leftOut ?? 'run');
         assert.ok(fate !== undefined, `${name} has no plan`);
         if (fate === REASONS.unchanged)
           assert.ok(
@@ -44,14 +46,9 @@ describe('the commands in the manual of release 0.2.0', () => {
         counts[fate] = (counts[fate] ?? 0) + 1;
       }
     }
-    assert.deepEqual(counts, {
-      run: 176,
-      [REASONS.unchanged]: 52,
-      [REASONS.software]: 60,
-      [REASONS.host]: 33,
-      [REASONS.long]: 6,
-      [REASONS.terminal]: 2,
-      [REASONS.damage]: 2,
-    });
+    assert.deepEqual(counts, expected.fates);
   });
-});
+}
+
+for (const manual of [MANUAL_0_2, MANUAL_0_3])
+  describe(`the commands in the manual of release ${manual.version}`, () => commandTests(manual));
