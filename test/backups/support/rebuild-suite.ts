@@ -1,4 +1,4 @@
-// Each test goes on from the one before it.
+// Each test goes on from the one before it. FIRST_PROGRAM is the bin/tepui of the cluster that is destroyed first.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { create } from 'tar';
 import { stringify } from 'yaml';
 import { pushImage } from '../../../chaos/host-loss/image.js';
 import { BRIDGE_ADDRESS, createBridge } from '../../../chaos/hosts/host.js';
-import { Site } from '../../../chaos/hosts/site.js';
+import { Site, TEPUI } from '../../../chaos/hosts/site.js';
 import { renewAgentCertificate } from '../../../lib/node/index.js';
 import type { RebuildReport } from '../../../lib/setup/rebuild/report.js';
 import { backupsService, diagnosticsService } from '../../../lib/wire/index.js';
@@ -73,10 +73,14 @@ describe('a Compose application whose three hosts are destroyed', () => {
   const storedFiles = (): string[] =>
     fs.readdirSync(s3.directory, { recursive: true, encoding: 'utf8' }).sort();
 
-  async function replaceHosts(prefix: string, firstNumber: number): Promise<void> {
+  async function replaceHosts(prefix: string, firstNumber: number, program: string = TEPUI): Promise<void> {
     await site?.stop();
     fs.mkdirSync(file(`site-${firstNumber}`));
-    site = new Site(file(`site-${firstNumber}`), new AbortController().signal, { prefix, firstNumber });
+    site = new Site(file(`site-${firstNumber}`), new AbortController().signal, {
+      prefix,
+      firstNumber,
+      program,
+    });
     await site.boot();
   }
 
@@ -119,7 +123,7 @@ describe('a Compose application whose three hosts are destroyed', () => {
         .join('\n'),
     );
     await s3.start();
-    await replaceHosts('host', 1);
+    await replaceHosts('host', 1, process.env['FIRST_PROGRAM']);
     ({ token: oldToken } = JSON.parse(await site.formCluster('--set', 'audit.maxChanges=1234')) as {
       token: string;
     });
