@@ -76,6 +76,20 @@ describe('session with the masters', () => {
     assert.deepEqual(events, ['registered', 'disconnected']);
   });
 
+  for (const [title, masters, expected] of [
+    ['tries a master that has left only after the present ones', ['m1', 'm3'], 'm1 m3 m1 m2'],
+    ['keeps the order of addresses that the masters do not advertise', ['other', 'm3'], 'm1 m2 m3 m1'],
+  ] as const)
+    it(title, () => {
+      say(registered);
+      say({ kind: 'heartbeat', revision: 1, masters });
+      for (let i = 0; i < 3; i++) {
+        wire.last.events.onClosed('refused');
+        time.advance(500);
+      }
+      assert.equal(addresses(), expected);
+    });
+
   it('lets frameworks go first when it loses its master in a large cluster, but not when an attempt fails', () => {
     say({ ...registered, heartbeatMs: 1000, timeoutMs: 75_000 });
     say({ kind: 'heartbeat', revision: 1, intervalMs: 9000 });

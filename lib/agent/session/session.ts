@@ -71,6 +71,8 @@ export class Session {
   private state: State = { kind: 'stopped' };
   /** Many agents of one list should not all begin with its first master. */
   private addressIndex: number;
+  /** The advertised masters, if this agent reaches masters by those addresses. Its configuration may name hosts that are long gone. */
+  private present: readonly string[] = [];
   /** Failures since the last registration. */
   private attempt = 0;
   /**
@@ -116,6 +118,14 @@ export class Session {
     return this.options.addresses[this.addressIndex % this.options.addresses.length]!;
   }
 
+  private learn(masters: readonly string[]): void {
+    const { address, options } = this;
+    if (masters.includes(address) || this.present.includes(address)) this.present = masters;
+    options.onMasters?.(masters);
+    // That may have changed the list.
+    this.addressIndex = Math.max(0, options.addresses.indexOf(address));
+  }
+
   private dial(): void {
     const { connector, registration } = this.options;
     const generation = ++this.generation;
@@ -140,12 +150,20 @@ export class Session {
     });
   }
 
+  /** Other addresses get their turn once all present masters have failed. */
+  private advance(): void {
+    const { present, attempt, options } = this;
+    const skipsOthers = attempt < present.length && options.addresses.some((one) => present.includes(one));
+    do this.addressIndex++;
+    while (skipsOthers && !present.includes(this.address));
+  }
+
   /** Leaves the present link for the next address, after a pause. */
   private next(reason: string): void {
     const { timers, timing, random, logger } = this.options;
     const { address, state } = this;
     this.stop();
-    this.addressIndex++;
+    this.advance();
     const delayMs =
       (state.kind === 'registered' ? this.turnInCrowdMs(state) : 0) +
       backoffMs(
@@ -186,7 +204,7 @@ export class Session {
     state.heardAtMs = this.options.clock.monotonicMs();
     if (message.kind === 'heartbeat') {
       this.crowdMs = state.heartbeatMs = message.intervalMs || state.heartbeatMs;
-      if (message.masters?.length) this.options.onMasters?.(message.masters);
+      if (message.masters?.length) this.learn(message.masters);
     } else if (message.kind !== 'registered') this.options.events.onOrder(message);
   }
 
