@@ -12,7 +12,7 @@ import { NetworkFeed } from '../../lib/master/network/index.js';
 import { NETWORK_NAMESPACE, SETTINGS, SUBNET, subnetRecord } from '../../lib/master/network/records.js';
 import { agentFindings } from '../../lib/observe/doctor/agents.js';
 import { peerOf } from '../../lib/orchestrator/copies/plan.js';
-import { claimName, revokeName } from '../../lib/pki/joining/agent-keys.js';
+import { agentsOf, claimName, revokeName } from '../../lib/pki/joining/agent-keys.js';
 import { commit, updateRecords } from '../../lib/replica/index.js';
 import { ANY_VERSION } from '../../lib/state/index.js';
 import { NETWORK_PLAN, agentInfoExtension, mesosCodecs, type api } from '../../lib/wire/index.js';
@@ -120,6 +120,19 @@ describe('an agent whose certificate is revoked', () => {
       await commit(replica, { kind: 'agent-unreachable', agentId: ID, attachment });
       const found = agentFindings(replica.machine, [], 0).find(({ subject }) => subject === ID);
       assert.match(found!.remedy, /revoked, so run `tepui join agent`/);
+    }),
+  );
+});
+
+describe('an agent that was removed', () => {
+  it(
+    'no longer keeps a former CA in use',
+    withTeams(async (cluster) => {
+      const { replica } = cluster.leader;
+      await join(cluster, false);
+      assert.deepEqual(agentsOf(replica.machine, 'ca'), [NAME]);
+      await commit(replica, { kind: 'agent-remove', agentId: ID, cause: 'gone' });
+      assert.deepEqual(agentsOf(replica.machine, 'ca'), []);
     }),
   );
 });

@@ -90,11 +90,12 @@ export async function revokeName(replica: Replica, name: string): Promise<void> 
   });
 }
 
-/** The names of the agents whose newest certificate is from that CA. */
-export function agentsOf({ store }: Machine, authority: string): string[] {
+/** The names of the agents whose newest certificate is from that CA. A removed agent will never renew its own, and does not count. */
+export function agentsOf({ store, agents }: Machine, authority: string): string[] {
+  const present = new Set(agents.list().map(agentName));
   return store.list(AGENT_KEYS).flatMap(({ key, value }) => {
     const one = STORED_AGENT_KEY.decode(value);
-    return one.authority === authority && !one.revoked ? [key] : [];
+    return one.authority === authority && !one.revoked && present.has(key) ? [key] : [];
   });
 }
 
