@@ -42,9 +42,7 @@ export async function runOperations(
     for (const data of world.clients.runs()) history.add({ type: 'evidence', data });
     history.add({ type: 'evidence', data: { kind: 'end', fromNs, toNs: history.now(), failures: [] } });
     await world.terminal
-      .sh(
-        'tepui timeline --notable --since 1d > ../timeline.log; tepui logs postgres/server --since 1d --until now > ../postgres.log',
-      )
+      .sh('tepui logs postgres/server --since 1d --until now > ../postgres.log')
       .catch(() => undefined);
   };
   try {

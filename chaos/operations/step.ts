@@ -63,8 +63,10 @@ export async function runStep(
   progress(
     `${number} took ${Math.round((step.toNs - fromNs) / 1e9)} s; longest pauses: ${pauses.join(', ')}`,
   );
-  for (const violation of checkStep(step, clients.attempts.all, pager.notices))
-    progress(`FAILED: ${violation}`);
+  const violations = checkStep(step, clients.attempts.all, pager.notices);
+  const timeline = `tepui timeline --since ${Math.ceil((step.toNs - fromNs) / 1e9) + 5}s --lines 1000 > ../timeline-${number}.log`;
+  if (violations.length > 0) await world.terminal.sh(timeline).catch(() => undefined);
+  for (const violation of violations) progress(`FAILED: ${violation}`);
   return lostNs !== undefined;
 }
 

@@ -116,7 +116,7 @@ export class Clients {
     const read = (name: string): string[] =>
       readFileSync(path.join(this.cluster.site.shared, 'ledgers', name), 'utf8').match(/.+/g) ?? [];
     return [
-      { kind: 'runs', of: 'framework', started: read('framework'), succeeded: this.batch.succeeded },
+      { kind: 'runs', of: 'framework', started: read('framework'), succeeded: [...this.batch.succeeded] },
       {
         kind: 'runs',
         of: 'job',

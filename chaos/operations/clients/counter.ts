@@ -6,6 +6,7 @@ import type { Login } from './login.js';
 /** A ZooKeeper client that sets one znode again and again. The znode's version shows whether a write was lost. */
 export class Counter {
   private readonly history: History;
+  private readonly io = processIo();
   private session: { readonly client: ZooKeeper; readonly login: Login } | null = null;
   private readonly acknowledged: { readonly version: number; readonly ns: number }[] = [];
   private readonly lostNs: number[] = [];
@@ -43,7 +44,7 @@ export class Counter {
     const ended = (): void => {
       if (this.session?.client === client) this.session = null;
     };
-    const client = new ZooKeeper(options, processIo().zooKeeper({ ca }), {
+    const client = new ZooKeeper(options, this.io.zooKeeper({ ca }), {
       event: ignore,
       interrupted: ignore,
       resumed: ignore,
