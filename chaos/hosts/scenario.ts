@@ -48,10 +48,10 @@ export async function startInBox<Selection>(main: URL, run: BoxedRun<Selection>,
 }
 
 /** It exits this process, and so ends the servers that the run has started. */
-export async function continueInBox<Selection>(
-  run: (selection: Selection, surroundings: Surroundings) => Promise<Finished>,
+export async function continueInBox(
+  run: (selection: never, surroundings: Surroundings) => Promise<Finished>,
 ): Promise<void> {
-  const { selection, flags, ...about } = JSON.parse(process.argv[2]!) as BoxedRun<Selection>;
+  const { selection, flags, ...about } = JSON.parse(process.argv[2]!) as BoxedRun<never>;
   const io = processIo();
   // Tasks must be able to read the image's files and enter their sandboxes.
   process.umask(0o022);

@@ -15,7 +15,11 @@ async function without(
     'nft',
     `table ip outage${port} { chain input { type filter hook input priority 0; iifname hub tcp dport ${port} ${verdict}; }; }`,
   );
-  await meanwhile().finally(() => run('nft', `delete table ip outage${port}`));
+  try {
+    await meanwhile();
+  } finally {
+    await run('nft', `delete table ip outage${port}`);
+  }
 }
 
 /** A restart must not need the registry. */
