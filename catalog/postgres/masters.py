@@ -15,7 +15,7 @@ def present_hosts(client: KazooClient) -> list:
 
 
 def follow() -> None:
-    """Patroni never reloads its ZooKeeper hosts. Kazoo reads `hosts`, and the CA's file, whenever it connects."""
+    """Patroni never reloads its ZooKeeper hosts. Kazoo reads `hosts` and the CA's file as it connects."""
     KazooClient.hosts = property(
         present_hosts, lambda client, hosts: setattr(client, "configured_hosts", hosts)
     )
