@@ -154,8 +154,8 @@ export class Session {
   private advance(): void {
     const { present, attempt, options } = this;
     const skipsOthers = attempt < present.length && options.addresses.some((one) => present.includes(one));
-    do this.addressIndex++;
-    while (skipsOthers && !present.includes(this.address));
+    this.addressIndex++;
+    if (skipsOthers) while (!present.includes(this.address)) this.addressIndex++;
   }
 
   /** Leaves the present link for the next address, after a pause. */
