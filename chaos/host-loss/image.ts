@@ -1,6 +1,14 @@
 // The application's image is made of this host's Node, so a run downloads nothing.
 import { createHash } from 'node:crypto';
-import { cpSync, createReadStream, createWriteStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  createReadStream,
+  createWriteStream,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
@@ -19,7 +27,11 @@ export async function writeLayer(file: string): Promise<void> {
   const root = `${file}.files`;
   const { sharedObjects } = process.report.getReport() as { sharedObjects: string[] };
   const libraries = sharedObjects.filter((name) => path.isAbsolute(name) && !name.endsWith('.node'));
-  const copy = (from: string, to: string) => cpSync(from, path.join(root, to), { dereference: true });
+  // Node 24's cpSync takes a link to a file for a directory.
+  const copy = (from: string, to: string): void => {
+    mkdirSync(path.dirname(path.join(root, to)), { recursive: true });
+    copyFileSync(from, path.join(root, to));
+  };
   for (const name of [process.execPath, ...libraries]) copy(name, name);
   for (const name of ['server-main', 'client-main'])
     copy(fileURLToPath(new URL(`programs/${name}.js`, import.meta.url)), `${name}.mjs`);

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
-import { appendFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { shellLine } from '../../lib/base/index.js';
 import { TEPUI } from '../hosts/site.js';
 import type { SystemdHost } from '../servers/host.js';
 
@@ -19,8 +20,9 @@ export class Terminal {
 
   open(): void {
     mkdirSync(this.home);
-    symlinkSync(TEPUI, path.join(this.home, 'tepui'));
-    symlinkSync(process.execPath, path.join(this.home, 'node'));
+    // A package that is only unpacked names a Node that is not there.
+    const script = `#!/bin/sh\nexec ${shellLine([process.execPath, '--', TEPUI])} "$@"\n`;
+    writeFileSync(path.join(this.home, 'tepui'), script, { mode: 0o755 });
   }
 
   write(name: string, content: string): void {
