@@ -262,6 +262,7 @@ export class Agent {
     return new Session({
       connector,
       addresses: masters,
+      present: this.options.presentMasters,
       onMasters: this.options.onMasters,
       registration: () => this.registration(parts),
       report: () => this.options.monitor?.report,

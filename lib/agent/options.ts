@@ -78,8 +78,10 @@ export interface AgentOptions {
   readonly domain?: mesos.DomainInfo | undefined;
   /** host:port of the agent doors of masters, tried in turn. */
   readonly masters: readonly string[];
-  /** A master has named all masters of the cluster. */
-  readonly onMasters?: (addresses: readonly string[]) => void;
+  /** Those of `masters` that are tried first. */
+  readonly presentMasters?: readonly string[];
+  /** A master has named all masters of the cluster. `reachesThem`: the agent's stream uses such an address. */
+  readonly onMasters?: (addresses: readonly string[], reachesThem: boolean) => void;
   readonly connector: MasterConnector;
   readonly logger: Logger;
   readonly clock: Clock;

@@ -9,6 +9,9 @@ import type { AgentConfig } from './config/schema.js';
 export class KnownMasters {
   /** The configured addresses, then the learned ones. The array is updated in place. */
   readonly addresses: string[] = [];
+  /** The masters at the last report, if the agent reached them by their advertised addresses. */
+  readonly present: readonly string[];
+  private saved: readonly string[];
   private readonly configured: readonly string[];
   private readonly file: string | null;
   private readonly logger: Logger;
@@ -17,13 +20,19 @@ export class KnownMasters {
     this.configured = config.masters;
     this.file = learnedFile(config);
     this.logger = logger;
-    this.adopt(mastersKnownTo(config));
+    this.saved = this.file === null ? [] : remembered(this.file);
+    this.present = this.configured.every((one) => this.saved.includes(one)) ? [] : this.saved;
+    this.adopt();
   }
 
-  learn(addresses: readonly string[]): void {
-    if (this.file === null || !this.adopt(addresses)) return;
+  /** Unless the agent `reachesThem` by these addresses, the configured ones are saved with them. */
+  learn(addresses: readonly string[], reachesThem: boolean): void {
+    const wanted = reachesThem ? addresses : [...new Set([...this.configured, ...addresses])];
+    if (this.file === null || wanted.join() === this.saved.join()) return;
+    this.saved = wanted;
+    this.adopt();
     try {
-      replaceFile(this.file, JSON.stringify(addresses));
+      replaceFile(this.file, JSON.stringify(wanted));
     } catch (error) {
       this.logger.warn(
         { file: this.file },
@@ -32,17 +41,15 @@ export class KnownMasters {
     }
   }
 
-  /** Whether the list changed. */
-  private adopt(learned: readonly string[]): boolean {
-    const former = this.addresses.splice(0, Infinity, ...new Set([...this.configured, ...learned]));
-    return former.join() !== this.addresses.join();
+  private adopt(): void {
+    this.addresses.splice(0, Infinity, ...new Set([...this.configured, ...this.saved]));
   }
 }
 
-/** The configured addresses, then those that the agent has saved. */
+/** The addresses that the agent has saved, then the configured ones, whose masters may have left. */
 export function mastersKnownTo(config: AgentConfig): string[] {
   const file = learnedFile(config);
-  return [...config.masters, ...(file === null ? [] : remembered(file))];
+  return [...new Set([...(file === null ? [] : remembered(file)), ...config.masters])];
 }
 
 function learnedFile({ tls }: AgentConfig): string | null {

@@ -43,9 +43,14 @@ describe('session with the masters', () => {
     events = [];
     agentId = null;
     clusterId = null;
+    start();
+  });
+
+  function start(present?: readonly string[]): void {
     session = new Session({
       connector: wire,
       addresses: ['m1', 'm2', 'm3'],
+      present,
       registration: () => ({ agentId, clusterId }) as Registration,
       timing: SESSION_TIMING,
       clock: time,
@@ -62,7 +67,7 @@ describe('session with the masters', () => {
       },
     });
     session.start();
-  });
+  }
 
   const say = (message: MasterMessage): void => wire.last.events.onMessage(message);
   const refuse = (code: string): void => say({ kind: 'refused', code, message: 'because' });
@@ -89,6 +94,17 @@ describe('session with the masters', () => {
       }
       assert.equal(addresses(), expected);
     });
+
+  it('begins with the masters that were present when the agent last ran', () => {
+    session.stop();
+    wire = new Wire();
+    start(['m2', 'm3']);
+    for (let i = 0; i < 2; i++) {
+      wire.last.events.onClosed('refused');
+      time.advance(500);
+    }
+    assert.equal(addresses(), 'm2 m3 m2');
+  });
 
   it('lets frameworks go first when it loses its master in a large cluster, but not when an attempt fails', () => {
     say({ ...registered, heartbeatMs: 1000, timeoutMs: 75_000 });

@@ -29,7 +29,9 @@ export interface SessionOptions {
   readonly connector: MasterConnector;
   /** host:port of as many masters as are known; any one suffices. */
   readonly addresses: readonly string[];
-  readonly onMasters?: ((addresses: readonly string[]) => void) | undefined;
+  /** Those of `addresses` that were masters when the agent last ran. */
+  readonly present?: readonly string[] | undefined;
+  readonly onMasters?: ((addresses: readonly string[], reachesThem: boolean) => void) | undefined;
   readonly registration: () => Registration;
   /** About the host. A heartbeat carries it when it is another object than the last one on that stream. */
   readonly report?: () => Uint8Array | undefined;
@@ -72,7 +74,7 @@ export class Session {
   /** Many agents of one list should not all begin with its first master. */
   private addressIndex: number;
   /** The advertised masters, if this agent reaches masters by those addresses. Its configuration may name hosts that are long gone. */
-  private present: readonly string[] = [];
+  private present: readonly string[];
   /** Failures since the last registration. */
   private attempt = 0;
   /**
@@ -89,7 +91,9 @@ export class Session {
     assert(options.addresses.length > 0, 'an agent needs the address of a master');
     this.options = options;
     this.outage = new OutageWarnings(options.clock, options.logger);
-    this.addressIndex = below(options.random, options.addresses.length);
+    this.present = options.present ?? [];
+    const first = this.present.length > 0 ? this.present : options.addresses;
+    this.addressIndex = options.addresses.indexOf(first[below(options.random, first.length)]!);
   }
 
   get isRegistered(): boolean {
@@ -120,8 +124,9 @@ export class Session {
 
   private learn(masters: readonly string[]): void {
     const { address, options } = this;
-    if (masters.includes(address) || this.present.includes(address)) this.present = masters;
-    options.onMasters?.(masters);
+    const reachesThem = masters.includes(address) || this.present.includes(address);
+    this.present = reachesThem ? masters : [];
+    options.onMasters?.(masters, reachesThem);
     // That may have changed the list.
     this.addressIndex = Math.max(0, options.addresses.indexOf(address));
   }
