@@ -219,6 +219,18 @@ describe('the shipper, with a real store', () => {
     assert.deepEqual(await texts('web'), ['kept\n']);
   });
 
+  it('blames its own connection only for failures while the masters reached the store', async () => {
+    await store.stop();
+    store.client.state = { problem: 'it does not answer' };
+    task('web').write('waits\n');
+    await pass(60);
+    store.client.state = {};
+    await pass(1);
+    assert.equal(shipper.problem, undefined);
+    await pass(31);
+    assert.match(shipper.problem!, /does not answer/);
+  });
+
   it('throttles only the service that fills the store, and only while space is short', async () => {
     const [flood, web] = [task('flood'), task('web')];
     const noise = (count: number): string =>

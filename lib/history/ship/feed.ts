@@ -45,6 +45,7 @@ export interface FeedPorts {
 export class Feed {
   store: Store;
   readonly cursors: Cursors;
+  /** `sinceMs` leaves out the time in which the masters did not reach the store either. */
   failure: { readonly sinceMs: number; readonly message: string } | undefined;
   /** Lines without an end wait no longer. */
   isFlushing = false;
@@ -65,6 +66,8 @@ export class Feed {
   run(): Promise<void> {
     const { store, total, owners } = this;
     const nowMs = this.ports.clock.monotonicMs();
+    if (this.failure !== undefined && (store.state.problem !== undefined || store.state.isFull === true))
+      this.failure = { ...this.failure, sinceMs: nowMs };
     // Also while nothing can be sent, so that a log gets its cursor before its first file is rotated away.
     const waiting = this.waiting();
     total.refill(store.state.bytesPerSecond ?? 2 * OWNER_BYTES_PER_SECOND, nowMs);
