@@ -47,9 +47,14 @@ export class SandboxRecords {
       fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 });
       this.deletedUntilMs = fs.statSync(`${this.directory}.deleted`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
       const unused = new Set(fs.readdirSync(this.directory).map((name) => path.join(this.directory, name)));
-      for (const sandbox of listSandboxes(this.folder))
-        if (unused.delete(this.fileOf(sandbox))) this.attempt(() => this.read(sandbox, !inUse.has(sandbox)));
-        else if (!inUse.has(sandbox)) this.noteLoss(sandbox);
+      for (const sandbox of listSandboxes(this.folder)) {
+        const file = this.fileOf(sandbox);
+        // A power cut can leave a new record empty.
+        if (unused.has(file) && fs.statSync(file).size > 0) {
+          unused.delete(file);
+          this.attempt(() => this.read(sandbox, !inUse.has(sandbox)));
+        } else if (!inUse.has(sandbox)) this.noteLoss(sandbox);
+      }
       for (const file of unused) fs.unlinkSync(file);
     });
     for (const [sandbox, describe] of inUse) if (!this.records.has(sandbox)) this.add(sandbox, describe());
