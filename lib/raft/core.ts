@@ -110,6 +110,10 @@ export class Core {
   takeover: Takeover | null = null;
   /** Tick at which a leader was last heard, in whatever term; a start counts as one. */
   heardTick = 0;
+  /** The leader that was heard then. */
+  lastLeader: NodeId | null = null;
+  /** See `patience.ts`. */
+  patientUntilTick = 0;
   /** Tick at which the host last found that the process had stood still for an election timeout or longer. */
   resumedTick: number = -Infinity;
   /** The host's gates: state loaded, log sound. */

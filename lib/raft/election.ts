@@ -2,6 +2,7 @@ import { between, type NodeId } from '../base/index.js';
 import type { Core, Takeover } from './core.js';
 import { isPromised } from './lease.js';
 import { votersOf } from './membership.js';
+import { patienceTicks } from './patience.js';
 import { voteOutcome } from './quorum.js';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate, noteStepDown } from './roles.js';
 import type { VoteReply, VoteRequest } from './types.js';
@@ -44,7 +45,7 @@ function voteForSelf(core: Core): void {
 /** Whether a leader was heard so recently that nobody may be elected against it (§6, thesis §4.2.3). */
 export function hearsLeader(core: Core): boolean {
   if (core.state.role === 'leader' || isPromised(core)) return true;
-  return core.leader !== null && core.electionElapsed < core.config.electionTicks;
+  return core.leader !== null && core.electionElapsed < core.config.electionTicks + patienceTicks(core);
 }
 
 /** Grants at most one vote a term, and only to a log at least as complete (§5.2, §5.4.1). */
@@ -173,7 +174,7 @@ export function tickElection(core: Core): void {
   const { takeover, state } = core;
   if (state.role === 'pre-candidate' && core.now === state.doubtUntil) decide(core);
   else if (takeover !== null && core.now >= takeover.nextTick) continueTakeover(core, takeover);
-  else if (core.electionElapsed >= core.electionTimeout) campaign(core, 'pre');
+  else if (core.electionElapsed >= core.electionTimeout + patienceTicks(core)) campaign(core, 'pre');
 }
 
 /**

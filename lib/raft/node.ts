@@ -6,6 +6,7 @@ import { doubtAnswers, forgetLeader, hintLeaderGone, renewTerm, tickElection } f
 import { idleTicks } from './idle.js';
 import { quorumActiveWithin, tickLeader } from './leader-clock.js';
 import { leaseAge } from './lease.js';
+import { becomePatient } from './patience.js';
 import type { Progress } from './progress.js';
 import { propose, proposeConfiguration } from './proposals.js';
 import { awaitCommit, readIndex } from './reads.js';
@@ -242,6 +243,7 @@ export class RaftNode {
     if (ticks >= core.config.electionTicks) core.resumedTick = core.now;
     doubtAnswers(core);
     if (core.state.role !== 'leader') return;
+    becomePatient(core, ticks);
     core.counters.doubts++;
     core.state.reads.voidRounds();
   }

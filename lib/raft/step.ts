@@ -3,6 +3,7 @@ import { handleAppendReply, handleHeartbeatReply } from './acknowledgements.js';
 import type { Core } from './core.js';
 import { campaign, handleVote, handleVoteReply, hearsLeader } from './election.js';
 import { answerDeposed, handleAppend, handleHeartbeat, handleSnapshot } from './follower.js';
+import { noteLateLeader } from './patience.js';
 import { handleRead, handleReadReply } from './reads.js';
 import { becomeFollower, noteStepDown } from './roles.js';
 import type { Append, Heartbeat, Message } from './types.js';
@@ -10,6 +11,7 @@ import type { Append, Heartbeat, Message } from './types.js';
 /** Takes one message of a peer: settles the term first (§5.1), then hands it to its part. */
 export function step(core: Core, message: Message): void {
   if (message.to !== core.id || message.from === core.id) return;
+  noteLateLeader(core, message);
   if (message.term > core.term) {
     if (message.type === 'vote' && !message.transfer && hearsLeader(core)) return;
     if (raisesTerm(message)) adoptTerm(core, message);
@@ -111,5 +113,6 @@ function hearLeader(core: Core, message: Append | Heartbeat): void {
   }
   core.takeover = null;
   core.heardTick = core.now;
+  core.lastLeader = message.from;
   core.restartElectionTimer();
 }

@@ -203,8 +203,8 @@ const LASTING: readonly Mutant[] = [
   ]),
   mutant('campaigns-unasked', 'who hears no leader stands for election without asking before (thesis §9.6)', [
     'raft/election',
-    "else if (core.electionElapsed >= core.electionTimeout)\n        campaign(core, 'pre');",
-    "else if (core.electionElapsed >= core.electionTimeout)\n        campaign(core, 'election');",
+    "else if (core.electionElapsed >= core.electionTimeout + patienceTicks(core))\n        campaign(core, 'pre');",
+    "else if (core.electionElapsed >= core.electionTimeout + patienceTicks(core))\n        campaign(core, 'election');",
   ]),
   mutant('reads-without-limit', 'any number of reads may wait at a member', [
     'replica/reads/reads',
