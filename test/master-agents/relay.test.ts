@@ -85,6 +85,17 @@ describe('the relay of calls to agents', () => {
     );
   });
 
+  it('gives up a call as soon as its agent has left the stream that had it', () => {
+    const other = world.join({ protocol: 1, incarnation: '00000000000000b2' });
+    for (const { id } of [agent, other]) call({ agent_id: id });
+    world.settle();
+    world.join({ protocol: 1, agentId: agent.id }, 1);
+    assert.deepEqual(answers, ['DEADLINE']);
+    other.close();
+    world.settle();
+    assert.deepEqual(answers, ['DEADLINE', 'DEADLINE']);
+  });
+
   it('refuses calls beyond its limit, and gives up those without a reply', () => {
     for (let i = 0; i <= 1024; i++) call({ agent_id: agent.id });
     world.settle();

@@ -6,7 +6,7 @@ import {
   type MemberId,
   type TaskId,
 } from '../../base/index.js';
-import { isTerminal } from '../../state/index.js';
+import { isTerminal, type StateEvent } from '../../state/index.js';
 import {
   PROTOCOL_OF_TUNNELS,
   agentRequest,
@@ -89,6 +89,17 @@ export class AgentRelay {
     if (call.origin !== self.memberId && !members.some(({ id }) => id === call.origin)) return;
     const reply = this.admits(call.origin, call.body) ? call : refused(call, tooMuchData());
     replica.push(call.origin as MemberId, PUSH_TOPICS.agentReply, relayedCall.encode({ ...reply, agentId }));
+  }
+
+  /** A reply comes only on the stream that had the call, so waiting for the time limit would hold up moves and failovers. */
+  applied(events: readonly StateEvent[]): void {
+    if (this.pending.size === 0) return;
+    for (const event of events) {
+      if (event.kind !== 'agent-registered' && event.kind !== 'agent-disconnected') continue;
+      const why = `agent ${event.agentId} lost its connection before it replied`;
+      const lost = [...this.pending.values()].filter(({ agentId }) => agentId === event.agentId);
+      for (const { settle } of lost) settle(new TepuiError('DEADLINE', why));
+    }
   }
 
   stop(): void {

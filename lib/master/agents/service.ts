@@ -170,6 +170,7 @@ export class AgentService {
   }
 
   private applied(events: readonly StateEvent[]): void {
+    this.relay.applied(events);
     if (this.attached.size > 0) dispatchEvents(events, this.handlers);
   }
 
