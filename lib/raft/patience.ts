@@ -4,6 +4,8 @@ import type { Message } from './types.js';
 
 /** The silence that a patient member bears. The limit keeps a failover well within the shortest ZooKeeper session. */
 const SILENCE = { timeouts: 4, mostMs: 1600 } as const;
+/** In election timeouts. A leader that is silent for longer was frozen or cut off, and its successor will not be. */
+const LATE_TIMEOUTS = 2.5;
 const LASTS_TIMEOUTS = 150;
 
 /** Call it for each message, before it is handled. */
@@ -15,18 +17,17 @@ export function noteLateLeader(core: Core, { from, type }: Message): void {
   if (type === 'append-reply' || type === 'heartbeat-reply') core.lastLeader = null;
 }
 
-/** A leader was alive, but silent for so long. Patience would not have helped against a much longer silence. */
+/** A leader was alive, but silent for so long. */
 export function becomePatient(core: Core, silentTicks: number): void {
-  if (silentTicks < bearableTicks(core))
-    core.patientUntilTick = core.now + LASTS_TIMEOUTS * core.config.electionTicks;
+  const { electionTicks } = core.config;
+  if (silentTicks < LATE_TIMEOUTS * electionTicks)
+    core.patientUntilTick = core.now + LASTS_TIMEOUTS * electionTicks;
 }
 
 /** How much longer than an election timeout this member waits for its leader. */
 export function patienceTicks(core: Core): number {
-  const isPatient = core.now < core.patientUntilTick && core.leader !== null;
-  return isPatient ? Math.max(0, bearableTicks(core) - core.config.electionTicks) : 0;
-}
-
-function bearableTicks({ config: { electionTicks, tickMs } }: Core): number {
-  return Math.min(SILENCE.timeouts * electionTicks, Math.floor(SILENCE.mostMs / tickMs));
+  if (core.now >= core.patientUntilTick || core.leader === null) return 0;
+  const { electionTicks, tickMs } = core.config;
+  const silentTicks = Math.min(SILENCE.timeouts * electionTicks, Math.floor(SILENCE.mostMs / tickMs));
+  return Math.max(0, silentTicks - electionTicks);
 }
