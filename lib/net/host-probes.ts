@@ -13,7 +13,7 @@ export interface ProbedHost {
 
 export interface HostProbeEvents {
   onChange(address: string, isSilent: boolean): void;
-  /** Connections with the host should be reset. It comes once in each silence. */
+  /** Connections with the host should be reset. It comes once in each long silence, at the latest when that ends. */
   onLost(address: string): void;
 }
 
@@ -23,6 +23,8 @@ const ROUND_TICKS = 6;
 /** With 5 % loss in each direction, one round in a million loses so many in a row. */
 const TRIES = 6;
 const LOST_TICKS = 30_000 / TICK_MS;
+/** In such a silence the host may have rebooted, or reset its own ends. A client that waits for an answer would never notice. */
+const FORGOTTEN_TICKS = 5_000 / TICK_MS;
 /** How often a host that does not answer gets a new socket, since routes may have changed. */
 const REOPEN_TICKS = 48;
 /** More hosts take turns, which bounds the cost. */
@@ -127,6 +129,8 @@ export class HostProbes {
   private send(watch: Watch): void {
     watch.waited ??= 0;
     watch.probe ??= this.open(watch.host, () => {
+      if (watch.state === 'silent' && !watch.isLost && watch.waited! >= FORGOTTEN_TICKS)
+        this.events.onLost(watch.host.address);
       watch.waited = null;
       watch.isLost = false;
       this.become(watch, 'answering');

@@ -75,6 +75,19 @@ describe("a host's probes of other hosts", () => {
     }
   });
 
+  for (const [silentMs, expected] of [
+    [3000, ['a silent', 'a back']],
+    [20_000, ['a silent', 'a lost', 'a back']],
+    [40_000, ['a silent', 'a lost', 'a back']],
+  ] as const)
+    it(`report "${expected.join(', ')}" if a host returns after ${silentMs} ms without the masters' verdict`, () => {
+      silenceA();
+      time.advance(silentMs - 1500);
+      answers = () => true;
+      time.advance(60_000);
+      assert.deepEqual(events, expected);
+    });
+
   it('do not count for a host that has never answered', () => {
     answers = () => false;
     time.advance(60_000);
