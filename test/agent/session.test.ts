@@ -95,6 +95,16 @@ describe('session with the masters', () => {
       assert.equal(addresses(), expected);
     });
 
+  it('tries one former master after each round of the present ones', () => {
+    say(registered);
+    say({ kind: 'heartbeat', revision: 1, masters: ['m1'] });
+    for (let i = 0; i < 5; i++) {
+      wire.last.events.onClosed('refused');
+      time.advance(1500);
+    }
+    assert.equal(addresses(), 'm1 m1 m2 m1 m3 m1');
+  });
+
   it('begins with the masters that were present when the agent last ran', () => {
     session.stop();
     wire = new Wire();

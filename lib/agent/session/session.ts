@@ -155,12 +155,16 @@ export class Session {
     });
   }
 
-  /** Other addresses get their turn once all present masters have failed. */
+  /** After each round of the present masters, one other address gets a turn. Those of removed hosts each take seconds to fail. */
   private advance(): void {
-    const { present, attempt, options } = this;
-    const skipsOthers = attempt < present.length && options.addresses.some((one) => present.includes(one));
+    const { present, attempt } = this;
+    const { addresses } = this.options;
+    const others = addresses.filter((one) => !present.includes(one));
+    const round = addresses.length - others.length + 1;
     this.addressIndex++;
-    if (skipsOthers) while (!present.includes(this.address)) this.addressIndex++;
+    if (round === 1 || others.length === 0) return;
+    if (attempt % round < round - 1) while (!present.includes(this.address)) this.addressIndex++;
+    else this.addressIndex = addresses.indexOf(others[Math.floor(attempt / round) % others.length]!);
   }
 
   /** Leaves the present link for the next address, after a pause. */
