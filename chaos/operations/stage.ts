@@ -42,6 +42,12 @@ export class Stage {
     return isHindered ? this.world.until('the command succeeds', attempt) : attempt();
   }
 
+  /** Gives the operator and the clients the present hosts and CA. */
+  async reconnect(): Promise<void> {
+    await this.persist(() => this.world.cluster.reconnect());
+    await this.persist(() => this.world.clients.reconfigure());
+  }
+
   /** Records a failure as a violation, and goes on. */
   async expect(work: Promise<unknown>): Promise<void> {
     await work.catch(({ message }: Error) => this.problems.push(message));

@@ -21,10 +21,8 @@ export const rotateSecretsKey: Action = async (stage) => {
 };
 
 export const rotateCa: Action = async (stage) => {
-  const { cluster, clients } = stage.world;
   await stage.sh('tepui keys rotate ca');
   await stage.sh('tepui context refresh prod');
-  await cluster.reconnect();
-  await clients.reconfigure();
+  await stage.reconnect();
   await removeFormerKeys(stage, 'ca');
 };

@@ -11,15 +11,14 @@ export async function onAllHosts(stage: Stage, act: (host: SystemdHost) => Promi
 }
 
 export async function addHost(stage: Stage): Promise<void> {
-  const { cluster, clients } = stage.world;
+  const { cluster } = stage.world;
   const host = cluster.site.addHost();
   stage.victims.add(host.name);
   await host.boot();
   host.write(COMMIT_FILE, await cluster.members[0]!.sh(`cat ${COMMIT_FILE} || :`));
   const join = /tepui join host .*/.exec(await stage.sh('tepui join-tokens create host'))![0];
   await cluster.setUp(host, `${join} --master`);
-  await cluster.reconnect();
-  await clients.reconfigure();
+  await stage.reconnect();
 }
 
 export const reboot: Action = async (stage, host, { seconds = 0 }) => {
@@ -64,5 +63,5 @@ export const replaceHost: Action = async (stage, host) => {
   await addHost(stage);
   await stage.sh('tepui leave', host);
   await stage.world.cluster.scrap(host);
-  await stage.world.clients.reconfigure();
+  await stage.reconnect();
 };
