@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
+import { getPriority } from 'node:os';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { prune } from '../../lib/orchestrator/backups/master-runs.js';
@@ -63,6 +64,12 @@ for (const release of ['0.14', '0.18'])
         /the dump has failed/,
       );
       assert.ok((await open().list()).every(({ name }) => name !== 'dumped'));
+    });
+
+    it('is written with less CPU priority than tasks have', async () => {
+      const wrapper = ['sh', '-c', 'nice > "$0"; exec "$@"', below('nice')];
+      await open().save({ name: 'polite', kind: 'consistent', run: 'r', from: below('files'), wrapper });
+      assert.equal(Number(fs.readFileSync(below('nice'), 'utf8')), Math.min(19, getPriority() + 10));
     });
 
     it('ends a cancelled backup whose process has to be killed', async () => {
