@@ -15,6 +15,8 @@ export interface BackupFacts {
   /** Null without a schedule. */
   readonly everyMs: number | null;
   readonly failures: readonly string[];
+  /** The ids of the keys that the last `tepui keys export` on this master lacks. Absent without an export. */
+  readonly unexportedKeys?: readonly string[] | undefined;
 }
 
 /** The parts of a master that are observed. */

@@ -37,8 +37,10 @@ export function exportKeys(target: string, flags: TransferFlags, io: CliIo): voi
   const keys = file.read();
   if (keys.length === 0)
     throw new TepuiError('KEY_MISSING', `${file.path} does not exist: this master has no keys to export`);
-  if (target === '-') return io.out(formatKeySet(keys));
-  replaceFile(target, formatKeySet(keys));
+  if (target === '-') io.out(formatKeySet(keys));
+  else replaceFile(target, formatKeySet(keys));
+  file.noteExport(keys);
+  if (target === '-') return;
   print(
     flags,
     io,

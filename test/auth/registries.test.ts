@@ -57,6 +57,19 @@ describe("the agents' trust in a registry", () => {
       );
   });
 
+  it("keeps the address that a package's registry has moved from, for the names of its images", async () => {
+    const own = { ...login, manager: 'package:registry' };
+    for (const one of ['old.test:1', 'new.test:1'])
+      await cluster.admin.invoke(methods.trustRegistry, { ...own, address: one });
+    await cluster.admin.invoke(methods.removeRegistry, { address: 'old.test:1' });
+    const { registries } = await cluster.admin.invoke(methods.listRegistries, {});
+    await cluster.admin.invoke(methods.removeRegistry, { address: 'new.test:1' });
+    assert.deepEqual(
+      registries.filter(({ manager }) => manager !== '').map((one) => [one.address, one.former_addresses]),
+      [['new.test:1', ['old.test:1']]],
+    );
+  });
+
   it('is out of reach of the methods for secrets', async () => {
     const { listSecrets, setSecret } = secretsService.methods;
     assert.deepEqual((await cluster.admin.invoke(listSecrets, {})).secrets, []);

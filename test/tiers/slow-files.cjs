@@ -120,6 +120,7 @@ const NIGHTLY_ONLY = [
   'processes/host-lifecycle',
   'processes/jobs-access',
   'processes/joining',
+  'processes/key-export',
   'processes/key-rotation',
   'processes/large-array-job',
   'processes/later-masters',

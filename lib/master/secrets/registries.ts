@@ -67,14 +67,16 @@ export class RegistryStore {
     );
   }
 
-  /** Throws UNKNOWN_SECRET. */
+  /** If its manager has another address, the registry has moved there. Throws UNKNOWN_SECRET. */
   async remove(address: string): Promise<void> {
-    await this.login(address);
-    await this.secrets.delete(REGISTRY_PREFIX + address);
+    const { manager } = await this.login(address);
+    const own = manager === '' ? [] : (await this.list()).filter((one) => one.manager === manager);
+    if (own.length > 1) await this.retire({ address, manager });
+    else await this.secrets.delete(REGISTRY_PREFIX + address);
   }
 
   /** Removes the login, and leads pulls from its address to the manager's other registry. */
-  async retire({ address, manager }: api.RegistryInfo): Promise<void> {
+  async retire({ address, manager }: Pick<api.RegistryInfo, 'address' | 'manager'>): Promise<void> {
     await updateRecords(this.replica, () => retirementWrites(address, manager));
   }
 

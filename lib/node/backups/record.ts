@@ -2,7 +2,9 @@ import { stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Backups } from '../../api/index.js';
 import type { BackupFacts } from '../../observe/index.js';
+import { KeyFile } from '../../pki/index.js';
 import type { MasterConfig } from '../config/schema.js';
+import { keysDirOf } from '../master-keys.js';
 import type { BackupSchedule } from './schedule.js';
 
 /** Its time of change is when a client last fetched a whole snapshot from this master. */
@@ -29,15 +31,17 @@ export function notingSaves(backups: Backups, dataDir: string): Backups {
 }
 
 export async function backupFacts(
-  { dataDir, backup }: MasterConfig,
+  config: MasterConfig,
   schedule: BackupSchedule | null,
   inRepositoryMs: number | undefined,
 ): Promise<BackupFacts> {
+  const { dataDir, backup } = config;
   const saved = await stat(markerOf(dataDir)).catch(() => null);
   const times = [saved?.mtimeMs, await schedule?.newestMs(), inRepositoryMs].filter((ms) => ms !== undefined);
   return {
     newestMs: times.length === 0 ? null : Math.max(...times),
     everyMs: backup === undefined ? null : backup.everyMinutes * 60_000,
     failures: schedule?.warnings() ?? [],
+    unexportedKeys: new KeyFile(keysDirOf(config)).unexportedIds(),
   };
 }

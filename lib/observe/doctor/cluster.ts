@@ -46,6 +46,26 @@ export function backupFindings(
   ];
 }
 
+/** Whoever has exported the keys relies on that file, unless a repository saves them. */
+export function keyExportFindings(masters: readonly Surveyed[], hasRepository: boolean): Finding[] {
+  const exports = masters.flatMap(({ id, report }) => {
+    const lacking = report?.backups.unexportedKeys;
+    return lacking === undefined ? [] : { id, lacking };
+  });
+  if (hasRepository || exports.length === 0 || exports.some(({ lacking }) => lacking.length === 0)) return [];
+  return [
+    {
+      code: 'key-not-exported',
+      severity: 'warning',
+      ...CLUSTER,
+      summary: 'The exported keys do not fit new snapshots, since a key was rotated',
+      evidence: exports.map(({ id, lacking }) => `the last export on master ${id} lacks ${listed(lacking)}`),
+      remedy: "Export the keys again on a master's host, and keep the earlier file for earlier snapshots.",
+      command: 'tepui keys export keys.json',
+    },
+  ];
+}
+
 export function authFindings(masters: readonly Surveyed[]): Finding[] {
   const evidence = Object.entries({
     off: 'no `auth` in the configuration',

@@ -22,7 +22,14 @@ import type { Timeline } from '../timeline/timeline.js';
 import { visibleTo } from '../timeline/visibility.js';
 import { acmeFindings } from './acme.js';
 import { agentFindings } from './agents.js';
-import { authFindings, backupAgeMs, backupFindings, budgetOf, stateFindings } from './cluster.js';
+import {
+  authFindings,
+  backupAgeMs,
+  backupFindings,
+  budgetOf,
+  keyExportFindings,
+  stateFindings,
+} from './cluster.js';
 import { crashLoopFindings } from './crash-loops.js';
 import { drainFindings } from './drains.js';
 import { ranked, type Finding } from './finding.js';
@@ -43,7 +50,7 @@ import {
 } from './masters.js';
 import { encryptionFindings } from './encryption.js';
 import { examineNetwork } from './network.js';
-import { balancerFindings, packageFindings } from './packages.js';
+import { balancerFindings, packageFindings, registryFindings } from './packages.js';
 import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
@@ -156,6 +163,7 @@ async function examineFully(
     replica.leadership().kind === 'none' ? null : readCondition(source, masters, access).catch(() => null),
   );
   const { services, backups } = workloads;
+  const ofPackages = await examinePackages(source, services);
   const { machine } = replica;
   const [status, nowMs] = [replica.status(), clock.wallMs()];
   const diagnosed = new Set(
@@ -173,6 +181,7 @@ async function examineFully(
     ...skewFindings(masters),
     ...(ofVersions.length > 0 ? ofVersions : balancerFindings(services, outdated)),
     ...backupFindings(masters, nowMs, backups.enabled),
+    ...keyExportFindings(masters, backups.enabled),
     ...authFindings(masters),
     ...tokenFindings(expiringTokens, nowMs),
     ...stateFindings(machine),
@@ -193,7 +202,7 @@ async function examineFully(
     ...acmeFindings(acmeHosts, nowMs),
     ...routeFindings(routes, services, source.directory.services),
     ...ofHistory,
-    ...examinePackages(source, services),
+    ...ofPackages,
     ...receiverFindings(machine),
     ...claimFindings(conflicts),
     ...specFindings(warnings),
@@ -220,7 +229,7 @@ async function examineFully(
   };
 }
 
-function examinePackages(source: ObservedMaster, services: Sight['services']): Finding[] {
+async function examinePackages(source: ObservedMaster, services: Sight['services']): Promise<Finding[]> {
   const masters = {
     grpc: voterAddresses(source.replica, 'grpc'),
     zookeeper: voterAddresses(source.replica, 'zookeeper'),
@@ -228,9 +237,17 @@ function examinePackages(source: ObservedMaster, services: Sight['services']): F
   };
   // A rebuild gives packages the new addresses itself.
   if (isRebuilding(source.replica.machine)) return [];
-  return packageFindings(services, masters, (name) =>
-    new ServiceRecords(source.orchestrator.world(), name).instances().map(({ launchedMs }) => launchedMs),
-  );
+  const records = (name: string): ServiceRecords => new ServiceRecords(source.orchestrator.world(), name);
+  const trusted = async (): Promise<readonly api.RegistryInfo[]> =>
+    source.replica.leadership().kind === 'none' ? [] : source.registries().catch(() => []);
+  return [
+    ...packageFindings(services, masters, (name) =>
+      records(name)
+        .instances()
+        .map(({ launchedMs }) => launchedMs),
+    ),
+    ...(await registryFindings(services, trusted, (name) => records(name).slots()[0]?.ip)),
+  ];
 }
 
 /** An agent that is refused tries every master, and each reports it. */

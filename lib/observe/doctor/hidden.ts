@@ -132,6 +132,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'certificate-expiry': hostReport,
   'token-expiry': ({ isUnrevoked }, { subject }) => isUnrevoked(subject),
   'key-missing': never,
+  'key-not-exported': anyMaster,
   rehearsal: never,
   rebuilding: never,
   'volume-not-restored': restore,

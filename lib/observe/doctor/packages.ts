@@ -1,6 +1,8 @@
-// Installed packages that keep the masters' addresses, the CA or the release from their start.
+// Installed packages that keep the masters' addresses, the CA, the release or their own address from their start.
 import { z } from 'zod';
+import { parseAddress } from '../../net/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
+import type { api } from '../../wire/index.js';
 import { argument, listed } from '../words.js';
 import type { Finding } from './finding.js';
 
@@ -18,6 +20,7 @@ const recordSchema = z.object({
   origin: z.string(),
   api: z.object({ masters: z.string() }).optional(),
   zookeeper: z.object({ servers: z.string() }).optional(),
+  registry: z.object({ host: z.string().optional() }).optional(),
 });
 
 type Recorded = z.infer<typeof recordSchema>;
@@ -71,6 +74,37 @@ export function balancerFindings(services: readonly ServiceView[], outdated: Rea
         ? `tepui upgrade ${argument(name.split('/')[0]!)}`
         : `tepui services restart ${argument(name)}`,
     }));
+}
+
+/** A registry with copies follows its volume by itself, and one with a `host` is reached there. */
+export async function registryFindings(
+  services: readonly ServiceView[],
+  listTrusted: () => Promise<readonly api.RegistryInfo[]>,
+  addressOf: (service: string) => string | undefined,
+): Promise<Finding[]> {
+  const servers = services.filter((one) => {
+    const registry = hasSecretFile(one, 'registry-key') ? readRecord(one)?.registry : undefined;
+    return registry !== undefined && registry.host === undefined && !followsSecrets(one);
+  });
+  const trusted = servers.length === 0 ? [] : await listTrusted();
+  return servers.flatMap(({ spec: { name }, status }): Finding[] => {
+    const ip = addressOf(name);
+    const known = trusted.flatMap(({ manager, address }) => (manager === status.manager ? address : []));
+    if (!ip || known.length === 0 || known.some((address) => parseAddress(address).host === ip)) return [];
+    return [
+      {
+        code: 'package-stale',
+        severity: 'critical',
+        subject_kind: 'service',
+        subject: name,
+        identity: `${name} address`,
+        summary: `${name} has moved to ${ip}, so agents cannot pull its images`,
+        evidence: [`the agents look for it at ${listed(known)}`],
+        remedy: 'Run the command, which restarts the registry with a certificate for its new address.',
+        command: `tepui upgrade ${argument(name.split('/')[0]!)}`,
+      },
+    ];
+  });
 }
 
 /** Whoever applies a service can write any text there. */

@@ -68,7 +68,9 @@ function keyFiles({ role, config }: LocalProcess): string[] {
   const { cert, key, ca } = config.tls!;
   const directory = role === 'master' ? keysDirOf(config) : path.dirname(cert);
   const isOwn = path.basename(directory) === `${role}-keys` && existsSync(directory);
-  const names = isOwn ? readdirSync(directory) : ['cluster-keys.json', 'first-tokens.json', 'masters.json'];
+  const names = isOwn
+    ? readdirSync(directory)
+    : ['cluster-keys.json', 'exported-keys', 'first-tokens.json', 'masters.json'];
   return [cert, key, ca, ...names.map((name) => path.join(directory, name))];
 }
 

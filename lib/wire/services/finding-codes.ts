@@ -15,6 +15,7 @@ export const FINDING_CODES = [
   'certificate-expiry',
   'token-expiry',
   'key-missing',
+  'key-not-exported',
   'rehearsal',
   'rebuilding',
   'volume-not-restored',
