@@ -44,9 +44,11 @@ export function clientOn(host: string, server: string, [program, ...args]: reado
       readOfProcess(one, 'environ').includes(`PSQL_CLIENT=${host}\0`),
   );
   if (pid === undefined) return null;
+  // A shutdown stops all processes for a moment. If nsenter were the parent, it would stop too, and the host could never exit.
+  const parent = ['--no-fork', '/bin/sh', '-c', '"$@"; exit', 'sh'];
   return {
     program: 'nsenter',
-    args: ['--target', pid, '--net', '--mount', '--pid', `${PROGRAMS_DIR}/${program}`, ...args],
+    args: ['--target', pid, '--net', '--mount', '--pid', ...parent, `${PROGRAMS_DIR}/${program}`, ...args],
     env: {
       PATH: process.env['PATH'],
       PGHOST: server,
