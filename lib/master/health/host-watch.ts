@@ -18,20 +18,25 @@ import {
   imagesRecord,
 } from './records.js';
 
-const OFFSETS_KEPT = 5;
+const OFFSETS = { recent: 5, kept: 100 } as const;
 const FAULT_LENGTH = 500;
 const KEY_LENGTH = 64;
 
 /** What the heartbeats on one agent's stream say about its host. */
 export class HostWatch {
   report: api.HostReport | null = null;
-  /** The agent's clock minus this master's, at the last few heartbeats. */
+  /** The agent's clock minus this master's, at the last heartbeats. */
   private readonly offsetsMs: number[] = [];
   private writing = false;
 
-  /** A delayed heartbeat makes the clock look behind, never ahead, so the largest offset is the best. */
+  /**
+   * A delayed heartbeat makes the clock look behind, never ahead, so the largest offset is the best.
+   * A transfer on a slow link delays many in a row, so it takes all of them to show that a clock is behind.
+   */
   get clockOffsetMs(): number | null {
-    return this.offsetsMs.length < OFFSETS_KEPT ? null : Math.max(...this.offsetsMs);
+    if (this.offsetsMs.length < OFFSETS.recent) return null;
+    const recentMs = Math.max(...this.offsetsMs.slice(-OFFSETS.recent));
+    return recentMs >= 0 ? recentMs : Math.min(0, Math.max(...this.offsetsMs));
   }
 
   heartbeat(
@@ -39,7 +44,7 @@ export class HostWatch {
     agentId: AgentId,
     { sentAtMs, report }: { readonly sentAtMs: number; readonly report?: Uint8Array },
   ): void {
-    if (this.offsetsMs.push(sentAtMs - context.clock.wallMs()) > OFFSETS_KEPT) this.offsetsMs.shift();
+    if (this.offsetsMs.push(sentAtMs - context.clock.wallMs()) > OFFSETS.kept) this.offsetsMs.shift();
     try {
       if (report !== undefined) this.report = hostReport.decode(report);
     } catch (error) {

@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import type { AgentId } from '../../lib/base/index.js';
+import type { MasterContext } from '../../lib/master/index.js';
+import { HostWatch } from '../../lib/master/health/index.js';
+
+const times = (count: number, offsetMs: number): number[] => Array<number>(count).fill(offsetMs);
+
+describe("the offset of an agent's clock", () => {
+  for (const [what, offsetsMs, expectedMs] of [
+    ['is unknown at first', times(4, -9000), null],
+    ['ignores heartbeats that a transfer has delayed', [-3, ...times(30, -9000)], -3],
+    ['shows a clock that was behind from the start', times(5, -9000), -9000],
+    ['shows a clock that has fallen behind', [-3, ...times(100, -9000)], -9000],
+    ['shows at once a clock that has jumped ahead', [...times(5, -3), 9000], 9000],
+    ['forgets a clock that was ahead', [...times(5, 9000), ...times(5, -3)], 0],
+    ['forgets a clock that was behind', [...times(5, -9000), -3], -3],
+  ] as const)
+    it(what, () => {
+      const watch = new HostWatch();
+      const context = { clock: { wallMs: () => 100_000 } } as MasterContext;
+      for (const offsetMs of offsetsMs)
+        watch.heartbeat(context, 'a1' as AgentId, { sentAtMs: 100_000 + offsetMs });
+      assert.equal(watch.clockOffsetMs, expectedMs);
+    });
+});
