@@ -13,6 +13,14 @@ import { chooseHosts } from './targets.js';
 import { measureUsage } from './usage.js';
 import type { World } from './world.js';
 
+const CUT_FROM_STORAGE: readonly string[] = [
+  'power-cut',
+  'blackout',
+  'partition',
+  'dead-disk',
+  'storage-outage',
+];
+
 /** Longer than the retention of sandboxes and of the trash. */
 const CLEAN_UP_MS = 150_000;
 
@@ -32,11 +40,14 @@ export async function runStep(
     history.add({ type: 'fault', data: { number, kind: describeStep(events), ...more } });
   progress(`${number} ${describeStep(events)} ${aims.join(', ')}`);
   const fromNs = mark({ victims: aims });
+  const cutsFromStorage = events.some(({ event }) => CUT_FROM_STORAGE.includes(event));
+  if (cutsFromStorage) world.cutFromStorageMs = Infinity;
   await Promise.all(
     events.map((event, i) =>
       stage.expect(stage.wait(event.after ?? 0).then(() => ACTIONS[event.event](stage, hosts[i]!, event))),
     ),
   );
+  if (cutsFromStorage) world.cutFromStorageMs = performance.now();
   mark({ confirmed: 'its commands' });
   const lostNs = await recoverAndCount(stage, fromNs).catch(
     ({ message }: Error) => void stage.problems.push(message),

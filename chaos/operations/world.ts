@@ -44,6 +44,8 @@ export class World {
   readonly clients: Clients;
   /** What the operator wants to run. */
   version: Version = { release: 'web', volumeMb: 500 };
+  /** When a fault last kept a host from the backups' storage, by `performance.now`. */
+  cutFromStorageMs: number = -Infinity;
 
   private constructor({ dir, signal }: Surroundings, history: History, ca: Pebble) {
     this.history = history;

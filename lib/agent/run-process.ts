@@ -1,4 +1,6 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { TepuiError, type ErrorCode, type Logger } from '../base/index.js';
+import { resticEnded } from '../restic/index.js';
 import { Agent, type StopMode } from './agent.js';
 import { watchLifeline } from './lifeline.js';
 import { withConnector, type AgentSetup } from './setup.js';
@@ -49,8 +51,10 @@ export async function runAgentProcess(options: Omit<AgentSetup, 'onFatal'>): Pro
 
 async function stop(agent: Agent, mode: StopMode, logger: Logger): Promise<void> {
   setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
+  const patience = delay(STOP_LIMIT_MS - 1000);
   try {
     await agent.stop(mode);
+    await Promise.race([resticEnded(), patience]);
     process.exit(0);
   } catch (error) {
     die(logger, error);

@@ -18,6 +18,7 @@ import {
   visibleVolumes,
 } from '../orchestrator/index.js';
 import { RebuildLoop, rebuildWarnings } from '../orchestrator/rebuild/index.js';
+import { resticEnded } from '../restic/index.js';
 import { DEFAULT_LIMITS, LONGEST_PATH_BYTES, type Refusal } from '../state/index.js';
 import { NetworkTransport, type TransportHandlers } from '../transport/index.js';
 import { peerSoftwareService } from '../wire/index.js';
@@ -317,7 +318,9 @@ export class MasterProcess {
     await this.handedOver;
     await this.observer?.shipping.shipper?.flush();
     setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
+    const patience = delay(STOP_LIMIT_MS - 1000);
     for (const stop of this.stops.reverse()) await stop();
+    await Promise.race([resticEnded(), patience]);
     this.logger.info({}, 'master stopped');
   }
 

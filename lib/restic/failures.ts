@@ -1,5 +1,6 @@
 // Words restic's failures. Releases before 0.17 exit with 1 for all of them, so the cause is read from the output.
 import { TepuiError } from '../base/index.js';
+import { namesDeadLock } from './locks.js';
 
 const LONGEST_QUOTE = 300;
 
@@ -28,8 +29,9 @@ export function resticFailure(command: string, stderr: string): TepuiError {
   const withoutPaths = lines.map((line) => line.replaceAll(/[^\s"]*\/[^\s"]*/g, ''));
   for (const [cause, pattern, what, remedy] of CAUSES) {
     const line = lines[withoutPaths.findLastIndex((one) => pattern.test(one))];
-    if (line !== undefined)
-      return new TepuiError('BACKUP_FAILED', `${what} (${quote(line)}). ${remedy}`, { fields: { cause } });
+    if (line === undefined) continue;
+    const fields = { cause, ...(cause === 'locked' && { isDead: namesDeadLock(stderr) }) };
+    return new TepuiError('BACKUP_FAILED', `${what} (${quote(line)}). ${remedy}`, { fields });
   }
   const line = lines.findLast((one) => one.includes('Fatal')) ?? lines.at(-1) ?? 'it printed nothing';
   return new TepuiError(
@@ -42,6 +44,10 @@ export function resticCause(error: unknown): ResticCause {
   return (
     (error instanceof TepuiError ? (error.fields['cause'] as ResticCause | undefined) : undefined) ?? 'other'
   );
+}
+
+export function isDeadLock(error: unknown): boolean {
+  return error instanceof TepuiError && error.fields['isDead'] === true;
 }
 
 /** With --json, later releases print errors as JSON too. */

@@ -26,5 +26,7 @@ export {
   type RepositoryArea,
   type StoredBackup,
 } from './layout.js';
+export { LOCK_EXPIRY_MS } from './locks.js';
+export { resticEnded } from './process.js';
 export { Repository } from './repository.js';
 export { checkStorage, sshTarget } from './storage.js';

@@ -14,6 +14,8 @@ const INHERITED = /^(?:PATH|SSL_CERT_(?:FILE|DIR)|(?:https?|no)_proxy)$/i;
 const HOPELESS_RETRY = /retrying.*(?:bucket does not exist|access denied|forbidden|signature|access key)/i;
 const EXIT_UNREAD_FILES = 3;
 
+const running = new Set<Promise<unknown>>();
+
 export interface RunOptions {
   readonly signal?: AbortSignal | undefined;
   readonly cwd?: string | undefined;
@@ -70,10 +72,17 @@ export async function runRestic(
     const [program, ...rest] = [...tether, ...yielding(args[0]!), ...(options.wrapper ?? []), restic];
     const call = { name: 'restic', env, cleanEnv: true, cwd: options.cwd ?? scratch, timeoutMs: Infinity };
     const tool = startTool(program, [...rest, ...storage.args, ...args], call);
-    return await supervise(tool, args[0]!, storage.sshLog, options);
+    const ended = supervise(tool, args[0]!, storage.sshLog, options);
+    running.add(ended);
+    return await ended.finally(() => running.delete(ended));
   } finally {
     await fs.promises.rm(scratch, { recursive: true, force: true });
   }
+}
+
+/** This process awaits it before its exit, which would kill restic before that has removed its lock. */
+export async function resticEnded(): Promise<void> {
+  await Promise.allSettled(running);
 }
 
 /** At the usual priority, each of restic's threads weighs as much as ten tasks of the default size. A restore keeps that. */

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { TepuiError } from '../base/index.js';
 import type { api } from '../wire/index.js';
 import { parseBatches, type ArchiveBatch } from './archive/files.js';
-import { resticCause } from './failures.js';
+import { isDeadLock, resticCause } from './failures.js';
 import {
   backupTags,
   parseSnapshot,
@@ -60,15 +60,18 @@ export class Repository {
     this.signal = signal;
   }
 
-  /** Any command. If a lock is in its way, it removes the locks of dead processes and tries once more. */
-  async run(args: readonly string[], options: RunOptions = {}): Promise<string | null> {
+  /** Any command. If a lock is in its way, it removes that of a dead process, unless `keepsLocks`, and tries once more. */
+  async run(
+    args: readonly string[],
+    options: RunOptions & { readonly keepsLocks?: boolean } = {},
+  ): Promise<string | null> {
     const attempt = (): Promise<string | null> =>
       runRestic(this.access, this.workDir, args, { signal: this.signal, ...options });
     try {
       return await attempt();
     } catch (error) {
       if (resticCause(error) !== 'locked') throw error;
-      await this.run(['unlock'], SHORT);
+      if (isDeadLock(error) && options.keepsLocks !== true) await this.run(['unlock'], SHORT);
       // A stream cannot be read twice.
       if (options.input !== undefined) throw error;
       return attempt();

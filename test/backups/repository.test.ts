@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import { getPriority } from 'node:os';
 import path from 'node:path';
@@ -8,6 +9,7 @@ import { prune } from '../../lib/orchestrator/backups/master-runs.js';
 import { Repository, clusterAccess, type BackupKind } from '../../lib/restic/index.js';
 import type { api } from '../../lib/wire/index.js';
 import { tempFolder } from '../support/temp-folder.js';
+import { eventually } from '../support/eventually.js';
 import { S3Server } from '../../chaos/outside/s3.js';
 import { startSftp } from './support/sftp.js';
 import { installTools, laterResticDirectory } from './support/tools.js';
@@ -92,6 +94,27 @@ for (const release of ['0.14', '0.18'])
         fs.symlinkSync('released', below(`raced/cluster/locks/${'a'.repeat(64)}`));
         assert.equal((await save('db', 'consistent', 'r', repository)).bytes, 3);
       });
+
+    it('leaves the holder of a lock alone, and removes the lock once that process is gone', async () => {
+      const repository = open({ location: below('locked') });
+      await repository.createIfMissing();
+      const env = { PATH: process.env['PATH'], RESTIC_PASSWORD: 'right' };
+      const holder = spawn('restic', ['--no-cache', '-r', below('locked/cluster'), 'backup', '--stdin'], {
+        env,
+      });
+      try {
+        await eventually(() => /^\w{64}$/.test(fs.readdirSync(below('locked/cluster/locks')).join()), 60_000);
+        // A stopped process keeps its signals pending.
+        holder.kill('SIGSTOP');
+        await assert.rejects(repository.run(['prune']), /another process has locked the repository/);
+        assert.match(fs.readFileSync(`/proc/${holder.pid}/status`, 'utf8'), /^ShdPnd:\s+0+$/m);
+      } finally {
+        holder.kill('SIGKILL');
+        await once(holder, 'exit');
+      }
+      await assert.rejects(repository.run(['prune'], { keepsLocks: true }), /has locked the repository/);
+      await repository.run(['prune']);
+    });
 
     it('names a wrong password and wrong keys', async () => {
       await assert.rejects(open({}, 'wrong').exists(), /the password does not open the repository/);

@@ -1,5 +1,6 @@
 // Restores beside production.
 import assert from 'node:assert/strict';
+import { LOCK_EXPIRY_MS } from '../../../lib/restic/index.js';
 import { SELECT_ROWS, lostWrites } from '../../postgres/rows.js';
 import { PROGRAMS_DIR } from '../../postgres/software.js';
 import { stagingProject } from '../shop.js';
@@ -18,7 +19,13 @@ export const restore: Action = async (stage) => {
     world.terminal.sh(`tepui exec ${name}/db -- /bin/sh -c '${select}'`),
   );
   await stage.sh('tepui delete -f staging.yaml --volumes --yes');
-  await stage.sh('tepui backups prune');
+  await stage.persist(() =>
+    world.terminal.sh('tepui backups prune').catch((error: Error) => {
+      // The manual allows this after an unplanned event, and only then.
+      const mayBeLocked = performance.now() - world.cutFromStorageMs < LOCK_EXPIRY_MS;
+      if (!mayBeLocked || !error.message.includes('has locked the repository')) throw error;
+    }),
+  );
   // What a failover has lost meanwhile is checked as a loss.
   const present = await world.until('the database answers', () =>
     world.clients.volume.sql(SELECT_ROWS, world.cluster.members.at(-1)!.name),

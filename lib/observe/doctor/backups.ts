@@ -109,8 +109,8 @@ function subjectFindings(
   );
 }
 
-function maintenanceFindings({ name, role, state, message }: api.BackupSubject): Finding[] {
-  if (state !== 'failed') return [];
+function maintenanceFindings({ name, role, state, message, postponed }: api.BackupSubject): Finding[] {
+  if (state !== 'failed' || postponed === true) return [];
   const what = role === '' ? "the cluster's state" : `role ${role}`;
   const isCheck = name === 'check';
   return [

@@ -11,6 +11,8 @@ const LONGEST_MESSAGE = 1_000;
 export interface Outcome {
   readonly saved?: Omit<Completed, 'startedMs'> | undefined;
   readonly failure?: string | undefined;
+  /** The failure is that of a master's restic, which found a lock. */
+  readonly isLocked?: boolean;
 }
 
 export function newHistory({ name, role }: Subject, nowMs: number): History {
@@ -31,7 +33,11 @@ export function begun(history: History, { id, startedMs }: Running): History {
   return { ...history, requested: undefined, running: { id, startedMs, requested } };
 }
 
-export function ended({ running, ...history }: History, { saved, failure }: Outcome, nowMs: number): History {
+export function ended(
+  { running, ...history }: History,
+  { saved, failure, isLocked }: Outcome,
+  nowMs: number,
+): History {
   const { startedMs } = running!;
   return {
     ...history,
@@ -46,6 +52,7 @@ export function ended({ running, ...history }: History, { saved, failure }: Outc
             atMs: nowMs,
             count: (history.failure?.count ?? 0) + 1,
             message: failure.slice(0, LONGEST_MESSAGE),
+            ...(isLocked === true && { lockedSinceMs: history.failure?.lockedSinceMs ?? nowMs }),
           },
   };
 }

@@ -67,6 +67,8 @@ interface Failure {
   readonly message: string;
   /** A user ended the last attempt, so the next one waits for the schedule. */
   readonly cancelled?: true;
+  /** Since when each attempt has found the repository locked. */
+  readonly lockedSinceMs?: number;
 }
 
 export interface Running {

@@ -1,5 +1,6 @@
 import { randomHex, type Logger, type Random, type TimerHandle } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
+import { resticCause } from '../../restic/index.js';
 import { awaitsHost, isRestoring, isUnderWay } from '../volumes/core/move-records.js';
 import { awaitsRebuild, isRebuilding } from '../rebuild/records.js';
 import { cancelAgentWork } from './agent-work.js';
@@ -279,7 +280,8 @@ export class BackupScheduler {
       );
     const outcomes = await this.run(batch, settings, { id, signal, progress }).catch((error: unknown) => {
       over.signal.throwIfAborted();
-      return batch.map((): Outcome => ({ failure: (error as Error).message }));
+      const isLocked = resticCause(error) === 'locked';
+      return batch.map((): Outcome => ({ failure: (error as Error).message, isLocked }));
     });
     // The call that cancelled it may have reached the agent before the work did.
     if (attempt.cancelled.signal.aborted)

@@ -1,7 +1,7 @@
 // What is backed up or maintained, when each is due, and what state it is in.
 import { exactBackoffMs } from '../../base/index.js';
 import { mapInSlices } from '../../offload/index.js';
-import { CLUSTER_SUBJECT } from '../../restic/index.js';
+import { CLUSTER_SUBJECT, LOCK_EXPIRY_MS } from '../../restic/index.js';
 import { parseSchedule } from '../../spec/index.js';
 import type { Machine } from '../../state/index.js';
 import type { api } from '../../wire/index.js';
@@ -182,7 +182,14 @@ export function subjectStatus(
     done_bytes: active?.running?.doneBytes ?? 0,
     total_bytes: active?.running?.totalBytes ?? 0,
     ...drillStatus(subject, settings !== undefined, nowMs),
+    ...(isMaintenance(subject) && awaitsLock(active) && { postponed: true }),
   };
+}
+
+/** Each backup that a host did not live to finish leaves a lock. */
+function awaitsLock(history: History | undefined): boolean {
+  const { atMs = 0, lockedSinceMs = -Infinity } = history?.failure ?? {};
+  return atMs - lockedSinceMs < LOCK_EXPIRY_MS;
 }
 
 function stateOf(subject: Subject, settings: Settings | undefined, nowMs: number): string {

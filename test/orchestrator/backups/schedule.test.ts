@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { repositoryFindings } from '../../../lib/observe/doctor/backups.js';
 import { begun, cancelled, ended } from '../../../lib/orchestrator/backups/history.js';
 import { chooseBatches, type Batch, type Turns } from '../../../lib/orchestrator/backups/plan.js';
 import type { History, Settings } from '../../../lib/orchestrator/backups/records.js';
 import { dueMs, subjectStatus, type Subject } from '../../../lib/orchestrator/backups/subjects.js';
 import type { Volume } from '../../../lib/orchestrator/volumes/volume.js';
+import type { api } from '../../../lib/wire/index.js';
 
 const at = (time: string): number => Date.parse(`2030-01-${time}Z`);
 const SETTINGS = { schedule: '0 3 * * *', timeZone: 'UTC' } as Settings;
@@ -41,6 +43,49 @@ function chosen(
     batch.map(({ name }) => name).join('+'),
   );
 }
+
+describe('a prune that fails', () => {
+  function isReported(failures: readonly (readonly [minute: number, isLocked: boolean])[]): boolean {
+    let history = other('prune', 'a').history!;
+    for (const [minute, isLocked] of failures)
+      history = ended(
+        begun(history, { id: 'r', startedMs: 0 }),
+        { failure: 'no', isLocked },
+        minute * 60_000,
+      );
+    const repositories = [subjectStatus(other('prune', 'a', history), SETTINGS, 0)];
+    const status = { enabled: true, subjects: [], repositories } as unknown as api.BackupStatus;
+    return repositoryFindings(status, 0).length > 0;
+  }
+
+  it("is reported only once a dead host's lock would have expired", () => {
+    assert.equal(
+      isReported([
+        [0, true],
+        [29, true],
+      ]),
+      false,
+    );
+    assert.equal(
+      isReported([
+        [0, true],
+        [29, true],
+        [31, true],
+      ]),
+      true,
+    );
+  });
+
+  it('is reported at once for any other cause', () => {
+    assert.equal(
+      isReported([
+        [0, true],
+        [1, false],
+      ]),
+      true,
+    );
+  });
+});
 
 describe("a volume's backup", () => {
   it("is due five minutes after the volume appears, and then by the cluster's schedule or its own", () => {

@@ -10,6 +10,7 @@ import { Spool, type SpooledFile } from './spool.js';
 /** A file may wait for `failingMs` after an error, and otherwise for `slowMs`, before that is reported. */
 const LIMITS = {
   lockedRetryMs: 2_000,
+  finishMs: 2_500,
   retryMs: 10_000,
   failingMs: 60_000,
   slowMs: 300_000,
@@ -29,6 +30,7 @@ export class Archiver {
   private readonly parts: ArchiverParts;
   private readonly source: api.ArchiveCallSource;
   private readonly stopped: AbortController = new AbortController();
+  private readonly interrupted: AbortController = new AbortController();
   private batch: Batch | undefined;
   private idle: IdleMark | undefined;
   private work: Promise<void> | undefined;
@@ -77,10 +79,12 @@ export class Archiver {
     };
   }
 
-  /** Never rejects. */
+  /** Never rejects. A short upload may finish, since restic leaves its lock if it is interrupted while taking it. */
   async stop(): Promise<void> {
     this.stopped.abort();
+    const timer = setTimeout(() => this.interrupted.abort(), LIMITS.finishMs);
     await this.work;
+    clearTimeout(timer);
     await this.endBatch();
   }
 
@@ -126,7 +130,8 @@ export class Archiver {
   }
 
   private repository(): Repository {
-    const signal = AbortSignal.any([this.stopped.signal, AbortSignal.timeout(LIMITS.uploadMs)]);
+    this.stopped.signal.throwIfAborted();
+    const signal = AbortSignal.any([this.interrupted.signal, AbortSignal.timeout(LIMITS.uploadMs)]);
     return new Repository(this.source.repository!, this.parts.resticDir, signal);
   }
 

@@ -18,7 +18,13 @@ const PRUNE = ['prune', '--max-unused=unlimited'];
 /** Its records mark the roles whose archives a leader may have locked. */
 const LOCK_PREFIX = 'archive-lock/';
 /** `lockedMs` limits each command that keeps the agents out. */
-const LIMITS = { fewestToCompact: 30, attempts: 8, lockedMs: 300_000, idsPerCommand: 500 } as const;
+const LIMITS = {
+  fewestToCompact: 30,
+  attempts: 8,
+  retryMs: 1_000,
+  lockedMs: 300_000,
+  idsPerCommand: 500,
+} as const;
 /** A leader that has lost its office has ended its restic by then. Removing all locks also unprotects uploads for `settleMs`. */
 const TAKEOVER = { waitMs: 20_000, settleMs: 900_000 } as const;
 
@@ -125,10 +131,13 @@ export class ArchiveMaintenance {
     try {
       for (let attempt = 1; ; attempt++) {
         try {
-          return void (await repository.run(args, { timeoutMs: LIMITS.lockedMs }));
+          // Until the agents have paused, restic could remove the lock of an upload together with a dead one.
+          const keepsLocks = attempt < LIMITS.attempts;
+          return void (await repository.run(args, { timeoutMs: LIMITS.lockedMs, keepsLocks }));
         } catch (error) {
           if (resticCause(error) !== 'locked' || attempt === LIMITS.attempts) throw error;
           this.contended.add(role);
+          await new Promise<void>((resolve) => this.parts.timers.after(LIMITS.retryMs, resolve));
         }
       }
     } finally {
