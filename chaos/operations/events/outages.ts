@@ -34,8 +34,18 @@ export const storageOutage: Action = (stage, _host, { seconds }) =>
     stage.hold(seconds, ({ code }) => code === 'backup-failed' || code === 'archive-failed'),
   );
 
+/** After three certificates in a week, the command is refused, and names the time of the leader's own renewal. */
+function untilOwnRenewalMs(error: Error): number {
+  const [, time] = /within a week.* renews it at (\S+)/.exec(error.message) ?? [];
+  if (time === undefined) throw error;
+  return Math.max(0, Date.parse(time) - Date.now());
+}
+
 export const caOutage: Action = (stage) =>
   without(stage.world.ca.directory, 'reject with tcp reset', async () => {
-    await stage.sh(`tepui acme renew ${SITE_NAME}`);
+    const waitMs = await stage.persist(() =>
+      stage.world.terminal.sh(`tepui acme renew ${SITE_NAME}`).then(() => 0, untilOwnRenewalMs),
+    );
+    await stage.wait(waitMs / 1000);
     await stage.hold(undefined, ({ code }) => code === 'acme-not-renewed');
   });
