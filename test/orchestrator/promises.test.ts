@@ -142,6 +142,19 @@ describe('only a version that ran well is the last good one', () => {
     assert.equal(cluster.service(name).deployment?.rollback_of, 2);
   });
 
+  for (const stage of ['deployment', 'watch'])
+    it(`a version stays when all hosts lose power during its ${stage}`, async () => {
+      const cluster = await running(web());
+      await cluster.run(70_000);
+      cluster.apply(web({ env: { V: '2' }, update: { maxFailures: 1 } }));
+      if (stage === 'watch') await ended(cluster);
+      else await cluster.until(() => versions(cluster).includes('2'));
+      for (const task of cluster.live())
+        cluster.update(task, { state: 'TASK_FAILED', terminal: true, reason: 'REASON_AGENT_RESTARTED' });
+      await cluster.run(200_000);
+      assert.equal(versions(cluster), '2,2');
+    });
+
   it('a version that passed its watch stays, whatever fails later', async () => {
     const cluster = await running(web());
     cluster.apply(web({ env: { V: 'bad' }, update: { watchFor: 10 } }));

@@ -48,9 +48,9 @@ function timesBlamed(
   { world, nowMs }: Pass,
   { spec }: DesiredService,
   { blamedMs }: Status,
-  { instance, failure, times }: Failed,
+  { instance, failure, times, lostWithHost }: Failed,
 ): number {
-  if (NOT_ITS_FAULT.has(failure.state)) return 0;
+  if (NOT_ITS_FAULT.has(failure.state) || lostWithHost === true) return 0;
   const { agentId, launchedMs, retried, lastUpMs = 0 } = instance;
   if (lastUpMs >= STARTED_MS) return times;
   const canMove =

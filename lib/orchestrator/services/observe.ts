@@ -17,6 +17,8 @@ export interface Failed {
   readonly times: number;
   /** Null if it has ended. Otherwise its agent restarts it in place. */
   readonly member: Member | null;
+  /** Its host lost power or crashed. */
+  readonly lostWithHost?: boolean;
 }
 
 /** Returns the failures since the last step. */
@@ -90,6 +92,7 @@ function ended(pass: Pass, member: Member): Failed | null {
     },
     times: 1,
     member: null,
+    lostWithHost: culprit.reason === 'REASON_AGENT_RESTARTED',
   };
 }
 
