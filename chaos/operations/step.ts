@@ -23,6 +23,8 @@ const CUT_FROM_STORAGE: readonly string[] = [
 
 /** Longer than the retention of sandboxes and of the trash. */
 const CLEAN_UP_MS = 150_000;
+/** The end of a problem that keeps returning is due after 32 periods of 10 s. The message may then wait for others. */
+const RESOLVED_MS = 32 * 10_000 + 60_000;
 
 /** Resolves with whether the cluster has recovered. */
 export async function runStep(
@@ -112,10 +114,11 @@ async function comeToRest(world: World): Promise<void> {
   // The checker reports what stays too high.
   await world.until('nothing is left over', assertLevel, CLEAN_UP_MS).catch(() => undefined);
   await recordUsage(world);
-  await world.until('the end of each problem is notified', () => {
+  const assertResolved = (): void => {
     const open = world.pager.open().filter(({ code }) => !ACCEPTED_CODES.includes(code));
     assert.ok(open.length === 0, open.map(({ summary }) => summary).join('; '));
-  });
+  };
+  await world.until('the end of each problem is notified', assertResolved, RESOLVED_MS);
   const firstRun = world.clients
     .runs()
     .find(({ of }) => of === 'job')!
