@@ -3,6 +3,7 @@
 import json
 import logging
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -22,6 +23,8 @@ from sql import connect, query, set_passwords
 
 SWITCHOVER_SECONDS = 15
 REPAIR_SECONDS = 5
+# Far apart, so that members whose volumes fill together do not pass the role around.
+FULL_BELOW_MB, SUCCESSOR_FREE_MB = 32, 128
 
 log = logging.getLogger("member")
 
@@ -50,6 +53,20 @@ def follow_configured_size(primary: dict) -> bool:
         return False
     control.call("PATCH", "/config", {"synchronous_mode_strict": settings.IS_STRICT})
     return True
+
+
+def leave_full_disk(primary: dict) -> None:
+    """On a full disk, PostgreSQL goes on in its recycled WAL files, while each write to a new page fails."""
+    if shutil.disk_usage(settings.PGDATA).free >= FULL_BELOW_MB << 20:
+        return
+    has_space = f"test $(($(stat -f -c '%a * %S' .))) -ge {SUCCESSOR_FREE_MB << 20}"
+    for standby in primary.get("replication", []):
+        if standby["sync_state"] == "sync":
+            # This raises an error if the standby lacks the space.
+            query("COPY (SELECT WHERE false) TO PROGRAM %s", has_space, host=standby["application_name"])
+            log.info("The disk is full. Switching over to %s", standby["application_name"])
+            log.info(control.call("POST", "/switchover", {"leader": settings.NAME}))
+            return
 
 
 def is_superseded() -> bool:
@@ -104,6 +121,7 @@ def keep_repairing() -> None:
                     set_passwords(cursor, settings.PASSWORDS)
                 has_set_passwords = True
             has_set_mode = has_set_mode or follow_configured_size(primary)
+            leave_full_disk(primary)
 
 
 def switch_over() -> None:

@@ -114,6 +114,21 @@ describe('postgres on three hosts of init and join', function () {
     await site.assertHealsWithoutLoss();
   });
 
+  it("switches over when the primary's disk is nearly full", async () => {
+    const { host } = await database.primary();
+    // The agent frees space meanwhile. PostgreSQL keeps enough for a file of WAL, so it does not crash.
+    const fill = `surplus=$(($(stat -f -c '%a * %S' ${host.dir}) - 28 * 1024 * 1024))
+      [ $surplus -le 0 ] || fallocate -l $surplus "$(mktemp ${host.dir}/ballast.XXXXXX)"`;
+    await assertSwitchesOver(() =>
+      until('another member is the primary', async () => {
+        await host.sh(fill);
+        return (await database.primary()).host !== host;
+      }),
+    );
+    await host.sh(`rm ${host.dir}/ballast.*`);
+    await site.assertHealsWithoutLoss();
+  });
+
   it('switches over before an update stops the primary', async () => {
     await assertSwitchesOver(() =>
       site.reportPause('update', site.hosts, () => site.tepui('upgrade', 'postgres', '--set', 'mem=800M')),
