@@ -27,6 +27,8 @@ export interface RunOptions {
   readonly read?: (stdout: Readable) => Promise<void>;
   /** While this grows, failing requests do not end the command. */
   readonly doneBytes?: () => number;
+  /** The most cores that restic keeps busy. Default: all. */
+  readonly cores?: number | undefined;
   /** For a command that reads little: how long the storage may take. */
   readonly timeoutMs?: number;
 }
@@ -65,6 +67,7 @@ export async function runRestic(
       RESTIC_REPOSITORY: repositoryUrl(access),
       RESTIC_PASSWORD: access.password,
       RESTIC_PROGRESS_FPS: '1',
+      ...(options.cores !== undefined && { GOMAXPROCS: String(options.cores) }),
     };
     // If restic outlived this process, it would take the closed pipe for the end of a dump, and save it.
     const setpriv = findProgram('setpriv');

@@ -52,12 +52,14 @@ export class Repository {
   private readonly access: api.RepositoryAccess;
   private readonly workDir: string;
   private readonly signal: AbortSignal | undefined;
+  private readonly cores: number | undefined;
 
   /** `workDir` gets restic's cache and temporary files, and belongs to this process alone. */
-  constructor(access: api.RepositoryAccess, workDir: string, signal?: AbortSignal) {
+  constructor(access: api.RepositoryAccess, workDir: string, signal?: AbortSignal, cores?: number) {
     this.access = access;
     this.workDir = workDir;
     this.signal = signal;
+    this.cores = cores;
   }
 
   /** Any command. If a lock is in its way, it removes that of a dead process, unless `keepsLocks`, and tries once more. */
@@ -66,7 +68,7 @@ export class Repository {
     options: RunOptions & { readonly keepsLocks?: boolean } = {},
   ): Promise<string | null> {
     const attempt = (): Promise<string | null> =>
-      runRestic(this.access, this.workDir, args, { signal: this.signal, ...options });
+      runRestic(this.access, this.workDir, args, { signal: this.signal, cores: this.cores, ...options });
     try {
       return await attempt();
     } catch (error) {

@@ -74,6 +74,13 @@ for (const release of ['0.14', '0.18'])
       assert.equal(Number(fs.readFileSync(below('nice'), 'utf8')), Math.min(19, getPriority() + 10));
     });
 
+    it('is written with no more cores than its user allows', async () => {
+      const wrapper = ['sh', '-c', 'printf "$GOMAXPROCS" > "$0"; exec "$@"', below('cores')];
+      const repository = new Repository(clusterAccess(s3.storage, 'right'), below('work'), undefined, 3);
+      await repository.save({ name: 'narrow', kind: 'consistent', run: 'r', from: below('files'), wrapper });
+      assert.equal(fs.readFileSync(below('cores'), 'utf8'), '3');
+    });
+
     it('ends a cancelled backup whose process has to be killed', async () => {
       const cancel = new AbortController();
       const saving = new Repository(clusterAccess(s3.storage, 'right'), below('work'), cancel.signal).save({

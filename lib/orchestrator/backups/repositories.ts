@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { TepuiError } from '../../base/index.js';
 import { SECRETS_NAMESPACE, secretWrite, type SecretStore } from '../../master/secrets/index.js';
 import type { KeySet } from '../../pki/index.js';
@@ -17,6 +18,8 @@ const ACCESS_SECRET = '@backups/repository';
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
 /** A caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
+/** restic runs in the master's cgroup, which outweighs all tasks together, whatever its nice value. */
+const RESTIC_CORES = Math.ceil(availableParallelism() / 2);
 
 type Listing<Item> = (repository: Repository) => Promise<Item[]>;
 
@@ -71,7 +74,7 @@ export class Repositories {
   }
 
   async open(role: string, signal?: AbortSignal, area?: RepositoryArea): Promise<Repository> {
-    return new Repository(await this.access(role, area), this.workDir, signal);
+    return new Repository(await this.access(role, area), this.workDir, signal, RESTIC_CORES);
   }
 
   /** Creates a role's repository if it is missing. Two runs of `restic init` at once would leave two different keys. */
