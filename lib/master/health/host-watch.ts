@@ -18,7 +18,7 @@ import {
   imagesRecord,
 } from './records.js';
 
-const OFFSETS = { recent: 5, kept: 100 } as const;
+const OFFSETS = { recent: 5, kept: 100, alikeMs: 200 } as const;
 const FAULT_LENGTH = 500;
 const KEY_LENGTH = 64;
 
@@ -32,11 +32,15 @@ export class HostWatch {
   /**
    * A delayed heartbeat makes the clock look behind, never ahead, so the largest offset is the best.
    * A transfer on a slow link delays many in a row, so it takes all of them to show that a clock is behind.
+   * A stream can also be congested from its start. Its delays then vary, whereas the offset of a clock repeats.
    */
   get clockOffsetMs(): number | null {
     if (this.offsetsMs.length < OFFSETS.recent) return null;
     const recentMs = Math.max(...this.offsetsMs.slice(-OFFSETS.recent));
-    return recentMs >= 0 ? recentMs : Math.min(0, Math.max(...this.offsetsMs));
+    if (recentMs >= 0) return recentMs;
+    const bestMs = Math.max(...this.offsetsMs);
+    const alike = this.offsetsMs.filter((offsetMs) => bestMs - offsetMs <= OFFSETS.alikeMs);
+    return alike.length < OFFSETS.recent ? 0 : Math.min(0, bestMs);
   }
 
   heartbeat(
