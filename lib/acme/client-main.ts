@@ -15,6 +15,7 @@ const LARGEST_REPLY_BYTES = 64 * 1024;
 /** The library's errors have neither the type of a problem nor Retry-After, so the last response is kept. */
 let last = { status: 0, body: undefined as unknown, retryAfterMs: 0 };
 let challengeError: unknown;
+let isUnplaced = true;
 
 function configureHttp(ca: string): void {
   const { defaults, interceptors } = acme.axios;
@@ -51,6 +52,7 @@ async function order({
 }: Order): Promise<Results['order']> {
   const client = new acme.Client({ directoryUrl: settings.directory, accountKey, accountUrl });
   const created = await client.createOrder({ identifiers: [{ type: 'dns', value: host }] });
+  isUnplaced = false;
   for (const { status, challenges } of await client.getAuthorizations(created)) {
     if (status !== 'pending') continue;
     const challenge = challenges.find(({ type }) => type === challengeType);
@@ -107,5 +109,5 @@ configureHttp(request.settings.directoryCa);
 try {
   parentPort!.postMessage(await (request.kind === 'register' ? register(request) : order(request)));
 } catch (error) {
-  parentPort!.postMessage({ problem: problemFor(error as Error) });
+  parentPort!.postMessage({ problem: { ...problemFor(error as Error), isUnplaced } });
 }

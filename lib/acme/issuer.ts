@@ -246,13 +246,13 @@ export class Issuer {
     const nowMs = clock.wallMs();
     const current = (machine: Machine): HostRecord => readHost(machine, host) ?? { announcedMs: atMs };
     if ('problem' in reply) {
-      const { retryAfterMs } = reply.problem;
+      const { retryAfterMs, isUnplaced } = reply.problem;
       const failure = {
         message: explainProblem(reply.problem, usesDns),
         notBeforeMs: retryAfterMs && nowMs + retryAfterMs,
       };
       await updateRecords(replica, (machine) => [
-        hostWrite(machine, host, withFailure(current(machine), atMs, failure)),
+        hostWrite(machine, host, withFailure(current(machine), atMs, failure, isUnplaced)),
       ]);
       return logger.warn({ host, reason: failure.message }, 'the order of a certificate failed');
     }

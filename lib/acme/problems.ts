@@ -10,6 +10,8 @@ export interface Problem {
   readonly type: string;
   readonly detail: string;
   readonly retryAfterMs: number;
+  /** The CA has not confirmed an order, so it has validated nothing. */
+  readonly isUnplaced?: boolean;
 }
 
 /** From a problem document, or from whatever a proxy has sent in its place. */

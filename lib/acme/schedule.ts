@@ -128,7 +128,8 @@ export class Schedule {
     const most = isFirst ? ORDERS.first : ORDERS.renewal;
     const usage = this.ofTeams.get(team) ?? noUsage();
     const failures = ordersAt(record, directory)
-      .attempts.flatMap(({ atMs, outcome }) => (outcome === 'issued' || atMs < correctedMs ? [] : atMs))
+      .attempts.filter(({ outcome, isUnplaced }) => outcome !== 'issued' && isUnplaced !== true)
+      .flatMap(({ atMs }) => (atMs < correctedMs ? [] : atMs))
       .reverse();
     const limits: Limit[] = [
       {

@@ -96,6 +96,18 @@ describe('the schedule of ACME orders', () => {
     assert.deepEqual([...waits, ledger.waitMs('busy')], [0, 0, 0, HOUR_MS, DAY_MS]);
   });
 
+  it('does not count an order that the CA never accepted towards the hourly limit', () => {
+    for (let i = 0; i < 4; i++, ledger.nowMs++)
+      ledger.records.set(
+        'shop',
+        withFailure(ledger.begin('shop'), ledger.nowMs, { message: 'no', notBeforeMs: 0 }, true),
+      );
+    ledger.fail('shop');
+    assert.equal(ledger.waitMs('shop'), 256 * 60_000);
+    ledger.request('shop');
+    assert.equal(ledger.waitMs('shop'), 0);
+  });
+
   it("stops a team's new names before they delay another team, and all new names before a renewal", () => {
     ledger.issue('old');
     ledger.nowMs += 60 * DAY_MS;

@@ -46,6 +46,8 @@ export interface Attempt {
   readonly isFirst: boolean;
   /** It stays `unknown` if the leader dies during the order. */
   readonly outcome: 'unknown' | 'issued' | 'failed';
+  /** It failed before the CA had accepted an order, so the CA has counted no failed validation. */
+  readonly isUnplaced?: true;
 }
 
 export interface Failure {
@@ -71,15 +73,21 @@ export function withAttempt(record: HostRecord, directory: string, team: string,
 /** `atMs` identifies the attempt. */
 export function withCertificate(record: HostRecord, atMs: number, certificate: Certificate): HostRecord {
   const { directory } = certificate;
-  const attempts = withOutcome(ordersAt(record, directory), atMs, 'issued');
+  const attempts = withOutcome(ordersAt(record, directory), atMs, { outcome: 'issued' });
   return { ...record, certificate, requested: false, orders: { directory, attempts, tries: 0 } };
 }
 
 /** A former leader's failure is ignored once a later attempt has begun. */
-export function withFailure(record: HostRecord, atMs: number, failure: Failure): HostRecord {
+export function withFailure(
+  record: HostRecord,
+  atMs: number,
+  failure: Failure,
+  isUnplaced = false,
+): HostRecord {
   const { orders } = record;
   if (orders?.attempts.at(-1)?.atMs !== atMs || orders.tries === 0) return record;
-  return { ...record, orders: { ...orders, attempts: withOutcome(orders, atMs, 'failed'), failure } };
+  const attempts = withOutcome(orders, atMs, { outcome: 'failed', ...(isUnplaced && { isUnplaced }) });
+  return { ...record, orders: { ...orders, attempts, failure } };
 }
 
 /** The same record if it has that holder. */
@@ -103,6 +111,10 @@ function stillCounts({ atMs, outcome }: Attempt, nowMs: number): boolean {
   return nowMs - atMs < (outcome === 'failed' ? ORDER_WINDOW_MS : WEEK_MS);
 }
 
-function withOutcome({ attempts }: Orders, atMs: number, outcome: Attempt['outcome']): Attempt[] {
-  return attempts.map((one) => (one.atMs === atMs ? { ...one, outcome } : one));
+function withOutcome(
+  { attempts }: Orders,
+  atMs: number,
+  result: Pick<Attempt, 'outcome' | 'isUnplaced'>,
+): Attempt[] {
+  return attempts.map((one) => (one.atMs === atMs ? { ...one, ...result } : one));
 }

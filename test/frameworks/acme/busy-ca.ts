@@ -7,6 +7,8 @@ import { authority, certificate, type Identity } from '../../support/certificate
 export class BusyCa {
   readonly authority: Identity = authority('busy-ca');
   orderCount = 0;
+  /** While it is a number, it counts the requests, which get no answer. */
+  dropCount: number | undefined;
   private readonly server: Server = createServer(
     certificate('busy', ['127.0.0.1'], this.authority, 'busy-ca'),
   );
@@ -18,6 +20,10 @@ export class BusyCa {
     const directory = { newNonce: `${base}/nonce`, newAccount: `${base}/account`, newOrder: `${base}/order` };
     const refusal = { type: 'urn:ietf:params:acme:error:rateLimited', detail: 'too many certificates' };
     this.server.on('request', ({ url }, response) => {
+      if (this.dropCount !== undefined) {
+        this.dropCount++;
+        return void response.destroy();
+      }
       response.setHeader('replay-nonce', 'nonce');
       if (url === '/account') response.writeHead(201, { location: `${base}/account/1` }).end('{}');
       else if (url === '/order') {

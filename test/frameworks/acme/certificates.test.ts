@@ -22,7 +22,7 @@ async function readPem(operator: Operator, name = '@acme/certificates/shop.test'
 describe('lb.acme, with Pebble as the CA', () => {
   let cluster: AcmeCluster;
   let ca: Pebble;
-  const busy = new BusyCa();
+  const [busy, broken] = [new BusyCa(), new BusyCa()];
   const elsewhere = createServer((_, response) => response.end('a private page'));
 
   before(async () => {
@@ -35,6 +35,7 @@ describe('lb.acme, with Pebble as the CA', () => {
 
   after(async () => {
     busy.stop();
+    broken.stop();
     elsewhere.close();
     await cluster.remove();
   });
@@ -124,6 +125,20 @@ describe('lb.acme, with Pebble as the CA', () => {
     await assert.rejects(cluster.admin.services.apply([reader]), /letters, digits/);
     const keyLine = (await readPem(cluster.admin)).split('\n')[2]!;
     assert.equal(spawnSync('grep', ['-rlF', '-D', 'skip', '-e', keyLine, cluster.dir]).stdout.toString(), '');
+  });
+
+  it('orders at each request, however often the CA could not be reached', async () => {
+    const flags = ['--directory', await broken.start(0)];
+    await cluster.useCa({
+      flags: [...flags, '--directory-ca', cluster.write('broken.pem', broken.authority.cert)],
+    });
+    broken.dropCount = 0;
+    // The hourly limit would allow each of the two names four.
+    await until(async () => {
+      await cluster.succeeds('acme', 'renew', 'shop.test');
+      return broken.dropCount! > 8;
+    });
+    await until(async () => /request to the CA failed/.test((await cluster.host('shop.test')).reason));
   });
 
   it('waits for Retry-After, also after a restart and a request, and reports the failing renewal', async () => {
