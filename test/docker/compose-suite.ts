@@ -101,7 +101,8 @@ describe('a project under Docker Compose and under Tepui', () => {
 
     for (const service of ['tuned', 'attached'])
       it(`differs only as listed in the service ${service}`, async () => {
-        await compareLogs(service);
+        const facts = await compareLogs(service);
+        assert.equal(facts['outside-name'], service === 'attached' ? '0' : '1');
       });
 
     it('publishes its ports on the same addresses', async () => {
