@@ -128,10 +128,11 @@ export class Blame implements Observer {
     if (rule?.operator === 'GROUP_BY') return lost === undefined;
     const each =
       rule?.operator === 'UNIQUE' ? 1 : rule?.operator === 'MAX_PER' ? Number(rule.value) : Infinity;
-    const wanted = Math.max(
-      ...this.cluster.releases.since(spec.name, fromMs).map((one) => Number(one.spec.instances) || 0),
-    );
+    const since = this.cluster.releases.since(spec.name, fromMs);
+    const wanted = Math.max(...since.map((one) => Number(one.spec.instances) || 0));
     if (wanted <= each * left.length) return true;
+    // A stop gives up the places of the instances, so the next start needs room for all.
+    if (since.some((one) => one.stopped !== undefined)) return false;
     const had = this.cluster
       .tasksOf(spec.name)
       .filter(
