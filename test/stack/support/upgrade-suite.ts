@@ -65,6 +65,11 @@ describe('a cluster of 0.3.0 with checked containers, load balancers, a copy and
   });
 
   it('goes on checking a container that 0.3.0 started, and restarts it after a crash', async () => {
+    // Three crashes would fail a version that is still watched.
+    await site.until(
+      'the version has run well',
+      async () => (await site.operator.services.versions('shop/web1'))[0]!.verdict === 'good',
+    );
     await inStore('/bin/busybox rm /index.html');
     await untilHealthy(COUNT - 1);
     for (const [i, pids] of pidsOf(CONTAINERS).entries())
