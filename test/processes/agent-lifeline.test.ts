@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { AgentRig } from '../support/agent/agent-process.js';
 import { shellTask } from '../support/agent/master-double.js';
-import { processesMentioning } from '../support/agent/processes.js';
+import { isRunning, processesMentioning } from '../support/agent/processes.js';
 import { eventually } from '../support/eventually.js';
 
 /** A task that ignores SIGTERM, with a child that does too. */
@@ -34,6 +34,15 @@ describe('the end of an agent with its tasks', () => {
     assert.ok(processesMentioning(rig.folder).length > 2);
     rig.cutLifeline();
     await nothingLeft(5000);
+  });
+
+  it('leaves no successor of a holder that has ended before a slow agent', async () => {
+    const holder = rig.holderPid();
+    rig.agent!.kill('SIGSTOP');
+    rig.cutLifeline();
+    await eventually(() => !isRunning(holder), 30_000);
+    rig.agent!.kill('SIGCONT');
+    await nothingLeft(30_000);
   });
 
   it('comes within 4 s of SIGINT, and is reported', async () => {

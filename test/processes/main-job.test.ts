@@ -82,15 +82,16 @@ describe('the main job', function () {
   });
 
   for (const how of ['Ctrl-C', 'the death of dev itself'] as const) {
-    it(`leaves no process behind after ${how}, within 5 s`, async () => {
+    it(`leaves no process behind after ${how}`, async () => {
       await eventually(async () => (await longTasks()).length === 4, LIMIT_MS);
       const pids = [...taskPids(cluster), ...processesMentioning(cluster.dir).map(({ pid }) => pid)];
       assert.ok(pids.length >= 11, `masters, agents, holders, sample and tasks: ${pids.length}`);
-      const begun = Date.now();
       await cluster.process.end(how === 'Ctrl-C' ? 'SIGINT' : 'SIGKILL');
-      await eventually(() => pids.every((pid) => !isAlive(pid)), LIMIT_MS);
-      assert.deepEqual(processesMentioning(cluster.dir), []);
-      assert.ok(Date.now() - begun < LIMIT_MS, `took ${Date.now() - begun} ms`);
+      // A slow agent that finds its task supervisor gone starts another one, which is not among the pids.
+      await eventually(() => {
+        assert.deepEqual([...pids.filter(isAlive), ...processesMentioning(cluster.dir)], []);
+        return true;
+      }, LIMIT_MS);
     });
   }
 });
