@@ -57,10 +57,12 @@ def follow_configured_size(primary: dict) -> bool:
 
 def leave_full_disk(primary: dict) -> None:
     """On a full disk, PostgreSQL goes on in its recycled WAL files, while each write to a new page fails."""
-    if shutil.disk_usage(settings.PGDATA).free >= FULL_BELOW_MB << 20:
+    standbys = primary.get("replication", [])
+    # The successor's commits would wait for this member, if no other can be its synchronous standby.
+    if len(standbys) < 2 or shutil.disk_usage(settings.PGDATA).free >= FULL_BELOW_MB << 20:
         return
     has_space = f"test $(($(stat -f -c '%a * %S' .))) -ge {SUCCESSOR_FREE_MB << 20}"
-    for standby in primary.get("replication", []):
+    for standby in standbys:
         if standby["sync_state"] == "sync":
             # This raises an error if the standby lacks the space.
             query("COPY (SELECT WHERE false) TO PROGRAM %s", has_space, host=standby["application_name"])
