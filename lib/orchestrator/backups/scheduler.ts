@@ -1,4 +1,5 @@
 import { randomHex, type Logger, type Random, type TimerHandle } from '../../base/index.js';
+import { changedShutdown } from '../../master/health/index.js';
 import { mapInSlices } from '../../offload/index.js';
 import { resticCause } from '../../restic/index.js';
 import { awaitsHost, isRestoring, isUnderWay } from '../volumes/core/move-records.js';
@@ -11,6 +12,7 @@ import { check, prune, saveState } from './master-runs.js';
 import type { BackupParts } from './parts.js';
 import { TURN_MS, chooseBatches, type Batch, type Turns } from './plan.js';
 import { BACKUPS_NAMESPACE, readHistory, readSettings, type History, type Settings } from './records.js';
+import { ShutdownPause, canWait } from './shutdown-pause.js';
 import { activeSettings, dueMs, hasArchive, isWanted, listSubjects, type Subject } from './subjects.js';
 import { UnsavedChanges } from './unsaved-changes.js';
 import { hasUnsavedSoftware } from './unsaved-software.js';
@@ -46,6 +48,7 @@ interface Attempt {
 export class BackupScheduler {
   private readonly parts: SchedulerParts;
   private readonly drills: DrillRunner;
+  private readonly pause: ShutdownPause;
   private readonly running: Map<Batch, Attempt> = new Map();
   private readonly changes: UnsavedChanges = new UnsavedChanges();
   /** Since when the backup of the state has been due and not running, by the monotonic clock. */
@@ -58,6 +61,7 @@ export class BackupScheduler {
 
   constructor(parts: SchedulerParts) {
     this.parts = parts;
+    this.pause = new ShutdownPause(parts.clock);
     this.drills = new DrillRunner(parts, (delayMs) => this.reviewIn(delayMs));
   }
 
@@ -73,6 +77,7 @@ export class BackupScheduler {
           events.some(
             (one) =>
               one.kind === 'restored' ||
+              changedShutdown(one) !== null ||
               (one.kind === 'record-changed' && one.namespace === BACKUPS_NAMESPACE),
           )
         )
@@ -111,6 +116,7 @@ export class BackupScheduler {
   private async review(): Promise<void> {
     const { replica, view, clock } = this.parts;
     const { kind, term } = replica.leadership();
+    if (kind === 'leading') this.pause.noteLeading(term);
     const settings = kind === 'leading' ? activeSettings(replica.machine) : undefined;
     if (settings === undefined || this.office?.term !== term) {
       this.office?.over.abort();
@@ -134,10 +140,12 @@ export class BackupScheduler {
       subject,
       atMs: this.startMs(subject, subjects, settings, registries),
     }));
-    const due = times
-      .filter(({ atMs }) => atMs <= nowMs)
-      .sort((a, b) => a.atMs - b.atMs)
-      .map(({ subject }) => subject);
+    const due = this.withoutPaused(
+      times
+        .filter(({ atMs }) => atMs <= nowMs)
+        .sort((a, b) => a.atMs - b.atMs)
+        .map(({ subject }) => subject),
+    );
     const stateWaits = due.some(({ kind, history }) => kind === 'cluster' && history?.running === undefined);
     this.stateDueMs = stateWaits ? (this.stateDueMs ?? clock.monotonicMs()) : null;
     const companions = ({ volume }: Subject): Set<string> => mountedTogether(view.world(), volume!);
@@ -151,6 +159,18 @@ export class BackupScheduler {
     );
     await this.recordArrivals(subjects, term);
     if (mayDrill) await this.drills.beginNext(subjects, [...this.running.keys()].flat(), office);
+  }
+
+  /** It also interrupts a backup of the state, which stays due. Maintenance goes on, since it may have run for hours. */
+  private withoutPaused(due: Subject[]): Subject[] {
+    const waiting = due.filter(canWait);
+    if (waiting.length === 0) this.pause.noteNothingDue();
+    const pauseMs = waiting.length === 0 ? 0 : this.pause.remainingMs(this.parts.view.world().agents());
+    if (pauseMs === 0) return due;
+    for (const [[{ kind, key }], { cancelled }] of this.running)
+      if (kind === 'cluster' && waiting.some((one) => one.key === key)) cancelled.abort();
+    this.reviewIn(pauseMs);
+    return due.filter((one) => !canWait(one));
   }
 
   private directArchives(): ArchiveDirector | undefined {
