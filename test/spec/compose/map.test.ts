@@ -196,6 +196,18 @@ describe('a Compose project as specs', () => {
     assert.equal(spec.onChange?.secrets, 'restart');
   });
 
+  it('warns of a misspelt x-tepui, and of no other extension', () => {
+    const warningsFor = (key: string): string[] =>
+      map(
+        `a: {image: app, volumes: ['data:/d'], ${key}: {mem: 1G}}`,
+        `volumes: {data: {${key}: {copies: 2}}}\n${key}: {priority: 1}`,
+      ).warnings.filter((one) => one.includes('did you mean x-tepui?'));
+    assert.deepEqual(
+      ['x-tepiu', 'x-Tepui', 'x-tepu', 'x-test', 'x-temp', 'x-setup'].map((key) => warningsFor(key).length),
+      [3, 3, 3, 0, 0, 0],
+    );
+  });
+
   it("lays x-tepui over the mapping, the service's over the file's", () => {
     const { service, job } = map(
       [

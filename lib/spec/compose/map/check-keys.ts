@@ -1,4 +1,5 @@
 /** Reports each key of the project that is not honoured. One that has no rule is an error, so none is dropped in silence. */
+import { editDistance } from '../../../base/index.js';
 import { isRecord, type KeyPath } from '../../../documents/index.js';
 import type { Frame } from './frame.js';
 import { KEY_RULES, type KeyRule } from './keys.js';
@@ -42,6 +43,11 @@ function asksForNothing(value: unknown, { except }: KeyRule): boolean {
   return !value || except?.test(text) === true;
 }
 
+function isMisspeltOverrides(key: string): boolean {
+  if (key === OVERRIDES || !key.startsWith('x-') || Math.abs(key.length - OVERRIDES.length) > 1) return false;
+  return editDistance(key.toLowerCase(), OVERRIDES) <= 2;
+}
+
 export function checkKeys(frame: Frame): void {
   const visit = (value: unknown, node: Node, at: KeyPath, pattern: string, isCovered: boolean): void => {
     const { rule, below } = node;
@@ -60,6 +66,7 @@ export function checkKeys(frame: Frame): void {
         visit(child, next, [...at, key], pattern === '' ? step : `${pattern}.${step}`, covered);
       else if (key === OVERRIDES && !HAS_OVERRIDES.test(pattern))
         frame.error([...at, key], 'belongs at the top of the file, of a service or of a volume');
+      else if (isMisspeltOverrides(step)) frame.warn([...at, key], `is ignored; did you mean ${OVERRIDES}?`);
       else if (!covered && !step.startsWith('x-')) frame.error([...at, key], 'is not supported. Remove it');
     }
   };
