@@ -83,6 +83,17 @@ describe('the forecast of the loss of a host', () => {
     await cluster.until(() => cluster.live().some(({ facts }) => facts.agentId === 'a1'), 10_000);
   });
 
+  it('asks for no backup of a volume that has opted out of backups', () => {
+    const effectWith = (state: string): string => {
+      const backup = { state, last_consistent_at_ms: 0 };
+      const volume = { agent_id: 'a0', name: 'store:0/logs', size_mb: 10, move: '', backup };
+      const { severity, remedy } = loss({ volumes: [volume as api.VolumeStatus] }).effects[0]!;
+      return `${severity}: ${remedy}`;
+    };
+    assert.match(effectWith('none'), /^critical: .*`tepui backups run store:0\/logs`/);
+    assert.match(effectWith('off'), /^warning: It has `backup: false`/);
+  });
+
   it('gives the age of a copy on another host, and names the failover', async () => {
     await deploy('db', { volumes: [{ path: 'data', size: 10 }] });
     const textWithCopyOn = (agent: string, more: object = {}, rest: Partial<Snapshot> = {}): string => {

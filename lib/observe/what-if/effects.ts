@@ -135,6 +135,14 @@ export function volumeEffect(
       summary: `${summary} Its last backup is ${formatAge(nowMs - backup.last_consistent_at_ms)} old.`,
       remedy: `After a loss, \`tepui backups restore ${argument(title)}\` puts that backup on another host.`,
     };
+  if (backup?.state === 'off')
+    return {
+      ...effect,
+      severity: 'warning',
+      summary,
+      remedy:
+        'It has `backup: false`. Remove that, unless the application has replicas of the data or can do without it.',
+    };
   const command =
     name === undefined
       ? `volumes export ${shellLine([agent, id])} -f FILE`
