@@ -12,6 +12,7 @@ import {
   type RebootAgent,
   type RebootService,
 } from '../../lib/observe/reboots/rules.js';
+import { leaderEvent } from '../../lib/observe/timeline/cluster-events.js';
 import { eventOf } from '../../lib/observe/timeline/event.js';
 import { DEFAULT_LIMITS, Machine } from '../../lib/state/index.js';
 
@@ -225,5 +226,17 @@ describe('an agent that loses its master three times', () => {
       return agentFindings(new Machine(DEFAULT_LIMITS), events, 1).map(({ code }) => code);
     };
     assert.deepEqual([codesAfter('shutting-down'), codesAfter('healthy')], [[], ['agent-flapping']]);
+  });
+
+  it('is not flapping if a master has restarted each time, as in an upgrade', () => {
+    const codesWithStartsAfter = (delayMs: number): string[] => {
+      const events = [0, 150_000, 300_000].flatMap((atMs) => [
+        eventOf({ kind: 'agent', id: 'a', name: 'a' }, ['disconnected', ''], atMs, 1),
+        eventOf({ kind: 'agent', id: 'a', name: 'a' }, ['reconnected', ''], atMs + 500, 1),
+        leaderEvent('m1', 'led in term 2 when master m2 started', atMs + delayMs, 0),
+      ]);
+      return agentFindings(new Machine(DEFAULT_LIMITS), events, 400_000).map(({ code }) => code);
+    };
+    assert.deepEqual([codesWithStartsAfter(10_000), codesWithStartsAfter(90_000)], [[], ['agent-flapping']]);
   });
 });

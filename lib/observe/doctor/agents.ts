@@ -18,6 +18,8 @@ import type { Finding } from './finding.js';
 export const FLAPPING = { losses: 3, withinMs: 10 * 60_000 } as const;
 /** For this long after a host's announcement, its master may stop and send its agents to another. */
 const SHUTDOWN_MS = 2 * 60_000;
+/** A master that stops cuts its agents' connections. Within this time, it has started again or another one leads. */
+const RESTART_MS = 60_000;
 
 /** `events`: the recent ones, oldest first. */
 export function agentFindings(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
@@ -65,11 +67,14 @@ function unreachable(machine: Machine, nowMs: number): Finding[] {
 function flapping(machine: Machine, events: readonly Event[], nowMs: number): Finding[] {
   const losses = new Map<string, number[]>();
   const away = new Set<string>();
+  const leaders = events.filter(({ event }) => event === 'leader');
+  const precedesLeader = (atMs: number): boolean =>
+    leaders.some(({ timeMs }) => timeMs >= atMs && timeMs - atMs < RESTART_MS);
   let shutdownMs = -Infinity;
   for (const { kind, id, event, timeMs } of events) {
     if (kind !== 'agent' || timeMs < nowMs - FLAPPING.withinMs) continue;
     if (event === 'shutting-down') shutdownMs = timeMs;
-    if (event === 'disconnected' && timeMs - shutdownMs < SHUTDOWN_MS) continue;
+    if (event === 'disconnected' && (timeMs - shutdownMs < SHUTDOWN_MS || precedesLeader(timeMs))) continue;
     if (event === 'reconnected' || event === 'returned') away.delete(id);
     else if (event === 'shutting-down') away.add(id);
     else if (event === 'removed') losses.delete(id);
