@@ -1,8 +1,17 @@
-import { TepuiError } from '../base/index.js';
+import { TepuiError, editDistance } from '../base/index.js';
 import type { Quantities } from '../client/index.js';
 import { sizesInMegabytes, parseMesosResources, type MesosResource } from '../resources/index.js';
 
 const FIRST = ['cpus', 'mem', 'disk'];
+
+export const STANDARD_RESOURCES: readonly string[] = [...FIRST, 'gpus'];
+
+/** For `cpu` or `Memory`. */
+export function similarResource(name: string): string | undefined {
+  const lower = name.toLowerCase();
+  const distance = (one: string): number => (lower.startsWith(one) ? 0 : editDistance(lower, one));
+  return STANDARD_RESOURCES.filter((one) => distance(one) <= 1).sort((a, b) => distance(a) - distance(b))[0];
+}
 
 /** `cpus:2;mem:1024` */
 export function formatQuantities(quantities: Quantities): string {

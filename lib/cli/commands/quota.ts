@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { TepuiError } from '../../base/index.js';
-import type { Operator } from '../../client/index.js';
+import type { Operator, Quantities } from '../../client/index.js';
 import { addClientFlags, type ClientFlags, type Context, type Run } from '../context.js';
 import { EXIT } from '../exit.js';
 import { addList, addShow } from '../nouns.js';
-import { formatQuantities, quantitiesArgument } from '../quantities.js';
-import { table, type Column } from '../table.js';
+import { formatQuantities, quantitiesArgument, similarResource, STANDARD_RESOURCES } from '../quantities.js';
+import { printable, table, type Column } from '../table.js';
 import { withOperator } from './with-operator.js';
 
 interface SetFlags extends ClientFlags {
@@ -76,6 +76,7 @@ function setQuota(context: Context<SetFlags>, role: string): Promise<number> {
     const before = (await operator.quotas.list()).find((one) => one.role === role);
     const quota = { role, guarantees: {}, limits: {}, ...before, ...given };
     await operator.quotas.set(role, quota, { force });
+    await warnOfAbsent(context, operator, given.limits ?? {});
     if (limit !== undefined && !force) await warnOfCopies(context, operator, role);
     const [guaranteed, limited] = [quota.guarantees, quota.limits].map(
       (one) => formatQuantities(one) || 'none',
@@ -83,6 +84,23 @@ function setQuota(context: Context<SetFlags>, role: string): Promise<number> {
     context.print(quota, () => `role ${role}: guarantee ${guaranteed}, limit ${limited}\n`);
     return EXIT.done;
   });
+}
+
+/** The masters refuse a guarantee of a resource that no agent has, but a limit may be meant for later agents. */
+async function warnOfAbsent(context: Context, operator: Operator, limits: Quantities): Promise<void> {
+  const names = Object.keys(limits).filter((name) => !STANDARD_RESOURCES.includes(name));
+  if (names.length === 0) return;
+  // The caller may lack the right to read agents.
+  const agents = (await operator.agents().catch(() => null))?.items;
+  const present = new Set(agents?.flatMap(({ total }) => total.map(({ name }) => name)));
+  for (const name of names.filter((one) => !present.has(one))) {
+    const meant = similarResource(name);
+    if (agents === undefined && meant === undefined) continue;
+    const hint = meant === undefined ? '' : `; did you mean ${meant}?`;
+    context.io.err(
+      `warning: no agent has the resource ${printable(name)}, so its limit has no effect${hint}\n`,
+    );
+  }
 }
 
 /** The masters accept a limit that covers the reservations, as they did before the space of copies counted. */
