@@ -46,6 +46,8 @@ export interface ApplyResult {
   readonly index: number;
   readonly changes: SpecChange[];
   readonly warnings: readonly SpecWarning[];
+  /** Warnings that `strict` does not count. */
+  readonly advice?: readonly SpecWarning[];
   /** False if the master is too old to look for warnings. */
   readonly checkedWarnings: boolean;
 }
@@ -138,10 +140,11 @@ export class Services {
         'UNSUPPORTED',
         'this master is too old to look for warnings, so a strict apply changes nothing; upgrade the masters, or apply without strict',
       );
-    const { index, changes, warnings, checked_warnings: checkedWarnings } = await send(dryRun);
+    const { index, changes, warnings, advice, checked_warnings: checkedWarnings } = await send(dryRun);
     return {
       index,
       warnings,
+      ...(advice.length > 0 && { advice }),
       checkedWarnings,
       changes: changes.map(({ before_json, after_json, ...rest }) => ({
         ...camel(rest),

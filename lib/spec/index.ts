@@ -75,4 +75,4 @@ export { rebalanceObstacle, wantsRebalancing } from './rebalance.js';
 export { networksOpenTo, oneOffCopy, writtenEntrypoint } from './one-off-copy.js';
 export { DEFAULT_MAX_LOSS } from './copies.js';
 export { networkKeysInUse } from './network-options.js';
-export { absentFieldWarnings } from './placement-fields.js';
+export { absentFieldWarnings, type AbsentField } from './placement-fields.js';

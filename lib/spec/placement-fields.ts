@@ -36,12 +36,17 @@ export function fieldWarnings(spec: Spec): Problem[] {
   });
 }
 
+export interface AbsentField extends Problem {
+  /** The rule only has no effect, and may be meant for another cluster or for later agents. */
+  readonly isAdvice: boolean;
+}
+
 /** Fields that no agent of a cluster has. */
 export function absentFieldWarnings(
   spec: Spec,
   isPresent: (field: string) => boolean,
   findSimilar: (field: string) => string | undefined,
-): Problem[] {
+): AbsentField[] {
   return fieldUses(spec).flatMap(({ path, field, avoids }) => {
     if (isPresent(field) || fieldFault(field) !== null) return [];
     const meant = findSimilar(field);
@@ -57,6 +62,7 @@ export function absentFieldWarnings(
     return {
       path,
       text: `no agent has the ${isProperty ? 'property' : 'attribute'} ${field}, so ${harm}; ${remedy}`,
+      isAdvice: meant === undefined && !isRequired,
     };
   });
 }

@@ -120,6 +120,21 @@ describe("apply's warnings and guards on a cluster", () => {
       assert.match((await apply(text, ['--validate'])).err, /@zome is not a property of agents/);
   });
 
+  it('--strict accepts a preference that only this cluster cannot follow, but no misspelt or required field', async () => {
+    for (const [rule, expected] of [
+      ['spread: [shelf]', 0],
+      ['affinity: [shelf IS a]', 0],
+      ['affinity: [{service: absent}]', 0],
+      ['spread: [hostnme]', 2],
+      ['constraints: [shelf IS a]', 2],
+    ] as const) {
+      const { err, exitCode } = await apply(idle('preferring', rule), ['--strict']);
+      assert.match(err, /^warning: /, rule);
+      assert.equal(exitCode, expected, err);
+    }
+    await cluster.operator.services.apply([], { remove: [{ kind: 'service', name: 'preferring' }] });
+  });
+
   it('--validate and --dry-run show warnings and the schedule, and --strict changes nothing', async () => {
     for (const [flags, exitCode, warnings] of [
       [['--validate'], 0, BOTH.slice(0, 1)],
@@ -247,6 +262,41 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.match(former.err + former.out, /^warning: secret shared is used by .*\ndeleted secret shared\n$/);
     await tepui(['secrets', 'set', 'unused']);
     assert.equal((await tepui(['secrets', 'delete', 'unused'])).out, 'deleted secret unused\n');
+  });
+
+  it('a package that goes back to an older version is a warning', async () => {
+    const { services: api } = cluster.operator;
+    const withRecord = (record: string) => [
+      { name: 'packaged', command: 'run', instances: 0, annotations: { 'tepui.package': record } },
+    ];
+    const warningsFor = async (record: string): Promise<string> =>
+      (await api.apply(withRecord(record), { dryRun: true })).warnings.map(({ message }) => message).join();
+    await api.apply(withRecord('{"package": "lb", "version": "1.9.0"}'));
+    assert.match(
+      await warningsFor('{"package": "lb", "version": "1.2.0"}'),
+      /lb back from version 1.9.0 to 1.2.0/,
+    );
+    for (const record of [
+      '{"package": "lb", "version": "1.9.0", "params": {}}',
+      '{"package": "lb", "version": "1.10.0"}',
+      '{"package": "other", "version": "1.2.0"}',
+      'no record',
+    ])
+      assert.equal(await warningsFor(record), '', record);
+    await api.apply([], { remove: [{ kind: 'service', name: 'packaged' }] });
+  });
+
+  it('a quota of a resource that no agent has is a warning', async () => {
+    const set = (flag: string, text: string) => tepui(['quota', 'set', 'limited', flag, text, '--force']);
+    const { err, exitCode } = await set('--limit', 'cpu:1;memory:64;licences:2;disk:5');
+    assert.equal(exitCode, 0);
+    assert.deepEqual(err.trimEnd().split('\n'), [
+      'warning: no agent has the resource cpu, so its limit has no effect; did you mean cpus?',
+      'warning: no agent has the resource memory, so its limit has no effect; did you mean mem?',
+      'warning: no agent has the resource licences, so its limit has no effect',
+    ]);
+    assert.equal((await set('--limit', 'cpus:1;mem:64;gpus:0')).err, '');
+    await tepui(['quota', 'remove', 'limited']);
   });
 
   it('a change of manager is shown and is a warning that names both, which --strict refuses', async () => {

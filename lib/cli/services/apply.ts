@@ -36,7 +36,7 @@ export async function apply(context: Context<ApplyFlags>): Promise<number> {
   const specs = files.loaded.map(({ spec }) => spec);
   if (validate === true) {
     await checkAsMasters(context, files);
-    checkStrict(context, warnings.all);
+    checkStrict(context, warnings.counted);
     const schedules = describeSchedules(specs, Date.now());
     sayHints(context, files.compose?.notes ?? []);
     const below = scheduleLines(schedules);
@@ -206,7 +206,7 @@ async function submitFiles(
   if (dryRun || strict || steps.length > 0) {
     const preview = await send(prepared.project, true);
     warn(context, warnings.addGeneral(mountChangeWarnings(preview.changes)));
-    checkStrict(context, warnings.all);
+    checkStrict(context, warnings.counted);
     if (dryRun) {
       warn(context, warnings.addGeneral(imageVolumeWarnings(preview.changes)));
       return {
@@ -255,7 +255,7 @@ async function sendSpecs(
   const result = await operator.services.apply(specs, options).catch((error: unknown) => {
     throw withPlaces(error, loaded);
   });
-  warn(context, warnings.add(result.warnings));
+  warn(context, [...warnings.add(result.warnings), ...warnings.addAdvice(result.advice ?? [])]);
   return result;
 }
 
@@ -273,7 +273,7 @@ async function submit(
   const needsConsent = prune && manager === '' && !yes;
   if (!dryRun && !strict && !needsConsent) return send({});
   const preview = await send({ dryRun: true });
-  checkStrict(context, warnings.all);
+  checkStrict(context, warnings.counted);
   // With strict, the SDK refuses a master that has not looked for warnings.
   if (dryRun) return strict && !preview.checkedWarnings ? send({ dryRun, strict }) : preview;
   if (!needsConsent) return send({ strict });

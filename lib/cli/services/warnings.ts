@@ -21,6 +21,7 @@ export class Warnings {
   readonly all: Warning[] = [];
   private readonly sources: ReadonlyMap<string, LoadedSpec>;
   private readonly seen = new Set<string>();
+  private readonly advice = new Set<Warning>();
 
   /** `general`: those that belong to no spec. */
   constructor(loaded: readonly LoadedSpec[] = [], general: readonly string[] = []) {
@@ -51,6 +52,18 @@ export class Warnings {
         return { kind, name, message: [place, key, message].filter((part) => part !== '').join(': ') };
       }),
     );
+  }
+
+  /** Those that `--strict` fails on. */
+  get counted(): Warning[] {
+    return this.all.filter((warning) => !this.advice.has(warning));
+  }
+
+  /** Returns those that are new. */
+  addAdvice(advice: readonly SpecWarning[]): Warning[] {
+    const added = this.add(advice);
+    for (const warning of added) this.advice.add(warning);
+    return added;
   }
 
   private keep(warnings: readonly Warning[]): Warning[] {

@@ -28,7 +28,8 @@ import { withKeptTiming } from './kept-timing.js';
 import { checkKeysKnown, checkRulesKnown, type MastersBelow } from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
-import { affinityWarnings } from './placement-warnings.js';
+import { downgradeWarnings } from './package-downgrade.js';
+import { affinityAdvice } from './placement-warnings.js';
 import {
   dependentsAmong,
   hasReference,
@@ -66,6 +67,8 @@ export interface Planned {
   readonly writes: readonly Write[];
   /** About the change, as opposed to the spec. */
   readonly warnings: readonly Problem[];
+  /** Warnings that `strict` does not count. */
+  readonly advice?: readonly Problem[];
 }
 
 export interface Situation {
@@ -247,7 +250,7 @@ function planSpec(
     ...(isTakeover && kindOf(spec) !== 'volume' ? [takeoverWarning(before.manager, manager)] : []),
     ...(job?.warnings ?? []),
     ...admissionWarnings(proposal, spec),
-    ...affinityWarnings(proposal, spec),
+    ...downgradeWarnings(spec, before?.spec),
   ];
   const planned = (action: string, version: number, writes: readonly Write[], restarts = false): Planned => ({
     change: {
@@ -264,6 +267,7 @@ function planSpec(
     },
     writes: [...writes, ...retry],
     warnings,
+    advice: affinityAdvice(proposal, spec),
   });
   const parents = spec.kind === 'job' ? spec.parents : [];
   const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };

@@ -32,7 +32,7 @@ import { RecentApplies, asFirstMade, repeatableId } from './repeats.js';
 import { findService } from './rights.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
 import { serviceNetwork } from './virtual-numbers.js';
-import { refuseWarnings, toWarning, warningFinder } from './warnings.js';
+import { adviceFinder, refuseWarnings, toWarning, warningFinder } from './warnings.js';
 
 export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMethods> {
   const { replica, view } = parts;
@@ -160,6 +160,7 @@ async function apply(
   const requestId = repeatableId(request);
   let planned: Planned[] = [];
   let warnings: api.SpecWarning[] = [];
+  let advice: api.SpecWarning[] = [];
   const plan = (situation: Situation): Write[] => {
     planned = planApply(situation, { ...application, requestId });
     const find = warningFinder(situation);
@@ -171,6 +172,11 @@ async function apply(
           situation.access.allows('task.launch', { role: spec.role, user: 'root', privileged: true }),
         ),
       ),
+    ];
+    const findAdvice = adviceFinder(situation);
+    advice = [
+      ...planned.flatMap((one) => one.advice?.map((problem) => toWarning(one.change, problem)) ?? []),
+      ...application.specs.flatMap(({ spec }) => findAdvice(spec)),
     ];
     return planned.flatMap(({ writes }) => writes);
   };
@@ -188,5 +194,5 @@ async function apply(
       planned.map(({ change }) => change),
     )
     .map((change) => asFirstMade(parts.view, requestId, change));
-  return { changes, index, warnings, checked_warnings: true };
+  return { changes, index, warnings, advice, checked_warnings: true };
 }

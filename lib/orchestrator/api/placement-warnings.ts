@@ -1,7 +1,7 @@
 // Rules of placement that name something which the cluster lacks.
 import type { Access } from '../../auth/index.js';
 import { editDistance } from '../../base/index.js';
-import { absentFieldWarnings, type Problem, type Spec } from '../../spec/index.js';
+import { absentFieldWarnings, type AbsentField, type Problem, type Spec } from '../../spec/index.js';
 import { ownerOf } from '../engine/records.js';
 import type { AgentFacts } from '../engine/world.js';
 import { standing, type Proposal } from './references.js';
@@ -10,7 +10,10 @@ import { standing, type Proposal } from './references.js';
 const HINT_LIMITS = { perRequest: 100, candidates: 100, characters: 64 } as const;
 
 /** Returns a function for one request. A cluster without agents takes any field. */
-export function fieldWarningFinder(agents: readonly AgentFacts[], access: Access): (spec: Spec) => Problem[] {
+export function fieldWarningFinder(
+  agents: readonly AgentFacts[],
+  access: Access,
+): (spec: Spec) => AbsentField[] {
   if (agents.length === 0) return () => [];
   let fields: Set<string> | undefined;
   const present = (): Set<string> => (fields ??= fieldsOf(agents));
@@ -44,7 +47,7 @@ function isSimilar(a: string, b: string): boolean {
 }
 
 /** The caller does not learn whether a service exists that it may not read. */
-export function affinityWarnings({ world, access, given }: Proposal, spec: Spec): Problem[] {
+export function affinityAdvice({ world, access, given }: Proposal, spec: Spec): Problem[] {
   return spec.affinity.flatMap(({ service: name }, i) => {
     if (name === undefined || given.has(ownerOf('service', name))) return [];
     const role = standing(world, ownerOf('service', name))?.spec.role;

@@ -37,10 +37,20 @@ export function warningFinder(cluster: Cluster): (spec: Spec, byAdmin: boolean) 
       ...sandboxDataWarnings(world, spec),
       ...sizeWarnings(spec, agents),
       ...ownWarnings(spec),
-      ...fieldWarnings(spec),
+      ...fieldWarnings(spec).filter(({ isAdvice }) => !isAdvice),
       ...secretWarnings(spec, cluster),
       ...(knowsDirectPorts && byAdmin && canMapAnyPort(spec) ? [] : portWarnings(spec, offeredTo)),
     ]
+      .slice(0, MOST_PER_SPEC)
+      .map((problem) => toWarning(spec, problem));
+}
+
+/** What `strict` does not count. Returns a function for one request. */
+export function adviceFinder({ agents, access }: Cluster): (spec: Spec) => api.SpecWarning[] {
+  const fieldWarnings = fieldWarningFinder(agents, access);
+  return (spec) =>
+    fieldWarnings(spec)
+      .filter(({ isAdvice }) => isAdvice)
       .slice(0, MOST_PER_SPEC)
       .map((problem) => toWarning(spec, problem));
 }
