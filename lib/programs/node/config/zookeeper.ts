@@ -11,6 +11,7 @@ import {
   type TreeLimits,
 } from '../../../consensus/state/index.js';
 import { localPath, secret } from './fields.js';
+import { kerberosSchema, type KerberosConfig } from './kerberos.js';
 import type { TimingConfig } from './timing.js';
 
 /** The settings of the ZooKeeper listener. */
@@ -40,6 +41,7 @@ export interface ZooKeeperConfig {
   readonly requireCertificate: boolean;
   /** Who may log in with SASL (DIGEST-MD5): passwords, or files that hold one. */
   readonly saslUsers: Readonly<Record<string, string | { readonly file: string }>>;
+  readonly kerberos?: KerberosConfig | undefined;
   /** What to do about each protection that `config import` could not carry over, by its key in zoo.cfg. */
   readonly unresolved?: Readonly<Record<string, string>> | undefined;
 }
@@ -119,6 +121,7 @@ const keys = z.strictObject({
     )
     .default({})
     .describe('The users who may log in with SASL (DIGEST-MD5). Each has a password, or `{file: PATH}`.'),
+  kerberos: kerberosSchema.optional().describe('Lets clients log in with Kerberos (SASL GSSAPI).'),
   unresolved: z
     .record(z.string(), z.string())
     .optional()

@@ -24,7 +24,10 @@ describe("a master's settings in a backup", () => {
       ...FROM_INIT,
       auth: { anonymous: ['viewer'], credentialsFile: '/users' },
       timing: { agentTimeoutMs: 30_000 },
-      zookeeper: { saslUsers: { kafka: 'password', solr: { file: '/solr' } } },
+      zookeeper: {
+        saslUsers: { kafka: 'password', solr: { file: '/solr' } },
+        kerberos: { keytab: '/keytab', removeHostFromPrincipal: true },
+      },
     });
     assert.deepEqual(portableSettings(config), {
       settings: {
@@ -32,7 +35,7 @@ describe("a master's settings in a backup", () => {
         timing: { agentTimeoutMs: 30_000 },
         zookeeper: { saslUsers: { kafka: 'password' } },
       },
-      omitted: ['auth.credentialsFile', 'zookeeper.saslUsers.solr.file'],
+      omitted: ['auth.credentialsFile', 'zookeeper.saslUsers.solr.file', 'zookeeper.kerberos'],
     });
   });
 });
