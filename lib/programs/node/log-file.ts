@@ -1,4 +1,14 @@
-import { close, existsSync, fstatSync, openSync, readSync, renameSync, rmSync, writeSync } from 'node:fs';
+import {
+  close,
+  existsSync,
+  fstatSync,
+  openSync,
+  readSync,
+  renameSync,
+  rmSync,
+  write,
+  writeSync,
+} from 'node:fs';
 import path from 'node:path';
 import type { LogFileConfig } from './config/monitoring.js';
 import { withdraw } from './process-directory.js';
@@ -7,6 +17,7 @@ import { withdraw } from './process-directory.js';
 const UNWRITTEN_BYTES = 1 << 20;
 /** Tasks of every user can enter an agent's data directory. The group is for a log shipper. */
 const MODE = 0o640;
+const IN_FLIGHT_WAIT_MS = 100;
 
 export function logFileOf(directory: string): string {
   return path.join(directory, 'log.jsonl');
@@ -19,6 +30,9 @@ export class LogFile {
   private fd: number;
   private size: number;
   private unwritten = Buffer.alloc(0);
+  private inBackground = false;
+  /** The size of the file once the background write in flight is done, or null if there is none. */
+  private writingTo: number | null = null;
 
   constructor(directory: string, config: LogFileConfig) {
     this.file = logFileOf(directory);
@@ -34,8 +48,54 @@ export class LogFile {
 
   write(line: string): void {
     const bytes = Buffer.from(line);
-    if (this.unwritten.length === 0) this.makeSpace(bytes.length);
-    if (this.unwritten.length < UNWRITTEN_BYTES) this.unwritten = Buffer.concat([this.unwritten, bytes]);
+    if (this.unwritten.length === 0 && !this.inBackground) this.makeSpace(bytes.length);
+    if (this.unwritten.length + this.bytesInFlight() < UNWRITTEN_BYTES)
+      this.unwritten = Buffer.concat([this.unwritten, bytes]);
+    if (this.inBackground) this.startWrite();
+    else this.writeNow();
+  }
+
+  /** From now on, lines are written on the thread pool, so that a stalled disk does not stall the event loop. */
+  writeInBackground(): void {
+    this.inBackground = true;
+  }
+
+  /** Writes the waiting lines, and all later ones, before it returns. Call it when the process exits. */
+  writeInForeground(): void {
+    this.inBackground = false;
+    const pause = new Int32Array(new SharedArrayBuffer(4));
+    // The write in flight holds earlier lines, so it should land first.
+    for (let ms = 0; ms < IN_FLIGHT_WAIT_MS && this.isWriteInFlight(); ms++) Atomics.wait(pause, 0, 0, 1);
+    this.writeNow();
+  }
+
+  private bytesInFlight(): number {
+    return this.writingTo === null ? 0 : this.writingTo - this.size;
+  }
+
+  private isWriteInFlight(): boolean {
+    return this.writingTo !== null && fstatSync(this.fd).size < this.writingTo;
+  }
+
+  private startWrite(): void {
+    if (this.writingTo !== null || this.unwritten.length === 0) return;
+    const bytes = this.unwritten;
+    this.unwritten = Buffer.alloc(0);
+    this.writingTo = this.size + bytes.length;
+    write(this.fd, bytes, (error, count) => {
+      const written = error === null ? count : 0;
+      this.writingTo = null;
+      this.size += written;
+      if (written < bytes.length) this.unwritten = Buffer.concat([bytes.subarray(written), this.unwritten]);
+      // After an error, the next line tries again.
+      if (error !== null) return;
+      // A rotation blocks the event loop, so it follows a write that has just shown that the disk works.
+      if (written === bytes.length) this.makeSpace(Math.max(1, this.unwritten.length));
+      this.startWrite();
+    });
+  }
+
+  private writeNow(): void {
     try {
       while (this.unwritten.length > 0) {
         const written = writeSync(this.fd, this.unwritten);

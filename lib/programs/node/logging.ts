@@ -9,10 +9,12 @@ export interface FileLogger extends Logger {
   /** Null is the configured level, which also returns after `durationMs` unless that is 0. */
   readonly setLevel: (level: string | null, durationMs: number) => void;
   readonly levels: () => { readonly level: string; readonly configured: string };
+  /** Stops waiting for the disk until the process exits. A process that is killed may then lose its last lines. */
+  readonly writeInBackground: () => void;
 }
 
 /**
- * Logs JSON lines to `log.jsonl` in the process's directory. Writes are synchronous, because the lines before a crash
+ * Logs JSON lines to `log.jsonl` in the process's directory. Writes are synchronous by default, because the lines before a crash
  * matter most, and there are few lines. A failed write never ends the process, least of all that of the line that says
  * why it exits.
  */
@@ -22,10 +24,8 @@ export function fileLogger(
   fields: object,
   rotation: LogFileConfig = logFileSchema.parse({}),
 ): FileLogger {
-  const root = pino(
-    { level: 'debug', base: { pid: process.pid, ...fields } },
-    new LogFile(directory, rotation),
-  );
+  const file = new LogFile(directory, rotation);
+  const root = pino({ level: 'debug', base: { pid: process.pid, ...fields } }, file);
   let level = configured;
   let lowest = root.levels.values[level] ?? 0;
   let timer: NodeJS.Timeout | undefined;
@@ -57,6 +57,10 @@ export function fileLogger(
     setLevel,
     setVerbose: (verbose) => setLevel(verbose ? 'debug' : null, 0),
     levels: () => ({ level, configured }),
+    writeInBackground: () => {
+      file.writeInBackground();
+      process.once('exit', () => file.writeInForeground());
+    },
   };
 }
 

@@ -69,6 +69,8 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   const process_ = new MasterProcess(config, listen, secrets, logger);
   // What is up by then would go on without the rest, and even lead.
   await process_.start().catch((error: unknown) => die(logger, error));
+  // A leader that waited for a stalled disk would send no heartbeats, and lose its term.
+  logger.writeInBackground();
   const stop = () => process_.stop();
   process.once('SIGTERM', stop);
   process.once('SIGINT', stop);
