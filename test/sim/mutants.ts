@@ -139,8 +139,8 @@ const ELECTION: readonly Mutant[] = [
     'leader-clock',
     'dead-disk-leads',
     'a leader whose disk hangs goes on leading',
-    'return outstandingWrite !== null && now - outstandingWrite.sinceTick >= config.electionTicks;',
-    'return false;',
+    'if (onlyOwnDiskHangs(core, leader))',
+    'if (false)',
   ),
 ];
 

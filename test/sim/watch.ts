@@ -28,6 +28,8 @@ interface Seen {
   /** The write in flight, and the tick at which it was first seen. */
   write: number;
   writeSince: number;
+  /** The end of the leader's log when that write became overdue, and the tick since which the others have it. */
+  overdue: { readonly index: LogIndex; othersSince: number } | null;
 }
 
 /** Compares each core with itself one step earlier: what may never fall, and what each change has to satisfy. */
@@ -67,13 +69,36 @@ export class Watch {
     if (!process.disk.busy || process.disk.writes !== seen.write) {
       seen.write = process.disk.writes;
       seen.writeSince = seen.ticks;
+      seen.overdue = null;
     }
     if (view.role !== 'leader') return;
     this.matchesAreTrue(process, view);
     this.quorumIsHeard(process, view, seen);
+    this.leavesHungDisk(process, view, seen);
+  }
+
+  /** A leader whose write hangs leads for at most an election timeout after a quorum of others has synced newer entries. */
+  private leavesHungDisk(process: SimProcess, view: RaftNodeView, seen: Seen): void {
+    const { electionTicks, configuration } = view;
     const stalled = seen.ticks - seen.writeSince;
+    if (stalled <= electionTicks / 2) return;
+    const othersHave = (index: LogIndex): boolean => {
+      const heard = (id: NodeId): boolean =>
+        seen.ticks - (seen.heardAt[this.numberOf.get(id)!] ?? -Infinity) < electionTicks / 2;
+      const ahead = view.peers().filter(({ id, match }) => match >= index && heard(id));
+      return [configuration.voters, configuration.outgoing].every(
+        (part) => part.length === 0 || 2 * ahead.filter(({ id }) => part.includes(id)).length > part.length,
+      );
+    };
+    // The leader tests the other disks only while the others answer, and not during a transfer.
+    if (!othersHave(0) || process.node.status().transferTo !== null) {
+      seen.overdue = null;
+      return;
+    }
+    seen.overdue ??= { index: view.lastIndex, othersSince: seen.ticks };
+    if (!othersHave(seen.overdue.index)) seen.overdue.othersSince = seen.ticks;
     check(
-      stalled <= view.electionTicks + 2 || view.configuration.voters.length < 2,
+      seen.ticks - seen.overdue.othersSince <= electionTicks + 2,
       'disk-stall',
       () => `${name(process)} goes on leading term ${view.term} with a write that takes ${stalled} ticks`,
     );
@@ -110,6 +135,7 @@ export class Watch {
     );
     if (view.role === 'leader' && (seen.role !== 'leader' || seen.term !== view.term)) {
       seen.quorumSince = seen.ticks;
+      seen.overdue = null;
       this.ghost.leads(process.number, view.term);
       this.ghost.complete(process.number, view.term, view.firstIndex - 1, (index) => view.termAt(index));
     }
@@ -206,6 +232,7 @@ function fresh(): Seen {
     heardAt: [],
     write: 0,
     writeSince: 0,
+    overdue: null,
   };
 }
 

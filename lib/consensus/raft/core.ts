@@ -45,6 +45,14 @@ export interface LeadershipTransfer {
   timeoutNowSent: boolean;
 }
 
+/** A leader's test of the other members' disks, which lasts while one write of its own hangs (see `slow-disk.ts`). */
+export interface DiskTest {
+  /** The index of the entry that the other members must sync. */
+  readonly index: LogIndex;
+  /** The tick since which a quorum of other members has that entry, or null. */
+  passedTick: number | null;
+}
+
 export interface RaftLeader {
   readonly role: 'leader';
   /** The index of the no-op entry that this leader appended at the start of its term (Raft paper §8). */
@@ -59,6 +67,9 @@ export interface RaftLeader {
    */
   timeoutNowSentInTerm: boolean;
   lastHeartbeatTick: number;
+  diskTest: DiskTest | null;
+  /** The index of the last entry that this leader appended for a `DiskTest`, or 0. */
+  lastDiskTestIndex: LogIndex;
   /** The bytes of data in this term's entries that are not yet committed. */
   uncommittedBytes: number;
   /** Whether the leader may have something new to send since the last `Ready`. */

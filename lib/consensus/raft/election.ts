@@ -132,10 +132,22 @@ export function handleVoteReply(core: RaftCore, message: VoteReply): void {
   if (state.role !== awaited) return;
   if (message.granted && message.term !== core.term + (message.pre ? 1 : 0)) return;
   if (!state.votes.has(message.from)) state.votes.set(message.from, message.granted);
-  // The vote requests are sent only now that the candidate's own vote is durable. The voters' disks may be just as
-  // slow, so wait that long again before the next fast campaign.
-  if (message.from === core.id) postponeFastElection(core, core.electionElapsed + 1);
+  if (message.from === core.id) awaitVotersDisks(core);
   tallyVotes(core);
+}
+
+/** The most election timeouts that a candidate adds to its timeout because its own vote took long to write. */
+const SLOW_VOTE_TIMEOUTS = 4;
+
+/**
+ * The vote requests are sent only once the candidate's own vote is durable, so the election starts only then. The
+ * voters' disks may be just as slow, so the candidate waits that long again before its next campaign.
+ */
+function awaitVotersDisks(core: RaftCore): void {
+  const writeTicks = Math.min(core.electionElapsed, SLOW_VOTE_TIMEOUTS * core.config.electionTicks);
+  postponeFastElection(core, writeTicks + 1);
+  core.restartElectionTimer();
+  core.electionTimeout += writeTicks;
 }
 
 /** Tallies the votes. Winning a pre-vote starts a real election, and winning that makes this node the leader. */

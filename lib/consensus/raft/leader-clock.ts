@@ -3,6 +3,7 @@ import { peerOf, type RaftCore, type RaftLeader } from './core.js';
 import { hasQuorum } from './quorum.js';
 import { becomeFollower, noteStepDown } from './roles.js';
 import { sendPeriodicHeartbeat, isActive, isBusy } from './sending.js';
+import { onlyOwnDiskHangs, watchOtherDisks } from './slow-disk.js';
 import { expireTransfer, handOver } from './transfer.js';
 
 /** Handles one tick on the leader: checks the quorum and its own disk, expires timeouts, and sends heartbeats. */
@@ -15,7 +16,8 @@ export function tickLeader(core: RaftCore, leader: RaftLeader): void {
     becomeFollower(core, core.term, null);
     return;
   }
-  if (ownDiskStalled(core) && leader.peers.some((peer) => core.isVoter(peer.id))) {
+  watchOtherDisks(core, leader);
+  if (onlyOwnDiskHangs(core, leader)) {
     core.counters.diskHandOvers++;
     handOver(core, leader, 'slow-disk');
     return;
@@ -49,15 +51,6 @@ function quorumActiveOrBusy(core: RaftCore, leader: RaftLeader, ticks: number): 
     const peer = peerOf(leader, id);
     return peer !== undefined && (isActive(core, peer, ticks) || isBusy(core, peer, ticks));
   });
-}
-
-/**
- * Returns whether the leader's own write has hung for an election timeout. Such a leader makes no progress but still
- * sends heartbeats, so its followers would never replace it.
- */
-function ownDiskStalled(core: RaftCore): boolean {
-  const { outstandingWrite, now, config } = core;
-  return outstandingWrite !== null && now - outstandingWrite.sinceTick >= config.electionTicks;
 }
 
 /** Probes each peer that has not acknowledged a completely sent snapshot within an election timeout. */

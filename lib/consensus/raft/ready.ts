@@ -44,6 +44,7 @@ export function takeReady(core: RaftCore, hold: NoticeDeferral): Ready {
 export function completePersist(core: RaftCore): void {
   core.log.acknowledge();
   core.outstandingWrite = null;
+  if (core.state.role === 'leader') core.state.diskTest = null;
   sendDurableMessages(core);
   core.log.trim(core.commit);
 }

@@ -64,6 +64,8 @@ export function becomeLeader(core: RaftCore): void {
     transfer: null,
     timeoutNowSentInTerm: false,
     lastHeartbeatTick: core.now,
+    diskTest: null,
+    lastDiskTestIndex: 0,
     uncommittedBytes: 0,
     sendDue: true,
     deferredNotice: 'none',

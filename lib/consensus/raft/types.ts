@@ -233,7 +233,7 @@ export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 export type StepDownCause =
   /** The leader did not hear from a quorum for an election timeout. */
   | 'no-quorum'
-  /** A write to the leader's own disk took an election timeout. */
+  /** A write to the leader's own disk hung, while the disks of a quorum of other members worked. */
   | 'slow-disk'
   /** A configuration in which the leader is not a voter was committed. */
   | 'no-vote'
@@ -325,7 +325,7 @@ export interface RaftCounters {
    * confirm its leadership again.
    */
   readonly doubts: number;
-  /** How often the node gave up leadership because a write to its own disk took an election timeout. */
+  /** How often the node gave up leadership because its own disk hung while the others' worked. */
   readonly diskHandOvers: number;
   /** How often the node gave up leadership because it did not hear from a quorum for an election timeout. */
   readonly quorumLosses: number;

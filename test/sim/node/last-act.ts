@@ -8,6 +8,7 @@ import {
 } from '../../../lib/consensus/state/index.js';
 import { MS, SECOND } from '../schedule.js';
 import { check } from '../violation.js';
+import { DiskStalls } from './disk-stalls.js';
 import { consensusOf } from './observe.js';
 import type { SimNode } from './node.js';
 import type { NodeOptions } from './options.js';
@@ -28,6 +29,8 @@ export const ACTS = [
   'machine replaced while it was sent the state',
   'clock of a leader was ahead',
   'back to a snapshot',
+  'disks stalled together',
+  'disk of the leader hung',
 ] as const;
 
 export type Act = (typeof ACTS)[number];
@@ -97,6 +100,10 @@ export class LastAct {
         return this.clockWasAhead();
       case 'back to a snapshot':
         return this.backToSnapshot();
+      case 'disks stalled together':
+        return new DiskStalls(this.world, this.random, this.phases).together();
+      case 'disk of the leader hung':
+        return new DiskStalls(this.world, this.random, this.phases).ofLeader();
     }
   }
 

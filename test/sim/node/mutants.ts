@@ -608,6 +608,41 @@ const SCHEDULERS: readonly Mutant[] = [
   ]),
 ];
 
+function diskMutant(rule: string, name: string, about: string, find: string, replace: string): Mutant {
+  return { ...mutant(name, about, ['consensus/raft/slow-disk', find, replace]), rule };
+}
+
+const SLOW_DISKS: readonly Mutant[] = [
+  diskMutant(
+    'leader-stays',
+    'leaves-shared-stall',
+    'a leader hands over although the other disks have stalled too',
+    'peer.match >= index &&',
+    '',
+  ),
+  diskMutant(
+    'leader-stays',
+    'leaves-at-first-recovery',
+    'a leader hands over as soon as the other disks recover',
+    'core.now - passedTick >= core.config.electionTicks',
+    'true',
+  ),
+  diskMutant(
+    'leader-stays',
+    'trusts-old-entry',
+    'an entry from before a stall counts as proof that the other disks work',
+    'index: appendTestEntry(core, leader)',
+    'index: core.log.stable + 1',
+  ),
+  diskMutant(
+    'leader-leaves',
+    'leaves-late',
+    'a leader whose disk hangs hands over only after three election timeouts',
+    'core.config.electionTicks / 2',
+    'core.config.electionTicks * 2',
+  ),
+];
+
 /** Faults in what surrounds consensus, found by simulating whole nodes. */
 export const NODE_MUTANTS: readonly Mutant[] = [
   ...DURABILITY,
@@ -624,6 +659,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   ...SESSIONS,
   ...REVIEWED,
   ...TENANTS,
+  ...SLOW_DISKS,
   ...ZNODES,
   ...SCHEDULERS,
 ];

@@ -11,7 +11,10 @@ const STEP_DOWNS: Readonly<Record<StepDownCause, readonly ['info' | 'warn', stri
     'warn',
     'no majority responded within an election timeout; check the network and the other masters',
   ],
-  'slow-disk': ['warn', 'a disk write took longer than an election timeout'],
+  'slow-disk': [
+    'warn',
+    "a write to its disk hung for over an election timeout, while the other masters' disks worked",
+  ],
   'later-term': [
     'warn',
     'other members started a later term, because they could not reach it or its event loop stalled',

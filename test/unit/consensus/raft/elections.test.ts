@@ -355,31 +355,3 @@ describe('gates of the host', () => {
     assert.equal(solo.view.role, 'follower');
   });
 });
-
-describe('a disk that hangs', () => {
-  it('a leader whose write takes an election timeout hands over', () => {
-    const solo = new Solo();
-    solo.leadAndCommit();
-    solo.slowDisk = true;
-    solo.propose('x');
-    solo.acknowledge('m3', 2);
-    const sent = [];
-    for (let i = 0; i < electionTicks; i++) {
-      sent.push(...solo.tick());
-      if (solo.view.role === 'leader') solo.heartbeatReply('m2');
-    }
-    assert.equal(solo.view.role, 'follower');
-    assert.deepEqual(
-      only(sent, 'timeout-now').map((message) => message.to),
-      ['m3'],
-    );
-  });
-
-  it('and does not campaign before the disk answers', () => {
-    const solo = new Solo({ term: 1 });
-    solo.slowDisk = true;
-    solo.append('m2', { entries: entriesOf([1]) });
-    solo.tick(3 * electionTicks);
-    assert.equal(solo.view.role, 'follower');
-  });
-});

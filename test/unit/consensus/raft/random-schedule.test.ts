@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { RandomSchedule, type Coverage } from './random-schedule.js';
 
 const FIRST_SEED = Number(process.env['SEED'] ?? 1);
-const SEEDS = Number(process.env['SEEDS'] ?? 300);
+const SEEDS = Number(process.env['SEEDS'] ?? 400);
 
 function runBatch(): Record<keyof Coverage, number> {
   const total = {} as Record<keyof Coverage, number>;
@@ -21,7 +21,7 @@ function runBatch(): Record<keyof Coverage, number> {
 describe('random schedules of loss, reordering, partitions, slow disks and crashes', () => {
   it('break no invariant, end in agreement, and meet what they are meant to test', () => {
     const total = runBatch();
-    if (SEEDS < 300) return;
+    if (SEEDS < 400) return;
     for (const [what, count] of Object.entries(total)) assert.ok(count >= 25, `only ${count} ${what}`);
   });
 

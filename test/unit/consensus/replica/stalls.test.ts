@@ -122,7 +122,7 @@ describe('replica: a leader whose event loop stalled', () => {
   });
 });
 
-describe('replica: a leader whose own write takes an election timeout', () => {
+describe('replica: a leader whose own write hangs', () => {
   /** The disk of the leader hangs under a write; returns the milliseconds until another member leads. */
   async function hang(group: Group): Promise<{ readonly old: TestProcess; readonly tookMs: number }> {
     const old = group.leader!;
@@ -133,14 +133,14 @@ describe('replica: a leader whose own write takes an election timeout', () => {
     return { old, tookMs: group.time.monotonicMs() - sinceMs };
   }
 
-  it('transfers leadership then, and nobody waits for a second timeout', async () => {
+  it('transfers leadership after one and a half election timeouts, and nobody waits for another', async () => {
     const group = await Group.serving();
     const { old, tookMs } = await hang(group);
     const { electionTicks, tickMs } = group.limits;
     const timeoutMs = electionTicks * tickMs;
     // A write is as old as the ticks that it saw, the first of which may follow at once.
     assert(
-      tookMs > timeoutMs - tickMs && tookMs < timeoutMs + 100,
+      tookMs > 1.5 * timeoutMs - tickMs && tookMs < 1.5 * timeoutMs + 100,
       `${tookMs} ms, election timeout ${timeoutMs} ms`,
     );
     assert.equal(interruptions(old).diskHandOvers, 1);
