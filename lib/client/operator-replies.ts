@@ -30,6 +30,9 @@ export type MemberStatus = SdkShape<
     readonly grpc: string | null;
     readonly peer: string | null;
     readonly zk: string | null;
+    /** The further ZooKeeper ports without and with TLS, or null if the master has no such port. */
+    readonly zkPlain: string | null;
+    readonly zkTls: string | null;
     readonly role: MemberRole;
     /** The master's counts of stalls and lost leaderships. Null unless the master itself reported this status. */
     readonly interruptions: Interruptions | null;
@@ -95,7 +98,13 @@ function toMemberStatus(member: api.Member): MemberStatus {
   const { http, grpc, peer, zk } = member;
   const addresses = { http: http || null, grpc: grpc || null, peer: peer || null, zk: zk || null };
   const interruptions = member.interruptions ? toInterruptions(member.interruptions) : null;
-  return { ...toSdkShape<MemberStatus>(member), ...addresses, interruptions };
+  return {
+    ...toSdkShape<MemberStatus>(member),
+    ...addresses,
+    zkPlain: member.zk_plain || null,
+    zkTls: member.zk_tls || null,
+    interruptions,
+  };
 }
 
 /** Fixes the order of the keys, so that `--json` prints the same order whichever fields the master sent. */

@@ -1,5 +1,7 @@
 export {
   digestIdentities,
+  sameText,
+  SUPER_IDENTITY,
   DigestMd5Exchange,
   addressIdentity,
   type SaslStep,

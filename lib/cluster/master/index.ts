@@ -2,6 +2,7 @@ export { DEFAULT_MINIMUM } from './allocator/allocator.js';
 export type { Explanation, ExplainTarget } from './allocator/explain.js';
 export { parseMinimum } from './allocator/minimum.js';
 export type { SortCandidate, Sorter } from './allocator/sorter.js';
+export { extraZooKeeperPorts, type ExtraZooKeeperPorts } from './cluster/zookeeper-ports.js';
 export { masterPorts } from './cluster/listener-ports.js';
 export { proposeCommand, type AgentOfferGate, type MasterContext, type MasterProbes } from './context.js';
 export { LeaderTimer, whileLeading } from './leader-loop.js';

@@ -6,6 +6,7 @@ import { Authority, type AuthSettings } from './access/index.js';
 import type { Explanation, ExplainTarget } from './allocator/explain.js';
 import type { Sorter } from './allocator/sorter.js';
 import { Checkpoints, type VerdictListener } from './checkpoints/checkpoints.js';
+import type { ExtraZooKeeperPorts } from './cluster/zookeeper-ports.js';
 import { Announcements } from './cluster/announcements.js';
 import type { MasterContext } from './context.js';
 import { MasterPublisher } from './master-znodes/index.js';
@@ -36,6 +37,7 @@ export interface MasterOptions extends MasterContext {
    * All addresses that this master listens on. Their ports are recorded, so that no service can publish one of them.
    */
   readonly listeners?: readonly string[];
+  readonly zookeeperPorts?: ExtraZooKeeperPorts;
   readonly settings?: ProcessSettings;
   readonly auth?: AuthSettings;
   /** Throws a TepuiError if these volumes must not be destroyed now. */
@@ -145,6 +147,7 @@ class LocalMaster implements Master {
       stateLimits,
       retryMs: limits.announceRetryMs,
       listeners: options.listeners,
+      zookeeperPorts: options.zookeeperPorts,
       lookMs: limits.announceLookMs,
     });
     this.publisher = options.zkPath === undefined ? null : new MasterPublisher(this.context, options.zkPath);

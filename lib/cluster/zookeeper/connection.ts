@@ -107,6 +107,10 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     return this.phase.kind === 'attached' ? this.phase.session.timeoutMs : 0;
   }
 
+  get isSecure(): boolean {
+    return this.socket instanceof TLSSocket;
+  }
+
   get isArriving(): boolean {
     return this.phase.kind === 'arriving';
   }

@@ -1,4 +1,5 @@
 /** The listener that speaks ZooKeeper's protocol. */
 export { nameOfOp } from './op-names.js';
+export type { ClientPortOptions } from './client-port.js';
 export { ZooKeeperListener } from './listener.js';
 export { ZooKeeperGate } from './access/gate.js';

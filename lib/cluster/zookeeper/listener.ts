@@ -1,14 +1,13 @@
-import { createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, Server as TlsServer, type TLSSocket } from 'node:tls';
+import type { Socket } from 'node:net';
 import { randomBytes } from 'node:crypto';
 import type { Clock, Logger, NodeId, Random, SessionId } from '../../base/primitives/index.js';
 import { SessionHub, type SaslUsers } from '../coordination/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
 import type { AclIdentity } from '../../consensus/state/index.js';
-import { gateHandshakes, serverContext, type TlsMaterial } from '../../protocol/net/index.js';
 import type { ZooKeeperGate } from './access/gate.js';
+import { withSuperUser } from './access/logins.js';
 import { ConnectionLimiter } from './admission.js';
-import { certificateIdentities } from './certificates.js';
+import { ClientPort, type ClientPortOptions, type ClientPortOwner } from './client-port.js';
 import type { ConnectionHost } from './connection-host.js';
 import { ZkServerConnection } from './connection.js';
 import { WaitingLine } from './waiting-line.js';
@@ -22,11 +21,6 @@ import { toShed } from './shedding.js';
 import { Counters } from './traffic.js';
 import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/index.js';
 
-/**
- * The listen backlog, which the kernel caps at `somaxconn`. It is large because all clients of a failed master
- * reconnect at once.
- */
-const BACKLOG = 4096;
 /** How many sockets are written before the listener yields to the event loop. This takes about 10 ms. */
 const FLUSHED_AT_ONCE = 1000;
 /**
@@ -43,8 +37,8 @@ const NONCE_BYTES = 24;
 const TURN_OVER = Promise.resolve();
 
 export interface ZooKeeperListenerOptions {
-  readonly host: string;
-  readonly port: number;
+  /** At least one. All ports serve the same sessions, and share the connection limits. */
+  readonly ports: readonly ClientPortOptions[];
   readonly replica: Replica;
   readonly node: () => NodeId;
   readonly clock: Clock;
@@ -60,8 +54,6 @@ export interface ZooKeeperListenerOptions {
   readonly readOnly?: boolean;
   /** The four-letter words that the listener answers. */
   readonly words?: readonly Word[];
-  /** The TLS certificate, key and CA. The default, null, means plain TCP. */
-  readonly tls?: TlsMaterial | null;
   /** Whether a TLS client without a certificate is refused. The default is false. */
   readonly requireCertificate?: boolean;
   /** The release, the data directory and its size appear only in the output of four-letter words and commands. */
@@ -70,6 +62,9 @@ export interface ZooKeeperListenerOptions {
   readonly dataBytes?: () => number;
   readonly superDigest?: string | null;
   readonly saslUsers?: SaslUsers;
+  readonly superUsers?: readonly string[];
+  readonly digestUsers?: readonly string[];
+  readonly requireLogin?: readonly string[];
   /** The names that `addauth ensemble` accepts. By default it accepts every name. */
   readonly ensembleNames?: readonly string[];
   /** Checks clients against the cluster's policies. Without it, only the ACLs of znodes apply. */
@@ -84,7 +79,8 @@ export interface ZooKeeperListenerOptions {
  */
 export class ZooKeeperListener {
   private readonly options: ZooKeeperListenerOptions;
-  private readonly server: Server;
+  /** In the order of the option `ports`. */
+  readonly ports: readonly ClientPort[];
   private readonly connections: Set<ZkServerConnection> = new Set();
   private readonly counters: Counters = new Counters();
   private readonly backlog: OutputBacklog = { bytes: 0 };
@@ -94,7 +90,6 @@ export class ZooKeeperListener {
   private readonly reconfiguration: Reconfiguration;
   private readonly flushes: RecentFlushes = new RecentFlushes();
   private readonly limits: ConnectionLimits;
-  private port: number;
   private readonly dirty: Set<ZkServerConnection> = new Set();
   /** The connections that have watch events to write, in the order in which they got their first event. */
   private readonly withEvents: Set<ZkServerConnection> = new Set();
@@ -133,14 +128,23 @@ export class ZooKeeperListener {
       this.refusals,
     );
     this.reconfiguration = new Reconfiguration({ replica, every: options.every });
-    this.port = options.port;
     this.source = this.makeSource();
-    this.server = this.makeServer(options.tls ?? null).on('connection', () => replica.giveWay());
+    const owner: ClientPortOwner = {
+      refusals: this.refusals,
+      greetingMs: this.limits.greetingMs,
+      requireCertificate: options.requireCertificate === true,
+      admit: (socket) => {
+        replica.giveWay();
+        return this.admission.admit(socket);
+      },
+      accept: (socket, identities) => this.accept(socket, identities),
+    };
+    this.ports = options.ports.map((port) => new ClientPort(port, owner));
   }
 
-  /** Starts listening, and resolves with the bound port. */
+  /** Starts listening, and resolves with the number of the first port. */
   async start(): Promise<number> {
-    const { replica, every, host, port } = this.options;
+    const { replica, every } = this.options;
     const { hub } = this;
     this.stops.push(
       replica.listen({
@@ -165,68 +169,23 @@ export class ZooKeeperListener {
       }),
       every(TICK_MS, () => this.tick()),
     );
-    await new Promise<void>((resolve, reject) => {
-      this.server.once('error', reject);
-      this.server.listen(port, host, BACKLOG, () => resolve());
-    });
-    const address = this.server.address();
-    if (typeof address === 'object' && address !== null) this.port = address.port;
-    return this.port;
+    for (const port of this.ports) await port.listen();
+    return this.ports[0]!.port;
   }
 
   async stop(): Promise<void> {
     for (const stop of this.stops) stop();
     this.reconfiguration.stop();
-    const closed = new Promise<void>((resolve) => this.server.close(() => resolve()));
+    const closed = Promise.all(this.ports.map((port) => port.close()));
     const all = Array.from(this.connections);
     for (const connection of all) connection.drop();
     this.admission.closeAll();
     await closed;
   }
 
-  /** Replaces the certificate and the client CA for new connections. */
-  renew(tls: TlsMaterial): void {
-    if (this.server instanceof TlsServer) this.server.setSecureContext(serverContext(tls));
-  }
-
-  /**
-   * Creates the TCP or TLS server. A client whose certificate is signed by the configured CA gets an `x509` identity.
-   */
-  private makeServer(tls: TlsMaterial | null): Server {
-    if (tls === null) {
-      return createServer({ noDelay: true }, (socket) => {
-        if (this.admission.admit(socket)) this.accept(socket, []);
-      });
-    }
-    const secured = {
-      requestCert: true,
-      rejectUnauthorized: false,
-      handshakeTimeout: this.limits.greetingMs,
-    };
-    const server = createTlsServer(
-      { ...serverContext(tls), ...secured, noDelay: true },
-      (socket: TLSSocket) => {
-        const identities = certificateIdentities(socket);
-        if (identities === null || (identities.length === 0 && this.options.requireCertificate === true)) {
-          this.refusals.add('certificate', remoteOf(socket));
-          socket.destroy();
-        } else this.accept(socket, identities);
-      },
-    );
-    server.on('connection', (socket: Socket) => this.admission.admit(socket));
-    server.on('tlsClientError', (error, socket) => {
-      // A hang-up on a socket without an address is no TLS failure: the client or the connection limit had already
-      // closed the socket.
-      if (socket.remoteAddress !== undefined || error.message !== 'socket hang up')
-        this.refusals.add('tls_handshake', remoteOf(socket), { error: error.message });
-      socket.destroy();
-    });
-    return gateHandshakes(server);
-  }
-
   private makeSource(): WordSource {
     const { options, limits, counters } = this;
-    const { replica, node, clock, tls, maxConnections, maxConnectionsPerAddress } = options;
+    const { replica, node, clock, maxConnections, maxConnectionsPerAddress } = options;
     return {
       replica,
       hub: this.hub,
@@ -237,7 +196,6 @@ export class ZooKeeperListener {
       refusals: this.refusals,
       readOnly: () => this.availability() === 'read-only',
       settings: {
-        secure: (tls ?? null) !== null,
         minTimeoutMs: limits.minTimeoutMs,
         get maxTimeoutMs() {
           return longestTimeoutMs(limits, replica.stateMachine.treeLimits);
@@ -247,7 +205,10 @@ export class ZooKeeperListener {
       },
       flushes: this.flushes,
       words: new Set(options.words ?? DEFAULT_WORDS),
-      port: () => this.port,
+      ports: () => ({
+        plain: this.ports.find(({ isTlsOnly }) => !isTlsOnly)?.port ?? null,
+        secure: this.ports.find(({ isTlsOnly }) => isTlsOnly)?.port ?? null,
+      }),
       release: options.release ?? '0',
       dataDir: options.dataDir ?? '',
       dataBytes: options.dataBytes ?? (() => 0),
@@ -284,12 +245,15 @@ export class ZooKeeperListener {
       credentials: {
         superDigest: superDigest ?? null,
         saslUsers: saslUsers ?? new Map(),
+        superUsers: this.options.superUsers ?? [],
+        digestUsers: this.options.digestUsers ?? [],
+        requireLogin: this.options.requireLogin ?? [],
         ensembleNames: this.options.ensembleNames ?? [],
         nonce: () => randomBytes(NONCE_BYTES).toString('base64'),
       },
       reconfigure: (...request) => this.reconfiguration.run(...request),
       gate,
-      identities,
+      identities: withSuperUser(identities, this.options.superUsers ?? []),
       waitingLine: this.waitingLine,
       availability: () => this.availability(),
       counters: this.counters,

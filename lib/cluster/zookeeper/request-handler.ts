@@ -26,6 +26,7 @@ import {
   type ZkWriteRequest,
 } from '../../protocol/wire/zookeeper/index.js';
 import { authorizationOf, type ClientAccess } from './access/client-access.js';
+import { digestPrincipal, LoginRequirement, withSuperUser } from './access/logins.js';
 import { errorNumber } from './error-numbers.js';
 import { NO_ZXID, writeWatchEvent } from './event-frames.js';
 import { needsQuorum } from './read-only.js';
@@ -47,6 +48,12 @@ export interface ZkAuthSettings {
   /** The superuser's id in the scheme `digest`, or null if there is no superuser. */
   readonly superDigest: string | null;
   readonly saslUsers: SaslUsers;
+  /** Further superusers, as `sasl:NAME` or `x509:SUBJECT`. */
+  readonly superUsers: readonly string[];
+  /** The `digest` ids whose logins set the connection's principal. */
+  readonly digestUsers: readonly string[];
+  /** A client needs an identity in one of these schemes. If the list is empty, it needs none. */
+  readonly requireLogin: readonly string[];
   /** The names that `addauth ensemble` accepts. If the list is empty, it accepts every name. */
   readonly ensembleNames: readonly string[];
   readonly nonce: () => string;
@@ -86,6 +93,7 @@ export class RequestHandler {
   private readonly credentials: ZkAuthSettings;
   private readonly reconfigure: Reconfigure;
   private readonly access: ClientAccess | null;
+  private readonly login: LoginRequirement;
   private sasl: DigestMd5Exchange | null = null;
   /**
    * Whether a request has been refused in a way that closes the connection. The refusal is sent in request order, and
@@ -105,10 +113,13 @@ export class RequestHandler {
     this.to = to;
     this.credentials = credentials;
     this.reconfigure = reconfigure;
+    this.login = new LoginRequirement(credentials.requireLogin);
+    this.login.add(session.identities);
   }
 
   handle(xid: number, request: ZkRequest): void {
     if (this.refused) return;
+    if (!this.login.admits(request)) return this.refuseWithoutLogin(xid);
     if (this.session.readOnly && needsQuorum(request.op)) return this.read(xid, () => ZK_ERROR.notReadOnly);
     if (this.access?.permits(request) === false)
       return request.op === OP.auth ? this.refuseCredentials(xid) : this.read(xid, () => ZK_ERROR.noAuth);
@@ -292,8 +303,8 @@ export class RequestHandler {
       return this.checkEnsemble(xid, Buffer.from(request.credentials).toString());
     const { access } = this;
     const identities = this.proven(request.scheme, request.credentials);
-    if (identities.some(({ scheme }) => scheme === 'super') && request.scheme === 'digest')
-      access?.knownAs(SUPER_PRINCIPAL);
+    const known = digestPrincipal(identities, this.credentials.digestUsers);
+    if (known !== null) access?.knownAs(known);
     const authorization = access && authorizationOf(request);
     if (access === null || authorization === null) return this.addIdentities(xid, identities);
     access.verify(authorization, null, (principal) => {
@@ -329,7 +340,8 @@ export class RequestHandler {
   private addIdentities(xid: number, identities: readonly AclIdentity[]): void {
     const last = identities.at(-1);
     if (last === undefined) return this.refuseCredentials(xid);
-    for (const identity of identities) {
+    this.login.add(identities);
+    for (const identity of withSuperUser(identities, this.credentials.superUsers)) {
       this.session.authenticate(identity, (outcome) => {
         this.applied(outcome, ({ result }) => {
           if (identity === last || !result.ok) writeBareReply(this.to.out, xid, 0, errorOf(result));
@@ -346,6 +358,11 @@ export class RequestHandler {
     if (scheme === 'digest') return digestIdentities(credentials, this.credentials.superDigest);
     if (scheme !== 'ip' && scheme !== 'x509') return [];
     return this.session.identities.filter((one) => one.scheme === scheme);
+  }
+
+  private refuseWithoutLogin(xid: number): void {
+    this.to.refused('login_required');
+    this.refuse(() => writeBareReply(this.to.out, xid, 0, ZK_ERROR.sessionClosedRequireSasl));
   }
 
   private refuseCredentials(xid: number): void {
@@ -398,7 +415,11 @@ export class RequestHandler {
   }
 
   private finishSasl(xid: number, user: string, proof: Uint8Array): void {
-    this.session.authenticate(this.identityOf(user), (outcome) => {
+    const identity = this.identityOf(user);
+    this.login.add([identity]);
+    for (const more of withSuperUser([identity], this.credentials.superUsers).slice(0, -1))
+      this.session.authenticate(more, (outcome) => outcome.kind === 'applied' || this.to.drop());
+    this.session.authenticate(identity, (outcome) => {
       this.applied(outcome, ({ result }) => {
         const reply = beginReply(this.to.out, xid, result.revision, errorOf(result));
         if (result.ok) this.to.out.buffer(proof);
@@ -430,8 +451,6 @@ export class RequestHandler {
     } else this.to.drop();
   }
 }
-
-const SUPER_PRINCIPAL = 'zookeeper:super';
 
 const NO_BODY = (): void => undefined;
 

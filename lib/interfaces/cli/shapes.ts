@@ -20,6 +20,8 @@ export interface MemberJson {
   readonly grpc: string | null;
   readonly peer: string | null;
   readonly zk: string | null;
+  readonly zkPlain: string | null;
+  readonly zkTls: string | null;
   readonly role: string;
   readonly voter: boolean;
   readonly lastIndex: number;
@@ -66,9 +68,9 @@ export interface StatusJson {
 export function memberJson(member: MemberStatus): MemberJson {
   const { id, pid, http, grpc, peer, zk, role, voter, lastIndex, commitIndex, appliedIndex, healthy } =
     member;
-  const { interruptions } = member;
+  const { interruptions, zkPlain, zkTls } = member;
   const known = pid === 0 ? null : pid;
-  const place = { id, pid: known, http, grpc, peer, zk, role, voter };
+  const place = { id, pid: known, http, grpc, peer, zk, zkPlain, zkTls, role, voter };
   const build = { release: member.release || null, commandLevel: member.commandLevel || null };
   return { ...place, lastIndex, commitIndex, appliedIndex, healthy, interruptions, ...build };
 }

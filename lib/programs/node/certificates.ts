@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { TepuiError, type Clock, type Logger } from '../../base/primitives/index.js';
-import { reloadTls, type TlsFiles, type TlsMaterial } from '../../protocol/net/index.js';
+import { reloadTls, type ServerTlsFiles, type TlsMaterial } from '../../protocol/net/index.js';
 
 export interface LoadedTls {
-  readonly files: TlsFiles;
+  readonly files: ServerTlsFiles;
   /** What they held at the start. */
   readonly material: TlsMaterial;
 }

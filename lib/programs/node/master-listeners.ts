@@ -7,7 +7,7 @@ import {
   relayHandlers,
   schedulerHandlers,
 } from '../../interfaces/api/index.js';
-import { ZooKeeperListener } from '../../cluster/zookeeper/index.js';
+import { ZooKeeperListener, type ClientPortOptions } from '../../cluster/zookeeper/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import { CoordinationService, ZnodeServices } from '../../cluster/coordination/index.js';
 import { release } from '../../interfaces/cli/index.js';
@@ -73,20 +73,21 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
   });
 }
 
-export function makeZooKeeperListener(source: ListenerSource): ZooKeeperListener | null {
+export function makeZooKeeperListener(
+  source: ListenerSource,
+  ports: readonly ClientPortOptions[],
+): ZooKeeperListener | null {
   const { replica, disk } = source;
   const { dataDir, zookeeper } = source.config;
-  const listen = source.listen.zookeeper;
-  if (listen === null) return null;
+  if (ports.length === 0) return null;
   const size = new DirectorySize(dataDir, SYSTEM.clock);
   return new ZooKeeperListener({
-    ...parseAddress(listen),
+    ports,
     replica,
     node: () => disk.identity.nodeId,
     ...SYSTEM,
     logger: source.logger,
     every,
-    tls: source.secrets.zookeeperTls?.material ?? null,
     limits: { minTimeoutMs: zookeeper.minSessionTimeoutMs, maxTimeoutMs: zookeeper.maxSessionTimeoutMs },
     maxConnections: zookeeper.maxConnections,
     maxConnectionsPerAddress: zookeeper.maxConnectionsPerAddress,
@@ -95,6 +96,9 @@ export function makeZooKeeperListener(source: ListenerSource): ZooKeeperListener
     words: wordsOf(zookeeper),
     ensembleNames: zookeeper.ensembleNames,
     superDigest: zookeeper.superDigest ?? null,
+    superUsers: zookeeper.superUsers,
+    digestUsers: zookeeper.digestUsers,
+    requireLogin: zookeeper.requireLogin,
     saslUsers: source.secrets.saslUsers,
     gate: source.protection.zooKeeperGate(),
     release: release(),

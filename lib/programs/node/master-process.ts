@@ -67,6 +67,7 @@ import {
   makeZooKeeperListener,
   type ListenerSource,
 } from './master-listeners.js';
+import { advertisedExtraPorts, zooKeeperPortsOf } from './zookeeper-ports.js';
 import {
   budgetBytes,
   makeBackupSource,
@@ -154,6 +155,7 @@ export class MasterProcess {
       verdict,
       zkPath: config.mesos.zkPath,
       listeners: Object.values({ ...config.listen, ...listen }).flatMap((address) => address ?? []),
+      zookeeperPorts: advertisedExtraPorts(config),
       settings,
       probes,
       auth: authSettingsOf(config),
@@ -290,7 +292,8 @@ export class MasterProcess {
     this.stops.push(history.start(), stores.start());
     await listener.start();
     this.stops.push(() => listener.stop());
-    const zookeeper = makeZooKeeperListener(source);
+    const zookeeperPorts = zooKeeperPortsOf(config, this.secrets);
+    const zookeeper = makeZooKeeperListener(source, zookeeperPorts);
     if (zookeeper !== null) {
       await zookeeper.start();
       this.stops.push(() => zookeeper.stop());
@@ -306,7 +309,7 @@ export class MasterProcess {
       );
     this.watchCertificates(this.secrets.grpcTls, [listener]);
     this.watchCertificates(this.secrets.tls, [http, this.transport, this.keys]);
-    this.watchCertificates(this.secrets.zookeeperTls, [zookeeper]);
+    zookeeper?.ports.forEach((port, i) => this.watchCertificates(zookeeperPorts[i]!.loaded, [port]));
     this.stops.push(this.renewal.start(() => this.watches.forEach((watch) => watch.look())));
     const { backup } = config;
     if (backup !== undefined) {

@@ -4,6 +4,7 @@ import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.j
 import { checkApart, checkExposure, isLoopback, parseAddress } from './addresses.js';
 import { listenOf } from './config/listeners.js';
 import { OFF, OPTIONAL_LISTENERS, type MasterConfig } from './config/schema.js';
+import { plainPortWarnings } from './zookeeper-ports.js';
 import { checkImportResolved } from './config/zookeeper.js';
 import { keepDescriptors } from './descriptors.js';
 import { sizeHeapByLoad, tuneEngine } from './engine.js';
@@ -22,7 +23,9 @@ import { MasterProcess } from './master-process.js';
  * The data directory is not encrypted. It holds the tasks' environments, and all nodes of the tree whatever their ACL.
  */
 const PRIVATE = 0o700;
-const LISTENERS = ['grpc', 'peer', 'zookeeper', 'http'] as const;
+const LISTENERS = ['grpc', 'peer', ...OPTIONAL_LISTENERS] as const;
+/** The listeners that have TLS if `tls` is set, and otherwise need `insecure` to leave loopback. */
+const FOLLOW_TLS = ['grpc', 'peer', 'zookeeper', 'http'] as const;
 
 /** The checks that need neither the ports nor the data directory; `tepui config check` makes them too. */
 export function checkMaster(config: MasterConfig): {
@@ -30,11 +33,12 @@ export function checkMaster(config: MasterConfig): {
   readonly secrets: Secrets;
 } {
   const listen = listenOf(config);
-  const listeners = LISTENERS.map((key) => listen[key]).filter((address) => address !== null);
-  checkApart(listeners);
+  checkApart(LISTENERS.flatMap((key) => listen[key] ?? []));
+  const listeners = FOLLOW_TLS.flatMap((key) => listen[key] ?? []);
   checkImportResolved(config.zookeeper);
   const warnings = checkExposure(listeners, config.tls !== undefined, config.insecure);
   warnings.push(...authWarnings(config, !listeners.every(isLoopback)));
+  warnings.push(...plainPortWarnings(config));
   loadMasterModules(config.modules);
   authSettingsOf(config);
   return { warnings, secrets: readSecrets(config) };

@@ -1,5 +1,5 @@
 import type { SaslUsers } from '../../cluster/coordination/index.js';
-import { loadTls, type TlsFiles } from '../../protocol/net/index.js';
+import { loadTls, type ServerTlsFiles } from '../../protocol/net/index.js';
 import type { LoadedTls } from './certificates.js';
 import type { MasterConfig } from './config/schema.js';
 import { saslUsersOf } from './config/zookeeper.js';
@@ -11,6 +11,8 @@ export interface Secrets {
   readonly grpcTls: LoadedTls | null;
   /** The same certificate, with the authority of ZooKeeper clients. */
   readonly zookeeperTls: LoadedTls | null;
+  /** For `listen.zookeeperTls` and port unification: `zookeeper.cert`, or else the same as `zookeeperTls`. */
+  readonly zookeeperOwnTls: LoadedTls | null;
   readonly saslUsers: SaslUsers;
 }
 
@@ -18,15 +20,20 @@ export interface Secrets {
 export function readSecrets({ tls, zookeeper }: MasterConfig): Secrets {
   const own = tls === undefined ? null : load(tls);
   const trusting = (ca: string | undefined, setting: string): LoadedTls | null =>
-    own === null || ca === undefined ? own : load({ ...own.files, ca }, setting);
+    own === null || ca === undefined ? own : load({ ...own.files, ca, settings: { ca: setting } });
+  const { cert, key, clientCa } = zookeeper;
+  const settings = { cert: 'zookeeper.cert', key: 'zookeeper.key', ca: 'zookeeper.clientCa' };
+  const zookeeperTls = trusting(clientCa, settings.ca);
   return {
     tls: own,
     grpcTls: trusting(tls?.agentCa, 'tls.agentCa'),
-    zookeeperTls: trusting(zookeeper.clientCa, 'zookeeper.clientCa'),
+    zookeeperTls,
+    zookeeperOwnTls:
+      cert === undefined || key === undefined ? zookeeperTls : load({ cert, key, ca: clientCa, settings }),
     saslUsers: saslUsersOf(zookeeper),
   };
 }
 
-function load(files: TlsFiles, caSetting?: string): LoadedTls {
-  return { files, material: loadTls(files, caSetting) };
+function load(files: ServerTlsFiles): LoadedTls {
+  return { files, material: loadTls(files) };
 }

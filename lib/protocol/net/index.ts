@@ -17,6 +17,7 @@ export {
   serverCredentials,
   type ChannelSecurity,
   type ClientCertificates,
+  type ServerTlsFiles,
   type TlsFiles,
   type TlsMaterial,
 } from './tls.js';
@@ -29,7 +30,7 @@ export {
   masterTlsOptions,
   type CertificateIdentity,
 } from './identity.js';
-export { acceptTlsToo } from './optional-tls.js';
+export { acceptTlsToo, detectTls } from './optional-tls.js';
 export { paceRequests } from './paced-requests.js';
 export { ConnectionSlots, peerOf } from './connection-slots.js';
 export { accessRefusal, isMemberOrigin, type HttpAccess } from './http-access.js';

@@ -5,7 +5,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { gateHandshakes } from './handshake-gate.js';
 import { loadTls, serverContext, type TlsFiles } from './tls.js';
 
-/** The first byte of every TLS connection. No HTTP request begins with this byte. */
+/** The first byte of every TLS connection. No HTTP or ZooKeeper request begins with this byte. */
 const HANDSHAKE_RECORD = 0x16;
 
 /**
@@ -37,15 +37,25 @@ export function acceptTlsToo(server: Server, files: TlsFiles, silenceMs: number)
     }
   };
 
-  server.removeAllListeners('connection').on('connection', (socket: Socket) => {
-    const close = (): void => void socket.destroy();
-    socket.on('error', close).on('end', close).on('timeout', close).setTimeout(silenceMs);
-    socket.once('data', (first: Buffer) => {
-      socket.off('end', close).off('timeout', close).setTimeout(0).pause().unshift(first);
-      if (first[0] !== HANDSHAKE_RECORD) return serve(socket.resume());
+  server.removeAllListeners('connection').on('connection', (socket: Socket) =>
+    detectTls(socket, silenceMs, (isTls) => {
+      if (!isTls) return serve(socket.resume());
       followRenewal();
       secure.emit('connection', socket);
-    });
+    }),
+  );
+}
+
+/**
+ * Calls `detected` with whether the client's first byte begins a TLS handshake. The socket is then paused, and still has
+ * all its bytes. Closes a socket that is silent for `silenceMs`.
+ */
+export function detectTls(socket: Socket, silenceMs: number, detected: (isTls: boolean) => unknown): void {
+  const close = (): void => void socket.destroy();
+  socket.on('error', close).on('end', close).on('timeout', close).setTimeout(silenceMs);
+  socket.once('data', (first: Buffer) => {
+    socket.off('end', close).off('timeout', close).setTimeout(0).pause().unshift(first);
+    detected(first[0] === HANDSHAKE_RECORD);
   });
 }
 

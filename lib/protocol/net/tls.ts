@@ -11,6 +11,13 @@ export interface TlsFiles {
   readonly ca: string;
 }
 
+/** The files of a listener. One that asks for no client certificates has no `ca`, and its material has an empty one. */
+export interface ServerTlsFiles extends Omit<TlsFiles, 'ca'> {
+  readonly ca?: string | undefined;
+  /** The configuration keys that errors name, where they are not those of `tls`. */
+  readonly settings?: Partial<TlsFiles>;
+}
+
 /** The contents of the `TlsFiles`, after a check that the certificate and the key match. */
 export interface TlsMaterial {
   readonly cert: Buffer;
@@ -19,29 +26,29 @@ export interface TlsMaterial {
 }
 
 /** Reads and checks the TLS files. Throws TLS with a message that names the unreadable or mismatched files. */
-export function loadTls(files: TlsFiles, caSetting: string = 'tls.ca'): TlsMaterial {
-  return checkTls(files, readTls(files, caSetting));
+export function loadTls(files: ServerTlsFiles): TlsMaterial {
+  return checkTls(files, readTls(files));
 }
 
 /**
  * Works like `loadTls`, but returns `known` itself if the files are unchanged. That skips the check, which takes
  * milliseconds.
  */
-export function reloadTls(files: TlsFiles, known: TlsMaterial): TlsMaterial {
-  const found = readTls(files, 'tls.ca');
+export function reloadTls(files: ServerTlsFiles, known: TlsMaterial): TlsMaterial {
+  const found = readTls(files);
   const isSame = found.cert.equals(known.cert) && found.key.equals(known.key) && found.ca.equals(known.ca);
   return isSame ? known : checkTls(files, found);
 }
 
-function readTls(files: TlsFiles, caSetting: string): TlsMaterial {
+function readTls({ cert, key, ca, settings }: ServerTlsFiles): TlsMaterial {
   return {
-    cert: read('tls.cert', files.cert),
-    key: read('tls.key', files.key),
-    ca: read(caSetting, files.ca),
+    cert: read(settings?.cert ?? 'tls.cert', cert),
+    key: read(settings?.key ?? 'tls.key', key),
+    ca: ca === undefined ? Buffer.alloc(0) : read(settings?.ca ?? 'tls.ca', ca),
   };
 }
 
-function checkTls(files: TlsFiles, material: TlsMaterial): TlsMaterial {
+function checkTls(files: ServerTlsFiles, material: TlsMaterial): TlsMaterial {
   try {
     createSecureContext(material);
     // `createSecureContext` compares the key with the certificate only if both use the same algorithm, so compare them
@@ -58,7 +65,7 @@ function checkTls(files: TlsFiles, material: TlsMaterial): TlsMaterial {
       },
     );
   }
-  checkAuthorities(files.ca, material.ca);
+  if (files.ca !== undefined) checkAuthorities(files.ca, material.ca);
   return material;
 }
 

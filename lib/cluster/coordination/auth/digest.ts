@@ -1,8 +1,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { AclIdentity } from '../../../consensus/state/index.js';
 
-/** The scheme of the superuser's identity, which passes every ACL check. */
-const SUPER_SCHEME = 'super';
+/** The identity of a superuser, which passes every ACL check. */
+export const SUPER_IDENTITY: AclIdentity = { scheme: 'super', id: '' };
 
 /**
  * Returns the id of `user:password` in the ACL scheme `digest`: the user, a colon, and the SHA-1 of the whole text, as
@@ -24,12 +24,11 @@ export function digestIdentities(
 ): readonly AclIdentity[] {
   const id = digestId(credentials);
   const identity: AclIdentity = { scheme: 'digest', id };
-  return superDigest !== null && sameText(id, superDigest)
-    ? [{ scheme: SUPER_SCHEME, id: '' }, identity]
-    : [identity];
+  return superDigest !== null && sameText(id, superDigest) ? [SUPER_IDENTITY, identity] : [identity];
 }
 
-function sameText(a: string, b: string): boolean {
+/** Compares two secrets in constant time. */
+export function sameText(a: string, b: string): boolean {
   const left = createHash('sha256').update(a).digest();
   const right = createHash('sha256').update(b).digest();
   return timingSafeEqual(left, right);

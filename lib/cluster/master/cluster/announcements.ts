@@ -12,11 +12,13 @@ import {
 } from '../../../consensus/state/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import { listenerPortsWrite } from './listener-ports.js';
+import { extraZooKeeperPortsWrite, NO_EXTRA_PORTS, type ExtraZooKeeperPorts } from './zookeeper-ports.js';
 
 export interface AnnouncementOptions {
   /** The limits of the state machine. They apply to the whole cluster once its first leader has committed them. */
   readonly stateLimits: StateLimits;
   readonly listeners?: readonly string[] | undefined;
+  readonly zookeeperPorts?: ExtraZooKeeperPorts | undefined;
   readonly retryMs: number;
   /**
    * How often this master checks whether its own details have changed. For example, its memory budget shrinks when its
@@ -98,10 +100,12 @@ export class Announcements {
   }
 
   private missingPorts(own: MemberInfo): PlainCommand | null {
-    const [{ replica }, { listeners }] = [this.context, this.options];
+    const [{ replica }, { listeners, zookeeperPorts = NO_EXTRA_PORTS }] = [this.context, this.options];
     if (listeners === undefined || !replica.allKnow(LEVEL_OF_ACCEPT) || replica.stateMachine.alarm !== null)
       return null;
-    const write = listenerPortsWrite(replica.stateMachine, own, listeners);
+    const write =
+      listenerPortsWrite(replica.stateMachine, own, listeners) ??
+      extraZooKeeperPortsWrite(replica.stateMachine, own.member, zookeeperPorts);
     return write && essentialWrite(replica, [write]);
   }
 

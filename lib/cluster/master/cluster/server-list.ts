@@ -12,6 +12,7 @@ import {
 } from '../../../consensus/state/index.js';
 import { proposeCommand, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
+import { extraZooKeeperPorts } from './zookeeper-ports.js';
 
 export interface ServerListLimits {
   /** How often the leader compares the znode with the cluster's membership. */
@@ -21,9 +22,11 @@ export interface ServerListLimits {
    * cluster.
    */
   readonly retryMs: number;
+  /** Whether the znode lists the addresses for clients. Curator replaces its connect string with them. */
+  readonly clientAddresses: boolean;
 }
 
-export const SERVER_LIST_LIMITS: ServerListLimits = { lookMs: 200, retryMs: 1_000 };
+export const SERVER_LIST_LIMITS: ServerListLimits = { lookMs: 200, retryMs: 1_000, clientAddresses: true };
 
 /**
  * Keeps the znode `/zookeeper/config` up to date with the masters of the committed Raft configuration, and the
@@ -62,12 +65,13 @@ export class ServerList implements LeaderLoop {
   private check(): void {
     const { replica, clock } = this.context;
     if (this.inFlight || clock.monotonicMs() < this.notBeforeMs) return;
-    if (replica.stateMachine.cluster.members().every(({ listeners }) => listeners.zookeeper === '')) return;
+    const { stateMachine } = replica;
+    if (stateMachine.cluster.members().every((one) => clientAddress(stateMachine, one) === '')) return;
     const { group } = replica.status();
     if (group === null) return;
-    const inputs = `${replica.stateMachine.revision} ${JSON.stringify(group)}`;
+    const inputs = `${stateMachine.revision} ${JSON.stringify(group)}`;
     if (inputs === this.verifiedFor) return;
-    const command = missing(replica.stateMachine, group);
+    const command = missing(stateMachine, group, this.limits.clientAddresses);
     this.verifiedFor = command === null ? inputs : null;
     if (command === null) return;
     const { term } = this;
@@ -84,15 +88,33 @@ export class ServerList implements LeaderLoop {
 /**
  * Returns the command that updates `/zookeeper/config`, or null if the znode is correct or cannot be determined yet.
  */
-function missing(stateMachine: StateMachine, group: GroupMembers): PlainCommand | null {
+function missing(
+  stateMachine: StateMachine,
+  group: GroupMembers,
+  clientAddresses: boolean,
+): PlainCommand | null {
   if (group.changing) return null;
   const servers = serversOf(stateMachine, group);
   // `servers` is null if a voter has not announced its addresses yet. It soon will, so wait.
-  if (servers === null || servers.every(({ listeners }) => listeners.zookeeper === '')) return null;
-  const lines = serverLines(servers);
+  if (servers === null || servers.every((one) => clientAddress(stateMachine, one) === '')) return null;
+  const lines = serverLines(
+    servers.map((one) => ({
+      ...one,
+      listeners: { ...one.listeners, zookeeper: clientAddresses ? clientAddress(stateMachine, one) : '' },
+    })),
+  );
   if (stripConfigVersion(readConfigText(stateMachine.tree)) === lines) return null;
   const mzxid = stateMachine.tree.exists(SYSTEM.config)?.mzxid ?? 0;
   return { kind: 'coordination-members', servers: lines, mzxid };
+}
+
+/** Returns the one address that stands for a master's ZooKeeper ports. As in ZooKeeper, the plain port comes first. */
+function clientAddress(
+  stateMachine: StateMachine,
+  { member, listeners }: Pick<MemberView, 'member' | 'listeners'>,
+): string {
+  const { plain, tls } = extraZooKeeperPorts(stateMachine, member);
+  return plain || listeners.zookeeper || tls;
 }
 
 type KnownServer = ZooKeeperServer & Pick<MemberView, 'listeners'>;

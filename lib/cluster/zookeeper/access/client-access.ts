@@ -90,8 +90,8 @@ export class ClientAccess implements TreeCaller {
   }
 
   /**
-   * Sets the principal of a client that logged in with a password from the listener's own configuration (a SASL user or
-   * the superuser).
+   * Sets the principal of a client that logged in with a password from the listener's own configuration (a SASL user, a
+   * digest user or the superuser).
    */
   knownAs(name: string): void {
     const request = this.gate.requestOf(this.peer);

@@ -51,15 +51,15 @@ export function envi(source: WordSource): string {
   return `Environment:\n${lines(environmentOf(source))}`;
 }
 
-export function conf({ settings, port: portOf, dataDir, dataBytes, replica }: WordSource): string {
-  const { secure, minTimeoutMs, maxTimeoutMs, connections, perAddress } = settings;
+export function conf({ settings, ports, dataDir, dataBytes, replica }: WordSource): string {
+  const { minTimeoutMs, maxTimeoutMs, connections, perAddress } = settings;
   const size = dataBytes();
-  const port = portOf();
+  const { plain, secure } = ports();
   const { self, voter } = replica.status();
   const peerPort = self.listeners.peer?.replace(/^.*:/, '') ?? -1;
   const values = lines({
-    clientPort: secure ? -1 : port,
-    secureClientPort: secure ? port : -1,
+    clientPort: plain ?? -1,
+    secureClientPort: secure ?? -1,
     dataDir,
     dataDirSize: size,
     dataLogDir: dataDir,

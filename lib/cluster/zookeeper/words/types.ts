@@ -10,6 +10,8 @@ import type { Word } from './names.js';
 export interface ConnectionView {
   /** The client's `address:port`. */
   readonly remote: string;
+  /** Whether the connection uses TLS. */
+  readonly isSecure: boolean;
   readonly session: SessionId | null;
   readonly timeoutMs: number;
   /** Milliseconds since the Unix epoch. */
@@ -23,7 +25,6 @@ export interface ConnectionView {
 
 /** The listener's settings, as `conf` shows them. */
 export interface ListenerSettings {
-  readonly secure: boolean;
   readonly minTimeoutMs: number;
   readonly maxTimeoutMs: number;
   readonly connections: number;
@@ -45,7 +46,8 @@ export interface WordSource {
   readonly settings: ListenerSettings;
   /** The four-letter words that are enabled. */
   readonly words: ReadonlySet<Word>;
-  readonly port: () => number;
+  /** The numbers of the first port that serves clients without TLS, and of the first that serves only TLS. */
+  readonly ports: () => { readonly plain: number | null; readonly secure: number | null };
   /** Tepui's release. */
   readonly release: string;
   /** The path of the data directory. `dataBytes` returns its size as last measured. */

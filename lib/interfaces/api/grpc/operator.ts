@@ -30,6 +30,7 @@ import {
   seesTask,
   type ChangedObject,
   type ChangeRecord,
+  extraZooKeeperPorts,
 } from '../../../cluster/master/index.js';
 import { OperatorEventStream } from './event-stream.js';
 import { encodeAgents, encodeFrameworks, encodeTasks } from './listing.js';
@@ -169,6 +170,7 @@ export function describeStatus(listener: OperatorSource): api.StatusReply {
   const members = status.members.map(({ id, hello, voter, connected }): api.Member => {
     const own = id === status.self.memberId;
     const recorded = hello && cluster.member(hello.nodeId);
+    const extra = extraZooKeeperPorts(listener.replica.stateMachine, id);
     return {
       id,
       pid: hello?.pid ?? 0,
@@ -176,6 +178,8 @@ export function describeStatus(listener: OperatorSource): api.StatusReply {
       grpc: hello?.listeners.grpc ?? '',
       peer: hello?.listeners.peer ?? '',
       zk: hello?.listeners.zk ?? '',
+      zk_plain: extra.plain,
+      zk_tls: extra.tls,
       role: own ? status.role : roleOfOther(id, connected, voter, status),
       voter,
       last_index: own ? status.lastIndex : 0,

@@ -58,6 +58,8 @@ function MasterCard({ master }: { master: MasterListItem }) {
           ['HTTP', address(master.http)],
           ['gRPC', address(master.grpc)],
           ['ZooKeeper', address(master.zk)],
+          ['ZooKeeper without TLS', address(master.zk_plain)],
+          ['ZooKeeper with TLS', address(master.zk_tls)],
           ['Peers', address(master.peer)],
         ]}
       />

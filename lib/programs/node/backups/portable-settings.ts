@@ -16,7 +16,7 @@ export interface PortableSettings {
 const CHOSEN_BY_INIT =
   /^(id|dataDir|keysDir|listen|advertise|members|membersOnly|join|insecure|network|tls\.(cert|key|ca|managed)|auth\.bootstrapToken)$/;
 const TIED_TO_HOST =
-  /^(modules|backup|domain|memoryBudgetMb|tls\.agentCa|auth\.credentialsFile|zookeeper\.clientCa|zookeeper\.kerberos|zookeeper\.saslUsers\..+\.file)$/;
+  /^(modules|backup|domain|memoryBudgetMb|tls\.agentCa|auth\.credentialsFile|zookeeper\.(clientCa|cert|key|portUnification|superUsers)|zookeeper\.kerberos|zookeeper\.saslUsers\..+\.file)$/;
 
 export function portableSettings(config: MasterConfig): PortableSettings {
   const omitted: string[] = [];

@@ -5,6 +5,8 @@ export interface Listen {
   readonly grpc: string;
   readonly peer: string;
   readonly zookeeper: string | null;
+  readonly zookeeperPlain: string | null;
+  readonly zookeeperTls: string | null;
   readonly http: string | null;
 }
 
@@ -20,6 +22,8 @@ export function listenOf({ listen }: Pick<MasterConfig, 'listen'>): Listen {
     grpc: listen.grpc ?? DEFAULTS.grpc,
     peer: listen.peer ?? DEFAULTS.peer,
     zookeeper: unlessOff(listen.zookeeper ?? DEFAULTS.zookeeper),
+    zookeeperPlain: unlessOff(listen.zookeeperPlain ?? OFF),
+    zookeeperTls: unlessOff(listen.zookeeperTls ?? OFF),
     http: unlessOff(listen.http ?? DEFAULTS.http),
   };
 }

@@ -58,7 +58,7 @@ import {
   type AttributesConfig,
   type ResourcesConfig,
 } from './resources.js';
-import { timeoutProblem, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
+import { timeoutProblem, tlsProblems, zookeeperSchema, type ZooKeeperConfig } from './zookeeper.js';
 import { agentTlsSchema, masterTlsSchema, type AgentTlsConfig, type MasterTlsConfig } from './tls.js';
 import { HEARTBEATS_PER_ELECTION, type TimingConfig } from './timing.js';
 
@@ -67,6 +67,8 @@ export interface MasterListeners {
   readonly grpc?: string | undefined;
   readonly peer?: string | undefined;
   readonly zookeeper?: string | undefined;
+  readonly zookeeperPlain?: string | undefined;
+  readonly zookeeperTls?: string | undefined;
   readonly http?: string | undefined;
 }
 
@@ -171,7 +173,7 @@ const id = z
 /** The value that turns a listener off. */
 export const OFF = 'off';
 /** The listeners that a master can do without. */
-export const OPTIONAL_LISTENERS = ['zookeeper', 'http'] as const;
+export const OPTIONAL_LISTENERS = ['zookeeper', 'zookeeperPlain', 'zookeeperTls', 'http'] as const;
 
 const dataDir = localPath.describe('The data directory. It also holds the log file, `log.jsonl`.');
 const logLevel = z
@@ -191,7 +193,23 @@ const listen = z.strictObject({
     .literal(OFF)
     .or(address)
     .optional()
-    .describe('The listener for ZooKeeper clients, or `off`. Default: 127.0.0.1:2181.'),
+    .describe(
+      'The listener for ZooKeeper clients, or `off`. With `tls`, it accepts only TLS. Default: 127.0.0.1:2181.',
+    ),
+  zookeeperPlain: z
+    .literal(OFF)
+    .or(address)
+    .optional()
+    .describe(
+      'A further port for ZooKeeper clients, which has no TLS even if `tls` is set, like `clientPort`. Default: `off`.',
+    ),
+  zookeeperTls: z
+    .literal(OFF)
+    .or(address)
+    .optional()
+    .describe(
+      'A further port for ZooKeeper clients, which accepts only TLS, like `secureClientPort`. Needs `zookeeper.cert` or `tls`. Default: `off`.',
+    ),
   http: z
     .literal(OFF)
     .or(address)
@@ -202,6 +220,8 @@ const advertise = z.strictObject({
   grpc: target.optional().describe('The address at which clients and agents reach the gRPC listener.'),
   peer: target.optional().describe('The address at which other masters reach this one.'),
   zookeeper: target.optional().describe('The address at which ZooKeeper clients reach this master.'),
+  zookeeperPlain: target.optional().describe('The address at which clients reach `listen.zookeeperPlain`.'),
+  zookeeperTls: target.optional().describe('The address at which clients reach `listen.zookeeperTls`.'),
   http: target.optional().describe('The address at which HTTP clients reach this master.'),
 });
 
@@ -236,7 +256,7 @@ const masterKeys = z.strictObject({
     .describe(
       'Connect only to the peer addresses in `members`, and ignore those that other masters advertise.',
     ),
-  tls: masterTlsSchema.optional().describe('Turns TLS on for all listeners.'),
+  tls: masterTlsSchema.optional().describe('Turns TLS on for all listeners but `listen.zookeeperPlain`.'),
   insecure: z
     .boolean()
     .default(false)
@@ -361,11 +381,13 @@ export const masterSchema: z.ZodType<MasterConfig> = masterKeys.superRefine((con
     const why = `${HEARTBEATS_PER_ELECTION} times heartbeatMs (${timing.heartbeatMs})`;
     wrong(['timing', 'electionMs'], `${timing.electionMs} is below ${least}, ${why}`);
   }
+  const given = { zookeeperPlain: OFF, zookeeperTls: OFF, ...config.listen };
+  const isOff = (listener: keyof MasterListeners): boolean => given[listener] === OFF;
   for (const listener of OPTIONAL_LISTENERS) {
-    if (config.listen[listener] !== OFF || config.advertise[listener] === undefined) continue;
+    if (!isOff(listener) || config.advertise[listener] === undefined) continue;
     wrong(['advertise', listener], `is of no use while listen.${listener} is ${OFF}`);
   }
-  if (config.listen.zookeeper !== OFF) {
+  if (!isOff('zookeeper') || !isOff('zookeeperPlain') || !isOff('zookeeperTls')) {
     const why = timeoutProblem(config.zookeeper, timing);
     if (why !== null) wrong(['zookeeper', 'minSessionTimeoutMs'], why);
   }
@@ -377,12 +399,9 @@ export const masterSchema: z.ZodType<MasterConfig> = masterKeys.superRefine((con
     if (config.tls?.[key] !== undefined && config.tls.managed !== true)
       wrong(['tls', key], 'needs tls.managed');
   }
-  if (config.zookeeper.clientCa !== undefined && config.tls === undefined) {
-    wrong(['zookeeper', 'clientCa'], 'is of no use without tls');
-  }
-  if (config.zookeeper.requireCertificate && config.tls === undefined) {
-    wrong(['zookeeper', 'requireCertificate'], 'needs tls');
-  }
+  const ports = { plain: !isOff('zookeeperPlain'), tls: !isOff('zookeeperTls') };
+  for (const [key, why] of tlsProblems(config.zookeeper, ports, config.tls !== undefined))
+    wrong(key.split('.'), why);
   if ((timing.leaseMs ?? 0) > timing.electionMs) {
     const why = `electionMs (${timing.electionMs}): every failover would wait for it`;
     wrong(['timing', 'leaseMs'], `${timing.leaseMs} is above ${why}`);

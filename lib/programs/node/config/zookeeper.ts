@@ -32,6 +32,19 @@ export interface ZooKeeperConfig {
   readonly words: readonly (Word | '*')[];
   /** `user:base64(SHA-1 of user:password)` of whoever passes every check. */
   readonly superDigest?: string | undefined;
+  /** Further identities that pass every ACL check, as `sasl:NAME` or `x509:SUBJECT`. */
+  readonly superUsers: readonly string[];
+  /** The `digest` ids whose logins are principals under `auth`. */
+  readonly digestUsers: readonly string[];
+  /** A client needs an identity in one of these schemes; none: no login is required. */
+  readonly requireLogin: readonly (typeof LOGIN_SCHEMES)[number][];
+  /** Absent: true, unless the master has `listen.zookeeperPlain` or `listen.zookeeperTls`. */
+  readonly listClientAddresses?: boolean | undefined;
+  /** The certificate and key of `listen.zookeeperTls` and of port unification, if they are not those of `tls`. */
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  /** `listen.zookeeperPlain` also accepts TLS. */
+  readonly portUnification: boolean;
   /**
    * A file with the CA of clients' certificates, if that is not `tls.ca`. A certificate from `tls.ca` is accepted at
    * the peer port too.
@@ -51,6 +64,9 @@ const PER_ADDRESS = 60;
 const LEAST_TIMEOUT_MS = 1_000;
 const MOST_CONNECTIONS = 1_000_000;
 
+export const LOGIN_SCHEMES = ['sasl', 'digest', 'x509', 'ip'] as const;
+
+const digestId = secret.regex(/^[^:]+:[A-Za-z0-9+/]{27}=$/, 'must be a user, a colon and a SHA-1 in base64');
 const timeout = z.number().int().min(LEAST_TIMEOUT_MS);
 const connections = z.number().int().min(0).max(MOST_CONNECTIONS);
 
@@ -101,19 +117,56 @@ const keys = z.strictObject({
     .array(z.enum([...WORDS, '*']))
     .default([...DEFAULT_WORDS])
     .describe('The four-letter commands that are answered; `*` means all.'),
-  superDigest: secret
-    .regex(/^[^:]+:[A-Za-z0-9+/]{27}=$/, 'must be a user, a colon and a SHA-1 in base64')
+  superDigest: digestId
     .optional()
     .describe('The superuser, who passes every ACL check, as `user:base64(SHA-1 of user:password)`.'),
+  superUsers: z
+    .array(
+      z
+        .string()
+        .regex(/^(sasl:.|x509:.+=)/, 'must be sasl:NAME or x509:SUBJECT, such as x509:CN=admin,O=example'),
+    )
+    .default([])
+    .describe(
+      'Further superusers, each as `sasl:NAME` or `x509:SUBJECT`, written as in an ACL. Under `auth`, their policies still apply.',
+    ),
+  digestUsers: z
+    .array(digestId)
+    .default([])
+    .describe(
+      'The `digest` logins that are the principal `digest:USER` under `auth`. Each is the id of its ACL entries, `user:base64(SHA-1 of user:password)`.',
+    ),
+  requireLogin: z
+    .array(z.enum(LOGIN_SCHEMES))
+    .default([])
+    .describe(
+      'Disconnect a client that sends a request before it has an identity in one of these schemes, like `enforce.auth.schemes`. A token or Kerberos counts as `sasl`.',
+    ),
+  listClientAddresses: z
+    .boolean()
+    .optional()
+    .describe(
+      "Whether `/zookeeper/config` lists the masters' client addresses, which Curator then uses in place of its connect string. The leader's value applies. Default: true, unless `listen.zookeeperPlain` or `listen.zookeeperTls` is set.",
+    ),
+  cert: localPath
+    .optional()
+    .describe(
+      'The certificate (PEM) of `listen.zookeeperTls` and of `portUnification`. Default: `tls.cert`.',
+    ),
+  key: localPath.optional().describe('The private key of that certificate (PEM).'),
+  portUnification: z
+    .boolean()
+    .default(false)
+    .describe('Accept TLS on `listen.zookeeperPlain` too, like `client.portUnification`.'),
   clientCa: localPath
     .optional()
     .describe(
-      "The certificate authority (PEM) for ZooKeeper clients' certificates. Default: `tls.ca`, whose certificates are also accepted on the peer port.",
+      "The certificate authority (PEM) for ZooKeeper clients' certificates. Default: `tls.ca`, whose certificates are also accepted on the peer port. A port with `zookeeper.cert` has no default, and then asks for no certificate.",
     ),
   requireCertificate: z
     .boolean()
     .default(false)
-    .describe('Refuse clients that present no certificate. Needs `tls`.'),
+    .describe('Refuse TLS clients that present no certificate. It does not apply to clients without TLS.'),
   saslUsers: z
     .record(
       z.string().min(1),
@@ -154,6 +207,42 @@ export function timeoutProblem(
   const lower = Math.floor(least / ELECTIONS_PER_SESSION);
   const sum = `${ELECTIONS_PER_SESSION} times timing.electionMs (${electionMs})`;
   return `${least} is below ${wanted}, ${sum}: raise it, or lower timing.electionMs to ${lower}`;
+}
+
+/**
+ * Returns the keys that contradict the master's ports or its `tls`, each with the reason. `ports` says whether
+ * `listen.zookeeperPlain` and `listen.zookeeperTls` are set.
+ */
+export function tlsProblems(
+  { cert, key, clientCa, requireCertificate, portUnification, superUsers }: ZooKeeperConfig,
+  ports: { readonly plain: boolean; readonly tls: boolean },
+  hasTls: boolean,
+): (readonly [key: string, why: string])[] {
+  const [hasCert, hasCa] = [cert !== undefined, clientCa !== undefined];
+  const hasNoCert = !hasCert && !hasTls;
+  const needsCert = 'needs tls, or zookeeper.cert and zookeeper.key';
+  const rules: [isWrong: boolean, key: string, why: string][] = [
+    [hasCert && key === undefined, 'zookeeper.cert', 'needs zookeeper.key'],
+    [!hasCert && key !== undefined, 'zookeeper.key', 'needs zookeeper.cert'],
+    [
+      hasCert && !ports.tls && !portUnification,
+      'zookeeper.cert',
+      'is of no use without listen.zookeeperTls or zookeeper.portUnification; listen.zookeeper uses tls.cert',
+    ],
+    [ports.tls && hasNoCert, 'listen.zookeeperTls', needsCert],
+    [portUnification && !ports.plain, 'zookeeper.portUnification', 'needs listen.zookeeperPlain'],
+    [portUnification && hasNoCert, 'zookeeper.portUnification', needsCert],
+    [hasCa && hasNoCert, 'zookeeper.clientCa', 'is of no use without tls or zookeeper.cert'],
+    [requireCertificate && hasNoCert, 'zookeeper.requireCertificate', needsCert],
+    [requireCertificate && hasCert && !hasCa, 'zookeeper.requireCertificate', 'needs zookeeper.clientCa'],
+    // A joining agent chooses the name in its certificate of `tls.ca`.
+    [
+      !hasCa && superUsers.some((one) => one.startsWith('x509:')),
+      'zookeeper.superUsers',
+      'an x509 superuser needs zookeeper.clientCa',
+    ],
+  ];
+  return rules.filter(([isWrong]) => isWrong).map(([, name, why]) => [name, why]);
 }
 
 /** Throws CONFIG while the import's list has an entry. */

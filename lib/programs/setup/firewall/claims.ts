@@ -31,7 +31,7 @@ function listener(
 }
 
 export function masterClaims(config: MasterConfig): FirewallClaim[] {
-  const { grpc, peer, http, zookeeper } = listenOf(config);
+  const { grpc, peer, http, zookeeper, zookeeperPlain, zookeeperTls } = listenOf(config);
   const serves = config.auth?.mode === 'enforce' ? 'credentials' : 'anyone';
   const { clients, allow } = config.dns;
   return [
@@ -42,6 +42,8 @@ export function masterClaims(config: MasterConfig): FirewallClaim[] {
     }),
     ...listener(http, { use: 'master: web UI and HTTP APIs', serves }),
     ...listener(zookeeper, { use: 'master: ZooKeeper', serves }),
+    ...listener(zookeeperPlain, { use: 'master: ZooKeeper without TLS', serves }),
+    ...listener(zookeeperTls, { use: 'master: ZooKeeper with TLS', serves }),
     ...listener(
       config.listen.dns,
       { use: 'master: DNS', serves: clients === 'any' ? 'anyone' : 'cluster', alsoFrom: allow },

@@ -107,9 +107,12 @@ async function wireguardGaps({ agent, isEncrypted }: HostPlan, osRelease: string
 
 async function masterPorts({ master }: HostPlan): Promise<RequiredPort[]> {
   if (master === null || (await unitState('master')).hasProcess) return [];
-  const { grpc, peer, http, zookeeper } = listenOf(master.config);
+  const { grpc, peer, http, zookeeper, zookeeperPlain, zookeeperTls } = listenOf(master.config);
   const { dns } = master.config.listen;
-  return [...ports('master', 'tcp', grpc, peer, http, zookeeper, dns), ...ports('master', 'udp', dns)];
+  return [
+    ...ports('master', 'tcp', grpc, peer, http, zookeeper, zookeeperPlain, zookeeperTls, dns),
+    ...ports('master', 'udp', dns),
+  ];
 }
 
 /** The tunnel and the tasks of an earlier agent keep their ports while it is stopped. */

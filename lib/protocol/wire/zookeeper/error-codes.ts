@@ -20,6 +20,7 @@ export const ZK_ERROR = {
   notReadOnly: -119,
   noWatcher: -121,
   reconfigDisabled: -123,
+  sessionClosedRequireSasl: -124,
   quotaExceeded: -125,
   throttled: -127,
 } as const;

@@ -17,8 +17,7 @@ export class SessionListenerPort {
 
   constructor(host: Host, member: RaftReplica, directory: DataDirectory, random: Random, logger: Logger) {
     this.listener = new ZooKeeperListener({
-      host: '',
-      port: 0,
+      ports: [{ host: '', port: 0 }],
       replica: member,
       node: () => directory.identity.nodeId,
       clock: host,

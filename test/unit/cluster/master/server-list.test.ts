@@ -42,6 +42,27 @@ describe('the list of servers for clients of ZooKeeper', () => {
     ]);
   });
 
+  it('has no client addresses if the leader is told to leave them out', () => {
+    const serverList = { ...MASTER_LIMITS.serverList, clientAddresses: false };
+    const world = new World({ limits: { serverList } });
+    world.group.zk = '127.0.0.1:2181';
+    world.advance(1_000 + 2 * lookMs);
+    assert.equal(config(world)[0], 'server.1=127.0.0.1:5070:0:participant');
+  });
+
+  it('lists the plain port of a master that has several, as ZooKeeper does', () => {
+    for (const [zk, plain, listed] of [
+      ['h:2181', 'h:2182', 'h:2182'],
+      ['h:2181', '', 'h:2181'],
+      [null, '', 'h:2281'],
+    ] as const) {
+      const world = new World({ zookeeperPorts: { plain, tls: 'h:2281' } });
+      world.group.zk = zk;
+      world.advance(1_000 + 2 * lookMs);
+      assert.equal(config(world)[0], `server.1=127.0.0.1:5070:0:participant;${listed}`);
+    }
+  });
+
   it('has the Stat that ZooKeeper gives it: version -1, and a zxid of the last change', () => {
     const { mzxid: _, mtimeMs, dataLength, ...rest } = begin().stateMachine.tree.exists(SYSTEM.config)!;
     assert.ok(mtimeMs > 0 && dataLength > 0);

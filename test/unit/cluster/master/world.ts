@@ -45,6 +45,7 @@ export interface SchedulerWorldOptions {
   readonly logger?: Logger;
   readonly verdict?: VerdictListener;
   readonly zkPath?: string;
+  readonly zookeeperPorts?: MasterOptions['zookeeperPorts'];
   readonly domain?: mesos.DomainInfo;
   readonly launchHook?: MasterOptions['launchHook'];
   readonly isMovedByFramework?: MasterOptions['isMovedByFramework'];
@@ -70,6 +71,7 @@ export class World {
         stateLimits: DEFAULT_LIMITS,
         limits,
         zkPath: options.zkPath,
+        ...(options.zookeeperPorts && { listeners: [], zookeeperPorts: options.zookeeperPorts }),
         domain: options.domain,
         launchHook: options.launchHook,
         isMovedByFramework: options.isMovedByFramework,

@@ -113,8 +113,7 @@ export class ListenerWorld {
     this.process = group.at(front);
     const { member, disk } = this.process;
     this.listener = new ZooKeeperListener({
-      host: '127.0.0.1',
-      port: 0,
+      ports: [{ host: '127.0.0.1', port: 0 }],
       replica: member,
       node: () => disk.identity.nodeId,
       clock: group.time,
@@ -180,8 +179,8 @@ export class ListenerWorld {
     await this.listener.stop();
   }
 
-  client(): RawClient {
-    return new RawClient(this.keep(connect(this.port, '127.0.0.1')));
+  client(port: number = this.port): RawClient {
+    return new RawClient(this.keep(connect(port, '127.0.0.1')));
   }
 
   secureClient(options: ConnectionOptions): RawClient {

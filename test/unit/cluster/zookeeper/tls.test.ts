@@ -5,6 +5,7 @@ import {
   OP,
   readMultiResults,
   readReplyHeader,
+  ZK_ERROR,
 } from '../../../../lib/protocol/wire/zookeeper/index.js';
 import { authority, certificate, type Identity } from '../../../support/certificates.js';
 import { ListenerWorld, OPEN, type RawClient } from './listener-world.js';
@@ -12,6 +13,8 @@ import { ListenerWorld, OPEN, type RawClient } from './listener-world.js';
 const ours = authority('ours');
 const others = authority('others');
 const server = certificate('m1', ['127.0.0.1'], ours, 'ours');
+const PLAIN = { host: '127.0.0.1', port: 0 };
+const SECURE = { ...PLAIN, tls: { ...server, ca: ours.cert } };
 
 async function identities(client: RawClient): Promise<string[]> {
   const r = await client.ask({ op: OP.whoAmI });
@@ -24,7 +27,7 @@ describe('the ZooKeeper listener with TLS', () => {
   let world: ListenerWorld;
 
   beforeEach(async () => {
-    world = await ListenerWorld.open({ tls: { ...server, ca: ours.cert } });
+    world = await ListenerWorld.open({ ports: [SECURE] });
   });
 
   afterEach(() => world.close());
@@ -50,7 +53,7 @@ describe('the ZooKeeper listener with TLS', () => {
 
   it('turns away who shows none, where one is required', async () => {
     await world.close();
-    world = await ListenerWorld.open({ tls: { ...server, ca: ours.cert }, requireCertificate: true });
+    world = await ListenerWorld.open({ ports: [SECURE], requireCertificate: true });
     await assert.rejects(clientWith(null), /closed/);
     await clientWith(certificate('client', [], ours, 'ours'));
   });
@@ -58,7 +61,7 @@ describe('the ZooKeeper listener with TLS', () => {
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
     it(`resumes no TLS session, because its certificate may have expired since: ${maxVersion}`, async () => {
       for (const renewed of [false, true]) {
-        if (renewed) world.listener.renew({ ...server, ca: ours.cert });
+        if (renewed) world.listener.ports[0]!.renew({ ...server, ca: ours.cert });
         const options = { ca: ours.cert, maxVersion };
         const first = world.secureClient({ ...options, ...certificate('client', [], ours, 'ours') });
         const [[session]] = await Promise.all([once(first.socket, 'session'), first.greet()]);
@@ -104,5 +107,80 @@ describe('the ZooKeeper listener with TLS', () => {
     client.socket.write('conf');
     await client.end();
     assert.match(text, new RegExp(`^clientPort=-1\nsecureClientPort=${world.port}\n`));
+  });
+});
+
+describe('the ZooKeeper listener with and without TLS', () => {
+  const alice = { ca: ours.cert, ...certificate('alice', [], ours, 'ours') };
+  let world: ListenerWorld;
+
+  afterEach(() => world.close());
+
+  async function greeted(client: RawClient): Promise<RawClient> {
+    await client.greet();
+    return client;
+  }
+
+  const secondPort = (): number => world.listener.ports[1]!.port;
+
+  it('serves one tree on both ports, and each port only its own kind of client', async () => {
+    world = await ListenerWorld.open({ ports: [PLAIN, SECURE], requireCertificate: true });
+    await (await world.session()).create('/shared');
+    const secure = await greeted(world.secureClient({ ...alice, port: secondPort() }));
+    assert((await secure.exists('/shared', false)) instanceof JuteReader);
+    await assert.rejects(world.client(secondPort()).greet(), /closed/);
+    await assert.rejects(world.secureClient({ ca: ours.cert, port: secondPort() }).greet(), /closed/);
+    await assert.rejects(world.secureClient(alice).greet(), /closed/);
+    assert.match(
+      await world.word('conf'),
+      new RegExp(`^clientPort=${world.port}\nsecureClientPort=${secondPort()}\n`),
+    );
+  });
+
+  it('counts the connections of all ports against one limit', async () => {
+    world = await ListenerWorld.open({ ports: [PLAIN, SECURE], maxConnectionsPerAddress: 2 });
+    await world.session();
+    await greeted(world.secureClient({ ...alice, port: secondPort() }));
+    await assert.rejects(world.session(), /closed/);
+    await assert.rejects(world.secureClient({ ...alice, port: secondPort() }).greet(), /closed/);
+  });
+
+  it("takes a certificate's rights from a session that moves to the plain port", async () => {
+    world = await ListenerWorld.open({ ports: [PLAIN, SECURE], superUsers: ['x509:CN=alice'] });
+    const { session, password } = await world.secureClient({ ...alice, port: secondPort() }).greet();
+    const moved = world.client();
+    assert.equal((await moved.greet(10_000, { session, password })).session, session);
+    assert.deepEqual(await identities(moved), ['ip:127.0.0.1']);
+  });
+
+  it('serves both kinds on a unified port, and still checks the certificates of TLS clients', async () => {
+    world = await ListenerWorld.open({ ports: [{ ...SECURE, alsoPlain: true }], requireCertificate: true });
+    assert.deepEqual(await identities(await world.session()), ['ip:127.0.0.1']);
+    assert.deepEqual(await identities(await greeted(world.secureClient(alice))), [
+      'ip:127.0.0.1',
+      'x509:CN=alice',
+    ]);
+    await assert.rejects(world.secureClient({ ca: ours.cert }).greet(), /closed/);
+    assert.equal(await world.word('r', 'uok'), 'imok');
+  });
+
+  it('closes a silent connection to a unified port', async () => {
+    world = await ListenerWorld.open({ ports: [{ ...SECURE, alsoPlain: true }], limits: { greetingMs: 20 } });
+    await world.client().end();
+  });
+
+  it('asks for no certificate if it has no CA, like ssl.clientAuth=none', async () => {
+    world = await ListenerWorld.open({ ports: [{ ...PLAIN, tls: { ...server, ca: Buffer.alloc(0) } }] });
+    assert.deepEqual(await identities(await greeted(world.secureClient(alice))), ['ip:127.0.0.1']);
+  });
+
+  it('lets the certificate of a superuser pass every ACL, and no other', async () => {
+    world = await ListenerWorld.open({ ports: [SECURE], superUsers: ['x509:CN=alice', 'sasl:CN=bob'] });
+    const bob = await greeted(world.secureClient({ ...alice, ...certificate('bob', [], ours, 'ours') }));
+    const acl = [{ permissions: 31, scheme: 'sasl', id: 'carol' }];
+    await bob.ask({ op: OP.create, path: '/hers', data: null, acl, flags: 0, ttlMs: 0 });
+    const read = { op: OP.getData, path: '/hers', watch: false } as const;
+    assert.equal(await bob.ask(read), ZK_ERROR.noAuth);
+    assert((await (await greeted(world.secureClient(alice))).ask(read)) instanceof JuteReader);
   });
 });

@@ -98,6 +98,8 @@ export function member(id: string, change: Partial<MemberStatus> = {}): MemberSt
     grpc: ADDRESSES[n - 1] ?? null,
     peer: `10.0.0.${n}:5070`,
     zk: null,
+    zkPlain: null,
+    zkTls: null,
     role: 'follower',
     voter: true,
     lastIndex: 1234,

@@ -21,6 +21,8 @@ describe('tepui status', () => {
     const rest = {
       http: null,
       zk: null,
+      zkPlain: null,
+      zkTls: null,
       voter: true,
       lastIndex: 1234,
       commitIndex: 1234,

@@ -44,6 +44,8 @@ export function member(id: string, change: Partial<MemberStatus> = {}): MemberSt
     grpc: `127.0.0.1:${5060 + 100 * (n - 1)}`,
     peer: null,
     zk: null,
+    zkPlain: null,
+    zkTls: null,
     role: id === 'm1' ? 'leader' : 'follower',
     voter: true,
     lastIndex: 50,

@@ -3,11 +3,14 @@ import { nameOfOp } from '../../../../cluster/zookeeper/index.js';
 import type { AdminAnswer } from './answer.js';
 import type { AdminJson } from './jackson.js';
 
-/** `secure_connections` are those of a listener with TLS. */
+/** `secure_connections` are those with TLS. */
 export function connections(source: WordSource, how: 'briefly' | 'whole' = 'whole'): AdminAnswer {
-  const list = source.connections().map((one) => (how === 'whole' ? whole(one) : brief(one)));
-  const { secure } = source.settings;
-  return { connections: secure ? [] : list, secure_connections: secure ? list : [] };
+  const list = (isSecure: boolean): AdminJson[] =>
+    source
+      .connections()
+      .filter((one) => one.isSecure === isSecure)
+      .map((one) => (how === 'whole' ? whole(one) : brief(one)));
+  return { connections: list(false), secure_connections: list(true) };
 }
 
 export function resetConnections(source: WordSource): AdminAnswer {

@@ -12,12 +12,12 @@ import {
 } from '../../../../cluster/zookeeper/words/index.js';
 import type { AdminAnswer } from './answer.js';
 
-export function configuration({ settings, port: portOf, dataDir, replica }: WordSource): AdminAnswer {
-  const { secure, minTimeoutMs, maxTimeoutMs, perAddress } = settings;
-  const port = portOf();
+export function configuration({ settings, ports, dataDir, replica }: WordSource): AdminAnswer {
+  const { minTimeoutMs, maxTimeoutMs, perAddress } = settings;
+  const { plain, secure } = ports();
   return {
-    client_port: secure ? -1 : port,
-    ...(secure ? { secure_client_port: port } : {}),
+    client_port: plain ?? -1,
+    ...(secure === null ? {} : { secure_client_port: secure }),
     data_dir: dataDir,
     data_log_dir: dataDir,
     max_client_cnxns: perAddress,

@@ -26,8 +26,7 @@ export class ReconfigWorld {
     this.group = group;
     const { member, disk } = group.at('m1');
     this.listener = new ZooKeeperListener({
-      host: '127.0.0.1',
-      port: 0,
+      ports: [{ host: '127.0.0.1', port: 0 }],
       replica: member,
       node: () => disk.identity.nodeId,
       clock: group.time,

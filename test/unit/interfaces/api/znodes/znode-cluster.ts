@@ -1,3 +1,4 @@
+import type { ZooKeeperListenerOptions } from '../../../../../lib/cluster/zookeeper/listener.js';
 import type { MemberId } from '../../../../../lib/base/primitives/index.js';
 import { CoordinationService, ZnodeServices } from '../../../../../lib/cluster/coordination/index.js';
 import { TreeGuard } from '../../../../../lib/cluster/master/access/index.js';
@@ -109,13 +110,12 @@ export class ZnodeCluster {
   }
 
   /** Opens the leader's ZooKeeper port, and returns its number. */
-  async listenForZooKeeper(): Promise<number> {
+  async listenForZooKeeper(more: Partial<ZooKeeperListenerOptions> = {}): Promise<number> {
     const { id, member: replica, disk, clock } = this.group.leader!;
     const authority = this.authorities.get(id)!;
     const tree = new TreeGuard(authority, null);
     const listener = new ZooKeeperListener({
-      host: '127.0.0.1',
-      port: 0,
+      ports: [{ host: '127.0.0.1', port: 0 }],
       replica,
       node: () => disk.identity.nodeId,
       clock,
@@ -132,6 +132,7 @@ export class ZnodeCluster {
       dataBytes: () => 0,
       report: (sessions) =>
         replica.reportLiveness(encodeReport({ agents: [], frameworks: [], sessions: [...sessions] })),
+      ...more,
     });
     this.stops.push(() => listener.stop());
     return listener.start();

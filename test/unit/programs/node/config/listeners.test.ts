@@ -13,6 +13,8 @@ describe("a master's listeners", () => {
       grpc: '127.0.0.1:5060',
       peer: '127.0.0.1:5070',
       zookeeper: '127.0.0.1:2181',
+      zookeeperPlain: null,
+      zookeeperTls: null,
       http: '127.0.0.1:5050',
     });
   });
@@ -22,6 +24,8 @@ describe("a master's listeners", () => {
       grpc: '10.0.0.1:1',
       peer: '127.0.0.1:5070',
       zookeeper: null,
+      zookeeperPlain: null,
+      zookeeperTls: null,
       http: '127.0.0.1:5050',
     });
   });
@@ -31,6 +35,8 @@ describe("a master's listeners", () => {
       grpc: '127.0.0.1:5060',
       peer: '127.0.0.1:5070',
       zookeeper: '127.0.0.1:2182',
+      zookeeperPlain: null,
+      zookeeperTls: null,
       http: null,
     });
   });

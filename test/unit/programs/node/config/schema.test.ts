@@ -60,6 +60,10 @@ describe("a master's configuration", () => {
         requireCertificate: false,
         words: ['conf', 'envi', 'isro', 'mntr', 'ruok', 'srvr'],
         saslUsers: {},
+        superUsers: [],
+        digestUsers: [],
+        requireLogin: [],
+        portUnification: false,
       },
       http: { open: false, allowedHosts: [], jsonp: false },
       mesos: {

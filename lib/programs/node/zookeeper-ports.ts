@@ -1,0 +1,45 @@
+// Turns a master's `listen.zookeeper`, `listen.zookeeperPlain` and `listen.zookeeperTls` into the listener's ports.
+import type { ExtraZooKeeperPorts } from '../../cluster/master/index.js';
+import type { ClientPortOptions } from '../../cluster/zookeeper/index.js';
+import { isLoopback, parseAddress } from './addresses.js';
+import type { LoadedTls } from './certificates.js';
+import { listenOf } from './config/listeners.js';
+import type { MasterConfig } from './config/schema.js';
+import type { Secrets } from './secrets.js';
+
+export interface ConfiguredPort extends ClientPortOptions {
+  /** The files to watch for renewals. */
+  readonly loaded: LoadedTls | null;
+}
+
+export function zooKeeperPortsOf(config: MasterConfig, secrets: Secrets): ConfiguredPort[] {
+  const listen = listenOf(config);
+  const port = (address: string | null, loaded: LoadedTls | null, alsoPlain = false): ConfiguredPort[] =>
+    address === null ? [] : [{ ...parseAddress(address), tls: loaded?.material ?? null, alsoPlain, loaded }];
+  // `conf` shows the first port of each kind, so those that stand for `clientPort` and `secureClientPort` come first.
+  return [
+    ...port(listen.zookeeperPlain, config.zookeeper.portUnification ? secrets.zookeeperOwnTls : null, true),
+    ...port(listen.zookeeperTls, secrets.zookeeperOwnTls),
+    ...port(listen.zookeeper, secrets.zookeeperTls),
+  ];
+}
+
+export function advertisedExtraPorts(config: MasterConfig): ExtraZooKeeperPorts {
+  const { zookeeperPlain, zookeeperTls } = { ...listenOf(config), ...config.advertise };
+  return { plain: zookeeperPlain ?? '', tls: zookeeperTls ?? '' };
+}
+
+/** With several kinds of port, a listed address would send Curator clients to a port of the wrong kind. */
+export function listsClientAddresses(config: MasterConfig): boolean {
+  const { zookeeperPlain, zookeeperTls } = listenOf(config);
+  return config.zookeeper.listClientAddresses ?? (zookeeperPlain === null && zookeeperTls === null);
+}
+
+export function plainPortWarnings(config: MasterConfig): string[] {
+  const address = listenOf(config).zookeeperPlain;
+  if (address === null || isLoopback(address)) return [];
+  const skipped = config.zookeeper.requireCertificate ? ', and its clients need no certificate' : '';
+  return [
+    `listen.zookeeperPlain: znodes, passwords and tokens cross the network in the clear at ${address}${skipped}`,
+  ];
+}
