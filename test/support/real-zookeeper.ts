@@ -15,7 +15,7 @@ export interface RealZooKeeperOptions {
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
 }
 
-/** A standalone server of Apache ZooKeeper on loopback, which can be killed and started again on its data. */
+/** A server of Apache ZooKeeper on loopback, which can be killed and started again. It is standalone unless its settings list servers. */
 export class RealZooKeeper {
   readonly config: string;
   readonly dataDir: string;
@@ -35,7 +35,7 @@ export class RealZooKeeper {
 
   async start(): Promise<void> {
     const { classPath = DEBIAN_ZOOKEEPER, jvm = SMALL_JVM, settings } = this.options;
-    const port = await freePort();
+    const port = Number(settings?.['clientPort'] ?? (await freePort()));
     this.address = `127.0.0.1:${port}`;
     const all = {
       tickTime: 2000,
@@ -57,9 +57,9 @@ export class RealZooKeeper {
     );
     const properties = [
       '-Dzookeeper.jmx.log4j.disable=true',
-      `-Dznode.container.checkIntervalMs=${2 ** 31 - 1}`,
+      `-Dznode.container.checkIntervalMs=${settings?.['znode.container.checkIntervalMs'] ?? 2 ** 31 - 1}`,
     ];
-    const main = 'org.apache.zookeeper.server.ZooKeeperServerMain';
+    const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
     this.server = new Program('java', [...jvm, ...properties, '-cp', classPath, main, this.config]);
     await this.server.until(() => servesClients(this.address), 'ZooKeeper to serve');
   }

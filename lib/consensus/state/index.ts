@@ -246,3 +246,5 @@ export {
   type TreeLimits,
 } from './zookeeper/tree-limits.js';
 export { ImportedTree, type StoredNode, type TreeSurvey } from './zookeeper/imported-tree.js';
+export { decodeAclRecord, decodeZnodeRecord, type ZnodeRecord } from './zookeeper/znode-records.js';
+export { readStatsTrack } from './tree/stats-track.js';

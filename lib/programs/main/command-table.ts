@@ -19,6 +19,7 @@ export const HOST_COMMANDS: readonly CommandRow[] = [
   ['keys', 'access', "List, rotate, export and import the cluster's keys", async () => (await import('../setup/commands.js')).addSetupCommands],
 
   ['import', 'compatibility', "Move over from Marathon, Chronos or ZooKeeper", async () => (await import('../import/command.js')).addImportCommand],
+  ['export', 'compatibility', 'Move back to ZooKeeper', async () => (await import('../export/command.js')).addExportCommand],
 
   ['snapshot', 'recovery', "Save and restore the masters' state, not volumes", async () => (await import('../offline/commands.js')).addOfflineCommands],
   ['recover', 'recovery', 'Recover a cluster that has lost its quorum', async () => (await import('../offline/commands.js')).addOfflineCommands],

@@ -1,4 +1,4 @@
 /** Tools for snapshot files, and for data directories that no process holds. */
 export { aligned } from './describe.js';
 export { print, runner, type JsonFlag, type Runner } from './runner.js';
-export { discardPartial } from './save.js';
+export { discardPartial, receiveSnapshot } from './save.js';

@@ -40,7 +40,7 @@ export async function saveSnapshot(
     if (!isOurs()) throw new Error('another save is writing it');
   };
   try {
-    await receive(operator, file, target, consistency, received);
+    await receiveSnapshot(operator, file, target, consistency, received);
     writing(target, check);
     // Read back from where it was synced to: what is loaded is what a restore would find.
     const loaded = await loadArchive(partial);
@@ -67,7 +67,8 @@ function partialOf(target: string): string {
   return `${target}.partial`;
 }
 
-async function receive(
+/** Writes a snapshot of the cluster into the open `file`, and syncs it. Errors name the file as `target`. */
+export async function receiveSnapshot(
   operator: Operator,
   file: number,
   target: string,

@@ -1,3 +1,4 @@
+import type { ByteReader } from '../../../base/primitives/index.js';
 import { ObjectTable } from '../store/object-table.js';
 import type { Digest } from '../store/digest.js';
 import { RowSet } from '../store/row-set.js';
@@ -66,14 +67,7 @@ export class AclTable {
               .text(scheme)
               .text(id);
         },
-        read: (r) => {
-          const one = r.uint();
-          const acl: AclEntry[] = [];
-          for (let left = r.uint(); left > 0; left--) {
-            acl.push({ permissions: r.uint() | 0, scheme: r.text(), id: r.text() });
-          }
-          return { number: one, acl };
-        },
+        read: readAclRecord,
       },
     });
   }
@@ -152,6 +146,15 @@ export class AclTable {
     this.heapByteCount += heapBytesOf(interned.acl, text);
     this.byNumber.set(interned.number, interned);
   }
+}
+
+export function readAclRecord(r: ByteReader): Interned {
+  const number = r.uint();
+  const acl: AclEntry[] = [];
+  for (let left = r.uint(); left > 0; left--) {
+    acl.push({ permissions: r.uint() | 0, scheme: r.text(), id: r.text() });
+  }
+  return { number, acl };
 }
 
 function isOpen(acl: readonly AclEntry[]): boolean {

@@ -23,7 +23,7 @@ const NONE = -1;
 const VERSION = 2;
 
 /** The values of a znode's flags. They exclude each other, since a provisional znode's data is empty. */
-const DATA_IS_NULL = 1;
+export const DATA_IS_NULL = 1;
 const PROVISIONAL = 2;
 
 /**
@@ -83,6 +83,7 @@ export class NodeTable {
     const table = new ColumnTable({ number, name: 'tree', version: VERSION, fixedBytes, digest });
     this.table = table;
     this.acls = acls;
+    // `decodeZnodeRecord` reads these columns too.
     this.czxid = table.uint('in-row');
     this.mzxid = table.uint('in-row');
     this.pzxid = table.uint('in-row');

@@ -230,6 +230,8 @@ export const EXAMPLES: readonly string[] = [
   'tepui import marathon http://marathon.example.org:8080 --out apps',
   'tepui import chronos jobs.json --out jobs',
   'tepui import zookeeper /var/lib/zookeeper --out zookeeper.snap',
+  'tepui export zookeeper --out zookeeper-data',
+  'tepui export zookeeper backup.snap --out zookeeper-data',
   'tepui zk ls /',
   'tepui zk get /app/config',
   'tepui zk stat /app/config',

@@ -6,7 +6,7 @@ import { LoneMaster } from '../../../support/lone-master.js';
 import type { RealZooKeeper } from '../../../support/real-zookeeper.js';
 import { tepui } from '../../../support/tepui-process.js';
 
-async function succeeds(...args: readonly string[]): Promise<string> {
+export async function succeeds(...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await tepui(args);
   assert.equal(code, 0, stdout + stderr);
   return stdout;

@@ -46,6 +46,7 @@ const LACKING: Readonly<Record<string, readonly [verbs: string, reason: string]>
   chaos: ['show remove', 'its scenarios are files'],
   config: ['list remove', 'a configuration is a file'],
   driver: ['list show remove', 'it builds a file'],
+  export: ['list show remove', 'it is a verb'],
   files: ['remove', 'a sandbox is only read'],
   import: ['list show remove', 'it is a verb'],
   join: ['list show remove', 'it is a verb'],
