@@ -29,6 +29,8 @@ export interface ConnectionListener {
    * session.
    */
   handshakeAnswered(response: ConnectResponse): void;
+  /** Called before `lost` if the server has accepted the connection, but has not answered the handshake in time. */
+  handshakeOverdue(): void;
   answered(header: ReplyHeader, body: JuteReader): void;
   event(type: number, path: string, zxid: number): void;
   /**
@@ -78,7 +80,10 @@ export class ZooKeeperConnection {
     this.greeting = greeting;
     this.world = world;
     this.listener = listener;
-    this.timer = world.timers.after(greetingMs, () => this.abort('gave no answer in time'));
+    this.timer = world.timers.after(greetingMs, () => {
+      if (this.phase.kind === 'greeting') listener.handshakeOverdue();
+      this.abort('gave no answer in time');
+    });
     this.wire = connect(address, {
       open: () => this.sendHandshake(),
       data: (chunk) => this.receive(chunk),

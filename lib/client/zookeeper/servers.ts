@@ -14,7 +14,8 @@ const BACKOFF: BackoffOptions = { firstMs: 30, maxMs: 1000, factor: 1.8 };
 
 /**
  * The timeout for connecting and getting a session, which an ensemble grants only with a quorum. It doubles with every
- * round over the servers.
+ * round over the servers, and with every server that accepts the connection but is too slow: the next server would wait
+ * for the same slow leader.
  */
 const HANDSHAKE_TIMEOUT = { firstMs: 1000, maxMs: 8000 };
 
@@ -37,6 +38,8 @@ export class Servers {
   private readonly world: SystemPorts;
   private position = 0;
   private attempts = 0;
+  /** How many servers have accepted a connection and not answered in time, since the session was last connected. */
+  private slowAnswers = 0;
   /** Whether any server has accepted a connection since the session was last connected. */
   private reached = false;
   private servingSince = 0;
@@ -58,7 +61,13 @@ export class Servers {
 
   /** Returns how long the current server may take to accept the connection and grant the session. */
   handshakeTimeoutMs(): number {
-    return exactBackoffMs(HANDSHAKE_TIMEOUT, Math.floor(this.attempts / this.places.length));
+    const rounds = Math.floor(this.attempts / this.places.length);
+    return exactBackoffMs(HANDSHAKE_TIMEOUT, Math.max(rounds, this.slowAnswers));
+  }
+
+  /** Records that the current server has accepted the connection, but has not granted the session in time. */
+  slow(): void {
+    this.slowAnswers++;
   }
 
   /** Records that the current server has granted the session. */
@@ -66,6 +75,7 @@ export class Servers {
     this.servingSince = this.world.clock.monotonicMs();
     this.lostAt = null;
     this.reached = false;
+    this.slowAnswers = 0;
     for (const place of this.places) place.trouble = null;
   }
 

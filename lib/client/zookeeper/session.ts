@@ -182,6 +182,7 @@ export class ZooKeeperSession {
       ports.world,
       {
         handshakeAnswered: (response) => this.handshakeAnswered(connection, response),
+        handshakeOverdue: () => servers.slow(),
         answered: (header, body) => this.answered(connection, header, body),
         event: (type, path, zxid) => {
           this.recordZxid(zxid);
