@@ -18,6 +18,8 @@ import { SHUTDOWN_TIMEOUT_MS } from './control/shutdown/settings.js';
 import type { AgentDescription, AgentRegistration } from './common/types.js';
 import { onDisconnected, onOrder, onRegistered } from './master-events.js';
 
+const REMOVALS_MS = 20_000;
+
 /**
  * - `leave-tasks`: the agent exits, its tasks run on under their task supervisor, and the next agent process finds
  *   them.
@@ -107,6 +109,7 @@ export class Agent {
     // The supervisor, the resolver and the lease guard would keep the data directory's disk from being unmounted.
     const isHostDone = this.handedOver !== undefined && parts.table.haveAllEnded;
     if (mode === 'end-tasks' || isHostDone) await this.endTasks(parts, session);
+    await this.awaitRemovals(parts);
     if (parts.shipping.shipper !== undefined) await parts.shipping.shipper.flush();
     letGo(parts, session);
     if (mode === 'end-tasks') await Promise.all([parts.dns.stop(), parts.copySets.unmount()]);
@@ -145,6 +148,14 @@ export class Agent {
     await within(timers, endReportMs, (done) => checkpoint.flushed(done));
     if (session.isRegistered) await within(timers, endReportMs, (done) => outbox.empty(done));
     await supervisor.shutDown(endSupervisorMs);
+  }
+
+  /** What is left after the limit, the next agent process removes. */
+  private async awaitRemovals({ containers }: AgentParts): Promise<void> {
+    if (!containers.isDestroying) return;
+    const { timers, logger } = this.options;
+    logger.info({}, 'waiting for the removal of containers');
+    await within(timers, REMOVALS_MS, (done) => void containers.destroyed().then(done));
   }
 
   private fail(error: Error): void {

@@ -6,12 +6,13 @@ import { findTool } from '../base/tools/index.js';
 import { removeTree } from './common/confined/index.js';
 import { unmountCopySetsOf } from './data/copies/store/disk.js';
 import { COPIES } from './data/copies/store/layout.js';
+import { removeBundle } from './images/runtime/bundle.js';
 import { resolverFile } from './network/dns/resolver/protocol.js';
 import { killProcess } from './tasks/supervisor/signals.js';
 import { BRIDGE_DEVICE } from './network/containers/networks.js';
 import { LeaseFiles } from './tasks/supervisor/lease-files.js';
 import { lockOwner } from './common/lock.js';
-import { FORMER_SUPERVISOR, agentDirectory } from './common/names.js';
+import { FORMER_SUPERVISOR, agentDirectory, directoriesIn } from './common/names.js';
 import { removeNetworkOf } from './network/remove.js';
 import { setBridgePortsOpen } from './network/firewall/forward-chain.js';
 import { toolOutput } from './network/firewall/tools.js';
@@ -33,6 +34,8 @@ export async function removeAgentFromHost(dataDir: string): Promise<void> {
     await stop(lock, 'SIGTERM');
   await stop(new LeaseFiles(dataDir, platform.bootId).guardLock, 'SIGKILL');
   for (const kind of ['host', 'cluster'] as const) await stop(resolverFile(meta, kind, 'lock'), 'SIGKILL');
+  // The agent may have died between the end of a task and the removal of its container.
+  for (const bundle of directoriesIn(path.join(meta, 'containers'))) await removeBundle(bundle);
   await removeNetworkOf(dataDir);
   if (fs.existsSync(path.join(meta, 'containers'))) await removeIdleBridge();
   await unmountCopySetsOf(dataDir);

@@ -1,12 +1,15 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '../../base/primitives/index.js';
+import { Semaphore } from '../../base/tools/index.js';
 import type { SpawnOrder } from '../tasks/supervisor/port.js';
 import type { Container, Isolator } from '../tasks/isolation/types.js';
 import { directoriesIn } from '../common/names.js';
-import { removeBundle } from './runtime/bundle.js';
+import { readAttachment, removeBundle } from './runtime/bundle.js';
 import { removeCommand } from './runtime/commands.js';
 import { dropStartFailures, takeStartFailure } from './runtime/start-failure.js';
+
+const REMOVALS_AT_ONCE = 8;
 
 /** The bundles of an agent's containers. As an isolator, it removes those that the supervisor has not. */
 export class Bundles implements Isolator {
@@ -14,6 +17,9 @@ export class Bundles implements Isolator {
   private readonly logger: Logger;
   /** By bundle. A launch that is prepared again has the same bundle as its interrupted attempt. */
   private readonly removals: Map<string, Promise<void>> = new Map();
+  /** The removals of containers that have published ports. */
+  private readonly portRemovals: Set<Promise<void>> = new Set();
+  private readonly permits: Semaphore = new Semaphore(REMOVALS_AT_ONCE);
   private readonly inUse: WeakSet<Container> = new WeakSet();
 
   constructor(root: string, logger: Logger) {
@@ -27,6 +33,11 @@ export class Bundles implements Isolator {
 
   has(container: Container): boolean {
     return this.inUse.has(container);
+  }
+
+  /** Until the rules of an ended container are deleted, they take the traffic of its host ports from any new task. */
+  prepare(_: Container, order: SpawnOrder): SpawnOrder | Promise<SpawnOrder> {
+    return this.portRemovals.size === 0 ? order : Promise.all(this.portRemovals).then(() => order);
   }
 
   /** Makes the container's bundle unless it has one, and orders its removal after the exit. */
@@ -55,8 +66,12 @@ export class Bundles implements Isolator {
     }
   }
 
+  vacate(container: Container): void {
+    if (this.has(container)) void this.remove(this.pathOf(container));
+  }
+
   destroy(container: Container): Promise<void> | undefined {
-    return this.inUse.delete(container) ? this.remove(this.pathOf(container)) : undefined;
+    return this.inUse.delete(container) ? this.removals.get(this.pathOf(container)) : undefined;
   }
 
   private remove(bundle: string): Promise<void> {
@@ -65,12 +80,17 @@ export class Bundles implements Isolator {
         { bundle, error: String(error) },
         'cannot remove a container; the next start of the agent tries again',
       );
-    const removal =
+    const removal: Promise<void> =
       this.removals.get(bundle) ??
-      removeBundle(bundle)
+      this.permits
+        .run(() => removeBundle(bundle))
         .catch(warn)
-        .finally(() => this.removals.delete(bundle));
+        .finally(() => {
+          this.removals.delete(bundle);
+          this.portRemovals.delete(removal);
+        });
     this.removals.set(bundle, removal);
+    if (readAttachment(bundle)?.ports.length) this.portRemovals.add(removal);
     return removal;
   }
 }

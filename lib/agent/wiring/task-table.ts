@@ -55,7 +55,11 @@ export function makeTable(options: AgentOptions, parts: TableParts): AgentTaskTa
     confirmationMs,
     volumeWaitMs,
     onAdmitted: ({ executor }) => executor && containers.update(executorProcess(executor.run)),
-    destroyContainer: (task) => containers.destroy(taskProcess(task)),
+    // The next user of its volumes need not wait for the container's network and files.
+    destroyContainer: (task) =>
+      task.volumes === undefined
+        ? containers.destroy(taskProcess(task))
+        : containers.vacate(taskProcess(task)),
     taskOrder: (agentId, task) => taskOrder(context, agentId, task),
     executorOrder: (agentId, executor, token) => executorOrder(context, agentId, executor, token),
     networksOf,

@@ -209,7 +209,7 @@ export class CopyAgent implements Boot {
     const user = this.containers.find((one) => one.task === task);
     if (user === undefined) return;
     user.ended.abort();
-    this.users.destroy(user);
+    this.users.vacate(user);
   }
 
   kill(pid: number): void {

@@ -64,6 +64,7 @@ describe('the task supervisor’s tasks', () => {
       timers: time,
       random: new SeededRandom(1),
       logger: quiet,
+      hasAgent: () => true,
       reports: {
         onStarted: (_, pid) => reports.push(`started ${pid}`),
         onEnded: (_, outcome) => {

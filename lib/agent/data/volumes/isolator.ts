@@ -67,7 +67,7 @@ export class VolumeIsolator implements Isolator {
     for (const use of uses) this.attach(container, use, false);
   }
 
-  destroy(container: Container): void {
+  vacate(container: Container): void {
     try {
       for (const containerPath of this.attached.get(container)?.keys() ?? [])
         this.detach(container, containerPath);

@@ -44,7 +44,7 @@ export class VolumeDirectoryUsers implements Isolator {
     this.containers.set(container, this.usesOf(container));
   }
 
-  destroy(container: Container): void {
+  vacate(container: Container): void {
     this.containers.delete(container);
   }
 

@@ -35,6 +35,7 @@ export class Containers {
   private readonly options: ContainersOptions;
   private readonly live: Map<string, Container> = new Map();
   private readonly checkOrders: WeakMap<Container, SpawnOrder | undefined> = new WeakMap();
+  private readonly destructions: Set<Promise<void>> = new Set();
   private recovered = false;
   private timer: TimerHandle | null = null;
 
@@ -238,6 +239,36 @@ export class Containers {
     container.pid = null;
     this.counts.destroyed++;
     this.each(container, (isolator) => isolator.vacate?.(container));
+    const destruction = this.undoIsolation(container);
+    this.destructions.add(destruction);
+    await destruction;
+    this.destructions.delete(destruction);
+  }
+
+  /** Like `destroy`, but resolves as soon as no process is left for certain. Without cgroups, only a complete removal proves that. */
+  vacate(name: TaskRef): Promise<void> {
+    const container = this.get(name);
+    const hadCgroup = container !== undefined && this.cgroup(container) !== undefined;
+    const destroyed = this.destroy(name);
+    return hadCgroup ? Promise.resolve() : destroyed;
+  }
+
+  get isDestroying(): boolean {
+    return this.destructions.size > 0;
+  }
+
+  /** Resolves when no container is being destroyed. */
+  async destroyed(): Promise<void> {
+    while (this.isDestroying) await Promise.all(this.destructions);
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    this.live.clear();
+    for (const isolator of this.options.isolators) isolator.close?.();
+  }
+
+  private async undoIsolation(container: Container): Promise<void> {
     for (const isolator of this.options.isolators.toReversed()) {
       try {
         await isolator.destroy?.(container);
@@ -246,12 +277,6 @@ export class Containers {
         this.failed(container, error);
       }
     }
-  }
-
-  close(): void {
-    this.timer?.cancel();
-    this.live.clear();
-    for (const isolator of this.options.isolators) isolator.close?.();
   }
 
   /** Kept, since making it runs the host's tools to look the user up. */

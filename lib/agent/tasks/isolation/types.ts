@@ -97,7 +97,7 @@ export interface Isolator {
   imageHealthcheck?(container: Container): ImageHealthcheck | undefined;
   /** Why this agent cannot run images now. */
   imageObstacle?(): string | undefined;
-  /** Called at once, since the next task may be launched while `destroy` is still under way. */
+  /** Called as soon as all its processes are gone, since the next task may be launched while `destroy` is still under way. */
   vacate?(container: Container): void;
   /** The container is gone or was never started. Not called if the agent dies first: see `recover` and `afterExit`. */
   destroy?(container: Container): void | Promise<void>;

@@ -95,7 +95,10 @@ export interface SpawnOrder extends TaskRef, ProcessCommand {
   readonly rotation?: Rotation;
   /** Run in order before the end is reported: after any exit, a failed start, or the death of the supervisor. */
   readonly afterExit?: readonly CleanupHook[];
-  /** Like `afterExit`, but only after a kill without a limitation: no restart follows that. */
+  /**
+   * Like `afterExit`, but only after a kill without a limitation: no restart follows that. If the process has cgroups,
+   * the supervisor leaves this work to an agent that is connected.
+   */
   readonly afterStop?: readonly CleanupHook[];
   /** The output goes on in the files of the sandbox's last process. */
   readonly appendsOutput?: boolean;

@@ -74,6 +74,7 @@ export async function runSupervisor(options: SupervisorProcessOptions): Promise<
     timers: SYSTEM.timers,
     random: systemRandom,
     logger,
+    hasAgent: () => server.hasAgent,
     reports: {
       onStarted: (ref, pid) => server.started(ref, pid),
       onEnded: (ref, outcome) => server.ended(ref, outcome),

@@ -42,6 +42,7 @@ export interface TaskSupervisorOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly reports: SupervisorReports;
+  readonly hasAgent: () => boolean;
 }
 
 /** Pause before another attempt to record an end, when the disk is full or broken. */
@@ -245,7 +246,12 @@ export class TaskSupervisor {
     this.teardowns++;
     const { cgroups = [], afterExit = [], afterStop = [] } = this.record(key);
     const stopped = 'killed' in outcome && outcome.killed && outcome.limitation === undefined;
-    const remains = { cgroups, afterExit: stopped ? [...afterExit, ...afterStop] : afterExit };
+    // Without cgroups, only the container's runtime is sure to find all its processes.
+    const isLeftToAgent = cgroups.length > 0 && this.starting && this.options.hasAgent();
+    const remains = {
+      cgroups,
+      afterExit: stopped && !isLeftToAgent ? [...afterExit, ...afterStop] : afterExit,
+    };
     void tearDown(remains, this.options.logger).then(() => {
       this.teardowns--;
       return this.conclude(key, outcome);

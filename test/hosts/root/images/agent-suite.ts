@@ -266,6 +266,68 @@ describe('an agent with images', () => {
       await eventually(() => rig.master.hasEnded(task), WAIT_MS);
     });
 
+    describe("and a service's volume, while the removal of the writer's network hangs", () => {
+      const volumes = [
+        { volume: { id: 'data', instance: 1, root: '' }, containerPath: 'data', readOnly: false },
+      ];
+      const bundles = (): string[] => fs.readdirSync(path.join(rig.directory, 'meta/containers'));
+      const release = (): void => fs.writeFileSync(at('released'), '');
+
+      function startWriter(script: string, more: More = {}): LaunchOrder {
+        const command = { value: `cd $MESOS_SANDBOX; ${script}` };
+        const task = { container: docker(plain, more), command, resources: resources('cpus:1;mem:64') };
+        return launch(rig.master, `t${++launches}`, { restart: { mayFinish: true }, volumes, task });
+      }
+
+      beforeEach(async () => {
+        const wait = `until [ $CNI_COMMAND = ADD -o -e ${at('released')} ]; do sleep 0.02; done`;
+        fs.writeFileSync(at('plugins/held'), `#!/bin/sh\n${wait}; echo {}`, { mode: 0o755 });
+        fs.writeFileSync(
+          at('cni/held.conf'),
+          JSON.stringify({ name: 'held', cniVersion: '0.4.0', type: 'held' }),
+        );
+        fs.rmSync(at('released'), { force: true });
+        const daemon = `setsid sh -c 'trap "" TERM; while echo old >> data/log; do echo up; sleep 0.01; done'`;
+        const writer = startWriter(`: > data/log; ${daemon} & wait`, {
+          docker: { image: plain, network: 'USER' },
+          network_infos: [{ name: 'held' }],
+        });
+        await written(rig, writer.task.taskId);
+        rig.master.kill(writer.task, 100);
+        assert.equal((await ending(rig, writer)).state, 'KILLED');
+        assert.deepEqual([traces()['processes'], bundles().length], [[], 1]);
+      });
+
+      afterEach(() => {
+        release();
+        fs.rmSync(at('cni/held.conf'));
+      });
+
+      for (const dies of [false, true])
+        it(`gives the volume to one next writer, and then removes the container${dies ? ', although the agent has died' : ''}`, async () => {
+          if (dies) await rig.signal('SIGKILL').then(() => rig.start());
+          const next = startWriter(
+            'for i in 1 2 3 4 5; do echo new >> data/log; sleep 0.02; done; uniq data/log',
+          );
+          assert.equal((await ending(rig, next)).state, 'FINISHED');
+          assert.equal(rig.read(next.task.taskId, 'stdout'), 'old\nnew\n');
+          release();
+          await eventually(() => bundles().length === 0, WAIT_MS);
+        });
+
+      it('lets the agent exit only when the container is removed', async () => {
+        // As systemd does it. A signal to the agent's group would also end the plug-in.
+        const lock = fs.readFileSync(path.join(rig.directory, 'meta/agent.lock'), 'utf8');
+        process.kill((JSON.parse(lock) as { pid: number }).pid, 'SIGTERM');
+        const exited = rig.signal('SIGCONT');
+        await eventually(() => rig.log().includes('waiting for the removal of containers'), WAIT_MS);
+        release();
+        await exited;
+        assert.deepEqual(bundles(), []);
+        await rig.start();
+      });
+    });
+
     it('pulls once for concurrent tasks, and gives each a writable layer of its own', async () => {
       const image = registry.push('shared');
       const script = 'echo $MESOS_TASK_ID >> /www/index.html; wc -l < /www/index.html';
