@@ -14,6 +14,7 @@ import { withFailures } from './blame.js';
 import { concernsDependants } from './dependencies.js';
 import { advance, begin, unlessCancelled } from './deployment.js';
 import { withFinished } from './finished.js';
+import { noteEvictions } from './eviction.js';
 import { Inputs } from './inputs.js';
 import { returningCount } from './instance-volumes.js';
 import { stepMoves } from '../volumes/core/moves.js';
@@ -50,6 +51,7 @@ function runPass(pass: Pass): EngineStep {
   const { world } = pass;
   const desired = pass.records.desired();
   const failed = observe(pass);
+  noteEvictions(pass);
   // A kill that cannot be delivered stands until the agent returns. Only the writer of a volume or a share must be waited for.
   for (const member of pass.members) {
     const { killAtMs, ordinal } = member.instance;

@@ -144,7 +144,7 @@ function underWay(
     !takesTasks(pass.world.agent(one.instance.agentId));
   const isDone = (one: ServiceMember): boolean => rollout.isCurrent(one) || isStranded(one);
   const isCounted = (one: ServiceMember): boolean =>
-    spec.instances !== 'per-agent' || !rollout.isEvicted(one);
+    spec.instances !== 'per-agent' || rollout.pass.world.agent(one.instance.agentId)?.mode !== 'draining';
   const up = pass.members.filter((one) => isDone(one) && isCounted(one) && rollout.isAvailable(one));
   const available = up.length;
   const old = pass.members.filter((one) => !isDone(one) && one.phase !== 'unreachable');

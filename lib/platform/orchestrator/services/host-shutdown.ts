@@ -2,7 +2,7 @@
 // clients can go elsewhere, so that they leave the routes first. The agent stops the rest, in order.
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { World } from '../engine/world.js';
-import { isActive, type ServiceMember } from './pass.js';
+import { isActive, isDeferred, type ServiceMember } from './pass.js';
 import type { ServiceRecords } from './records.js';
 import type { Rollout } from './rollout.js';
 import { instancesInTraffic } from './traffic.js';
@@ -24,7 +24,9 @@ export function leaveStoppingHosts(
   waitMs: number = 0,
 ): void {
   const { pass, spec } = rollout;
-  const leaving = members.filter((one) => isActive(one) && isOnStoppingHost(pass.world, one));
+  const leaving = members.filter(
+    (one) => isActive(one) && isOnStoppingHost(pass.world, one) && !isDeferred(one.instance),
+  );
   if (leaving.length === 0 || !isServedElsewhere(pass.world, pass.records, spec)) return;
   for (const member of leaving)
     if (waitMs === 0 || pass.hasAged(member.instance.evictedMs ?? pass.nowMs, waitMs)) rollout.stop(member);

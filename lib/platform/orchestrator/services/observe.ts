@@ -35,15 +35,12 @@ export function observe(pass: Pass): Failed[] {
 }
 
 function note(pass: Pass, member: ServiceMember): void {
-  const { readyMs, recoveredMs, evictedMs, killAtMs, agentId, streak } = member.instance;
+  const { readyMs, recoveredMs, killAtMs, streak } = member.instance;
   const { nowMs } = pass;
   if (killAtMs !== undefined) return;
   if (member.passing && readyMs === undefined) pass.update(member, { readyMs: nowMs });
   else if (readyMs !== undefined && member.passing === (recoveredMs === null))
     pass.update(member, { recoveredMs: member.passing ? nowMs : null, steadyMs: undefined });
-  const isEvicted = pass.world.agent(agentId)?.mode === 'draining';
-  if (isEvicted !== (evictedMs !== undefined))
-    pass.update(member, { evictedMs: isEvicted ? nowMs : undefined });
   noteLoss(pass, member);
   const balancerTaskId = member.instance.taskIds.find((id) => pass.world.balancers.has(id));
   if (balancerTaskId !== undefined && member.instance.balancerTaskId === undefined)

@@ -140,3 +140,8 @@ export class Pass {
 export function isActive({ instance, phase }: ServiceMember): boolean {
   return instance.killAtMs === undefined && phase !== 'ending' && phase !== 'ended';
 }
+
+/** Whether it stays on its draining agent for now. A leader of 0.4.0 leaves `deferredMs` in the record. */
+export function isDeferred({ deferredMs, evictedMs }: Instance): boolean {
+  return deferredMs !== undefined && evictedMs === undefined;
+}

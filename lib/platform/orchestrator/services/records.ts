@@ -112,7 +112,9 @@ export interface Instance {
   readonly relieves?: string | undefined;
   /** When its host was first seen gone. See `isGone`. */
   readonly goneMs?: number | undefined;
-  /** When its agent was first seen draining. */
+  /** When its agent was first seen draining, if that agent's volumes leave first. */
+  readonly deferredMs?: number | undefined;
+  /** When it began to leave its draining agent. */
   readonly evictedMs?: number | undefined;
   /** When the core of volumes asked it to make way, and when it gave up because no replacement started. */
   readonly yieldsMs?: number | undefined;

@@ -9,7 +9,7 @@ import { absentCount } from './absent.js';
 import { constraintTest } from './constraints.js';
 import { exposedTo } from './exposure.js';
 import type { Inputs } from './inputs.js';
-import { isActive, type ServiceMember, type Pass } from './pass.js';
+import { isActive, isDeferred, type ServiceMember, type Pass } from './pass.js';
 import { PinGate } from './pins.js';
 import { isHeld, type DesiredService, type ServiceStatusRecord, type VersionRecord } from './records.js';
 import type { Retries } from './retries.js';
@@ -151,7 +151,7 @@ export class Rollout {
 
   isEvicted({ instance }: ServiceMember): boolean {
     if (instance.yieldsMs !== undefined && hasReplicas(this.spec)) return true;
-    return this.pass.world.agent(instance.agentId)?.mode === 'draining';
+    return this.pass.world.agent(instance.agentId)?.mode === 'draining' && !isDeferred(instance);
   }
 
   stop(member: ServiceMember): void {

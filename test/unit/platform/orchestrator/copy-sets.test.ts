@@ -253,6 +253,30 @@ describe('copy sets', () => {
         assert.deepEqual(runningOn(), [to]);
       });
 
+      for (const shutsDown of [false, true])
+        it(`leave before the other instances of an agent that ${shutsDown ? 'shuts down' : 'is drained'}`, async () => {
+          const automatic = specs(2).map((spec) => ({
+            ...spec,
+            volumes: (spec.volumes ?? []).map((one) => ({ ...one, failover: 'automatic' as const })),
+          }));
+          const everywhere = { instances: 3, mem: 8, constraints: ['hostname UNIQUE'] };
+          const replicas = { ...user('web', [], everywhere), constraints: [] };
+          await deploy(...automatic, replicas, user('quorum', [], { ...everywhere, stateful: true }));
+          const [from, to] = [set().primary, copyIds()[0]!];
+          const others = (): string[] =>
+            cluster
+              .live()
+              .flatMap(({ facts }) => (facts.killRequested || facts.id.startsWith('db') ? [] : facts.id));
+          const before = others();
+          assert.ok(agentsOf('web').includes(from));
+          const shutdown = shutsDown ? { sinceMs: cluster.time.wallMs() } : undefined;
+          cluster.changeAgent(from, { mode: 'draining', shutdown });
+          await cluster.until(() => agentsOf('db').includes(to), 5_000);
+          assert.deepEqual(others(), before);
+          await settle();
+          assert.ok(!runningOn().includes(from));
+        });
+
       it('do not stop users that would not fit beside the copy', async () => {
         await deploy(...specs(2));
         await deploy({

@@ -1,0 +1,37 @@
+// When an instance begins to leave a draining agent. Volumes with copies go first: their users are down while they move,
+// and the other instances' stops and replacements would compete with them for the same hosts.
+import type { World } from '../engine/world.js';
+import { holdsDrain } from '../volumes/core/copies/drains.js';
+import { copySetOf } from '../volumes/core/copies/records.js';
+import type { Pass, ServiceMember } from './pass.js';
+import type { Slot } from './records.js';
+
+/** Enough for a small database. A host that shuts down must still have time to take its instances out of the routes. */
+const VOLUMES_FIRST_MS = 3_000;
+
+export function noteEvictions(pass: Pass): void {
+  for (const member of pass.members)
+    if (member.phase !== 'ended' && member.instance.killAtMs === undefined) noteEviction(pass, member);
+}
+
+function noteEviction(pass: Pass, member: ServiceMember): void {
+  const { world, nowMs } = pass;
+  const { agentId, evictedMs, deferredMs } = member.instance;
+  if (world.agent(agentId)?.mode !== 'draining') {
+    if ((evictedMs ?? deferredMs) !== undefined)
+      pass.update(member, { evictedMs: undefined, deferredMs: undefined });
+    return;
+  }
+  if (evictedMs !== undefined) return;
+  const sinceMs = deferredMs ?? (member.passing && hasLeavingVolumes(world, agentId) ? nowMs : undefined);
+  if (sinceMs === undefined || pass.hasAged(sinceMs, VOLUMES_FIRST_MS))
+    pass.update(member, { evictedMs: nowMs, deferredMs: undefined });
+  else if (deferredMs === undefined) pass.update(member, { deferredMs: nowMs });
+}
+
+function hasLeavingVolumes(world: World, agentId: string): boolean {
+  return world.keysOn(agentId).some((key) => {
+    const set = key.includes('#slot/') ? copySetOf(world, world.record<Slot>(key)?.value ?? null) : null;
+    return set?.primary === agentId && holdsDrain(world, set);
+  });
+}
