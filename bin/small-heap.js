@@ -16,7 +16,7 @@ function favourSize(isOn) {
 /** Call it before the command's code is loaded. */
 function keepHeapSmall() {
   favourSize(true);
-  // With a small heap, collecting the garbage of many log lines or of a volume costs more than sending them.
+  // With a small heap, collecting the garbage of many tasks, many log lines or a volume costs more than the work itself.
   let calm;
   subscribe('tepui:bulk-work', () => {
     clearTimeout(calm);

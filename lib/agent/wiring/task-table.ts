@@ -7,7 +7,7 @@ import type { Supervisor } from '../tasks/supervisor/port.js';
 import type { AgentFitness } from '../control/host/fitness.js';
 import type { Containers } from '../tasks/isolation/containers.js';
 import { givenHostAddress } from '../common/host-address.js';
-import { infoOf } from '../tasks/isolation/records.js';
+import { infoOf } from '../tasks/checkpoint/run-tasks.js';
 import { executorSandboxOf, sandboxOf } from '../common/names.js';
 import { AGENT_LIMITS, AGENT_TIMING, type AgentOptions } from '../options.js';
 import { executorProcess, taskProcess } from '../tasks/processes/names.js';

@@ -1,4 +1,4 @@
-export { announceBulkWork } from './bulk-work.js';
+export { SteadyWork, announceBulkWork } from './bulk-work.js';
 export { toolCounts, type ToolCount } from './counts.js';
 export { ToolError } from './error.js';
 export { findTool, toolPath } from './path.js';

@@ -43,13 +43,35 @@ describe('record log', () => {
     assert.ok(fs.statSync(file).size < 2000);
   });
 
-  it('syncs once for everything that was appended while a sync was under way', async () => {
+  it('syncs once for everything that was appended in one turn of the event loop', async () => {
     let syncs = 0;
     const io: FileIo = { ...diskIo, sync: (fd, done) => (syncs++, diskIo.sync(fd, done)) };
     const { log } = open(nothing, { io });
     await Promise.all(Array.from({ length: 500 }, (_, i) => append(log, i)));
-    assert.equal(syncs, 2);
+    assert.equal(syncs, 1);
     await log.close();
+  });
+
+  it('lets a record that can wait share the sync of the next record, in order', async () => {
+    let syncs = 0;
+    const io: FileIo = { ...diskIo, sync: (fd, done) => (syncs++, diskIo.sync(fd, done)) };
+    const { log } = open(nothing, { io });
+    await new Promise((resolve) =>
+      log.append('first', () => {
+        log.append('waits', () => {}, 'with-next');
+        setImmediate(() => log.append('last', resolve));
+      }),
+    );
+    await log.close();
+    assert.deepEqual([syncs, open().records], [2, ['first', 'waits', 'last']]);
+  });
+
+  it('writes a record that can wait when no other follows, and before it closes', async () => {
+    const { log } = open();
+    await new Promise((resolve) => log.append('alone', resolve, 'with-next'));
+    log.append('at the end', () => {}, 'with-next');
+    await log.close();
+    assert.deepEqual(open().records, ['alone', 'at the end']);
   });
 
   it('recovers exactly the whole batches before any tear, and appends after them', async () => {

@@ -3,7 +3,7 @@ import { parseContainerNetwork, type mesos } from '../../../protocol/wire/index.
 import type { AgentTaskRecord } from '../../tasks/checkpoint/model.js';
 import { givenHostAddress, localAddresses } from '../../common/host-address.js';
 import type { Containers } from '../../tasks/isolation/containers.js';
-import { infoOf } from '../../tasks/isolation/records.js';
+import { infoOf } from '../../tasks/checkpoint/run-tasks.js';
 import { executorProcess, taskProcess } from '../../tasks/processes/names.js';
 import { runOfTask } from '../../common/types.js';
 

@@ -1,10 +1,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import type { Logger, TepuiError, TimerHandle, Timers } from '../../../base/primitives/index.js';
+import { SteadyWork } from '../../../base/tools/index.js';
 import { withBalancerMark } from '../lb-package.js';
 import type { FileIo } from './file-io.js';
 import { applyChange, changesOf, emptyModel, type AgentModel, type CheckpointChange } from './model.js';
-import { RecordLog } from './record-log.js';
+import { RecordLog, type Appended } from './record-log.js';
 
 export interface AgentCheckpointOptions {
   readonly file: string;
@@ -20,6 +21,9 @@ const FORMAT = 2;
 const RETRY_MS = 1000;
 /** A disk that has answered no write for this long counts as one that refuses them. */
 const STALL_MS = 30_000;
+
+/** Nothing outside the agent waits for these changes, so they do not need a sync of their own. */
+const CAN_WAIT: ReadonlySet<CheckpointChange['op']> = new Set(['committed', 'removed']);
 
 /** The disk is full or read-only, or hangs. */
 interface Outage {
@@ -45,6 +49,7 @@ export class AgentCheckpoint {
   private outage: Outage | null = null;
   /** The callbacks of `attempt` that are still to be called, in order. */
   private readonly attempts: Set<{ readonly onOutcome: (durable: boolean) => void }> = new Set();
+  private readonly workload: SteadyWork = new SteadyWork();
   private unanswered = 0;
   private stall: TimerHandle | null = null;
 
@@ -62,8 +67,8 @@ export class AgentCheckpoint {
     this.tornBytes = tornBytes;
     for (const change of records) applyChange(this.model, change as CheckpointChange);
     // Release 0.4.0 and earlier ones did not record the mark.
-    for (const [key, record] of this.model.tasks)
-      this.model.tasks.set(key, { ...record, task: withBalancerMark(record.task) });
+    for (const record of this.model.tasks.values())
+      applyChange(this.model, { op: 'task', record: { ...record, task: withBalancerMark(record.task) } });
   }
 
   /** Why changes cannot be made durable now; null if they can. */
@@ -113,14 +118,16 @@ export class AgentCheckpoint {
     applyChange(this.model, change);
     this.unanswered++;
     this.watchForStall(STALL_MS);
-    this.log.append(change, (error) => {
+    this.workload.count();
+    const answer: Appended = (error) => {
       this.answered();
       const trouble = error && troubleOf(error, this.options.file);
       if (error === null) this.written();
       else if (trouble === null) return this.options.onFatal(error);
       else this.refused(trouble);
       onAnswer(error === null);
-    });
+    };
+    this.log.append(change, answer, CAN_WAIT.has(change.op) ? 'with-next' : 'now');
   }
 
   private answered(): void {

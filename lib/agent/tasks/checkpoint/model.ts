@@ -4,7 +4,6 @@ import {
   isTerminal,
   runKey,
   runOf,
-  runOfTask,
   taskKey,
   type ExecutorToRun,
   type RunRef,
@@ -14,6 +13,7 @@ import {
   type AgentTaskState,
   type TaskToRun,
 } from '../../common/types.js';
+import { RunTaskIndex } from './run-tasks.js';
 
 /** What the agent must not forget about a task. */
 export interface AgentTaskRecord {
@@ -83,6 +83,8 @@ export interface AgentModel {
   knownRevision: number;
   readonly tasks: Map<string, AgentTaskRecord>;
   readonly executors: Map<string, ExecutorRecord>;
+  /** Derived from `tasks`, and not stored. */
+  readonly runTasks: RunTaskIndex<AgentTaskRecord>;
 }
 
 export type CheckpointChange =
@@ -127,6 +129,7 @@ export function emptyModel(): AgentModel {
     knownRevision: 0,
     tasks: new Map(),
     executors: new Map(),
+    runTasks: new RunTaskIndex(),
   };
 }
 
@@ -163,10 +166,10 @@ export function applyChange(model: AgentModel, change: CheckpointChange): void {
       commitUpdate(model, change.ref, change.sequence);
       break;
     case 'task':
-      model.tasks.set(taskKey(change.record.task), change.record);
+      setTask(model, change.record);
       break;
     case 'removed':
-      model.tasks.delete(taskKey(change.ref));
+      removeTask(model, change.ref);
       break;
     case 'restarts':
       changeTask(model, change.ref, { restarts: change.restarts, restartsReported: false });
@@ -214,9 +217,8 @@ function addTask(
   model: AgentModel,
   { task, waitsForVolumes }: Extract<CheckpointChange, { op: 'launch' }>,
 ): void {
-  const key = taskKey(task);
-  if (model.tasks.has(key)) return;
-  model.tasks.set(key, {
+  if (model.tasks.has(taskKey(task))) return;
+  setTask(model, {
     task,
     killGraceMs: null,
     pending: [],
@@ -225,6 +227,21 @@ function addTask(
     terminal: false,
     ...(waitsForVolumes && { waitsForVolumes }),
   });
+}
+
+function setTask(model: AgentModel, record: AgentTaskRecord): void {
+  const key = taskKey(record.task);
+  const earlier = model.tasks.get(key);
+  if (earlier !== undefined) model.runTasks.delete(earlier);
+  model.tasks.set(key, record);
+  if (!record.terminal) model.runTasks.add(record);
+}
+
+function removeTask(model: AgentModel, ref: TaskRef): void {
+  const key = taskKey(ref);
+  const record = model.tasks.get(key);
+  if (record !== undefined) model.runTasks.delete(record);
+  model.tasks.delete(key);
 }
 
 function addUpdate(model: AgentModel, update: StatusUpdate): void {
@@ -240,6 +257,7 @@ function addUpdate(model: AgentModel, update: StatusUpdate): void {
   record.lastSequence = update.sequence;
   record.terminal = isTerminal(update.state);
   record.lastState = update.state;
+  if (record.terminal) model.runTasks.delete(record);
   if (update.restarts !== undefined) record.restartsReported = true;
   if (update.encoded !== undefined) record.uuids = [...(record.uuids ?? []), update.uuid].slice(-UUIDS_KEPT);
 }
@@ -260,11 +278,9 @@ function commitUpdate(model: AgentModel, ref: TaskRef, sequence: number): void {
 /** Whether a run has no process yet, and all its tasks wait for volumes. */
 export function awaitsVolumes(model: AgentModel, { executor, started }: ExecutorRecord): boolean {
   if (started) return false;
-  const tasks = [...model.tasks.values()].filter(({ task, terminal }) => {
-    const run = runOfTask(task);
-    return !terminal && run?.revision === executor.revision && runKey(run) === runKey(executor);
-  });
-  return tasks.length > 0 && tasks.every(({ waitsForVolumes }) => waitsForVolumes === true);
+  const { live } = model.runTasks.of(executor);
+  for (const { waitsForVolumes } of live) if (waitsForVolumes !== true) return false;
+  return live.size > 0;
 }
 
 /** The fewest changes that rebuild the model from nothing. */

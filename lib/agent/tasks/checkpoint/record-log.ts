@@ -28,10 +28,12 @@ interface Header {
 
 const COMPACT_BYTES = 1 << 20;
 const REWRITE_BATCH = 256;
+/** The longest that a record waits for another record to share its sync with. */
+const WITH_NEXT_MS = 20;
 
 /**
- * An append-only file of JSON records with group commit. Records that are appended during a sync form the next batch,
- * which takes one frame and one sync.
+ * An append-only file of JSON records with group commit. The records of one turn of the event loop, and those that are
+ * appended during a sync, form a batch, which takes one frame and one sync.
  *
  * LevelDB would serve as well, but a plain file has three advantages. The task supervisor needs the same log and must
  * stay small (LevelDB brings a thread, a cache and 4 MiB of write buffer). One sync per batch is the whole cost. After
@@ -47,6 +49,9 @@ export class RecordLog {
   private state: 'idle' | 'writing' | 'closed' = 'idle';
   /** After a failed write or sync nobody knows what the file holds: only a rewrite makes it usable. */
   private broken = false;
+  /** Whether a pending record must be written as soon as possible. */
+  private isDue = false;
+  private waitTimer: NodeJS.Timeout | undefined;
   private whenIdle: (() => void)[] = [];
 
   private constructor(options: RecordLogOptions, fd: number, sizeBytes: number, format: number) {
@@ -67,15 +72,18 @@ export class RecordLog {
     }
   }
 
-  append(record: unknown, done: Appended): void {
+  /** A record that is appended `with-next` waits briefly for one that is appended `now`. The order stays the same. */
+  append(record: unknown, done: Appended, when: 'now' | 'with-next' = 'now'): void {
     assert(this.state !== 'closed', () => `append to ${this.options.file} after it was closed`);
     this.pending.records.push(record);
     this.pending.done.push(done);
-    if (this.state === 'idle') this.writeBatch();
+    if (when === 'now') this.flush();
+    else this.waitTimer ??= setTimeout(() => this.flush(), WITH_NEXT_MS);
   }
 
   /** Calls back when every append made so far has been answered. */
   flushed(callback: () => void): void {
+    this.flush();
     if (this.state !== 'writing') callback();
     else this.whenIdle.push(callback);
   }
@@ -91,10 +99,20 @@ export class RecordLog {
     });
   }
 
+  private flush(): void {
+    if (this.pending.done.length === 0) return;
+    this.isDue = true;
+    if (this.state !== 'idle') return;
+    this.state = 'writing';
+    setImmediate(() => this.writeBatch());
+  }
+
   private writeBatch(): void {
     const { records, done } = this.pending;
     this.pending = { records: [], done: [] };
-    this.state = 'writing';
+    this.isDue = false;
+    clearTimeout(this.waitTimer);
+    this.waitTimer = undefined;
     if (this.broken || this.sizeBytes >= this.compactAtBytes) {
       const error = this.rewrite();
       return void setImmediate(() => this.finishBatch(done, error));
@@ -113,7 +131,8 @@ export class RecordLog {
     this.broken = error !== null;
     const answer = error === null ? null : storageError(this.options.file, error);
     for (const callback of done) callback(answer);
-    if (this.pending.done.length > 0) return void setImmediate(() => this.writeBatch());
+    if (this.whenIdle.length > 0) this.flush();
+    if (this.isDue) return void setImmediate(() => this.writeBatch());
     this.state = 'idle';
     for (const callback of this.whenIdle.splice(0)) callback();
   }

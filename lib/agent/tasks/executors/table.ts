@@ -1,4 +1,11 @@
-import { must, randomHex, type Random, type TimerHandle } from '../../../base/primitives/index.js';
+import {
+  index,
+  must,
+  randomHex,
+  unindex,
+  type Random,
+  type TimerHandle,
+} from '../../../base/primitives/index.js';
 import type { ExecutorRecord } from '../checkpoint/model.js';
 import type { AgentMessage, LaunchOrder } from '../../common/link.js';
 import type { Processes } from '../processes/processes.js';
@@ -33,6 +40,7 @@ export class AgentRunTable implements TaskRunner {
   private readonly options: ExecutorTableOptions;
   private readonly context: ExecutorContext;
   private readonly runs: Map<string, Executor> = new Map();
+  private readonly byExecutor: Map<string, Set<Executor>> = new Map();
   /** Runs whose exit is durable. */
   private readonly exited: Set<Executor> = new Set();
   private send: ((message: AgentMessage) => void) | null = null;
@@ -66,14 +74,12 @@ export class AgentRunTable implements TaskRunner {
   }
 
   /** Runs of custom executors that have not exited. There are two only while one that the masters do not know is shutting down. */
-  live({ frameworkId, executorId }: ExecutorRef): Executor[] {
-    return this.allLive().filter(
-      ({ ref }) => ref.executorId === executorId && ref.frameworkId === frameworkId,
-    );
+  live(ref: ExecutorRef): Executor[] {
+    return [...(this.byExecutor.get(executorKey(ref)) ?? [])].filter(isLiveCustom);
   }
 
   allLive(): Executor[] {
-    return [...this.runs.values()].filter(({ record }) => record.exit === null && !record.executor.builtin);
+    return [...this.runs.values()].filter(isLiveCustom);
   }
 
   /** Takes up the runs of an earlier agent process. To be called before their tasks are recovered. */
@@ -103,8 +109,9 @@ export class AgentRunTable implements TaskRunner {
     if (runOfTask(task.record.task) === undefined) return;
     const executor = this.executorOf(task);
     const refusal = executor?.acceptsTasks === true ? this.refusal(executor, task) : executorGoneStatus();
-    if (refusal === null) executor!.tasks.add(task, false);
-    else this.context.ledger.end(task, refusal);
+    if (refusal !== null) return this.context.ledger.end(task, refusal);
+    executor!.tasks.add(task, false);
+    if (task.record.task.executor !== undefined) executor!.advance();
   }
 
   /** A custom executor runs a task as its own user, and an earlier launch may have been allowed more than this one. */
@@ -258,6 +265,7 @@ export class AgentRunTable implements TaskRunner {
   private track(record: ExecutorRecord): Executor {
     const executor = new Executor(record, this.context);
     this.runs.set(runKey(executor.ref), executor);
+    index(this.byExecutor, executorKey(executor.ref), executor);
     return executor;
   }
 
@@ -290,8 +298,17 @@ export class AgentRunTable implements TaskRunner {
   private remove(executor: Executor, revision: number): void {
     this.exited.delete(executor);
     this.runs.delete(runKey(executor.ref));
+    unindex(this.byExecutor, executorKey(executor.ref), executor);
     this.options.checkpoint.write({ op: 'executor-removed', run: executor.ref, revision });
     this.context.processes.release(executor.processName);
     this.options.onExecutorRemoved(executor.ref);
   }
+}
+
+function executorKey({ frameworkId, executorId }: ExecutorRef): string {
+  return `${frameworkId}\0${executorId}`;
+}
+
+function isLiveCustom({ record }: Executor): boolean {
+  return record.exit === null && !record.executor.builtin;
 }

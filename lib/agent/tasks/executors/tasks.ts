@@ -32,8 +32,10 @@ export class ExecutorTasks {
   private readonly options: ExecutorTasksOptions;
   /** Until their records are removed. */
   private readonly tasks: Map<TaskId, AgentTask> = new Map();
-  /** Those that certainly were not sent; `recording`: the delivery is on its way to the disk. */
-  private readonly unsent: Map<AgentTask, 'queued' | 'recording'> = new Map();
+  /** The tasks that certainly were not sent. */
+  private readonly unsent: Set<AgentTask> = new Set();
+  /** The unsent tasks whose delivery is not on its way to the disk. */
+  private readonly queued: Set<AgentTask> = new Set();
 
   constructor(run: RunRef, options: ExecutorTasksOptions) {
     this.run = run;
@@ -50,30 +52,34 @@ export class ExecutorTasks {
   }
 
   get allEnded(): boolean {
-    return this.live().length === 0;
+    return !this.someLive(() => true);
   }
 
   /** Whether a launch or a kill waits for the executor. */
   get needsStream(): boolean {
-    return this.live().some((task) => this.unsent.has(task) || isToDie(task));
+    return this.someLive((task) => this.unsent.has(task) || isToDie(task));
   }
 
   add(task: AgentTask, maybeSent: boolean): void {
     this.tasks.set(task.ref.taskId, task);
-    if (!maybeSent) this.unsent.set(task, 'queued');
+    if (maybeSent) return;
+    this.unsent.add(task);
+    this.queued.add(task);
   }
 
   remove(task: AgentTask): void {
     this.tasks.delete(task.ref.taskId);
     this.unsent.delete(task);
+    this.queued.delete(task);
   }
 
-  /** Sends the queued tasks whose launches are durable. */
+  /** Sends the queued tasks that may start. A launch that is not durable yet shares its sync with its delivery. */
   deliver(): void {
     if (this.options.stream() === null) return;
-    for (const [task, step] of this.unsent) {
-      if (step !== 'queued' || task.phase !== 'active') continue;
-      this.unsent.set(task, 'recording');
+    for (const task of this.queued) {
+      if (task.phase === 'waiting' || task.record.waitsForVolumes === true) continue;
+      this.queued.delete(task);
+      if (task.phase === 'ended') continue;
       const { checkpoint, ledger } = this.options;
       checkpoint.attempt({ op: 'delivered', ref: task.ref }, (durable) => {
         if (durable) this.send(task);
@@ -133,9 +139,14 @@ export class ExecutorTasks {
     const { executor } = task.record.task;
     if (task.phase !== 'active' || executor === undefined) return;
     const stream = this.options.stream();
-    if (stream === null) return void this.unsent.set(task, 'queued');
+    if (stream === null) return void this.queued.add(task);
     this.unsent.delete(task);
     stream.send({ kind: 'launch', taskInfo: executor.taskInfo });
+  }
+
+  private someLive(matches: (task: AgentTask) => boolean): boolean {
+    for (const task of this.tasks.values()) if (task.phase !== 'ended' && matches(task)) return true;
+    return false;
   }
 
   private live(): AgentTask[] {

@@ -1,29 +1,26 @@
 import { createHash } from 'node:crypto';
-import { mesosCodecs, readTaskLaunch, type mesos } from '../../../protocol/wire/index.js';
+import { mesosCodecs, readTaskLaunch } from '../../../protocol/wire/index.js';
 import type { AgentModel, ExecutorRecord } from '../checkpoint/model.js';
+import { demandOfTask, infoOf } from '../checkpoint/run-tasks.js';
+import { DemandSum } from '../../common/demand-sum.js';
 import type { SpawnOrder } from '../supervisor/port.js';
 import { executorSandboxOf, sandboxOf } from '../../common/names.js';
 import { executorProcess, keyWithoutRevision, taskProcess } from '../processes/names.js';
 import { executorOrder, taskOrder, type OrderContext } from '../processes/order.js';
 import {
-  runKey,
   runOfTask,
   taskKey,
   type AttachedVolume,
   type AgentPod,
-  type RunRef,
   type TaskRef,
   type TaskToRun,
 } from '../../common/types.js';
 import type { Container } from './types.js';
 
-type Demand = ReturnType<Container['tasks']>[number];
-
 /** Describes containers from the agent's checkpoint, so isolation needs no records of its own. */
 export class ContainerRecords {
   private readonly model: AgentModel;
   private readonly context: OrderContext;
-  private readonly demands: WeakMap<TaskToRun, Demand> = new WeakMap();
 
   constructor(model: AgentModel, context: OrderContext) {
     this.model = model;
@@ -53,14 +50,7 @@ export class ContainerRecords {
   volumesOf({ name }: Container): AttachedVolume[] {
     const run = this.executorOf(name)?.executor;
     if (run === undefined) return [...(this.taskOf(name)?.volumes ?? [])];
-    const tasks = [...this.model.tasks.values()].filter(
-      ({ task, terminal, waitsForVolumes }) =>
-        task.volumes &&
-        !terminal &&
-        !waitsForVolumes &&
-        task.executor &&
-        runKey(task.executor.run) === runKey(run),
-    );
+    const tasks = [...this.model.runTasks.of(run).withVolumes].filter((one) => !one.waitsForVolumes);
     return [run, ...tasks.map(({ task }) => task)].flatMap(({ volumes = [] }) => volumes);
   }
 
@@ -108,15 +98,15 @@ export class ContainerRecords {
       ...(task.isBalancer && { isBalancer: true }),
       ...(task.held && { held: true }),
       pid: null,
-      tasks: () => [this.demandOf(task)],
+      tasks: () => [demandOfTask(task)],
     };
   }
 
   private ofExecutor({ executor, containerId }: ExecutorRecord): Container {
-    const isOwn = (run: RunRef | undefined): boolean =>
-      run?.revision === executor.revision && runKey(run) === runKey(executor);
+    const { runTasks } = this.model;
     const encoded = Buffer.from(executor.executorInfo, 'base64');
     const info = encoded.length === 0 ? undefined : mesosCodecs.executorInfo.decode(encoded);
+    const own = DemandSum.of([info ?? {}]);
     return {
       id: containerId,
       name: executorProcess(executor),
@@ -128,29 +118,8 @@ export class ContainerRecords {
       launch: readTaskLaunch(executor.frameworkId, info),
       pid: null,
       tasks: () =>
-        [...this.model.tasks.values()]
-          .filter(({ task, terminal }) => !terminal && isOwn(task.executor?.run))
-          .map(({ task }) => this.demandOf(task)),
+        [...runTasks.of(executor).live].flatMap(({ task }) => (task.executor ? demandOfTask(task) : [])),
+      sums: () => [own, runTasks.of(executor).demand],
     };
   }
-
-  private demandOf(task: TaskToRun): Demand {
-    let demand = this.demands.get(task);
-    if (demand === undefined) {
-      const { resources = scalarsOf(task), limits = {} } = infoOf(task) ?? {};
-      demand = { resources, limits };
-      this.demands.set(task, demand);
-    }
-    return demand;
-  }
-}
-
-export function infoOf(task: TaskToRun): mesos.TaskInfo | undefined {
-  const encoded = task.info ?? task.executor?.taskInfo;
-  return encoded === undefined ? undefined : mesosCodecs.taskInfo.decode(Buffer.from(encoded, 'base64'));
-}
-
-function scalarsOf({ resources: { cpus, memMb, diskMb } }: TaskToRun): mesos.Resource[] {
-  const amounts = Object.entries({ cpus, mem: memMb, disk: diskMb });
-  return amounts.map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value } }));
 }

@@ -2,7 +2,7 @@ import type { Target } from '../../../protocol/auth/index.js';
 import { ORCHESTRATOR_ID } from '../../../base/primitives/index.js';
 import { readTaskLaunch } from '../../../protocol/wire/index.js';
 import type { AgentModel } from '../checkpoint/model.js';
-import { infoOf } from '../isolation/records.js';
+import { infoOf } from '../checkpoint/run-tasks.js';
 import { keyWithoutRevision } from '../processes/names.js';
 import type { ExecutorToRun, TaskRef, TaskToRun } from '../../common/types.js';
 

@@ -63,16 +63,16 @@ export class Journal {
 
   forget(ref: TaskRef): void {
     // Not waited for: a forgotten task that comes back is forgotten again by the agent.
-    this.append({ op: 'forgotten', ref }, () => {});
+    this.append({ op: 'forgotten', ref }, () => {}, 'with-next');
   }
 
   close(): Promise<void> {
     return this.log.close();
   }
 
-  private append(record: JournalRecord, done: Appended): void {
+  private append(record: JournalRecord, done: Appended, when?: 'with-next'): void {
     this.apply(record);
-    this.log.append(record, done);
+    this.log.append(record, done, when);
   }
 
   private apply(record: JournalRecord): void {
