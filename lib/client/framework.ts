@@ -5,10 +5,10 @@ import { closeSession } from './close-session.js';
 import { checkAddresses, systemPorts, type ClientPorts } from './connection.js';
 import { Deferred } from './deferred.js';
 import { Endpoints } from './endpoints.js';
+import { FrameworkEvents } from './framework-events.js';
 import { frameworkInfo, type FrameworkHandlers, type FrameworkOptions } from './framework-options.js';
 import type {
   Call,
-  MesosSchedulerEvent,
   Filters,
   FrameworkInfo,
   OfferConstraints,
@@ -84,10 +84,7 @@ export class Framework {
   private readonly ports: ClientPorts;
   private info: FrameworkInfo;
   private readonly constraints: OfferConstraints | undefined;
-  /** The ids of the offers that were received and not yet accepted, declined or rescinded. */
-  private readonly offers: Set<string> = new Set();
-  /** The same for inverse offers. */
-  private readonly inverseOffers: Set<string> = new Set();
+  private readonly events: FrameworkEvents;
   private readonly refusedOffers: RefusedOffers;
   private readonly takesTransactions: boolean;
   private readonly suppressed: SuppressedRoles;
@@ -135,6 +132,11 @@ export class Framework {
       acknowledge: (status) => this.acknowledgements.send(acknowledgeOperationCall(status)),
       failed: (error) => this.handlerFailed(error),
     });
+    this.events = new FrameworkEvents(this.handlers, {
+      updates: this.updates,
+      operationUpdates: this.operationUpdates,
+      failed: (error) => this.handlerFailed(error),
+    });
     this.info = frameworkInfo(options);
     this.constraints = options.offerConstraints;
     this.suppressed = new SuppressedRoles(this.info.roles ?? []);
@@ -153,8 +155,11 @@ export class Framework {
       id: this.id,
       callTimeoutMs: options.callTimeoutMs ?? 30_000,
       subscribed: (index) => this.subscribed(index),
-      event: (event, index) => this.dispatch(event, index),
-      lost: (error) => this.lost(error),
+      event: (event, index) => this.events.dispatch(event, index),
+      lost: (error) => {
+        this.refusedOffers.clear();
+        this.events.disconnected(error);
+      },
       ended: (error) => this.end(error),
     });
     this.acknowledgements = new Acknowledgements(timers, (call, settle) => {
@@ -403,7 +408,7 @@ export class Framework {
   ): Promise<Accepted> {
     return new Promise((resolve, reject) => {
       const transaction = operations === undefined ? undefined : this.encodeTransaction(operations);
-      for (const id of usedOfferIds) this.offers.delete(id);
+      this.events.offersAnswered(usedOfferIds);
       this.refusedOffers.delete(usedOfferIds);
       this.subscription.session.submit({ call, transaction }, (error, index) => {
         if (error === null) resolve({ index: index ?? 0 });
@@ -459,7 +464,7 @@ export class Framework {
   }
 
   private answerTo(inverseOfferIds: readonly string[], filters: Filters) {
-    for (const id of inverseOfferIds) this.inverseOffers.delete(id);
+    this.events.inverseOffersAnswered(inverseOfferIds);
     return { inverse_offer_ids: identifiers(inverseOfferIds), filters };
   }
 
@@ -480,77 +485,7 @@ export class Framework {
     const event = { frameworkId: this.id, resumed: this.everSubscribed, index };
     this.everSubscribed = true;
     this.starting.resolve(this.id);
-    this.deliver(() => this.handlers.subscribed?.(event));
-  }
-
-  private lost(error: TepuiError): void {
-    const offers = [...this.offers];
-    const inverseOffers = [...this.inverseOffers];
-    this.offers.clear();
-    this.refusedOffers.clear();
-    this.inverseOffers.clear();
-    for (const id of offers) this.deliver(() => this.handlers.rescind?.(id));
-    for (const id of inverseOffers) this.deliver(() => this.handlers.rescindInverseOffer?.(id));
-    this.deliver(() => this.handlers.disconnected?.(error));
-  }
-
-  private dispatch(event: MesosSchedulerEvent, index: number): void {
-    switch (event.type) {
-      case 'OFFERS': {
-        const offers = event.offers.offers ?? [];
-        for (const offer of offers) this.offers.add(offer.id.value);
-        this.deliver(() => this.handlers.offers?.(offers));
-        break;
-      }
-      case 'RESCIND': {
-        const id = event.rescind.offer_id.value;
-        if (this.offers.delete(id)) this.deliver(() => this.handlers.rescind?.(id));
-        break;
-      }
-      case 'INVERSE_OFFERS': {
-        // Without the handler, nobody would answer the inverse offers, and their ids would pile up.
-        if (this.handlers.inverseOffers === undefined) break;
-        const offers = event.inverse_offers.inverse_offers ?? [];
-        for (const offer of offers) this.inverseOffers.add(offer.id.value);
-        this.deliver(() => this.handlers.inverseOffers?.(offers));
-        break;
-      }
-      case 'RESCIND_INVERSE_OFFER': {
-        const id = event.rescind_inverse_offer.inverse_offer_id.value;
-        if (this.inverseOffers.delete(id)) this.deliver(() => this.handlers.rescindInverseOffer?.(id));
-        break;
-      }
-      case 'UPDATE':
-        this.updates.receive(event.update.status, index);
-        break;
-      case 'UPDATE_OPERATION_STATUS':
-        this.operationUpdates.receive(event.update_operation_status.status, index);
-        break;
-      case 'MESSAGE':
-        this.deliver(() => this.handlers.message?.(event.message));
-        break;
-      case 'FAILURE':
-        this.deliver(() => this.handlers.failure?.(event.failure));
-        break;
-      case 'SUBSCRIBED':
-      case 'ERROR':
-      case 'HEARTBEAT':
-        // `FrameworkSubscription` handles these events itself.
-        break;
-      case 'UNKNOWN':
-        // A newer master may send types of events that this client does not know.
-        break;
-    }
-  }
-
-  private deliver(handler: () => unknown): void {
-    try {
-      const result = handler();
-      // A handler may return any value, as `(id) => offers.delete(id)` does.
-      if (result instanceof Promise) result.catch((error: unknown) => this.handlerFailed(error));
-    } catch (error) {
-      this.handlerFailed(error);
-    }
+    this.events.subscribed(event);
   }
 
   private handlerFailed(error: unknown): void {
