@@ -3,7 +3,6 @@ import {
   repeat,
   type FrameworkId,
   type NodeId,
-  type SessionId,
   type TaskId,
   type TimerHandle,
 } from '../../../base/primitives/index.js';
@@ -13,18 +12,16 @@ import {
   FAILED_OVER,
   LEVEL_OF_ACCEPT,
   LEVEL_OF_CALL_TRANSACTIONS,
-  LEVEL_OF_INSTANCES,
   wasRolledBackSince,
   type StreamIdentity,
   type StateEvent,
 } from '../../../consensus/state/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../../protocol/wire/index.js';
 import type { ZnodeCaller } from '../../coordination/index.js';
-import { proposeWhile, type MasterContext } from '../context.js';
+import type { MasterContext } from '../context.js';
 import { dispatchEvents, type StateEventHandlers } from '../events.js';
 import { INVERSE_OFFER_NAMESPACE, parseInverseOfferKey } from '../maintenance/index.js';
 import { PUSH_TOPICS, bootOfStream, type StreamNumbers } from '../numbers.js';
-import { actsForAll } from './authorize.js';
 import { LeaderSilence } from '../time/leader-silence.js';
 import { SchedulerCalls } from './calls.js';
 import { Disconnects } from './disconnects.js';
@@ -36,29 +33,12 @@ import { decodeNotice, pushNotice, type FrameworkNotice } from './notices.js';
 import { OfferDelivery } from './offer-delivery.js';
 import { HttpCallSession } from './own-session.js';
 import { ReconcileTurns } from './reconcile-turns.js';
-import {
-  answerOfOutcome,
-  refused,
-  refusedBy,
-  replyOf,
-  type CallAnswer,
-  type CallAnswerCallback,
-} from './replies.js';
+import type { CallAnswerCallback } from './replies.js';
+import { SchedulerRequests } from './requests.js';
 import { FrameworkStreams } from './streams.js';
-import { subscribeCommand } from './subscribe-command.js';
-import {
-  NO_CONDITIONS,
-  authorizeConditions,
-  authorizeFence,
-  misplacedRefusal,
-  namingOperation,
-  releaseFence,
-  withConditions,
-  type CallConditions,
-} from './transactions.js';
+import { NO_CONDITIONS, releaseFence } from './transactions.js';
 import type { SchedulerConnection, SchedulerLimits, SchedulerService, SchedulerSink } from './types.js';
 
-const SESSION_ID_LENGTH = 16;
 const REMOVED = 'Framework has been removed';
 const DISCONNECTED =
   'Framework was marked disconnected, because its master lost contact with the other masters; subscribe again';
@@ -80,6 +60,7 @@ export class LocalScheduler implements SchedulerService {
   private readonly liveness: LivenessReporter;
   private readonly streams = new FrameworkStreams();
   private readonly calls: SchedulerCalls;
+  private readonly requests: SchedulerRequests;
   private readonly disconnects: Disconnects;
   private readonly offers: OfferDelivery;
   private readonly notices: PushInbox;
@@ -134,6 +115,14 @@ export class LocalScheduler implements SchedulerService {
     this.silence = new LeaderSilence(limits.reportMs);
     const session = new HttpCallSession(context, (id) => liveness.sessionAlive(id));
     this.calls = new SchedulerCalls(context, limits, session, (id, notice) => this.notify(id, notice));
+    const { streams, calls } = this;
+    this.requests = new SchedulerRequests(context, {
+      limits,
+      streams,
+      calls,
+      liveness,
+      node: () => this.node(),
+    });
     this.notices = new PushInbox(limits.waitingPushes, context.replica);
     this.disconnects = new Disconnects(context, limits.disconnectRetryMs);
     this.offers = new OfferDelivery(context, limits.waitingPushes, this.streams);
@@ -192,7 +181,7 @@ export class LocalScheduler implements SchedulerService {
 
   private connectionOf(stream: FrameworkStream): SchedulerConnection {
     return {
-      request: (request) => this.request(stream, request),
+      request: (request) => this.requests.request(stream, request),
       drained: () => stream.drained(),
       ended: () => stream.ended(),
       closed: () => stream.clientDisconnected(),
@@ -200,14 +189,7 @@ export class LocalScheduler implements SchedulerService {
   }
 
   call(request: SchedulerRequest, done: (reply: SchedulerReply) => void, access: Access = FULL_ACCESS): void {
-    this.noteSession(request.session);
-    const answered = (answer: CallAnswer): void => done(replyOf(request.sequence, answer));
-    const frameworkId = request.call.framework_id?.value as FrameworkId | undefined;
-    if (frameworkId === undefined) return answered(refused('INVALID_ARGUMENT', 'framework_id is missing'));
-    const misplaced = misplacedRefusal(request, null);
-    if (misplaced !== null) return answered(misplaced);
-    const sender = { instance: request.instance ?? 0, access };
-    this.run(request, sender, NO_CONDITIONS, frameworkId, this.streams.of(frameworkId), answered);
+    this.requests.call(request, done, access);
   }
 
   /** Opens an HTTP stream, which starts with its SUBSCRIBE and carries no other request. */
@@ -219,7 +201,7 @@ export class LocalScheduler implements SchedulerService {
   ): Pick<SchedulerConnection, 'drained' | 'closed'> {
     const stream = this.open(streamId, sink, access);
     if (stream.state.kind === 'open' && stream.beginRequest()) {
-      this.subscribe(stream, call, {}, (answer) => {
+      this.requests.subscribe(stream, call, {}, (answer) => {
         stream.answer(0, answer);
         if (answer.kind === 'refused') stream.finish(null);
       });
@@ -254,124 +236,6 @@ export class LocalScheduler implements SchedulerService {
     return stream;
   }
 
-  private run(
-    request: SchedulerRequest,
-    { instance, access }: Pick<FrameworkStream, 'instance' | 'access'>,
-    conditions: CallConditions,
-    frameworkId: FrameworkId,
-    stream: FrameworkStream | null,
-    answered: CallAnswerCallback,
-  ): void {
-    const isCallerCurrent = (): boolean => stream?.isCurrent !== false;
-    this.calls.run({
-      call: request.call,
-      frameworkId,
-      access,
-      stamp: request,
-      instance,
-      conditions,
-      stream,
-      isCallerCurrent,
-      answered,
-    });
-  }
-
-  private request(stream: FrameworkStream, request: SchedulerRequest): void {
-    const { state } = stream;
-    if (state.kind === 'closed') return;
-    const { session, sequence, call, transaction } = request;
-    this.noteSession(session);
-    // This master may not have applied the session's opening yet, so do not require that the session exists.
-    if (session.length === SESSION_ID_LENGTH) stream.session = session;
-    if (!stream.beginRequest()) {
-      const message = `${this.limits.requestsPerStream} requests of this stream are not answered yet`;
-      return stream.refuse(sequence, refused('OVERLOADED', message));
-    }
-    const answered = (answer: CallAnswer): void =>
-      stream.answer(
-        sequence,
-        transaction === undefined ? answer : namingOperation(answer, transaction),
-        call.type === 'SUBSCRIBE',
-      );
-    const misplaced = misplacedRefusal(request, stream.treeCaller);
-    if (misplaced !== null) return answered(misplaced);
-    if (call.type === 'SUBSCRIBE') return this.subscribeOnceCurrent(stream, call, request, answered);
-    if (state.kind !== 'subscribed') {
-      return answered(refused('FRAMEWORK_DISCONNECTED', `${call.type} before SUBSCRIBED`));
-    }
-    const { frameworkId } = state;
-    if (call.framework_id?.value !== frameworkId) {
-      const message = `the call has framework_id ${call.framework_id?.value ?? ''}, but this stream belongs to framework ${frameworkId}`;
-      return answered(refused('INVALID_ARGUMENT', message));
-    }
-    const conditions = authorizeConditions(this.context, stream.treeCaller, stream.fence, transaction);
-    if ('kind' in conditions) answered(conditions);
-    else this.run(request, stream, conditions, frameworkId, stream, answered);
-  }
-
-  private noteSession(session: SessionId): void {
-    // Report only sessions that exist. An unknown session id could be megabytes long, and would make the liveness
-    // report too large to send.
-    if (this.context.replica.stateMachine.sessions.get(session) !== null) this.liveness.sessionAlive(session);
-  }
-
-  /**
-   * Catches up with the leader, and then subscribes. A lagging master could mistake another principal's framework for a
-   * new one, and skip the check of its owner. It could also miss the end of an upgrade, and ignore the instance.
-   */
-  private subscribeOnceCurrent(
-    stream: FrameworkStream,
-    call: CallOf<'SUBSCRIBE'>,
-    request: SchedulerRequest,
-    answered: CallAnswerCallback,
-  ): void {
-    const { replica } = this.context;
-    if (actsForAll(stream.access) && (!request.instance || replica.allKnow(LEVEL_OF_INSTANCES)))
-      return this.subscribe(stream, call, request, answered);
-    replica.read((unread) => {
-      if (unread === null) this.subscribe(stream, call, request, answered);
-      else answered(refused(unread.code, unread.message));
-    });
-  }
-
-  private subscribe(
-    stream: FrameworkStream,
-    call: CallOf<'SUBSCRIBE'>,
-    { instance = 0, fence }: Pick<SchedulerRequest, 'instance' | 'fence'>,
-    answered: (answer: CallAnswer) => void,
-  ): void {
-    if (stream.state.kind !== 'open') {
-      return answered(refused('INVALID_ARGUMENT', `SUBSCRIBE on a stream that is ${stream.state.kind}`));
-    }
-    try {
-      const connection = { member: this.node(), stream: stream.number };
-      const command = subscribeCommand(this.context, call, {
-        connection,
-        streamId: stream.streamId,
-        access: stream.access,
-        term: stream.term,
-        instance,
-      });
-      stream.fence = fence === undefined ? null : authorizeFence(this.context, stream.treeCaller!, fence);
-      stream.instance = instance;
-      stream.subscribing(command.frameworkId);
-      const waits = (): boolean => stream.state.kind === 'subscribing';
-      const fenced = withConditions(command, { fence: stream.fence, transaction: null });
-      proposeWhile(this.context, waits, fenced, (outcome) => {
-        const answer = answerOfOutcome(outcome);
-        if (stream.state.kind === 'closed') return;
-        // A scheduler that has lost gets the same last event as one that is replaced while it is connected.
-        if (answer.kind === 'refused' && answer.code === FAILED_OVER.code) stream.finish(FAILED_OVER.message);
-        answered(answer);
-        if (answer.kind === 'accepted') return;
-        if (answer.outcomeUnknown) stream.fail('OUTCOME_UNKNOWN', answer.message);
-        else stream.reopen();
-      });
-    } catch (error) {
-      answered(refusedBy(error));
-    }
-  }
-
   private retired(stream: FrameworkStream, { frameworkId, subscription }: Subscribed): void {
     this.streams.unbind(frameworkId, stream);
     const framework = this.context.replica.stateMachine.frameworks.get(frameworkId);
@@ -402,7 +266,7 @@ export class LocalScheduler implements SchedulerService {
     if (frameworks.length === 0) this.silence.clear();
     else this.silence.reported(now);
     for (const frameworkId of frameworks) sink.frameworkAlive(frameworkId);
-    for (const { session } of this.streams.all()) if (session !== null) this.noteSession(session);
+    for (const { session } of this.streams.all()) if (session !== null) this.requests.noteSession(session);
   }
 
   /**
