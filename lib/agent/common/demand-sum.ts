@@ -1,7 +1,7 @@
 import type { mesos } from '../../protocol/wire/index.js';
 
 /** What an executor or a task has been given. */
-export type Consumer = Pick<mesos.TaskInfo, 'resources' | 'limits'>;
+export type ResourceConsumer = Pick<mesos.TaskInfo, 'resources' | 'limits'>;
 
 /** Amounts are in thousandths, as in Mesos, so that subtracting a consumer leaves no rounding error. */
 interface Total {
@@ -20,17 +20,17 @@ const NOTHING: Readonly<Total> = { requested: 0, limited: 0, unlimited: 0, withL
 export class DemandSum {
   private readonly totals: Map<string, Total> = new Map();
 
-  static of(consumers: readonly Consumer[]): DemandSum {
+  static of(consumers: readonly ResourceConsumer[]): DemandSum {
     const sum = new DemandSum();
     for (const consumer of consumers) sum.add(consumer);
     return sum;
   }
 
-  add(consumer: Consumer): void {
+  add(consumer: ResourceConsumer): void {
     this.count(consumer, 1);
   }
 
-  subtract(consumer: Consumer): void {
+  subtract(consumer: ResourceConsumer): void {
     this.count(consumer, -1);
   }
 
@@ -53,7 +53,7 @@ export class DemandSum {
     return this.read(name).revocable > 0;
   }
 
-  private count({ resources = [], limits = {} }: Consumer, sign: 1 | -1): void {
+  private count({ resources = [], limits = {} }: ResourceConsumer, sign: 1 | -1): void {
     for (const { name, scalar, disk, revocable } of resources) {
       const total = this.totalOf(name);
       const amount = disk?.volume === undefined ? Math.round(1000 * (scalar?.value ?? 0)) : 0;

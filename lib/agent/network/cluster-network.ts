@@ -61,6 +61,7 @@ export class ClusterNetwork implements Isolator {
   private timer: NodeJS.Timeout | undefined;
   private work: Promise<void> = Promise.resolve();
   private queued: Promise<void> | undefined;
+  private tools = { areInstalled: false, validUntilMs: -Infinity };
   private returnPathFault: string | undefined;
   private probing: Promise<NetworkProbe> | undefined;
 
@@ -79,7 +80,12 @@ export class ClusterNetwork implements Isolator {
   get mayJoin(): boolean {
     const { enabled, pluginDirs } = this.options;
     if (this.layout !== undefined) return true;
-    return enabled && this.offered.plan.settings !== undefined && toolObstacle(pluginDirs) === undefined;
+    if (!enabled || this.offered.plan.settings === undefined) return false;
+    // Each launch asks, and the search for the tools takes dozens of system calls.
+    const nowMs = performance.now();
+    if (nowMs >= this.tools.validUntilMs)
+      this.tools = { areInstalled: toolObstacle(pluginDirs) === undefined, validUntilMs: nowMs + RETRY_MS };
+    return this.tools.areInstalled;
   }
 
   get isEncrypted(): boolean {

@@ -41,7 +41,8 @@ const PAUSE: CommandToRun = { shell: true, value: 'exec sleep 2147483647', argum
 
 /** A launch as the agent runs it. What this release cannot honour makes a command unrunnable, rather than ignored. */
 export function launchOf(given: WireLaunch): LaunchOrder {
-  const message = withoutTrailer(given);
+  const spec = mesosCodecs.taskInfo.encode(given.task);
+  const message = withoutTrailer(given, spec);
   const { task: info, framework, revision } = message;
   // Masters of release 0.1.0 send no framework, and know no executor runs.
   if (info.executor === undefined || framework === null)
@@ -50,13 +51,12 @@ export function launchOf(given: WireLaunch): LaunchOrder {
   if (info.executor.type === 'DEFAULT') return podLaunchOf(message, executor);
   const task = taskOf(message);
   const run = runOf(executor);
-  const taskInfo = mesosCodecs.taskInfo.encode(info).toString('base64');
+  const taskInfo = (message === given ? spec : mesosCodecs.taskInfo.encode(info)).toString('base64');
   return { kind: 'launch', task: { ...task, executor: { run, taskInfo } }, executor, revision };
 }
 
 /** Executors get the TaskInfo as its framework sent it. */
-function withoutTrailer(message: WireLaunch): WireLaunch {
-  const spec = mesosCodecs.taskInfo.encode(message.task);
+function withoutTrailer(message: WireLaunch, spec: Uint8Array): WireLaunch {
   const authorized = findAuthorizedLaunch(spec);
   return authorized === null ? message : { ...message, task: decodeTaskSpec(spec)!, authorized };
 }

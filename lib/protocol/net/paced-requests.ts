@@ -13,6 +13,7 @@ import { StepScheduler } from './step-scheduler.js';
 const LINES_PER_STEP = 128;
 const PER_TURN = { steps: 32, sliceMs: 4 };
 const [LF, CR] = [0x0a, 0x0d];
+const EMPTY_LINE_BYTES = 2;
 
 /** `_httpMessage` is Node's internal field for the response that is currently using the socket. */
 type HttpSocket = Socket & { readonly _httpMessage?: ServerResponse | null };
@@ -60,19 +61,24 @@ class PacedReader {
   }
 
   /**
-   * Passes bytes to Node's parser, and returns how many it passed. It passes one line or one piece of a body at a time,
-   * so that it can stop at the end of a request.
+   * Passes bytes to Node's parser, and returns how many it passed. A request ends only at an empty line or at the end
+   * of a body with `Content-Length`, so it stops at each of those to see whether the request is complete.
    */
   private step(bytes: Buffer): number {
     const { socket } = this;
     let at = 0;
-    for (let lines = 0; lines < LINES_PER_STEP && at < bytes.length; lines++) {
+    for (let lines = 1; lines <= LINES_PER_STEP && at < bytes.length; lines++) {
       if (socket.destroyed || socket.isPaused()) break;
       const from = at;
       if (this.bodyBytesLeft > 0) {
         at = Math.min(bytes.length, at + this.bodyBytesLeft);
         this.bodyBytesLeft -= at - from;
-      } else if (!this.isAnswering()) at = bytes.indexOf(LF, at) + 1 || bytes.length;
+      } else if (!this.isAnswering()) {
+        for (let start = at; ; start = at, lines++) {
+          at = bytes.indexOf(LF, start) + 1 || bytes.length;
+          if (at - start <= EMPTY_LINE_BYTES || at === bytes.length || lines === LINES_PER_STEP) break;
+        }
+      }
       // Consume the empty line that some clients send after a body. If it stayed unread, the server would not notice
       // the end of the connection.
       else if (bytes[at] === CR || bytes[at] === LF) at++;

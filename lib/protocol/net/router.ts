@@ -34,11 +34,12 @@ export function findRoute<Route extends RoutePattern>(
   path: string,
 ): Routing<Route> {
   const mesosPath = path.replace(/\/+/g, '/').replace(/^\/master(?=\/)/, '');
-  const matches = table.flatMap((route) => {
+  const matches: { route: Route; captures: string[]; length: number }[] = [];
+  for (const route of table) {
     const captures = capture(route, route.match === 'mesos' ? mesosPath : path);
     const length = typeof route.path === 'string' ? route.path.length : 0;
-    return captures === undefined ? [] : { route, captures, length };
-  });
+    if (captures !== undefined) matches.push({ route, captures, length });
+  }
   if (matches.length === 0) return { kind: 'unknown-path' };
   const longest = Math.max(...matches.map(({ length }) => length));
   const candidates = matches.filter(({ length }) => length === longest);
@@ -50,7 +51,8 @@ export function findRoute<Route extends RoutePattern>(
 
 function capture({ path: pattern, match = 'exact' }: RoutePattern, path: string): string[] | undefined {
   if (typeof pattern !== 'string') return pattern.exec(path)?.slice(1);
-  const matches = path === pattern || (match !== 'exact' && path.startsWith(`${pattern}/`));
+  const matches =
+    path === pattern || (match !== 'exact' && path[pattern.length] === '/' && path.startsWith(pattern));
   return matches ? [path.slice(pattern.length)] : undefined;
 }
 

@@ -1,7 +1,7 @@
 import type { AgentId, ExecutorId, TaskId } from '../../../base/primitives/index.js';
 import { mesosCodecs, type mesos } from '../../../protocol/wire/index.js';
 import type { ExecutorUpdate } from '../../tasks/executors/types.js';
-import { TASK_STATES } from '../../common/types.js';
+import { TASK_STATES, type AgentTaskState } from '../../common/types.js';
 import { HttpRefusal, codecRefusal } from './exchange.js';
 
 /**
@@ -11,6 +11,21 @@ import { HttpRefusal, codecRefusal } from './exchange.js';
 const STATUS_LIMIT_BYTES = 256 << 10;
 const MESSAGE_LIMIT_BYTES = 4 << 10;
 const UUID_BYTES = 16;
+/** A status with only these fields is too shallow and too small for the decoder's limits. */
+const SIMPLE_FIELDS: ReadonlySet<string> = new Set([
+  'task_id',
+  'agent_id',
+  'executor_id',
+  'state',
+  'source',
+  'uuid',
+  'timestamp',
+  'message',
+  'data',
+  'healthy',
+]);
+
+const STATES = new Map<string, AgentTaskState>(TASK_STATES.map((name) => [`TASK_${name}`, name]));
 
 export interface UpdateOrigin {
   readonly agentId: AgentId;
@@ -24,7 +39,7 @@ export function updateOf(status: mesos.TaskStatus, path: string, origin: UpdateO
   const { uuid, message, timestamp = origin.nowMs / 1000 } = status;
   const invalid = (field: string, problem: string): HttpRefusal =>
     new HttpRefusal(400, `'${path}.${field}' ${problem}`);
-  const state = TASK_STATES.find((name) => status.state === `TASK_${name}`);
+  const state = STATES.get(status.state);
   if (state === undefined) throw invalid('state', `is ${status.state}, which an executor cannot report`);
   if (uuid?.length !== UUID_BYTES) throw invalid('uuid', `must be ${UUID_BYTES} bytes`);
   if (status.source !== 'SOURCE_EXECUTOR') throw invalid('source', 'must be SOURCE_EXECUTOR');
@@ -48,11 +63,7 @@ function encode(path: string, status: mesos.TaskStatus): string {
   let bytes: Buffer;
   try {
     bytes = mesosCodecs.taskStatus.encode(status);
-    // The masters will decode it as deeply nested as it is in a call. What came as JSON has not passed that test yet.
-    const ids = { framework_id: { value: '' }, executor_id: { value: '' } };
-    mesosCodecs.executorCall.decode(
-      mesosCodecs.executorCall.encode({ ...ids, type: 'UPDATE', update: { status } }),
-    );
+    if (!Object.keys(status).every((field) => SIMPLE_FIELDS.has(field))) checkDecodes(status);
   } catch (error) {
     throw codecRefusal(error);
   }
@@ -60,6 +71,14 @@ function encode(path: string, status: mesos.TaskStatus): string {
     throw new HttpRefusal(413, `'${path}' is larger than ${STATUS_LIMIT_BYTES} bytes`);
   }
   return bytes.toString('base64');
+}
+
+/** The masters will decode the status as deeply nested as it is in a call. What came as JSON has not passed that test yet. */
+function checkDecodes(status: mesos.TaskStatus): void {
+  const ids = { framework_id: { value: '' }, executor_id: { value: '' } };
+  mesosCodecs.executorCall.decode(
+    mesosCodecs.executorCall.encode({ ...ids, type: 'UPDATE', update: { status } }),
+  );
 }
 
 /** Never splits a character. */

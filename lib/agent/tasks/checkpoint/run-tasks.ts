@@ -1,5 +1,5 @@
 import { mesosCodecs, type mesos } from '../../../protocol/wire/index.js';
-import { DemandSum, type Consumer } from '../../common/demand-sum.js';
+import { DemandSum, type ResourceConsumer } from '../../common/demand-sum.js';
 import { runKey, runOfTask, type RunRef, type TaskToRun } from '../../common/types.js';
 
 /** The tasks of one executor run that are not terminal. */
@@ -10,7 +10,7 @@ export interface LiveRunTasks<Task> {
   readonly demand: DemandSum;
 }
 
-const demands: WeakMap<TaskToRun, Consumer> = new WeakMap();
+const demands: WeakMap<TaskToRun, ResourceConsumer> = new WeakMap();
 
 /** An index of the agent's tasks by executor run, so that a change to one task never reads the others. */
 export class RunTaskIndex<Task extends { readonly task: TaskToRun }> {
@@ -45,7 +45,7 @@ export class RunTaskIndex<Task extends { readonly task: TaskToRun }> {
 }
 
 /** Returns the same object for each call with one task. */
-export function demandOfTask(task: TaskToRun): Consumer {
+export function demandOfTask(task: TaskToRun): ResourceConsumer {
   let demand = demands.get(task);
   if (demand === undefined) {
     const { resources = scalarsOf(task), limits = {} } = infoOf(task) ?? {};

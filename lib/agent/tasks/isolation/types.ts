@@ -2,7 +2,7 @@ import type { ImageHealthcheck } from '../checks/image-check.js';
 import type { FrameworkId } from '../../../base/primitives/index.js';
 import type { api, mesos } from '../../../protocol/wire/index.js';
 import type { ProcessCommand, Limitation, SpawnOrder } from '../supervisor/port.js';
-import type { Consumer, DemandSum } from '../../common/demand-sum.js';
+import type { ResourceConsumer, DemandSum } from '../../common/demand-sum.js';
 import type { TaskRef } from '../../common/types.js';
 
 /** One supervised process with all its descendants: a command task or a custom executor. */
@@ -31,7 +31,7 @@ export interface Container {
   /** The process that the supervisor started; null while there is none. */
   pid: number | null;
   /** The command task, or the executor's tasks that are not terminal. */
-  tasks(): readonly Consumer[];
+  tasks(): readonly ResourceConsumer[];
   /** The resources of `executor` and `tasks`, already added up. An executor may have thousands of tasks. */
   sums?(): readonly DemandSum[];
 }

@@ -22,19 +22,28 @@ export interface RecordedExit {
 const NAME = 'exit.json';
 const LONGEST_BYTES = 4096;
 
-/** Writes a temporary file, syncs and renames it, and syncs the directory, so the file is there whole or not at all. */
-export async function writeExitFile(sandbox: string, run: string, recorded: RecordedExit): Promise<void> {
+/**
+ * Writes a temporary file and renames it, so readers see the file whole or not at all. With `isSynced`, the file also
+ * survives a loss of power.
+ */
+export async function writeExitFile(
+  sandbox: string,
+  run: string,
+  recorded: RecordedExit,
+  isSynced = true,
+): Promise<void> {
   const { atMs, ...how } = recorded.exit;
   const content: ExitFile = { ...how, time: new Date(atMs).toISOString(), killed: recorded.killed, run };
   const temporary = `.${NAME}.${run}`;
   const fd = createFile(sandbox, temporary);
   try {
     fs.writeFileSync(fd, `${JSON.stringify(content)}\n`);
-    await promisify(fs.fsync)(fd);
+    if (isSynced) await promisify(fs.fsync)(fd);
   } finally {
     fs.closeSync(fd);
   }
   renameEntry(sandbox, temporary, NAME);
+  if (!isSynced) return;
   const directory = await fs.promises.open(sandbox, 'r');
   try {
     await directory.sync();

@@ -53,7 +53,7 @@ const EXIT_FILES_AT_ONCE = 8;
 /**
  * Owns the processes of all tasks of one agent.
  *
- *     order ─► intent synced ─► spawn ─► running ─► exit ─► group killed ─► exit.json synced ─► swept ─► reported
+ *     order ─► intent synced ─► spawn ─► running ─► exit ─► group killed ─► exit.json ─► swept ─► exit synced ─► reported
  *
  * A key is started at most once until it is forgotten: any record of it, whatever its state, makes a repeated order void.
  */
@@ -219,8 +219,10 @@ export class TaskSupervisor {
 
   private recordExit(key: string, outcome: ProcessOutcome & { readonly kind: 'exited' }): void {
     const record = this.record(key);
+    // The journal's synced record of the exit follows within milliseconds, unless clean-up commands must run first.
+    const isSynced = (record.afterExit ?? record.afterStop) !== undefined;
     this.exitFiles
-      .run(() => writeExitFile(record.sandbox, record.run, outcome))
+      .run(() => writeExitFile(record.sandbox, record.run, outcome, isSynced))
       .then(
         () => this.sweep(key, outcome),
         (error: unknown) => {
