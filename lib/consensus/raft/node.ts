@@ -240,10 +240,10 @@ export class RaftNode {
     if (state.role === 'leader') awaitCommit(state, peer, index);
   }
 
-  /** Reports that a client at any peer may be waiting for what has been committed so far. */
-  noteAwaitedEverywhere(): void {
-    const { state, commit } = this.core;
-    if (state.role === 'leader') for (const { id } of state.peers) awaitCommit(state, id, commit);
+  /** Reports that a client at any peer may be waiting for `index`, or by default for what has been committed so far. */
+  noteAwaitedEverywhere(index: LogIndex = this.core.commit): void {
+    const { state } = this.core;
+    if (state.role === 'leader') for (const { id } of state.peers) awaitCommit(state, id, index);
   }
 
   /** Reports that the outstanding `Persist` is durable. */

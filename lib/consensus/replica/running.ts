@@ -494,6 +494,7 @@ export class RunningMember {
       loaded: () => this.state.everLoaded,
       view: () => this.view,
       nowMs,
+      timers: this.options.timers,
       stampMs: () => clusterClock.stampMs(),
       trouble: () => this.trouble(),
       pushBack: () => (this.state.behind ? 'OVERLOADED' : null),

@@ -8,6 +8,7 @@ import {
   withFront,
   type NodeId,
 } from '../../base/primitives/index.js';
+import { isTaskCommand } from './registry.js';
 
 /**
  * The version of the log entry format. A Raft entry holds one batch of sub-batches:
@@ -69,6 +70,19 @@ function readHead(r: ByteReader): SubBatchHead {
 /** Decodes only the header of a sub-batch, without its commands. Throws `MalformedError`. */
 export function peekSubBatch(bytes: Uint8Array): SubBatchHead {
   return readHead(new ByteReader(bytes));
+}
+
+/** Returns the number of commands in a sub-batch, or null unless all of them are about tasks. */
+export function countTaskCommands(bytes: Uint8Array): number | null {
+  try {
+    const r = new ByteReader(bytes);
+    const { count } = readHead(r);
+    for (let i = 0; i < count; i++) if (!isTaskCommand(r.bytes())) return null;
+    return count;
+  } catch (cause) {
+    if (cause instanceof MalformedError) return null;
+    throw cause;
+  }
 }
 
 /**

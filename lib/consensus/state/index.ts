@@ -74,6 +74,7 @@ export {
   commandsOf,
   decodeEntry,
   encodeEntry,
+  countTaskCommands,
   encodeSubBatch,
   blankOutCommands,
   peekSubBatch,

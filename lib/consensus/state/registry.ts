@@ -265,6 +265,18 @@ export function commandNeed(bytes: Uint8Array): CommandNeed {
   return inner.level > own.level ? inner : own;
 }
 
+/** The commands of a task's life. `with-transaction` wraps only a scheduler's calls. */
+const TASK_COMMANDS: ReadonlySet<number | undefined> = new Set(
+  (['accept', 'task-launch', 'task-update', 'task-acknowledge', 'with-transaction'] as const).map(
+    (kind) => COMMAND_NUMBERS[kind],
+  ),
+);
+
+/** Returns whether an encoded command launches, updates or acknowledges a task. It reads only the headers. */
+export function isTaskCommand(bytes: Uint8Array): boolean {
+  return TASK_COMMANDS.has(bytes[bytes[0] === IN_SESSION ? innerAt(bytes) : 0]);
+}
+
 function needAt(bytes: Uint8Array, at: number): CommandNeed {
   const number = bytes[at];
   const version = bytes[at + 1];

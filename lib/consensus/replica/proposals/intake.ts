@@ -1,6 +1,7 @@
 import type { ErrorCode, NodeId } from '../../../base/primitives/index.js';
 import type { ProposeResult } from '../../raft/index.js';
 import { encodeEntry, historyOf, peekSubBatch, type StateMachine } from '../../state/index.js';
+import type { Gathering } from './gathering.js';
 import type { Invitation, ProposalReply } from './proposal-frames.js';
 
 interface QueuePosition {
@@ -26,6 +27,11 @@ export interface IntakeHost {
   readonly propose: (datas: readonly Uint8Array[]) => ProposeResult;
   /** Called when an entry with that member's proposals was appended. That member is now waiting for the commit. */
   readonly appended: (proposalQueue: NodeId, index: number) => void;
+  /**
+   * Called for an entry that any member may be waiting for. A task's next step is up to the masters of its agent and of its
+   * framework. In a stream of tasks, the next entry announces the commit soon enough.
+   */
+  readonly appendedForAll: (index: number) => void;
   /** Returns whether Raft would accept a proposal again. Called only after Raft has refused one. */
   readonly accepting: () => boolean;
   /** Sends a reply to the proposing member. Returns false if the reply certainly could not be sent. */
@@ -35,6 +41,9 @@ export interface IntakeHost {
   /** Returns an error code if proposals must be refused because state flushes lag behind the log, or else null. */
   readonly pushBack: () => ErrorCode | null;
   readonly entryBytes: number;
+  readonly isMember: (proposalQueue: NodeId) => boolean;
+  readonly isLogCommitted: () => boolean;
+  readonly gathering: Gathering;
 }
 
 /**
@@ -79,8 +88,7 @@ export class ProposalIntake {
     this.term = null;
     this.parked = false;
     this.tails.clear();
-    this.gathered = [];
-    this.gatheredBytes = 0;
+    this.takeGathered();
   }
 
   /** Tells a member from which number to send its sub-batches. Repeated whenever a stream to that member comes up. */
@@ -136,15 +144,16 @@ export class ProposalIntake {
     tail.next = number + 1;
     this.gathered.push({ proposalQueue, number, bytes });
     this.gatheredBytes += bytes.length;
+    this.host.gathering.add(bytes);
   }
 
   /**
-   * Appends the sub-batches gathered in this turn as one entry, and sends the invitations that are due. Called at the
-   * end of each turn.
+   * Appends the gathered sub-batches as one entry, unless they may wait for more, and sends the invitations that are
+   * due. Called at the end of each turn.
    */
   flush(): void {
     if (this.term === null) return;
-    this.append();
+    if (this.gathered.length > 0 && !this.host.gathering.holdBack(this.host.isLogCommitted())) this.append();
     if (this.parked && !this.host.accepting()) return;
     this.parked = false;
     for (const [proposalQueue, tail] of this.tails) {
@@ -153,11 +162,19 @@ export class ProposalIntake {
     }
   }
 
-  private append(): void {
-    if (this.gathered.length === 0) return;
-    const gathered = this.gathered;
+  private takeGathered(): Gathered[] {
+    const { gathered } = this;
     this.gathered = [];
     this.gatheredBytes = 0;
+    this.host.gathering.taken();
+    return gathered;
+  }
+
+  private append(): void {
+    const { hasFewTaskCommands } = this.host.gathering;
+    // An instance may have left the configuration while its sub-batch waited, and the state then forgets its queue.
+    const gathered = this.takeGathered().filter(({ proposalQueue }) => this.host.isMember(proposalQueue));
+    if (gathered.length === 0) return;
     const stamp = Math.max(this.host.stampMs(), this.host.stateMachine().clockMs);
     const result = this.host.propose([
       encodeEntry(
@@ -167,6 +184,7 @@ export class ProposalIntake {
     ]);
     if (!result.ok) return this.park(gathered);
     for (const { proposalQueue } of gathered) this.host.appended(proposalQueue, result.index);
+    if (hasFewTaskCommands) this.host.appendedForAll(result.index);
   }
 
   /**

@@ -4,10 +4,12 @@ import {
   type ErrorCode,
   type MemberId,
   type NodeId,
+  type Timers,
 } from '../../../base/primitives/index.js';
 import { isMember, RAFT_DEFAULTS, type RaftNode } from '../../raft/index.js';
 import type { StateMachine } from '../../state/index.js';
 import type { Transport } from '../../transport/index.js';
+import { Gathering } from './gathering.js';
 import { ProposalIntake } from './intake.js';
 import {
   decodeProposalFrame,
@@ -38,6 +40,7 @@ export interface ProposalTrafficHost {
   readonly loaded: () => boolean;
   readonly view: () => LeadershipView;
   readonly nowMs: () => number;
+  readonly timers: Timers;
   /** Returns the wall-clock timestamp for a new entry. */
   readonly stampMs: () => number;
   readonly trouble: () => string;
@@ -78,11 +81,15 @@ export class ProposalTraffic {
       stateMachine,
       propose: (datas) => raft.propose(datas),
       appended: (proposalQueue, index) => raft.noteAwaitedCommit(proposalQueue, index),
+      appendedForAll: (index) => raft.noteAwaitedEverywhere(index),
       accepting: () => this.accepting(),
       answer: (proposalQueue, reply) => this.answer(proposalQueue, reply),
       stampMs,
       pushBack,
       entryBytes: limits.entryBytes,
+      isMember: (queue) => queue === node || isMember(raft.view.configuration, queue),
+      isLogCommitted: () => raft.view.commit === raft.view.lastIndex,
+      gathering: new Gathering(host.timers, nowMs, host.schedule),
     });
   }
 

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { SeededRandom, below, chance, nodeId, type MemberId } from '../../../../lib/base/primitives/index.js';
+import { VirtualTime } from '../../../support/virtual-time.js';
+import { Gathering } from '../../../../lib/consensus/replica/proposals/gathering.js';
 import { ProposalIntake } from '../../../../lib/consensus/replica/proposals/intake.js';
 import type {
   Invitation,
@@ -54,6 +56,7 @@ class Pair {
         return { ok: true, index: this.index, term: this.term };
       },
       appended: () => {},
+      appendedForAll: () => {},
       accepting: () => this.accepting,
       answer: (_queue, reply) => {
         if (this.mute) return false;
@@ -61,6 +64,13 @@ class Pair {
         return true;
       },
       stampMs: () => 0,
+      isMember: () => true,
+      isLogCommitted: () => true,
+      gathering: new Gathering(
+        new VirtualTime(),
+        () => 0,
+        () => {},
+      ),
       pushBack: () => (this.pushingBack ? 'OVERLOADED' : null),
       entryBytes: limits.entryBytes,
     });
