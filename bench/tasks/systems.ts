@@ -1,0 +1,75 @@
+// The systems that the benchmark measures.
+import { execFileSync } from 'node:child_process';
+import { readFileSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+import { lockOwner } from '../../lib/agent/common/lock.js';
+import { agentDirectory } from '../../lib/agent/common/names.js';
+import { thisPlatform } from '../../lib/agent/common/platform/index.js';
+import type { DevCluster } from '../../test/support/dev-cluster.js';
+import { statFields } from './counts.js';
+
+/** Process ids by the part that the processes play. */
+export type Processes = Readonly<Record<string, readonly number[]>>;
+
+export interface System {
+  /** The leader's HTTP address, as a URL. */
+  readonly url: string;
+  /** Call it while the load's executors run. */
+  processes(): Processes;
+  /** The last index of the Raft log, if the system has one. */
+  lastIndex(): Promise<number | undefined>;
+}
+
+/** The benchmark's executors that descend from one of these processes. */
+function executorsOf(ancestors: readonly number[]): number[] {
+  const descends = (pid: number): boolean =>
+    pid > 1 && (ancestors.includes(pid) || descends(Number(statFields(pid)[1])));
+  return readdirSync('/proc')
+    .map(Number)
+    .filter((pid) => {
+      try {
+        return (
+          readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('tasks/executor-main.js') && descends(pid)
+        );
+      } catch {
+        // The entry is no process, or the process has exited.
+        return false;
+      }
+    });
+}
+
+export async function tepuiSystem(cluster: DevCluster): Promise<System> {
+  const { masters, agents } = cluster.announcement;
+  const leader = cluster.master((await cluster.operator.statusOnceLed()).leader!);
+  const url = `http://${leader.http}`;
+  const supervisorOf = ({ id }: { readonly id: string }): number | never[] =>
+    lockOwner(agentDirectory(path.join(cluster.dir, id)).supervisorLock, thisPlatform())?.pid ?? [];
+  return {
+    url,
+    processes() {
+      const supervisors = agents.flatMap(supervisorOf);
+      return {
+        leader: [leader.pid],
+        followers: masters.filter((master) => master !== leader).map(({ pid }) => pid),
+        agents: agents.map(({ pid }) => pid),
+        supervisors,
+        executors: executorsOf(supervisors),
+      };
+    },
+    async lastIndex() {
+      const metrics = await (await fetch(`${url}/metrics`)).text();
+      return Number(/^tepui_log_last_index (\d+)/m.exec(metrics)![1]);
+    },
+  };
+}
+
+/** The only process that is measured besides the executors is the one that listens at `url`, if it is on this host. */
+export function mesosSystem(url: string): System {
+  const sockets = execFileSync('ss', ['-Hltnp', `sport = :${new URL(url).port}`], { encoding: 'utf8' });
+  const mesos = [...sockets.matchAll(/pid=(\d+)/g)].slice(0, 1).map(([, pid]) => Number(pid));
+  return {
+    url,
+    processes: () => ({ mesos, executors: executorsOf(mesos) }),
+    lastIndex: () => Promise.resolve(undefined),
+  };
+}
