@@ -11,6 +11,8 @@ function favourSize(isOn) {
   // The young generation stays at 2 MiB, where it would grow to 16 or 32.
   setFlagsFromString(`--semi-space-growth-factor=${isOn ? 1 : 2}`);
   setFlagsFromString(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
+  // Buffers count towards the old generation's limit. With V8's own margin, every 20 MiB of them cause a full collection.
+  setFlagsFromString(`--heap-growing-percent=${isOn ? 0 : 200}`);
 }
 
 /** Call it before the command's code is loaded. */

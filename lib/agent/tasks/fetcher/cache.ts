@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import type { Logger } from '../../../base/primitives/index.js';
+import { announceBulkWork } from '../../../base/tools/index.js';
 import { removeTree } from '../../common/confined/index.js';
 
 /** Bounds the cache's memory and inodes when its files are tiny. */
@@ -116,8 +117,10 @@ export class Cache {
   /** A crash may have truncated the file. It is then deleted, so that `open` downloads it again. */
   private async verify({ key, file }: Entry): Promise<number> {
     const hash = createHash('sha256');
-    for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 }))
+    for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 })) {
+      announceBulkWork();
       hash.update(chunk as Buffer);
+    }
     if (hash.digest('hex') !== key) await fs.unlink(file);
     return PLAIN_MODE;
   }

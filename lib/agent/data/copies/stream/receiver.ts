@@ -3,7 +3,7 @@ import os from 'node:os';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { syncFileSystem } from '../../../../base/tools/index.js';
+import { announceBulkWork, syncFileSystem } from '../../../../base/tools/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import { Serial } from '../serial.js';
 import { isReceivedSnapshot } from '../store/btrfs.js';
@@ -202,6 +202,7 @@ export class CopyReceiver {
       for await (const part of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
         if (signal.aborted) continue;
         if ((bytes += part.length) - checkedBytes >= SPACE_CHECK_BYTES) {
+          announceBulkWork();
           if (bytes > need().mostBytes)
             throw new Error('the snapshot is far larger than the size of its volumes. Make them larger');
           await disk.makeSpace(need());

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { announceBulkWork } from '../../../../base/tools/index.js';
 import type { api } from '../../../../protocol/wire/index.js';
 import { Serial } from '../serial.js';
 import { hasChanged } from '../store/btrfs.js';
@@ -21,6 +22,7 @@ import {
 /** A failed transfer is repeated at this average rate at most, but within `LONGEST_WAIT_MS`. */
 const RETRY_BYTES_PER_MS = (20 * MEGABYTE) / 1000;
 const LONGEST_WAIT_MS = 300_000;
+const BULK_BYTES = 16 * MEGABYTE;
 
 interface Moment {
   readonly snapshot: string;
@@ -216,7 +218,9 @@ export class CopySender {
         request.flushHeaders();
         send = startBtrfs('send', [...from, snapshots.subvolumeOf(offer.snapshot)]);
         send.output
-          .on('data', (part: Buffer) => (target.sentBytes += part.length))
+          .on('data', (part: Buffer) => {
+            if ((target.sentBytes += part.length) >= BULK_BYTES) announceBulkWork();
+          })
           .pipe(request, { end: false });
         // Only the end of the request says that the stream is whole.
         void send.failure.then((failure) =>
