@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFileSync, readdirSync, truncateSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { mock } from 'node:test';
 import { createFetcher } from '../../../../lib/agent/tasks/fetcher/index.js';
 import { softwareUri } from '../../../../lib/protocol/wire/index.js';
@@ -35,6 +36,24 @@ describe('software from the masters', () => {
         onProgress: (bytes) => reports.push(bytes),
       });
     assert.deepEqual(reports, [0, 4, 6, null]);
+  });
+
+  it('is unpacked at a low priority, unlike other files', async function () {
+    if (process.platform !== 'linux') this.skip();
+    const software = { value: softwareUri('app', createHash('sha256').digest('hex')) };
+    const readUpload = async (): Promise<Buffer> => Buffer.alloc(0);
+    const fetcher = createFetcher({ cacheDir: `${directory.path}/nice-cache`, logger: quiet, readUpload });
+    async function niceValueWith(...uris: readonly { value: string }[]): Promise<number> {
+      const [sandbox, { signal }] = [`${directory.path}/nice-${uris.length}`, new AbortController()];
+      await fetcher.fetch({ uris: [...uris, { value: '/proc/self/stat' }], sandbox, signal });
+      return Number(
+        readFileSync(`${sandbox}/stat`, 'utf8')
+          .replace(/^.*\) /s, '')
+          .split(' ')[16],
+      );
+    }
+    assert.equal(await niceValueWith(), getPriority());
+    assert.equal(await niceValueWith(software), Math.max(10, getPriority()));
   });
 
   it('is cached only if it has its checksum, also across a restart', async () => {

@@ -1,4 +1,5 @@
 import fs from 'node:fs';
+import os from 'node:os';
 import { messageOf } from '../item.js';
 import { FIRST_CACHE_FD, type Job, type FetchPlacement, type FetchReport, type User } from '../job.js';
 import { download } from './download.js';
@@ -9,6 +10,8 @@ import { chunksOf } from './chunks.js';
 /** The worker process: does one job for the agent, in the sandbox as its working directory, and exits. */
 
 const EXECUTABLE = 0o755;
+/** A package has hundreds of megabytes, which must not slow the short tools that a move or a launch waits for. */
+const SOFTWARE_NICE = 10;
 
 // An image that starts as root reads its files as another user. The sandbox keeps the host's users out.
 process.umask(0o022);
@@ -25,6 +28,8 @@ function finish(report: FetchReport): void {
 }
 
 async function run({ work, user, limits }: Job): Promise<FetchReport> {
+  if (work.kind === 'sandbox' && work.placements.some(({ item }) => item.source.kind === 'software'))
+    os.setPriority(Math.max(os.getPriority(), SOFTWARE_NICE));
   // Loaded first, because the task's user may be unable to read the installation.
   const unpacks = work.kind === 'sandbox' && work.placements.some(({ item }) => item.archive !== null);
   const extract = unpacks ? (await import('./extract.js')).extract : undefined;
