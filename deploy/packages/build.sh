@@ -175,7 +175,7 @@ Installed-Size: $(du -sk "$root" | cut -f1)
 Depends: $libraries, passwd
 Recommends: runc | containerd.io | crun, skopeo, catatonit, tini, containernetworking-plugins, iptables, iproute2, nftables,
  conntrack, wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
-Suggests: openssh-client, wireguard-go, nfs-common, cifs-utils
+Suggests: openssh-client, wireguard-go, nfs-common, cifs-utils, libgssapi-krb5-2
 Description: $summary
  Its masters share an embedded Raft log on LevelDB, and serve a gRPC API.
  It has the master, the agent and the command line, with a Node.js of their own.

@@ -17,7 +17,7 @@ Requires(post): shadow-utils
 Recommends: (runc or containerd.io or crun)
 Recommends: skopeo, catatonit, containernetworking-plugins, iptables, iproute, nftables, conntrack-tools
 Recommends: wireguard-tools, restic, btrfs-progs, haproxy, keepalived, ca-certificates
-Suggests: openssh-clients, nfs-utils, cifs-utils
+Suggests: openssh-clients, nfs-utils, cifs-utils, krb5-libs
 
 %description
 Its masters share an embedded Raft log on LevelDB, and serve a gRPC API.

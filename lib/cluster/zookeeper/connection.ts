@@ -265,9 +265,13 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     this.outbox.wasted(bytes);
   }
 
-  authFailed(): void {
+  authFailed(facts?: RefusalFacts): void {
     this.host.counters.authFailed++;
-    this.refused('auth_failed');
+    this.refused('auth_failed', facts);
+  }
+
+  isGone(): boolean {
+    return this.phase.kind !== 'attached' || this.finishing;
   }
 
   finish(): void {
@@ -527,6 +531,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
   private mustHoldRequests(share: number): boolean {
     if (this.phase.kind === 'arriving') return true;
     if (this.access?.verifying === true) return true;
+    if (this.phase.kind === 'attached' && this.phase.handler.verifying) return true;
     const session = this.phase.kind === 'attached' ? this.phase.session : null;
     const { outstanding, outstandingWhileBusy, outstandingBytes } = this.host.limits;
     const busy = this.host.waitingLine.load() > BUSY_QUEUE_SHARE;

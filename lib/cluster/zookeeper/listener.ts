@@ -10,6 +10,7 @@ import { ConnectionLimiter } from './admission.js';
 import { ClientPort, type ClientPortOptions, type ClientPortOwner } from './client-port.js';
 import type { ConnectionHost } from './connection-host.js';
 import { ZkServerConnection } from './connection.js';
+import type { AcceptorProcess } from './kerberos/acceptor-process.js';
 import { WaitingLine } from './waiting-line.js';
 import { CONNECTION_LIMITS, longestTimeoutMs, type ConnectionLimits } from './limits.js';
 import type { OutputBacklog } from './output-buffer.js';
@@ -65,6 +66,8 @@ export interface ZooKeeperListenerOptions {
   readonly superUsers?: readonly string[];
   readonly digestUsers?: readonly string[];
   readonly requireLogin?: readonly string[];
+  /** Verifies Kerberos logins. The listener stops it. */
+  readonly kerberos?: AcceptorProcess | undefined;
   /** The names that `addauth ensemble` accepts. By default it accepts every name. */
   readonly ensembleNames?: readonly string[];
   /** Checks clients against the cluster's policies. Without it, only the ACLs of znodes apply. */
@@ -176,6 +179,7 @@ export class ZooKeeperListener {
   async stop(): Promise<void> {
     for (const stop of this.stops) stop();
     this.reconfiguration.stop();
+    this.options.kerberos?.stop();
     const closed = Promise.all(this.ports.map((port) => port.close()));
     const all = Array.from(this.connections);
     for (const connection of all) connection.drop();
@@ -248,6 +252,7 @@ export class ZooKeeperListener {
         superUsers: this.options.superUsers ?? [],
         digestUsers: this.options.digestUsers ?? [],
         requireLogin: this.options.requireLogin ?? [],
+        kerberos: this.options.kerberos ?? null,
         ensembleNames: this.options.ensembleNames ?? [],
         nonce: () => randomBytes(NONCE_BYTES).toString('base64'),
       },

@@ -16,6 +16,7 @@ const REASONS = {
   unknown_request: 'it sent a request of an unknown type',
   auth_failed: 'its credentials are wrong',
   login_required: 'it sent a request without the login that zookeeper.requireLogin asks for',
+  kerberos_unavailable: 'this master could not check its Kerberos ticket',
   wrong_ensemble: 'it asked for an ensemble that is not in zookeeper.ensembleNames',
   too_slow: 'it does not read its replies and events',
   too_many_watches: 'watches use a quarter of the heap, and it has the most',

@@ -29,6 +29,8 @@ import { authorizationOf, type ClientAccess } from './access/client-access.js';
 import { digestPrincipal, LoginRequirement, withSuperUser } from './access/logins.js';
 import { errorNumber } from './error-numbers.js';
 import { NO_ZXID, writeWatchEvent } from './event-frames.js';
+import type { AcceptorProcess } from './kerberos/acceptor-process.js';
+import { beginsGssapi, GssapiExchange } from './kerberos/exchange.js';
 import { needsQuorum } from './read-only.js';
 import {
   aclRead,
@@ -39,7 +41,7 @@ import {
   type ReadAnswer,
 } from './reads.js';
 import type { Reconfiguration } from './reconfig/reconfiguration.js';
-import type { RefusalCause } from './refusals.js';
+import type { RefusalCause, RefusalFacts } from './refusals.js';
 import { errorOf, multiResults, replyToRead, replyToWrite, type Applied } from './replies.js';
 import { multiOps, treeOp } from './tree-ops.js';
 import { addWatch, checkWatch, removeWatch, restoreWatches } from './watches.js';
@@ -54,6 +56,7 @@ export interface ZkAuthSettings {
   readonly digestUsers: readonly string[];
   /** A client needs an identity in one of these schemes. If the list is empty, it needs none. */
   readonly requireLogin: readonly string[];
+  readonly kerberos: AcceptorProcess | null;
   /** The names that `addauth ensemble` accepts. If the list is empty, it accepts every name. */
   readonly ensembleNames: readonly string[];
   readonly nonce: () => string;
@@ -75,11 +78,15 @@ export interface ReplyChannel {
   /** Counts the work for a reply that turned out too large to send, so that the client is throttled. */
   readonly wasted: (bytes: number) => void;
   /** Counts and logs a failed login. */
-  readonly authFailed: () => void;
+  readonly authFailed: (facts?: RefusalFacts) => void;
+  /** Returns whether the connection has closed, or has written its last reply. */
+  readonly isGone: () => boolean;
+  /** Resumes the requests that waited while a login was verified. */
+  readonly resume: () => void;
   /** Counts and logs why the connection is about to be closed. */
   readonly refused: (cause: RefusalCause) => void;
   /** Counts and logs the cause, and closes the connection at once. */
-  readonly refuse: (cause: RefusalCause) => void;
+  readonly refuse: (cause: RefusalCause, facts?: RefusalFacts) => void;
   /** Sends the buffered output, and then closes the connection. */
   readonly finish: () => void;
   /** Closes the connection at once. The client must treat the outcome of its unanswered requests as unknown. */
@@ -94,7 +101,7 @@ export class RequestHandler {
   private readonly reconfigure: Reconfigure;
   private readonly access: ClientAccess | null;
   private readonly login: LoginRequirement;
-  private sasl: DigestMd5Exchange | null = null;
+  private sasl: DigestMd5Exchange | GssapiExchange | null = null;
   /**
    * Whether a request has been refused in a way that closes the connection. The refusal is sent in request order, and
    * all later requests are ignored.
@@ -115,6 +122,11 @@ export class RequestHandler {
     this.reconfigure = reconfigure;
     this.login = new LoginRequirement(credentials.requireLogin);
     this.login.add(session.identities);
+  }
+
+  /** Whether a Kerberos login is being verified. The connection holds back its requests meanwhile. */
+  get verifying(): boolean {
+    return this.sasl instanceof GssapiExchange && this.sasl.verifying;
   }
 
   handle(xid: number, request: ZkRequest): void {
@@ -392,29 +404,49 @@ export class RequestHandler {
     const { access, credentials } = this;
     const isToken = (user: string): boolean => access !== null && tokenIdOf(user) !== null;
     const users = { get: (user: string) => (isToken(user) ? user : credentials.saslUsers.get(user)) };
-    this.sasl ??= new DigestMd5Exchange(users, credentials.nonce());
+    this.sasl ??= beginsGssapi(token)
+      ? new GssapiExchange(credentials.kerberos, () => this.to.isGone())
+      : new DigestMd5Exchange(users, credentials.nonce());
+    if (this.sasl instanceof GssapiExchange) return this.kerberosStep(xid, this.sasl, token);
     const step = this.sasl.step(token);
     if (step.kind === 'challenge') return this.read(xid, () => (w) => void w.buffer(step.token));
-    if (step.kind === 'failed') return this.refuseSasl(xid);
+    if (step.kind === 'failed') return this.refuseSasl(xid, step.reason);
     if (isToken(step.user)) {
       return access?.verify(`Bearer ${step.user}`, null, (principal) =>
-        principal === null ? this.refuseSasl(xid) : this.finishSasl(xid, principal, step.token),
+        principal === null
+          ? this.refuseSasl(xid, 'the token is not valid')
+          : this.finishSasl(xid, principal, step.token),
       );
     }
     access?.knownAs(step.user);
     this.finishSasl(xid, step.user, step.token);
   }
 
-  private refuseSasl(xid: number): void {
+  private kerberosStep(xid: number, exchange: GssapiExchange, token: Uint8Array): void {
+    exchange.step(token, (step) => {
+      // Clients give up for good after a failed login, so a fault of this master only closes the connection.
+      if (step.kind === 'unavailable') return this.to.refuse('kerberos_unavailable', { reason: step.reason });
+      if (step.kind === 'failed') this.refuseSasl(xid, step.reason);
+      else if (step.kind === 'challenge') this.read(xid, () => (w) => void w.buffer(step.token));
+      else {
+        this.access?.knownAs(step.user);
+        // The Java client waits for a null token, not an empty one.
+        this.finishSasl(xid, step.user, null);
+      }
+      this.to.resume();
+    });
+  }
+
+  private refuseSasl(xid: number, reason: string): void {
     this.refuse((stateMachine) => {
-      this.to.authFailed();
+      this.to.authFailed({ reason });
       const reply = beginReply(this.to.out, xid, stateMachine.revision, ZK_ERROR.authFailed);
       this.to.out.buffer(null);
       this.to.out.end(reply);
     });
   }
 
-  private finishSasl(xid: number, user: string, proof: Uint8Array): void {
+  private finishSasl(xid: number, user: string, proof: Uint8Array | null): void {
     const identity = this.identityOf(user);
     this.login.add([identity]);
     for (const more of withSuperUser([identity], this.credentials.superUsers).slice(0, -1))

@@ -1,4 +1,5 @@
 // The gRPC, ZooKeeper and HTTP listeners of a master.
+import path from 'node:path';
 import {
   GrpcListener,
   HttpListener,
@@ -7,7 +8,7 @@ import {
   relayHandlers,
   schedulerHandlers,
 } from '../../interfaces/api/index.js';
-import { ZooKeeperListener, type ClientPortOptions } from '../../cluster/zookeeper/index.js';
+import { AcceptorProcess, ZooKeeperListener, type ClientPortOptions } from '../../cluster/zookeeper/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import { CoordinationService, ZnodeServices } from '../../cluster/coordination/index.js';
 import { release } from '../../interfaces/cli/index.js';
@@ -100,6 +101,8 @@ export function makeZooKeeperListener(
     digestUsers: zookeeper.digestUsers,
     requireLogin: zookeeper.requireLogin,
     saslUsers: source.secrets.saslUsers,
+    kerberos:
+      zookeeper.kerberos && new AcceptorProcess(zookeeper.kerberos, path.join(dataDir, 'kerberos.rcache')),
     gate: source.protection.zooKeeperGate(),
     release: release(),
     dataDir,

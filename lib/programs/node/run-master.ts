@@ -16,6 +16,7 @@ import { checkPortsFree } from './ports.js';
 import { openProcessDirectory } from './process-directory.js';
 import { takeCpuPrecedence } from './precedence.js';
 import { readinessNotifier } from './service-manager.js';
+import { checkKerberos } from '../../cluster/zookeeper/index.js';
 import { readSecrets, type Secrets } from './secrets.js';
 import { MasterProcess } from './master-process.js';
 
@@ -41,6 +42,7 @@ export function checkMaster(config: MasterConfig): {
   warnings.push(...plainPortWarnings(config));
   loadMasterModules(config.modules);
   authSettingsOf(config);
+  if (config.zookeeper.kerberos !== undefined) checkKerberos(config.zookeeper.kerberos);
   return { warnings, secrets: readSecrets(config) };
 }
 

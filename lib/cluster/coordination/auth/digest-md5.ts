@@ -18,6 +18,7 @@ export type SaslStep =
    * knows the password too.
    */
   | { readonly kind: 'done'; readonly token: Uint8Array; readonly user: string }
+  /** The reason is logged, so it must not contain the user's name, which may be a token. */
   | { readonly kind: 'failed'; readonly reason: string };
 
 /**
@@ -56,7 +57,7 @@ export class DigestMd5Exchange {
     try {
       sent = readDirectives(text);
     } catch (cause) {
-      if (cause instanceof MalformedError) return failed(cause.message);
+      if (cause instanceof MalformedError) return failed('the response is malformed');
       throw cause;
     }
     const user = sent.get('username') ?? '';
@@ -67,7 +68,7 @@ export class DigestMd5Exchange {
     if ((sent.get('qop') ?? QOP) !== QOP) return failed('only authentication is offered');
     const authzid = sent.get('authzid');
     if (authzid !== undefined && authzid !== '' && authzid !== user) {
-      return failed(`${user} may not act as another user`);
+      return failed('a user may not act as another user');
     }
     // The digest is computed for an unknown user too, so that the timing does not reveal which users exist.
     const secret = secretOf({

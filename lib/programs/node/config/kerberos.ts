@@ -1,16 +1,9 @@
 import { z } from 'zod';
+import type { KerberosSettings } from '../../../cluster/zookeeper/index.js';
 import { localPath } from './fields.js';
 
 /** How ZooKeeper clients log in with Kerberos (SASL GSSAPI). */
-export interface KerberosConfig {
-  readonly keytab: string;
-  /** The only service principal whose tickets are accepted. Absent: every principal in the keytab. */
-  readonly principal?: string | undefined;
-  readonly removeHostFromPrincipal: boolean;
-  readonly removeRealmFromPrincipal: boolean;
-  /** Absent: the rule `DEFAULT`. */
-  readonly authToLocal?: readonly string[] | undefined;
-}
+export type KerberosConfig = KerberosSettings;
 
 export const kerberosSchema: z.ZodType<KerberosConfig> = z.strictObject({
   keytab: localPath.describe(
