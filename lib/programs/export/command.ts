@@ -1,4 +1,4 @@
-import { closeSync, openSync, rmSync } from 'node:fs';
+import { closeSync, openSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { TepuiError } from '../../base/primitives/index.js';
 import {
@@ -44,6 +44,11 @@ export const addExportCommand: AddCommands = (program, _run, { io, finish }) => 
         throw new TepuiError(
           'USAGE',
           '--local reads a running master: leave out either the flag or the file',
+        );
+      if (file !== undefined && statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
+        throw new TepuiError(
+          'USAGE',
+          `${file} is a directory: give a file of \`tepui snapshot save\`, or none`,
         );
       const exported = await exportZooKeeper(file, flags, io);
       print(flags, io, exported, () => exportedText(exported));

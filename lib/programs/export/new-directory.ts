@@ -11,7 +11,7 @@ export async function createDirectory<T>(target: string, fill: (draft: string) =
   const whole = path.resolve(target);
   let draft: string | null = null;
   try {
-    refuseExisting(whole, target);
+    refuseExisting(whole);
     if (lstatSync(path.dirname(whole), { throwIfNoEntry: false }) === undefined)
       throw new TepuiError(
         'USAGE',
@@ -20,7 +20,7 @@ export async function createDirectory<T>(target: string, fill: (draft: string) =
     draft = mkdtempSync(`${whole}.partial-`);
     const result = await fill(draft);
     await syncDirectory(draft);
-    refuseExisting(whole, target);
+    refuseExisting(whole);
     renameSync(draft, whole);
     await syncDirectory(path.dirname(whole));
     return result;
@@ -31,7 +31,7 @@ export async function createDirectory<T>(target: string, fill: (draft: string) =
   }
 }
 
-function refuseExisting(whole: string, target: string): void {
+function refuseExisting(whole: string): void {
   if (lstatSync(whole, { throwIfNoEntry: false }) !== undefined)
-    throw new TepuiError('USAGE', `${target} exists, and an export replaces nothing: choose a new directory`);
+    throw new TepuiError('USAGE', `${whole} exists, and an export replaces nothing: choose a new directory`);
 }

@@ -163,6 +163,9 @@ describe('export zookeeper', () => {
     assert.match((await run('data', '--local')).err, /leave out either the flag or the file/);
     writeFileSync(file('tepui.snap'), readFileSync(file('tepui.snap')).subarray(0, -1));
     assert.match((await run('data')).err, /tepui.snap: it is truncated/);
+    const harness = new Harness();
+    await main(['export', 'zookeeper', file('taken'), '--out', file('data')], harness.io, ALL_COMMANDS);
+    assert.match(harness.err, /taken is a directory: give a file/);
     assert.deepEqual(readdirSync(directory.path, { recursive: true }).sort(), ['taken', 'tepui.snap']);
   });
 });
