@@ -1,6 +1,8 @@
 import { createRequire } from 'node:module';
 import type { Metric, Registry } from 'prom-client';
+import { assert } from '../../base/primitives/index.js';
 import type { MetricFamily, MetricLabels, MetricSample } from './family.js';
+import { RecentHistogram } from './recent-histogram.js';
 
 export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -16,10 +18,11 @@ export async function renderMetrics(families: readonly MetricFamily[]): Promise<
   // stall a master's event loop at its first scrape.
   const registry = new (createRequire(import.meta.url)('prom-client/lib/registry.js') as typeof Registry)();
   for (const { name, help, type, samples } of families) {
-    const values = samples.flatMap((sample) => valuesOf(name, sample));
+    const values = samples.flatMap((sample) => (type === 'summary' ? summaryValues : valuesOf)(name, sample));
     registry.registerMetric({ name, get: () => ({ name, help, type, values }) } as unknown as Metric);
   }
-  return (await registry.metrics()).replaceAll('\n\n', '\n');
+  // prom-client writes "Nan", which not every parser takes for NaN.
+  return (await registry.metrics()).replaceAll('\n\n', '\n').replaceAll('} Nan\n', '} NaN\n');
 }
 
 function valuesOf(name: string, [labels, value]: MetricSample): Value[] {
@@ -34,5 +37,16 @@ function valuesOf(name: string, [labels, value]: MetricSample): Value[] {
     ...buckets,
     { metricName: `${name}_sum`, labels, value: value.sumMs / 1000 },
     { metricName: `${name}_count`, labels, value: count },
+  ];
+}
+
+/** Renders a summary as ZooKeeper does: in milliseconds, with a median that is NaN while there is no recent duration. */
+function summaryValues(name: string, [labels, value]: MetricSample): Value[] {
+  assert(value instanceof RecentHistogram, 'a summary needs the recent durations');
+  const recent = value.recentMs();
+  return [
+    { metricName: name, labels: { ...labels, quantile: '0.5' }, value: recent[recent.length >> 1] ?? NaN },
+    { metricName: `${name}_count`, labels, value: value.count },
+    { metricName: `${name}_sum`, labels, value: value.sumMs },
   ];
 }

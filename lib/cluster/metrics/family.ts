@@ -3,7 +3,7 @@ import type { Histogram } from './histogram.js';
 export type MetricLabels = Readonly<Record<string, string>>;
 
 export interface MetricDefinition {
-  readonly type: 'gauge' | 'counter' | 'histogram' | 'untyped';
+  readonly type: 'gauge' | 'counter' | 'histogram' | 'summary' | 'untyped';
   readonly help: string;
   readonly labels?: readonly string[];
 }

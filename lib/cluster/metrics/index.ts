@@ -19,6 +19,7 @@ export {
 } from './host.js';
 export { PROCESS_METRICS, processFamilies, sampleLoopDelay } from './process.js';
 export { rebootDueSinceMs } from './reboot-due.js';
+export { RecentHistogram } from './recent-histogram.js';
 export { ShortageLog } from './shortages/log.js';
 export { defaultMinFreeMemMb, assessMemory, measureDisks } from './shortages/measure.js';
 export {

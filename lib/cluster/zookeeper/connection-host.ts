@@ -9,7 +9,7 @@ import type { OutputBacklog } from './output-buffer.js';
 import type { Availability } from './read-only.js';
 import type { Refusals } from './refusals.js';
 import type { ZkAuthSettings, Reconfigure } from './request-handler.js';
-import type { Counters } from './traffic.js';
+import type { Counters, TrafficTotals } from './traffic.js';
 import type { Word } from './words/index.js';
 
 /** The services that the listener provides to each of its connections. */
@@ -24,6 +24,7 @@ export interface ConnectionHost<Connection> {
   readonly reconfigure: Reconfigure;
   /** The counters of the whole listener. */
   readonly counters: Counters;
+  readonly totals: TrafficTotals;
   readonly refusals: Refusals;
   readonly backlog: OutputBacklog;
   readonly waitingLine: WaitingLine;

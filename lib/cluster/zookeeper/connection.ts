@@ -93,7 +93,10 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
     this.remote = remoteOf(socket);
     this.openedAtMs = host.clock.wallMs();
     this.phase = { kind: 'fresh', sinceMs: host.clock.monotonicMs(), head: NOTHING };
-    onData(socket, (chunk) => this.receive(chunk));
+    onData(socket, (chunk) => {
+      host.totals.receivedBytes += chunk.length;
+      this.receive(chunk);
+    });
     socket.on('drain', () => this.resume());
     socket.on('error', () => this.onSocketClosed());
     socket.on('close', () => this.onSocketClosed());
@@ -359,6 +362,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
   private onSocketClosed(): void {
     const { phase } = this;
     if (phase.kind === 'attached') {
+      this.host.totals.dropped++;
       const wishes = this.held.takeFinalWrites();
       const mostBytes = FINAL_WRITES_FACTOR * this.host.limits.outstandingBytes;
       for (const frame of wishes) {
@@ -410,6 +414,7 @@ export class ZkServerConnection implements ClientLink, ReplyChannel, ConnectionV
       });
     if (!this.enterGate()) return this.refuse('abandoned_sessions');
     this.traffic.request(GREETING);
+    this.host.totals.connectRequests++;
     const handshake = new Handshake(request, this.socket, this.host, this);
     this.phase = { kind: 'arriving', sinceMs, handshake };
     handshake.decide();

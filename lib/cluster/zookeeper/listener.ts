@@ -16,10 +16,11 @@ import { CONNECTION_LIMITS, longestTimeoutMs, type ConnectionLimits } from './li
 import type { OutputBacklog } from './output-buffer.js';
 import { availability, type Availability } from './read-only.js';
 import { Reconfiguration } from './reconfig/reconfiguration.js';
+import { EnsembleStatistics, type DiskTimings } from './ensemble-statistics.js';
 import { RecentFlushes } from './recent-flushes.js';
 import { Refusals, remoteOf } from './refusals.js';
 import { toShed } from './shedding.js';
-import { Counters } from './traffic.js';
+import { Counters, TrafficTotals } from './traffic.js';
 import { answerWord, DEFAULT_WORDS, type Word, type WordSource } from './words/index.js';
 
 /** How many sockets are written before the listener yields to the event loop. This takes about 10 ms. */
@@ -61,6 +62,7 @@ export interface ZooKeeperListenerOptions {
   readonly release?: string;
   readonly dataDir?: string;
   readonly dataBytes?: () => number;
+  readonly timings?: DiskTimings;
   readonly superDigest?: string | null;
   readonly saslUsers?: SaslUsers;
   readonly superUsers?: readonly string[];
@@ -86,6 +88,8 @@ export class ZooKeeperListener {
   readonly ports: readonly ClientPort[];
   private readonly connections: Set<ZkServerConnection> = new Set();
   private readonly counters: Counters = new Counters();
+  private readonly totals: TrafficTotals = new TrafficTotals();
+  private readonly ensemble: EnsembleStatistics;
   private readonly backlog: OutputBacklog = { bytes: 0 };
   private readonly waitingLine: WaitingLine = new WaitingLine(() => this.options.replica.proposalQueueLoad);
   private readonly refusals: Refusals;
@@ -126,6 +130,7 @@ export class ZooKeeperListener {
     this.limits = { ...CONNECTION_LIMITS, ...options.limits };
     const { maxConnections = 0, maxConnectionsPerAddress = 0 } = options;
     this.refusals = new Refusals(clock, options.logger);
+    this.ensemble = new EnsembleStatistics(replica, clock, options.timings);
     this.admission = new ConnectionLimiter(
       { connections: maxConnections, perAddress: maxConnectionsPerAddress },
       this.refusals,
@@ -149,16 +154,23 @@ export class ZooKeeperListener {
   async start(): Promise<number> {
     const { replica, every } = this.options;
     const { hub } = this;
+    this.ensemble.leadershipChanged();
     this.stops.push(
       replica.listen({
-        changed: (event) => hub.applied(event),
-        reset: () => {
+        changed: (event) => {
+          hub.applied(event);
+          this.ensemble.applied(event);
+        },
+        loaded: ({ revision }) => this.ensemble.stateReplaced(revision),
+        reset: ({ revision }) => {
+          this.ensemble.stateReplaced(revision);
           hub.reset();
           this.flushes.reset();
         },
         stateFlushed: (index, digest, revision) => this.wrote(index, digest, revision),
         leadership: () => {
           hub.leaderChanged();
+          this.ensemble.leadershipChanged();
           for (const connection of this.connections) connection.reconsider();
         },
         halted: () => this.halt(),
@@ -208,6 +220,8 @@ export class ZooKeeperListener {
         perAddress: maxConnectionsPerAddress ?? 0,
       },
       flushes: this.flushes,
+      totals: this.totals,
+      ensemble: this.ensemble,
       words: new Set(options.words ?? DEFAULT_WORDS),
       ports: () => ({
         plain: this.ports.find(({ isTlsOnly }) => !isTlsOnly)?.port ?? null,
@@ -262,6 +276,7 @@ export class ZooKeeperListener {
       waitingLine: this.waitingLine,
       availability: () => this.availability(),
       counters: this.counters,
+      totals: this.totals,
       refusals: this.refusals,
       backlog: this.backlog,
       word: (word) => answerWord(word, this.source),

@@ -74,6 +74,14 @@ export class Counters {
   }
 }
 
+/** The listener's totals that `srst` does not reset, since Prometheus needs counters that only grow. */
+export class TrafficTotals {
+  receivedBytes = 0;
+  connectRequests = 0;
+  /** The number of connections that their clients closed or lost without ending the session. */
+  dropped = 0;
+}
+
 const LENGTH_BYTES = 4;
 const ZXID_AT = 8;
 const POW32 = 0x1_0000_0000;
@@ -142,10 +150,13 @@ export class ConnectionTraffic {
     let least = Infinity;
     let most = 0;
     let length = 0;
+    let xid = this.last?.xid ?? -1;
     for (let at = 0; at < bytes.length; at += LENGTH_BYTES + length) {
       length = bytes.readInt32BE(at);
       packets++;
-      if (bytes.readInt32BE(at + LENGTH_BYTES) === XID.notification) continue;
+      const its = bytes.readInt32BE(at + LENGTH_BYTES);
+      if (its === XID.notification) continue;
+      if (its >= 0) xid = its;
       replies++;
       newest = at;
       if (length < least) least = length;
@@ -155,10 +166,9 @@ export class ConnectionTraffic {
     this.listener.sent += packets;
     if (replies === 0) return;
     this.listener.sizes.record(bytes.readInt32BE(newest), least, most);
-    // The first reply is always the connect response, which has no header.
+    // The first reply is always the connect response, which has no header. Its protocol version reads as the xid 0.
     const greeting = this.answered === 0 && replies === 1;
     const tookMs = this.took(replies, nowMs);
-    const xid = greeting ? 0 : bytes.readInt32BE(newest + LENGTH_BYTES);
     const zxid = greeting ? 0 : readLong(bytes, newest + ZXID_AT);
     this.last = { xid, zxid, atMs: nowMs, tookMs };
   }
@@ -200,6 +210,7 @@ export class ConnectionTraffic {
 }
 
 export interface LastAnswer {
+  /** As in ZooKeeper, the xid of the last request that the client numbered itself, so not of a ping. -1 for none. */
   readonly xid: number;
   readonly zxid: number;
   /** The monotonic time at which the reply was sent. */

@@ -44,10 +44,15 @@ export interface ReplicaOptions {
   readonly random: Random;
   readonly logger: Logger;
   /**
-   * Metrics for the duration of each synced log write, of sampled commits on the leader, and of each run of applied
-   * entries.
+   * Metrics for the duration of each synced log write, of sampled commits on the leader, of each run of applied
+   * entries, and of each state flush.
    */
-  readonly timings?: { readonly sync: Timing; readonly commit: Timing; readonly apply: Timing };
+  readonly timings?: {
+    readonly sync: Timing;
+    readonly commit: Timing;
+    readonly apply: Timing;
+    readonly flush?: Timing;
+  };
   readonly limits: ReplicaLimits;
   readonly stateLimits: StateLimits;
   readonly heartbeatTicks: number;

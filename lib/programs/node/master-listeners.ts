@@ -9,6 +9,7 @@ import {
   schedulerHandlers,
 } from '../../interfaces/api/index.js';
 import { AcceptorProcess, ZooKeeperListener, type ClientPortOptions } from '../../cluster/zookeeper/index.js';
+import type { MasterTimings } from '../../platform/observe/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import { CoordinationService, ZnodeServices } from '../../cluster/coordination/index.js';
 import { release } from '../../interfaces/cli/index.js';
@@ -33,6 +34,7 @@ export interface ListenerSource extends ServiceSource {
   readonly secrets: Secrets;
   readonly disk: DataDirectory;
   readonly backupSource: BackupSource;
+  readonly timings: MasterTimings;
   readonly warnings: () => string[];
 }
 
@@ -107,6 +109,7 @@ export function makeZooKeeperListener(
     release: release(),
     dataDir,
     dataBytes: () => size.bytes(),
+    timings: source.timings,
     report: (sessions) =>
       replica.reportLiveness(encodeReport({ agents: [], frameworks: [], sessions: [...sessions] })),
   });

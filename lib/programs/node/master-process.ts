@@ -260,6 +260,7 @@ export class MasterProcess {
       ring: this.keys.ring,
       backups: repositoryBackups.service,
       backupSource: backups,
+      timings: this.timings,
       warnings: () => [
         ...rebuildWarnings(orchestrator),
         ...space.warnings(),

@@ -31,6 +31,8 @@ export class WatchTable {
   private readonly persistent: Feeds;
   private readonly recursive: Feeds;
   private notices = 0;
+  /** The number of events that connections have taken, by type. */
+  readonly delivered = { created: 0, deleted: 0, changed: 0, children: 0 };
 
   /**
    * `wake` is called when a connection that had no queued events gets one. It runs in the middle of a change, and must
@@ -99,7 +101,15 @@ export class WatchTable {
 
   /** Removes and returns the watcher's queued events, in order. */
   take(watcher: number): WatchNotification[] {
-    return this.unread.take(watcher);
+    const notices = this.unread.take(watcher);
+    const { delivered } = this;
+    for (const { event } of notices) {
+      if (event === 'data-changed') delivered.changed++;
+      else if (event === 'children-changed') delivered.children++;
+      else if (event === 'created') delivered.created++;
+      else delivered.deleted++;
+    }
+    return notices;
   }
 
   /**

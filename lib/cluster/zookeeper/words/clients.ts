@@ -21,7 +21,8 @@ export function clientLine(connection: ConnectionView, whole: boolean): string {
   const { received, sent } = traffic.counters;
   const counts = [`queued=${traffic.outstanding}`, `recved=${received}`, `sent=${sent}`];
   const more = whole && session !== null ? detailsOf(connection, session) : [];
-  return ` /${remote}[${reading ? 1 : 0}](${[...counts, ...more].join(',')})`;
+  // Java shows an IPv4 client of an IPv6 socket by its IPv4 address, and parsers expect that.
+  return ` /${remote.replace(/^::ffff:(?=\d+\.)/, '')}[${reading ? 1 : 0}](${[...counts, ...more].join(',')})`;
 }
 
 function detailsOf({ timeoutMs, openedAtMs, traffic }: ConnectionView, session: string): string[] {

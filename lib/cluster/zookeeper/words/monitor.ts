@@ -1,12 +1,41 @@
-import { openFiles, openFilesLimit } from '../../metrics/index.js';
+import { openFiles, openFilesLimit, type RecentHistogram } from '../../metrics/index.js';
 import { decimal, mode, roundedMs, version } from './format.js';
 import { outstanding } from './server.js';
 import type { WordSource } from './types.js';
 
 type Metric = readonly [name: string, value: string | number];
 
-/** Returns ZooKeeper's core metrics under ZooKeeper's names, without the prefix `zk_`. */
+/** Returns the metrics under the names that `mntr` and the AdminServer use, without the prefix `zk_`. */
 export function metrics(source: WordSource): readonly Metric[] {
+  return [
+    ...plainMetrics(source),
+    ...durations(source).flatMap(([name, { count, sumMs, minMs, maxMs }]): Metric[] => [
+      [`avg_${name}`, roundedMs(count === 0 ? 0 : sumMs / count)],
+      [`min_${name}`, Math.round(minMs)],
+      [`max_${name}`, Math.round(maxMs)],
+      [`cnt_${name}`, count],
+      [`sum_${name}`, Math.round(sumMs)],
+    ]),
+    ...sums(source).map(([name, sum]): Metric => [`sum_${name}`, sum]),
+  ];
+}
+
+/** Returns ZooKeeper's summaries of durations. `mntr` and Prometheus name their parts differently. */
+export function durations({ ensemble }: WordSource): readonly (readonly [name: string, RecentHistogram])[] {
+  return [
+    ['election_time', ensemble.elections],
+    ['fsynctime', ensemble.disk.sync],
+    ['snapshottime', ensemble.disk.flush],
+  ];
+}
+
+/** Returns ZooKeeper's summaries of which Tepui has only the sum. */
+export function sums({ hub }: WordSource): readonly (readonly [name: string, sum: number])[] {
+  return Object.entries(hub.watches.delivered).map(([type, sum]) => [`node_${type}_watch_count`, sum]);
+}
+
+/** Returns ZooKeeper's gauges and counters, which have the same names in `mntr` and in Prometheus. */
+export function plainMetrics(source: WordSource): readonly Metric[] {
   const { counters, hub, replica, clock, startedAtMs } = source;
   const { stateMachine } = replica;
   const { latency } = counters;
@@ -37,12 +66,30 @@ export function metrics(source: WordSource): readonly Metric[] {
     ['connection_rejected', source.refusals.total],
     ...ofEnsemble(source),
     ...ofLeader(source),
+    ...eventCounts(source),
+  ];
+}
+
+function eventCounts({ totals, ensemble, refusals, replica }: WordSource): Metric[] {
+  const { leading, following } = ensemble.committed();
+  return [
+    ['bytes_received_count', totals.receivedBytes],
+    ['connection_request_count', totals.connectRequests],
+    ['connection_drop_count', totals.dropped],
+    ['sessionless_connections_expired', refusals.byCause.get('handshake_timeout') ?? 0],
+    ['ensemble_auth_fail', refusals.byCause.get('wrong_ensemble') ?? 0],
+    ['stale_sessions_expired', ensemble.expiredSessions],
+    ['looking_count', ensemble.looking],
+    ['commit_count', leading],
+    ['learner_commit_received_count', following],
+    // The masters refuse writes after the first mismatch, so there is never a second one.
+    ['digest_mismatches_count', Number(replica.stateMachine.alarm !== null)],
   ];
 }
 
 export function mntr(source: WordSource): string {
   return metrics(source)
-    .map(([name, value]) => `zk_${name}\t${name === 'avg_latency' ? decimal(Number(value)) : value}\n`)
+    .map(([name, value]) => `zk_${name}\t${name.startsWith('avg_') ? decimal(Number(value)) : value}\n`)
     .join('');
 }
 
@@ -77,5 +124,6 @@ function ofLeader(source: WordSource): Metric[] {
     ['learners', connected.length],
     ['synced_followers', synced.filter((id) => group?.voters.includes(id)).length],
     ['synced_observers', synced.filter((id) => group?.learners.includes(id)).length],
+    ['leader_uptime', Math.round(source.ensemble.leaderUptimeMs)],
   ];
 }

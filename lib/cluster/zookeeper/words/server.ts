@@ -3,11 +3,11 @@ import { decimal, mode, version } from './format.js';
 import type { WordSource } from './types.js';
 
 export function srvr(source: WordSource): string {
-  return `Zookeeper version: ${version(source)}\n${state(source)}`;
+  return `${versionLine(source)}\n${state(source)}`;
 }
 
 export function* stat(source: WordSource): Generator<string, void> {
-  yield `Zookeeper version: ${version(source)}\nClients:\n`;
+  yield `${versionLine(source)}\nClients:\n`;
   for (const connection of source.connections()) yield `${clientLine(connection, false)}\n`;
   yield `\n${state(source)}`;
 }
@@ -25,6 +25,11 @@ export function isro(source: WordSource): string {
   const now = mode(source);
   if (now === null) return 'null';
   return now === 'read-only' ? 'ro' : 'rw';
+}
+
+/** go-zookeeper's FLWSrvr refuses the whole answer if the version has a `+`, as a release has before its commit. */
+function versionLine(source: WordSource): string {
+  return `Zookeeper version: ${version(source).replace('+', '-')}`;
 }
 
 function state(source: WordSource): string {

@@ -1,9 +1,10 @@
 import type { Clock, NodeId, SessionId } from '../../../base/primitives/index.js';
 import type { SessionHub } from '../../coordination/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
+import type { EnsembleStatistics } from '../ensemble-statistics.js';
 import type { RecentFlushes } from '../recent-flushes.js';
 import type { Refusals } from '../refusals.js';
-import type { Counters, ConnectionTraffic } from '../traffic.js';
+import type { Counters, ConnectionTraffic, TrafficTotals } from '../traffic.js';
 import type { Word } from './names.js';
 
 /** The facts about a connection that four-letter words show. */
@@ -38,6 +39,8 @@ export interface WordSource {
   readonly node: () => NodeId;
   readonly clock: Clock;
   readonly counters: Counters;
+  readonly totals: TrafficTotals;
+  readonly ensemble: EnsembleStatistics;
   readonly connections: () => readonly ConnectionView[];
   readonly refusals: Pick<Refusals, 'total' | 'byCause'>;
   /** Returns whether this member is in read-only mode, in which it serves only clients that accept that mode. */

@@ -280,6 +280,7 @@ export class ReplicaState {
       limits,
       clock,
       timers,
+      timing: options.timings?.flush,
       stateMachine: () => (this.applier.ready ? this.currentStateMachine : null),
       applied: () => ({ index: this.applier.appliedIndex, term: this.applier.appliedTerm }),
       appliedBytes: () => this.applier.appliedBytes,

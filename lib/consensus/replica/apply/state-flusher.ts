@@ -1,4 +1,4 @@
-import { assert, type Clock, type Timers } from '../../../base/primitives/index.js';
+import { assert, type Clock, type Timers, type Timing } from '../../../base/primitives/index.js';
 import type { Configuration } from '../../raft/index.js';
 import type { StateFlush, StateMachine } from '../../state/index.js';
 import type { FlushMeta, StateStore } from '../../storage/index.js';
@@ -27,6 +27,8 @@ export interface StateFlusherHost {
   readonly limits: ReplicaLimits;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** Receives the time from the start of each flush's encoding until the flush is durable. */
+  readonly timing?: Timing | undefined;
   readonly stateMachine: () => StateMachine | null;
   /** Returns the index and term of the last applied entry. */
   readonly applied: () => { readonly index: number; readonly term: number };
@@ -69,6 +71,7 @@ export class StateFlusher {
   private lastMs: number;
   private afterFlush: (() => void) | null = null;
   private stopped = false;
+  private begunMs = 0;
   /** The record bytes that have changed since the last flush was frozen, as of the last `poll`. */
   private changedBytes = 0;
   /** The values of `appliedBytes` when the last flush was frozen (`frozenAt`) and at the last poll (`polledAt`). */
@@ -179,6 +182,7 @@ export class StateFlusher {
   }
 
   private begin(stateMachine: StateMachine): void {
+    this.begunMs = this.host.clock.monotonicMs();
     this.state = { kind: 'encoding', frozen: this.freeze(stateMachine) };
     this.slice();
   }
@@ -233,7 +237,10 @@ export class StateFlusher {
   private finish(meta: FlushMeta): void {
     if (this.stopped) return;
     assert(this.state.kind === 'writing', `a state flush was written while ${this.state.kind}`);
+    const nowMs = this.host.clock.monotonicMs();
+    this.host.timing?.observe(nowMs - this.begunMs);
     if (this.state.next !== null) {
+      this.begunMs = nowMs;
       this.state = { kind: 'encoding', frozen: this.state.next };
       this.host.written(meta);
       return this.slice();

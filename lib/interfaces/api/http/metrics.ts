@@ -1,6 +1,6 @@
 import { processFamilies, type MetricFamily } from '../../../cluster/metrics/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
-import { metrics, type WordSource } from '../../../cluster/zookeeper/words/index.js';
+import { durations, plainMetrics, sums, type WordSource } from '../../../cluster/zookeeper/words/index.js';
 
 /**
  * The metrics of the process, of Raft and of the ZooKeeper port. Those of the port have the names that
@@ -19,7 +19,7 @@ export function basicFamilies(replica: Replica, zookeeper: WordSource | null): M
 function ofClients(source: WordSource): MetricFamily[] {
   const samples: MetricFamily[] = [];
   const labels: Record<string, string> = {};
-  for (const [name, value] of metrics(source)) {
+  for (const [name, value] of plainMetrics(source)) {
     if (typeof value === 'string') labels[name] = value;
     else {
       // Prometheus reserves the suffix `_count` for histograms, unless a metric has no type.
@@ -27,6 +27,18 @@ function ofClients(source: WordSource): MetricFamily[] {
       samples.push({ ...gauge(name, `zk_${name} of the four-letter word mntr`, value), type });
     }
   }
+  for (const [name, times] of durations(source))
+    samples.push({
+      name,
+      help: `ZooKeeper's ${name}, in milliseconds`,
+      type: 'summary',
+      samples: [[{}, times]],
+    });
+  for (const [name, sum] of sums(source))
+    samples.push({
+      ...gauge(`${name}_sum`, `zk_sum_${name} of the four-letter word mntr`, sum),
+      type: 'untyped',
+    });
   const help = 'Always 1; its labels are the text values of the four-letter word mntr';
   samples.push({ name: 'tepui_zookeeper_info', help, type: 'gauge', samples: [[labels, 1]] });
   samples.push({

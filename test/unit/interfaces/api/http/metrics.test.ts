@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ListenerWorld } from '../../../cluster/zookeeper/listener-world.js';
 import { HttpWorld } from './http-world.js';
 
-const SAMPLE = /^([a-z_]+)(?:\{.*\})? (-?[\d.e+-]+)$/;
+const SAMPLE = /^([a-z_]+)(?:\{.*\})? (-?[\d.e+-]+|NaN)$/;
 
 describe('metrics for Prometheus', () => {
   let world: ListenerWorld;
@@ -39,8 +39,12 @@ describe('metrics for Prometheus', () => {
       const [help, type, ...samples] = family.split('\n');
       const [, name] = /^# HELP (\S+) ./.exec(help!) ?? [];
       assert.ok(name !== undefined && samples.length > 0, family);
-      assert.match(type!, new RegExp(`^# TYPE ${name} (gauge|counter|untyped)$`));
-      for (const sample of samples) assert.equal(SAMPLE.exec(sample)?.[1], name);
+      assert.match(type!, new RegExp(`^# TYPE ${name} (gauge|counter|summary|untyped)$`));
+      const parts = type!.endsWith(' summary') ? ['', '_count', '_sum'] : samples.map(() => '');
+      assert.deepEqual(
+        samples.map((sample) => SAMPLE.exec(sample)?.[1]),
+        parts.map((part) => name + part),
+      );
       assert.equal(new Set(samples.map((sample) => sample.replace(/ \S+$/, ''))).size, samples.length);
       names.add(name);
     }
@@ -63,7 +67,13 @@ describe('metrics for Prometheus', () => {
     const mntr = (await world.word('mntr'))
       .split('\n')
       .flatMap((line) => /^zk_(\w+)\t[\d.-]+$/.exec(line)?.[1] ?? []);
-    for (const name of mntr) assert.ok(all.has(name), name);
+    for (const name of mntr) {
+      const ofProvider = name
+        .replace(/^(?:avg|min|max)_(\w+time)$/, '$1')
+        .replace(/^cnt_(.*)/, '$1_count')
+        .replace(/^sum_(.*)/, '$1_sum');
+      assert.ok(all.has(ofProvider), name);
+    }
   });
 
   it('hold our own: of consensus, the state and the process', async () => {
