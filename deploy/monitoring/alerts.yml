@@ -166,13 +166,6 @@ groups:
         annotations:
           summary: A scheduled job missed its last run
           description: Run tepui doctor.
-      - alert: TepuiVolumeNearlyFull
-        expr: max by (cluster, volume) (tepui_volume_used_bytes / tepui_volume_size_bytes) >= 0.8
-        for: 1m
-        labels: { severity: warning }
-        annotations:
-          summary: The volume {{ $labels.volume }} is at least 80% full
-          description: Run tepui volumes resize {{ $labels.volume }} --size SIZE.
       - alert: TepuiVolumeCopyBehind
         expr: min by (cluster, state) (tepui_volume_copies_by_state{state=~"lagging|unreachable|missing"}) > 0
         for: 10m
@@ -180,6 +173,13 @@ groups:
         annotations:
           summary: A volume lacks a current copy
           description: Run tepui doctor.
+      - alert: TepuiVolumeNearlyFull
+        expr: max by (cluster, volume) (tepui_volume_used_bytes / tepui_volume_size_bytes) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The volume {{ $labels.volume }} is at least 80% full
+          description: Run tepui volumes resize {{ $labels.volume }} --size SIZE.
       - alert: TepuiReceiverFailing
         expr: min by (cluster) (tepui_receivers_failing) > 0
         for: 1m
