@@ -113,7 +113,8 @@ describe("ZooKeeper's monitoring tools", () => {
       text(connect(Number(address.split(':')[1]), '127.0.0.1').end('mntr'));
     const scrape = async (address: string): Promise<string> =>
       (await fetch(`http://${address}/metrics`)).text();
-    const names = (lines: string): string[] => lines.match(/^(?!tepui_|process_|nodejs_)\w\S*/gm) ?? [];
+    // The Java library ends each list of labels with a comma.
+    const names = (lines: string): string[] => lines.replaceAll(',}', '}').match(/^(?!tepui_|process_|nodejs_)\w\S*/gm) ?? [];
     const onlyInFirst = (ours: string, theirs: string): string[] =>
       names(ours).filter((name) => !names(theirs).includes(name));
     try {
