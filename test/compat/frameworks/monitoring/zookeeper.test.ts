@@ -114,7 +114,8 @@ describe("ZooKeeper's monitoring tools", () => {
     const scrape = async (address: string): Promise<string> =>
       (await fetch(`http://${address}/metrics`)).text();
     // The Java library ends each list of labels with a comma.
-    const names = (lines: string): string[] => lines.replaceAll(',}', '}').match(/^(?!tepui_|process_|nodejs_)\w\S*/gm) ?? [];
+    const names = (lines: string): string[] =>
+      lines.replaceAll(',}', '}').match(/^(?!tepui_|process_|nodejs_)\w\S*/gm) ?? [];
     const onlyInFirst = (ours: string, theirs: string): string[] =>
       names(ours).filter((name) => !names(theirs).includes(name));
     try {
