@@ -166,6 +166,9 @@ describe('export zookeeper', () => {
     const harness = new Harness();
     await main(['export', 'zookeeper', file('taken'), '--out', file('data')], harness.io, ALL_COMMANDS);
     assert.match(harness.err, /taken is a directory: give a file/);
-    assert.deepEqual(readdirSync(directory.path, { recursive: true, encoding: 'utf8' }).sort(), ['taken', 'tepui.snap']);
+    assert.deepEqual(readdirSync(directory.path, { recursive: true, encoding: 'utf8' }).sort(), [
+      'taken',
+      'tepui.snap',
+    ]);
   });
 });
