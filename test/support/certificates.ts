@@ -91,11 +91,12 @@ function pem(key: KeyObject): Buffer {
   return Buffer.from(key.export({ type: 'pkcs8', format: 'pem' }));
 }
 
-/** A fresh authority of that name. */
-export function authority(name: string): Identity {
+/** A fresh authority of that name. With `parent`, it is an intermediate one. */
+export function authority(name: string, parent?: { readonly name: string; readonly key: Buffer }): Identity {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const basic = extension('551d13', true, sequence(yes));
-  return { cert: issue(name, name, publicKey, privateKey, [basic]), key: pem(privateKey) };
+  const issuerKey = parent === undefined ? privateKey : createPrivateKey(parent.key);
+  return { cert: issue(name, parent?.name ?? name, publicKey, issuerKey, [basic]), key: pem(privateKey) };
 }
 
 /** A certificate of `by` (made by `authority(byName)`) for a process that answers at `addresses`. */

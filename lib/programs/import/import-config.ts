@@ -1,28 +1,35 @@
-import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { TepuiError } from '../../base/primitives/index.js';
 import { printable, type CliIo } from '../../interfaces/cli/index.js';
 import { readText } from '../../base/documents/index.js';
 import { loadConfig, surroundingsOf, masterSchema } from '../node/config/index.js';
+import { serverFlags, systemProperties } from './java-flags.js';
 import { parseProperties } from './properties.js';
-import { translateZooConfig, type TranslatedConfig } from './zoo-config.js';
+import { translateZooConfig, type Translation } from './zoo-config.js';
+import { locate } from './zoo-keys.js';
 
 export interface ImportConfigFlags {
   readonly out?: string;
   readonly serverId?: number;
   readonly dataDir: string;
+  readonly jaas?: string;
+  readonly jvmFlags?: string;
   readonly json?: boolean;
 }
 
 /** Stands for the files that the operator adds, while the translation is checked. */
 const LATER_TLS = { cert: 'cert.pem', key: 'key.pem', ca: 'ca.pem' };
 /** ZooKeeper's start scripts read these from the directory of zoo.cfg. Debian's is `environment`. */
-const START_SCRIPTS = ['java.env', 'zookeeper-env.sh', 'environment'];
+const START_SCRIPTS = ['environment', 'zookeeper-env.sh', 'java.env'];
+/** The system properties that are taken like keys of zoo.cfg. ZooKeeper turns those keys into the same properties. */
+const CARRIED_PROPERTY =
+  /^(?:zookeeper\.((?:ssl|kerberos|enforce\.auth|(?:X509|SASL|Digest)AuthenticationProvider)\..+|superUser(?:\..*)?|client\.portUnification|serverCnxnFactory|security\.auth_to_local|sasl\.serverconfig|sessionRequireClientSASLAuth|4lw\.commands\.whitelist|ensembleAuthName)|(jute\.maxbuffer))$/;
 
 /** `tepui config import`. Throws CONFIG or USAGE. */
 export function importConfig(file: string, flags: ImportConfigFlags, io: CliIo): void {
-  const translated = translate(file, flags);
+  const { files, ...translated } = translate(file, flags, io);
   const { config, dropped, notes } = translated;
   const yaml = stringify(config);
   const content: unknown = JSON.parse(JSON.stringify({ ...config, tls: LATER_TLS }));
@@ -32,43 +39,56 @@ export function importConfig(file: string, flags: ImportConfigFlags, io: CliIo):
     {},
     surroundingsOf(io),
   );
-  if (flags.out !== undefined) save(flags.out, yaml);
+  if (flags.out !== undefined) saveAll([[flags.out, yaml], ...files]);
   if (flags.json === true) return io.out(`${JSON.stringify(translated)}\n`);
   if (flags.out === undefined) io.out(yaml);
   for (const { key, why } of dropped) io.err(`dropped ${printable(key)}: ${why}\n`);
   for (const { key, why } of notes) io.err(`note on ${printable(key)}: ${why}\n`);
 }
 
-function translate(file: string, { serverId, dataDir }: ImportConfigFlags): TranslatedConfig {
+function translate(file: string, flags: ImportConfigFlags, { env }: CliIo): Translation {
+  const configDir = path.resolve(path.dirname(file));
   const entries = parseProperties(textOf(file));
   const dynamic = entries.get('dynamicConfigFile');
   if (dynamic !== undefined) {
-    // The file may have been copied from its host.
-    const found = existsSync(dynamic) ? dynamic : path.join(path.dirname(file), path.basename(dynamic));
+    const found = locate(dynamic, configDir);
     for (const [key, value] of parseProperties(textOf(found))) if (key !== 'version') entries.set(key, value);
     entries.delete('dynamicConfigFile');
   }
   if (![...entries.keys()].some((key) => /^(clientPort|secureClientPort|server\..+)$/.test(key)))
     throw new TepuiError('CONFIG', `${file} is not a zoo.cfg: it has neither clientPort nor server.N`);
-  for (const [key, value] of javaProperties(path.dirname(file))) entries.set(key, value);
+  const scripts = START_SCRIPTS.map((name) => path.join(configDir, name))
+    .filter((script) => statSync(script, { throwIfNoEntry: false })?.isFile())
+    .map(textOf);
+  const properties = systemProperties(flags.jvmFlags ?? serverFlags(scripts, configDir));
+  addProperties(entries, properties, scripts);
+  const outDir = flags.out === undefined ? null : path.resolve(path.dirname(flags.out));
+  const surroundings = { configDir, outDir, properties, jaas: flags.jaas, env };
   try {
-    return translateZooConfig(entries, serverId ?? myId(entries.get('dataDir')), dataDir);
+    return translateZooConfig(entries, flags.serverId ?? myId(entries.get('dataDir')), flags.dataDir, surroundings);
   } catch (cause) {
     if (!(cause instanceof TepuiError)) throw cause;
     throw new TepuiError('CONFIG', `${file}: ${cause.message}`, { cause });
   }
 }
 
-/** The flags `-Dzookeeper.KEY=VALUE` in the start scripts. */
-function javaProperties(directory: string): [string, string][] {
-  return START_SCRIPTS.map((name) => path.join(directory, name))
-    .filter((script) => statSync(script, { throwIfNoEntry: false })?.isFile())
-    .flatMap((script) => [
-      ...textOf(script)
-        .replaceAll(/^\s*#.*/gm, '')
-        .matchAll(/-D(zookeeper\.[\w.-]+)=["']?([^\s"']*)/g),
-    ])
-    .map(([, key, value]) => [key!, value!]);
+/**
+ * Adds the server's system properties to the keys of zoo.cfg, which take precedence. Any other `-Dzookeeper.KEY` of the
+ * scripts keeps its prefix. It can then add a protection, but admits nobody.
+ */
+function addProperties(
+  entries: Map<string, string>,
+  properties: ReadonlyMap<string, string>,
+  scripts: readonly string[],
+): void {
+  for (const script of scripts)
+    for (const [, key, value] of script.replaceAll(/^\s*#.*/gm, '').matchAll(/-D(zookeeper\.[\w.-]+)=["']?([^\s"']*)/g))
+      if (properties.get(key!) !== value) entries.set(key!, value!);
+  for (const [name, value] of properties) {
+    const [, short, key = short] = CARRIED_PROPERTY.exec(name) ?? [];
+    if (key !== undefined && !entries.has(key)) entries.set(key, value);
+    else if (name.startsWith('zookeeper.')) entries.set(name, value);
+  }
 }
 
 function myId(dataDir: string | undefined): number | null {
@@ -81,10 +101,22 @@ function textOf(file: string): string {
   return readText(file, { code: 'CONFIG', noun: 'configuration' });
 }
 
-/** Only its owner may read it, since it may hold `superDigest`. */
-function save(file: string, yaml: string): void {
+/** Writes all files or none. */
+function saveAll(files: readonly (readonly [file: string, text: string])[]): void {
+  for (const [i, [file, text]] of files.entries()) {
+    try {
+      save(file, text);
+    } catch (error) {
+      for (const [written] of files.slice(0, i)) rmSync(written);
+      throw error;
+    }
+  }
+}
+
+/** Only its owner may read it, since it may hold passwords or a key. */
+function save(file: string, text: string): void {
   try {
-    writeFileSync(file, yaml, { flag: 'wx', mode: 0o600 });
+    writeFileSync(file, text, { flag: 'wx', mode: 0o600 });
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     throw new TepuiError(

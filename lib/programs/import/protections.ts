@@ -1,11 +1,17 @@
 // What protected a ZooKeeper server, by its keys and their defaults.
 import { TepuiError } from '../../base/primitives/index.js';
+import { LOGIN_SCHEMES } from '../node/config/index.js';
+
+export type ClientAuth = 'need' | 'want' | 'none';
 
 export interface Protections {
-  /** Clients or servers had to use TLS, or to log in. */
-  readonly needsTls: boolean;
-  readonly needsCertificate: boolean;
+  /** Servers had to use TLS, or to log in. */
+  readonly protectsPeers: boolean;
+  /** Whether TLS clients had to present a certificate, or were asked for one. */
+  readonly clientAuth: ClientAuth;
   readonly needsLogin: boolean;
+  /** The schemes of which a client needed one. */
+  readonly loginSchemes: readonly string[] | undefined;
   /** The AdminServer was off, or had a protection of its own. */
   readonly closesHttp: boolean;
   /** Logins of the scheme `digest` worked as they do in Tepui. */
@@ -78,11 +84,10 @@ const RULES: readonly Rule[] = [
 ];
 
 const CLIENT_CERTIFICATES =
-  'The ZooKeeper port requires a certificate, but without `auth` any user of this host can read and write all znodes through the gRPC and HTTP ports. Set `auth`, and give each client a policy as `cert:CN`. ' +
-  "Give the clients' CA as `zookeeper.clientCa`, since a certificate of `tls.ca` also opens the peer port.";
+  'The ZooKeeper port requires a certificate, but without `auth` any user of this host can read and write all znodes through the gRPC and HTTP ports. Set `auth`, and give each client a policy as `cert:CN`.';
 
 /** Throws CONFIG. */
-export function findProtections(entries: ReadonlyMap<string, string>, hasSecurePort: boolean): Protections {
+export function findProtections(entries: ReadonlyMap<string, string>, { servesTls, servesPlain }: { readonly servesTls: boolean; readonly servesPlain: boolean }): Protections {
   const holds = (key: string, applies: Applies): boolean =>
     [entries.get(key), entries.get(PROPERTY_PREFIX + key)].some(
       (value) => value !== undefined && applies(value),
@@ -99,28 +104,32 @@ export function findProtections(entries: ReadonlyMap<string, string>, hasSecureP
     .flatMap((key) => /^(?:zookeeper\.)?(authProvider\..+)$/.exec(key)?.[1] ?? [])
     .map((key): Rule => [key, (value) => !BUILT_IN_PROVIDER.test(value), NO_PROVIDERS]);
   const rules = [
-    ...(hasSecurePort || isOn('client.portUnification') ? tlsRules('ssl.') : []),
+    ...(servesTls || isOn('client.portUnification') ? tlsRules('ssl.') : []),
     ...(isOn('sslQuorum') ? tlsRules('ssl.quorum.') : []),
     ...providerRules,
     ...RULES,
   ];
-  const needsCertificate =
-    hasSecurePort &&
-    (isNeed(entries.get('ssl.clientAuth') ?? '') ||
-      holds('ssl.clientAuth', (value) => /^need$/i.test(value)));
-  const needsLogin =
-    isOn('sessionRequireClientSASLAuth') ||
-    isOn('enforce.auth.enabled') ||
-    holds('requireClientAuthScheme', isSet);
+  const clientAuth =
+    !servesTls || holds('ssl.clientAuth', (value) => /^need$/i.test(value))
+      ? 'need'
+      : clientAuthOf(entries.get('ssl.clientAuth') ?? '');
+  const schemes = entries.get('enforce.auth.schemes') ?? entries.get(`${PROPERTY_PREFIX}enforce.auth.schemes`);
+  const loginSchemes = isOn('sessionRequireClientSASLAuth')
+    ? ['sasl']
+    : isOn('enforce.auth.enabled')
+      ? knownSchemes(schemes ?? '')
+      : undefined;
+  const needsLogin = loginSchemes !== undefined || holds('requireClientAuthScheme', isSet);
   return {
-    needsTls: hasSecurePort || needsLogin || isOn('sslQuorum') || isOn('quorum.auth.enableSasl'),
-    needsCertificate,
+    protectsPeers: isOn('sslQuorum') || isOn('quorum.auth.enableSasl'),
+    clientAuth,
     needsLogin,
+    loginSchemes,
     closesHttp:
       holds('admin.enableServer', isFalse) || isOn('admin.needClientAuth') || isOn('admin.forceHttps'),
     hasPlainDigest: !DIGEST_RULES.some(([key, applies]) => holds(key, applies)),
     unresolved: {
-      ...(needsCertificate && { 'ssl.clientAuth': CLIENT_CERTIFICATES }),
+      ...(servesTls && !servesPlain && clientAuth === 'need' && !needsLogin && { 'ssl.clientAuth': CLIENT_CERTIFICATES }),
       ...Object.fromEntries(
         rules.filter(([key, applies]) => holds(key, applies)).map(([key, , advice]) => [key, advice]),
       ),
@@ -128,9 +137,16 @@ export function findProtections(entries: ReadonlyMap<string, string>, hasSecureP
   };
 }
 
+/** An empty list would admit everybody, so a list of custom schemes becomes `sasl`. */
+function knownSchemes(list: string): string[] {
+  const given = list.split(',').map((scheme) => scheme.trim());
+  const known = LOGIN_SCHEMES.filter((scheme) => given.includes(scheme));
+  return known.length > 0 ? known : ['sasl'];
+}
+
 /** `need` is the default. */
-function isNeed(clientAuth: string): boolean {
-  if (/^(need|want|none|)$/i.test(clientAuth)) return /^(need)?$/i.test(clientAuth);
+function clientAuthOf(clientAuth: string): ClientAuth {
+  if (/^(need|want|none|)$/i.test(clientAuth)) return (clientAuth.toLowerCase() || 'need') as ClientAuth;
   throw new TepuiError(
     'CONFIG',
     `ssl.clientAuth must be need, want or none, not ${JSON.stringify(clientAuth)}`,

@@ -5,13 +5,11 @@ import {
   LARGEST_REQUEST_BYTES,
   LONGEST_OWN_TIMEOUT_MS,
 } from '../../consensus/state/index.js';
+import { translateClientTls, type ClientTls } from './client-tls.js';
+import { translateLogins } from './logins.js';
 import { whyDropped } from './dropped-keys.js';
 import { findProtections, type Protections } from './protections.js';
-
-export interface ZooConfigRemark {
-  readonly key: string;
-  readonly why: string;
-}
+import { ZooKeys, type ZooConfigRemark, type ZooSurroundings } from './zoo-keys.js';
 
 /** JSON of `config import`; fields may be added. */
 export interface TranslatedConfig {
@@ -19,6 +17,11 @@ export interface TranslatedConfig {
   readonly dropped: readonly ZooConfigRemark[];
   /** Values that were changed, and what is left to do. */
   readonly notes: readonly ZooConfigRemark[];
+}
+
+export interface Translation extends TranslatedConfig {
+  /** The PEM files that the configuration names, by path. They have yet to be written. */
+  readonly files: ClientTls['files'];
 }
 
 interface Server {
@@ -35,7 +38,12 @@ interface Server {
 interface ClientListener {
   readonly host: string;
   readonly port: number;
-  readonly isSecure: boolean;
+}
+
+/** A server's `clientPort` and `secureClientPort`. */
+interface ClientListeners {
+  readonly plain: ClientListener | null;
+  readonly secure: ClientListener | null;
 }
 
 const HOST = String.raw`\[[^\]]+\]|[^:;|\s]+`;
@@ -46,89 +54,54 @@ const SERVER = new RegExp(
 );
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 const EVERY_HOST = /^(0\.0\.0\.0|\[::\])$/;
+const LOGIN_KEYS = ['sessionRequireClientSASLAuth', 'enforce.auth.enabled', 'enforce.auth.schemes'];
 const DEFAULT_TICK_MS = 3_000;
 /** Four times the default of `timing.electionMs`. */
 const LEAST_TIMEOUT_MS = 1_600;
-
-/** The keys of a zoo.cfg. Those that nobody takes are the dropped ones. */
-class Keys {
-  readonly left: Map<string, string>;
-  readonly notes: ZooConfigRemark[] = [];
-
-  constructor(entries: ReadonlyMap<string, string>) {
-    this.left = new Map(entries);
-  }
-
-  text(key: string): string | undefined {
-    const value = this.left.get(key);
-    this.left.delete(key);
-    return value;
-  }
-
-  flag(key: string): boolean | undefined {
-    const value = this.text(key);
-    return value === undefined ? undefined : value.toLowerCase() === 'true';
-  }
-
-  list(key: string): string[] | undefined {
-    return this.text(key)
-      ?.split(',')
-      .map((item) => item.trim())
-      .filter((item) => item !== '');
-  }
-
-  /** -1 stands for the default. */
-  number(key: string): number | undefined {
-    const value = this.text(key);
-    if (value === undefined || value === '-1') return undefined;
-    if (/^(\d+|0x[\da-f]+)$/i.test(value)) return Number(value);
-    throw new TepuiError('CONFIG', `${key} must be a whole number, not ${JSON.stringify(value)}`);
-  }
-
-  within(
-    key: string,
-    least: number,
-    most: number,
-    value: number | undefined = this.number(key),
-  ): number | undefined {
-    if (value === undefined) return undefined;
-    const kept = Math.min(most, Math.max(least, value));
-    if (kept !== value)
-      this.notes.push({ key, why: `${value} became ${kept}, the nearest value that Tepui allows` });
-    return kept;
-  }
-}
 
 /** `ownId` is the server's `myid`, if it is known. Throws CONFIG. */
 export function translateZooConfig(
   entries: ReadonlyMap<string, string>,
   ownId: number | null,
   dataDir: string,
-): TranslatedConfig {
-  const keys = new Keys(entries);
+  surroundings: ZooSurroundings,
+): Translation {
+  const keys = new ZooKeys(entries);
   const servers = [...entries.keys()]
     .filter((key) => key.startsWith('server.'))
     .map((key) => serverOf(key, keys.text(key)!));
   const own = ownServer(servers, ownId);
-  const client = clientListener(keys, own);
-  const protections = findProtections(entries, client.isSecure);
+  const clients = clientListeners(keys, own);
+  const portUnification = unifiesPort(keys, clients);
+  const servesTls = clients.secure !== null || portUnification;
+  const protections = findProtections(entries, { servesTls, servesPlain: clients.plain !== null });
+  Object.assign(keys.unresolved, protections.unresolved);
   const voters = servers.filter(({ votes }) => votes);
-  const { exposed, ...network } = addresses(keys, own, voters, client);
-  const { auth, insecure, http, ...guards } = securitySettings(keys, protections, client, exposed);
-  const config = {
-    id: `m${own?.id ?? 1}`,
-    dataDir,
-    ...network,
-    listen: { ...network.listen, http },
-    insecure,
-    auth,
-    zookeeper: { ...clientSettings(keys, protections), ...guards },
+  // `listen.zookeeper` changes to TLS when the operator sets `tls`, so it suits only a server that had no protection.
+  const isProtected = servesTls || protections.needsLogin || protections.protectsPeers;
+  const { exposed, ...network } = addresses(keys, own, voters, listenersOf(keys, clients, isProtected));
+  const { auth, insecure, http } = securitySettings(keys, protections, clients, exposed);
+  const tls = servesTls ? translateClientTls(keys, protections.clientAuth, surroundings) : null;
+  const zookeeper = {
+    ...clientSettings(keys, protections),
+    listClientAddresses: listedClientAddresses(entries, servers),
+    portUnification: portUnification || undefined,
+    ...tls?.settings,
+    ...translateLogins(keys, tls?.settings.clientCa !== undefined, surroundings),
+    requireLogin: protections.loginSchemes,
+    unresolved: Object.keys(keys.unresolved).length > 0 ? keys.unresolved : undefined,
   };
+  for (const [key, advice] of Object.entries(keys.unresolved)) {
+    const why = `the master does not start until you remove this entry of \`zookeeper.unresolved\`. ${advice}`;
+    keys.notes.push({ key, why });
+  }
+  const listen = { ...network.listen, http };
+  const config = { id: `m${own?.id ?? 1}`, dataDir, ...network, listen, insecure, auth, zookeeper };
   const observers = servers
     .filter(({ votes }) => !votes)
     .map(({ id }) => ({ key: `server.${id}`, why: `an observer: ${whyDropped('peerType')}` }));
   const dropped = [...keys.left.keys()].map((key) => ({ key, why: whyDropped(key) }));
-  return { config, dropped: [...observers, ...dropped], notes: keys.notes };
+  return { config, dropped: [...observers, ...dropped], notes: keys.notes, files: tls?.files ?? new Map() };
 }
 
 function serverOf(key: string, value: string): Server {
@@ -163,80 +136,97 @@ function ownServer(servers: readonly Server[], ownId: number | null): Server | n
   throw new TepuiError('CONFIG', `${why}: give --server-id, one of ${voters}`);
 }
 
-/** A master has one port for clients. Of two, it takes the secure one. */
-function clientListener(keys: Keys, own: Server | null): ClientListener {
-  const listener = (
-    key: string,
-    isSecure: boolean,
-    ownHost?: string,
-    ownPort?: number,
-  ): ClientListener | null => {
+function clientListeners(keys: ZooKeys, own: Server | null): ClientListeners {
+  const listener = (key: string, ownHost?: string, ownPort?: number): ClientListener | null => {
     const [givenHost, givenPort] = [keys.text(`${key}Address`), keys.number(key)];
     const [bare, port] = [ownHost ?? givenHost ?? '0.0.0.0', ownPort ?? givenPort];
     const host = bare.includes(':') && !bare.startsWith('[') ? `[${bare}]` : bare;
-    return port === undefined ? null : { host, port, isSecure };
+    return port === undefined ? null : { host, port };
   };
-  const plain = listener('clientPort', false, own?.clientHost, own?.clientPort);
-  const secure = listener('secureClientPort', true, own?.secureHost, own?.securePort);
-  if (plain !== null && secure !== null)
-    keys.notes.push({
-      key: 'clientPort',
-      why: `a master has one ZooKeeper port, so the clients of port ${plain.port} must move to TLS on port ${secure.port}`,
-    });
-  if (plain === null && secure === null)
-    keys.notes.push({ key: 'clientPort', why: 'none is set, so `listen.zookeeper` is on loopback' });
-  return secure ?? plain ?? { host: '127.0.0.1', port: 2181, isSecure: false };
+  return {
+    plain: listener('clientPort', own?.clientHost, own?.clientPort),
+    secure: listener('secureClientPort', own?.secureHost, own?.securePort),
+  };
 }
 
-function securitySettings(keys: Keys, protections: Protections, client: ClientListener, exposed: boolean) {
-  const { needsTls, needsCertificate, needsLogin, closesHttp } = protections;
+/** Only ZooKeeper's Netty server has TLS, so a server with a secure port used it. */
+function unifiesPort(keys: ZooKeys, { plain, secure }: ClientListeners): boolean {
+  const key = 'client.portUnification';
+  if (keys.flag(key) !== true || plain === null) return false;
+  if (secure !== null || keys.left.get('serverCnxnFactory')?.includes('Netty') === true) return true;
+  keys.notes.push({ key, why: 'not carried over, since ZooKeeper ignores it unless serverCnxnFactory names Netty' });
+  return false;
+}
+
+/** Returns the client ports by their keys in `listen`. */
+function listenersOf(
+  keys: ZooKeys,
+  { plain, secure }: ClientListeners,
+  isProtected: boolean,
+): Record<string, ClientListener> {
+  if (plain === null && secure === null) {
+    keys.notes.push({ key: 'clientPort', why: 'none is set, so `listen.zookeeper` is on loopback' });
+    return { zookeeper: { host: '127.0.0.1', port: 2181 } };
+  }
+  return {
+    ...(plain && { [isProtected ? 'zookeeperPlain' : 'zookeeper']: plain }),
+    ...(secure && { zookeeperTls: secure }),
+  };
+}
+
+/** ZooKeeper lists only the client ports of `server.N` lines, and a standalone server lists nothing. */
+function listedClientAddresses(entries: ReadonlyMap<string, string>, servers: readonly Server[]): boolean {
+  const isStandalone = servers.length <= 1 && entries.get('standaloneEnabled')?.toLowerCase() !== 'false';
+  return !isStandalone && servers.some(({ clientPort }) => clientPort !== undefined);
+}
+
+function securitySettings(keys: ZooKeys, protections: Protections, { plain, secure }: ClientListeners, exposed: boolean) {
+  const { protectsPeers, needsLogin, closesHttp } = protections;
   const note = (key: string, why: string): number => keys.notes.push({ key, why });
-  const unresolved = { ...protections.unresolved };
-  // Nothing else keeps a master on loopback from starting without TLS.
-  if (client.isSecure && !exposed && !needsCertificate)
-    unresolved['secureClientPort'] = 'Clients used TLS. Set `tls`.';
+  // The peer port gives access to all znodes, so it stays closed unless ZooKeeper served strangers without TLS.
+  const needsTls = protectsPeers || needsLogin || (plain === null && secure !== null);
   if (exposed && needsTls)
-    note('tls', 'ZooKeeper was protected, so the master does not start until you set `tls`');
+    note('tls', 'ZooKeeper was protected, so the master does not start until you set `tls` for the peer port; the clients keep their ports');
   else if (exposed)
-    note('insecure', 'set, since ZooKeeper listened without TLS too; replace it by `tls` when you can');
+    note('insecure', 'set, since ZooKeeper listened without TLS too; replace it by `tls` when you can, and keep clients without TLS on `listen.zookeeperPlain`');
   note(
     'auth',
     needsLogin
-      ? 'set, since ZooKeeper required a login; add `auth.bootstrapToken`, and give each client a login and a policy'
+      ? 'set, since ZooKeeper required a login; add `auth.bootstrapToken`, and apply a policy for the clients before you start them'
       : 'until you set it, any user of this host can read all znodes through the gRPC port, whatever their ACLs',
   );
   if (closesHttp)
     note('listen.http', 'off, since the AdminServer was off or protected; /metrics and the web UI need it');
-  for (const [key, advice] of Object.entries(unresolved))
-    note(key, `the master does not start until you remove this entry of \`zookeeper.unresolved\`. ${advice}`);
-  if (needsCertificate) keys.text('ssl.clientAuth');
+  for (const key of protections.loginSchemes === undefined ? [] : LOGIN_KEYS) keys.text(key);
   return {
     insecure: exposed && !needsTls ? true : undefined,
     auth: needsLogin ? { mode: 'enforce' } : undefined,
     http: closesHttp ? 'off' : undefined,
-    requireCertificate: needsCertificate ? true : undefined,
-    unresolved: Object.keys(unresolved).length > 0 ? unresolved : undefined,
   };
 }
 
+/** `exposed` says whether a listener that needs `tls` or `insecure` is open to other hosts. */
 function addresses(
-  keys: Keys,
+  keys: ZooKeys,
   own: Server | null,
   voters: readonly Server[],
-  { host, port }: ClientListener,
+  clients: Readonly<Record<string, ClientListener>>,
 ) {
   const peerHost = keys.flag('quorumListenOnAllIPs') === true ? '0.0.0.0' : own?.host;
-  const exposed = !LOOPBACK.test(host) || (own !== null && !LOOPBACK.test(peerHost ?? ''));
-  if (own === null) return { listen: { zookeeper: `${host}:${port}` }, exposed };
+  const exposed = [clients['zookeeper']?.host, own && peerHost].some((host) => host && !LOOPBACK.test(host));
+  const written = (hostOf: (host: string) => string): Record<string, string> =>
+    Object.fromEntries(Object.entries(clients).map(([key, { host, port }]) => [key, `${hostOf(host)}:${port}`]));
+  const listen = { zookeeper: 'off', ...written((host) => host) };
+  if (own === null) return { listen, exposed };
   if (EVERY_HOST.test(own.host))
     throw new TepuiError(
       'CONFIG',
       `server.${own.id} has the host ${own.host}: write the address at which the other servers reach it, and set quorumListenOnAllIPs=true`,
     );
   return {
-    listen: { zookeeper: `${host}:${port}`, peer: `${peerHost}:${own.port}` },
+    listen: { ...listen, peer: `${peerHost}:${own.port}` },
     advertise: {
-      zookeeper: `${EVERY_HOST.test(host) ? own.host : host}:${port}`,
+      ...written((host) => (EVERY_HOST.test(host) ? own.host : host)),
       peer: `${own.host}:${own.port}`,
     },
     members: Object.fromEntries(voters.map((server) => [`m${server.id}`, `${server.host}:${server.port}`])),
@@ -244,7 +234,7 @@ function addresses(
   };
 }
 
-function clientSettings(keys: Keys, { hasPlainDigest }: Protections): Record<string, unknown> {
+function clientSettings(keys: ZooKeys, { hasPlainDigest }: Protections): Record<string, unknown> {
   const readOnly = keys.flag('readonlymode.enabled');
   const tickMs = keys.number('tickTime') ?? DEFAULT_TICK_MS;
   const least = keys.within(
@@ -272,7 +262,7 @@ function clientSettings(keys: Keys, { hasPlainDigest }: Protections): Record<str
   };
 }
 
-function words(keys: Keys, isReadOnly: boolean): string[] {
+function words(keys: ZooKeys, isReadOnly: boolean): string[] {
   const key = '4lw.commands.whitelist';
   const given = keys.list(key) ?? [];
   const known = new Set<string>([...WORDS, '*']);

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
-import { importConfig } from '../../../../lib/programs/import/import-config.js';
+import { importConfig, type ImportConfigFlags } from '../../../../lib/programs/import/import-config.js';
 import { checkMaster } from '../../../../lib/programs/node/run-master.js';
 import { authority, certificate } from '../../../support/certificates.js';
 import { readConfigFile } from '../../../../lib/programs/node/config/file.js';
+import { loadConfig } from '../../../../lib/programs/node/config/load.js';
 import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
 import { parseProperties } from '../../../../lib/programs/import/properties.js';
 import { translateZooConfig } from '../../../../lib/programs/import/zoo-config.js';
@@ -28,7 +29,8 @@ const ENSEMBLE = [
 ].join('\r\n');
 
 function translated(text: string, id: number | null) {
-  const result = translateZooConfig(parseProperties(text), id, '/data');
+  const surroundings = { configDir: '/missing', outDir: null, properties: new Map<string, string>(), env: {} };
+  const result = translateZooConfig(parseProperties(text), id, '/data', surroundings);
   return { ...result, config: JSON.parse(JSON.stringify(result.config)) as Record<string, unknown> };
 }
 
@@ -47,6 +49,7 @@ describe('config import', () => {
         maxSessionTimeoutMs: 86_400_000,
         maxRequestBytes: 4 << 20,
         words: ['ruok', 'srvr'],
+        listClientAddresses: true,
       },
     });
     masterSchema.parse(config);
@@ -60,16 +63,36 @@ describe('config import', () => {
     );
   });
 
-  it('never opens a plain port for a server that had only TLS, or required a login', () => {
+  it('never opens the peer port without TLS for a server that had only TLS, or required a login', () => {
     for (const text of [
-      'secureClientPort=2281',
-      'clientPort=2181\nenforce.auth.enabled=true',
+      'server.1=zk1:2888:3888\nsecureClientPort=2281',
+      `${ENSEMBLE}\nenforce.auth.enabled=true`,
       `${ENSEMBLE}\nsslQuorum=true`,
     ]) {
       const { config, notes } = translated(text, 1);
       assert.equal(config['insecure'], undefined);
       assert.equal(notes[0]?.key, 'tls');
     }
+  });
+
+  it('keeps both ports, and keeps the plain one plain when the masters need TLS', () => {
+    const peer = 'zk1:2888';
+    const both = translated(`${ENSEMBLE}\nsecureClientPort=2281`, 1).config;
+    assert.deepEqual(both['listen'], { zookeeper: 'off', zookeeperPlain: '0.0.0.0:2181', zookeeperTls: '0.0.0.0:2281', peer });
+    assert.deepEqual(both['advertise'], { zookeeperPlain: 'zk1:2181', zookeeperTls: 'zk1:2281', peer });
+    assert.deepEqual(translated(`${ENSEMBLE}\nsslQuorum=true`, 1).config['listen'], { zookeeper: 'off', zookeeperPlain: '0.0.0.0:2181', peer });
+    assert.deepEqual(translated('secureClientPort=2281', 1).config['listen'], { zookeeper: 'off', zookeeperTls: '0.0.0.0:2281' });
+  });
+
+  it('lists client addresses in /zookeeper/config only where ZooKeeper did', () => {
+    for (const [text, listed] of [
+      ['clientPort=2181', false],
+      ['clientPort=2181\nserver.1=a:1:2\nserver.2=b:1:2', false],
+      ['server.1=a:1:2;2181', false],
+      ['server.1=a:1:2;2181\nstandaloneEnabled=false', true],
+      ['server.1=a:1:2;2181\nserver.2=b:1:2;2181', true],
+    ] as const)
+      assert.equal((translated(text, 1).config['zookeeper'] as Record<string, unknown>)['listClientAddresses'], listed, text);
   });
 
   it('names the key or flag that is at fault', () => {
@@ -91,7 +114,8 @@ describe('config import', () => {
 });
 
 describe('the protections of an imported zoo.cfg', () => {
-  const SECURE = 'secureClientPort=2281';
+  const STORES = 'ssl.keyStore.location=/elsewhere/store.pem\nssl.trustStore.location=ca.pem';
+  const SECURE = `${STORES}\nsecureClientPort=2281`;
   const OPTIONAL = `${SECURE}\nssl.clientAuth=want`;
   const QUORUM = 'clientPort=2181\nserver.1=zk1:2888:3888';
   let directory: ReturnType<typeof tempDirectory>;
@@ -109,10 +133,11 @@ describe('the protections of an imported zoo.cfg', () => {
     return path.join(directory.path, name);
   }
 
-  function imported(text: string): Imported {
+  function imported(text: string, flags: Partial<ImportConfigFlags> = {}): Imported {
     const out = path.join(directory.path, 'master.yaml');
-    rmSync(out, { force: true });
-    importConfig(save('zoo.cfg', text), { out, dataDir: '/data' }, { env: {}, err: () => {} } as never);
+    for (const name of readdirSync(directory.path))
+      if (/^(master|zookeeper-.*pem)/.test(name)) rmSync(path.join(directory.path, name));
+    importConfig(save('zoo.cfg', text), { out, dataDir: '/data', ...flags }, { env: {}, err: () => {} } as never);
     return parse(readFileSync(out, 'utf8')) as Imported;
   }
 
@@ -123,6 +148,7 @@ describe('the protections of an imported zoo.cfg', () => {
     const ca = authority('ca');
     const { cert, key } = certificate('m1', ['127.0.0.1'], ca, 'ca');
     tls = { cert: save('m1.pem', cert), key: save('m1.key', key), ca: save('ca.pem', ca.cert) };
+    save('store.pem', Buffer.concat([key, cert]));
   });
 
   afterEach(() => directory.remove());
@@ -134,13 +160,13 @@ describe('the protections of an imported zoo.cfg', () => {
       `${SECURE}\nssl.clientAuth=NEED`,
       `${SECURE}\nssl.clientAuth=`,
       `${SECURE}\nzookeeper.ssl.clientAuth=none`,
-      'server.1=zk1:2888:3888;2181;2281',
-      'server.1=zk1:2888:3888;;0.0.0.0:2281',
+      `${STORES}\nserver.1=zk1:2888:3888;2181;2281`,
+      `${STORES}\nserver.1=zk1:2888:3888;;0.0.0.0:2281`,
     ]) {
-      const { listen, insecure, zookeeper } = imported(text);
+      const { listen, zookeeper } = imported(text);
       assert.deepEqual(
-        [listen['zookeeper'], insecure, zookeeper['requireCertificate']],
-        ['0.0.0.0:2281', undefined, true],
+        [listen['zookeeperTls'], zookeeper['clientCa'], zookeeper['requireCertificate']],
+        ['0.0.0.0:2281', path.join(directory.path, 'zookeeper-client-ca.pem'), true],
         text,
       );
     }
@@ -154,9 +180,96 @@ describe('the protections of an imported zoo.cfg', () => {
 
   it('include TLS and the address of the secure port, also on loopback', () => {
     const config = imported(`${OPTIONAL}\nsecureClientPortAddress=127.0.0.1`);
-    assert.equal(config.listen['zookeeper'], '127.0.0.1:2281');
-    assert.throws(() => start(config), /`tls`/);
-    assert.throws(() => start(imported(OPTIONAL)), /without TLS/);
+    assert.deepEqual(config.listen, { zookeeper: 'off', zookeeperTls: '127.0.0.1:2281' });
+    start(config);
+    assert.equal(statSync(config.zookeeper['key'] as string).mode & 0o777, 0o600);
+  });
+
+  it('include that ssl.clientAuth=none gave no identity to a certificate, not even to that of the superuser', () => {
+    const superUser = 'X509AuthenticationProvider.superUser=CN=admin';
+    assert.deepEqual(imported(`${OPTIONAL}\n${superUser}`).zookeeper['superUsers'], ['x509:CN=admin']);
+    const { zookeeper } = imported(`${SECURE}\nssl.clientAuth=none\n${superUser}`);
+    assert.deepEqual([zookeeper['clientCa'], zookeeper['superUsers']], [undefined, undefined]);
+  });
+
+  it('include the certificates of TLS clients on a unified port', () => {
+    const text = `${STORES}\nclientPort=2181\nclient.portUnification=true`;
+    const config = imported(`${text}\nserverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory`);
+    assert.deepEqual([config.zookeeper['portUnification'], config.zookeeper['requireCertificate']], [true, true]);
+    start(config);
+    assert.equal(imported(text).zookeeper['portUnification'], undefined);
+  });
+
+  it("do not fall back on the masters' CA if a store cannot be read", () => {
+    save('short.jks', Buffer.from('feedfeed00000002000000010000', 'hex'));
+    for (const [line, why] of [
+      ['ssl.trustStore.location=missing.jks', /missing.jks cannot be read: ENOENT/],
+      ['ssl.trustStore.location=', /ssl.trustStore.location is neither in zoo.cfg nor/],
+      ['ssl.keyStore.location=short.jks', /short.jks cannot be read: it is truncated/],
+      ['ssl.keyStore.location=ca.pem', /has no private key/],
+    ] as const) {
+      assert.throws(() => start({ ...imported(`${SECURE}\nclientPort=2181\n${line}`), tls }), why);
+      assert.equal(existsSync(path.join(directory.path, 'zookeeper-key.pem')), false);
+    }
+  });
+
+  it('are written completely or not at all', () => {
+    const out = path.join(directory.path, 'master.yaml');
+    const taken = save('zookeeper-key.pem', 'mine');
+    assert.throws(() => importConfig(save('zoo.cfg', OPTIONAL), { out, dataDir: '/data' }, { env: {} } as never), /zookeeper-key.pem exists/);
+    assert.deepEqual([existsSync(out), readFileSync(taken, 'utf8')], [false, 'mine']);
+  });
+
+  it('include the schemes of a required login', () => {
+    for (const [lines, schemes] of [
+      ['sessionRequireClientSASLAuth=true\nenforce.auth.schemes=digest', ['sasl']],
+      ['enforce.auth.enabled=true\nenforce.auth.schemes=x509, digest', ['digest', 'x509']],
+      ['enforce.auth.enabled=true\nenforce.auth.schemes=custom', ['sasl']],
+      ['enforce.auth.schemes=digest', undefined],
+    ] as const)
+      assert.deepEqual(imported(`clientPort=2181\n${lines}`).zookeeper['requireLogin'], schemes, lines);
+  });
+
+  it("admit the superusers of the server's flags and of zoo.cfg, and no others", () => {
+    save('java.env', 'CLIENT_JVMFLAGS=-Dzookeeper.superUser.1=client\nJVMFLAGS="-Dzookeeper.superUser=old -Dzookeeper.superUser.2=flag"');
+    const { zookeeper } = imported('clientPort=2181\nsuperUser=cfg\nzookeeper.superUser.3=ignored');
+    assert.deepEqual(zookeeper['superUsers'], ['sasl:cfg', 'sasl:flag']);
+  });
+
+  it("admit the users of the JAAS file's server section, whose passwords the master reads back unchanged", () => {
+    const passwords = { a: '0123', b: 'no', c: '$HOME # x: y ', d: '~' };
+    const options = Object.entries(passwords).map(([user, password]) => `user_${user}="${password}"`);
+    save('jaas.conf', `\ufeffQuorumServer { M required user_peer="x"; };\r\nServer {\r\n M required ${options.join('\r\n')} user_empty="";\r\n};`);
+    save('java.env', 'SERVER_JVMFLAGS="-Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf"');
+    imported('clientPort=2181');
+    const file = readConfigFile(path.join(directory.path, 'master.yaml'));
+    assert.deepEqual(loadConfig(masterSchema, file, {}, { env: {}, warn: () => {} }).zookeeper.saslUsers, passwords);
+    assert.deepEqual(imported('clientPort=2181\nsasl.serverconfig=QuorumServer').zookeeper['saslUsers'], { peer: 'x' });
+  });
+
+  it('admit Kerberos clients by the same names, and then no password of the JAAS file', () => {
+    const jaas = save(
+      'jaas.conf',
+      'Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="${keys}/zk.keytab" principal="zookeeper/zk1@EXAMPLE.COM" user_old="x"; };',
+    );
+    const rules = 'RULE:[2:$1@$0](hdfs@.*)s/.*/hadoop/ DEFAULT';
+    const text = `clientPort=2181\nkerberos.removeHostFromPrincipal=true\nkerberos.removeRealmFromPrincipal=TRUE`;
+    const { zookeeper } = imported(text, { jaas, jvmFlags: `-Dkeys=/etc/keys '-Dzookeeper.security.auth_to_local=${rules}'` });
+    assert.equal(zookeeper['saslUsers'], undefined);
+    assert.deepEqual(zookeeper['kerberos'], {
+      keytab: '/etc/keys/zk.keytab',
+      principal: 'zookeeper/zk1@EXAMPLE.COM',
+      removeHostFromPrincipal: true,
+      removeRealmFromPrincipal: false,
+      authToLocal: [rules],
+    });
+    assert.throws(() => imported(text, { jaas }), /keyTab uses a system property that the JVM flags do not set/);
+  });
+
+  it('keep the master from starting if the JAAS file of the flags is missing', () => {
+    const jvmFlags = '-Djava.security.auth.login.config=/missing/jaas.conf';
+    assert.throws(() => start(imported('clientPort=2181', { jvmFlags })), /Import again with --jaas/);
+    assert.throws(() => imported('clientPort=2181', { jaas: '/missing/jaas.conf' }), /cannot be read/);
   });
 
   it('include a required login, under each of its names', () => {
