@@ -19,6 +19,8 @@ export interface HostSource {
    * The paths of the certificate and the CA bundle, and whether Tepui renews the certificate itself. Null without TLS.
    */
   readonly tls: { readonly cert: string; readonly ca: string; readonly managed?: boolean | undefined } | null;
+  /** The paths of the certificate and the CA bundle that a master has for ZooKeeper clients alone. */
+  readonly zookeeperTls?: { readonly cert?: string | undefined; readonly ca?: string | undefined };
 }
 
 export const HOST_METRICS = {
@@ -65,25 +67,29 @@ const BACKDATED_MS = 3_600_000;
  * Measures the host's disk space, certificate dates and pending reboot. An unreadable certificate is left out, and an
  * unreadable disk is reported as 0 bytes.
  */
-export async function hostFacts({ release, dataDir, tls }: HostSource): Promise<HostMetrics> {
+export async function hostFacts({ release, dataDir, tls, zookeeperTls }: HostSource): Promise<HostMetrics> {
   const disk = await statfs(dataDir).catch(() => ({ bavail: 0, blocks: 0, bsize: 0 }));
-  const [chain, bundle] =
-    tls === null
-      ? [[], []]
-      : await Promise.all([
-          readCertificateDates(tls.cert, tls.managed === true),
-          readCertificateDates(tls.ca, false),
-        ]);
-  // During a CA rotation the bundle holds both the old and the new CA, so report the CA that expires last.
-  const authority = bundle.toSorted((a, b) => b.until_ms - a.until_ms)[0];
+  const certificates = (await Promise.all([tls ?? {}, zookeeperTls ?? {}].map(readTlsDates))).flat();
   const dueMs = await rebootDueSinceMs();
   return {
     release,
     ...(dueMs !== null && { reboot_due_since_ms: dueMs }),
     disk_free_bytes: disk.bavail * disk.bsize,
     disk_bytes: disk.blocks * disk.bsize,
-    certificates: [chain[0], authority].filter((one) => one !== undefined),
+    certificates,
   };
+}
+
+async function readTlsDates(
+  files: NonNullable<HostSource['zookeeperTls']> & { readonly managed?: boolean | undefined },
+): Promise<api.HostCertificate[]> {
+  const [chain, bundle] = await Promise.all([
+    files.cert === undefined ? [] : readCertificateDates(files.cert, files.managed === true),
+    files.ca === undefined ? [] : readCertificateDates(files.ca, false),
+  ]);
+  // During a CA rotation the bundle holds both the old and the new CA, so report the CA that expires last.
+  const authority = bundle.toSorted((a, b) => b.until_ms - a.until_ms)[0];
+  return [chain[0], authority].filter((one) => one !== undefined);
 }
 
 async function readCertificateDates(file: string, renewed: boolean): Promise<api.HostCertificate[]> {

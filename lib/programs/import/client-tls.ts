@@ -31,7 +31,11 @@ interface StoreKeys {
 const TRUSTED_FOR_CLIENTS = Buffer.from('300c300a06082b06010505070302', 'hex');
 
 /** If a store cannot be converted, the reason becomes an entry of `zookeeper.unresolved`, and no file is written. */
-export function translateClientTls(keys: ZooKeys, clientAuth: ClientAuth, surroundings: ZooSurroundings): ClientTls {
+export function translateClientTls(
+  keys: ZooKeys,
+  clientAuth: ClientAuth,
+  surroundings: ZooSurroundings,
+): ClientTls {
   keys.text('ssl.clientAuth');
   const [keyStore, trustStore] = [storeKeys(keys, 'ssl.keyStore'), storeKeys(keys, 'ssl.trustStore')];
   const requireCertificate = clientAuth === 'need' || undefined;
@@ -39,7 +43,8 @@ export function translateClientTls(keys: ZooKeys, clientAuth: ClientAuth, surrou
   const hasCa = clientAuth === 'need' || (clientAuth === 'want' && trustStore.location !== '');
   const files = new Map<string, string>();
   const add = (name: string, text: string): string => {
-    if (surroundings.outDir === null) throw new TepuiError('CONFIG', 'The stores are converted only with --out');
+    if (surroundings.outDir === null)
+      throw new TepuiError('CONFIG', 'The stores are converted only with --out');
     const file = path.join(surroundings.outDir, name);
     files.set(file, text);
     return literalPath(file);
@@ -58,8 +63,11 @@ export function translateClientTls(keys: ZooKeys, clientAuth: ClientAuth, surrou
     return { settings, files };
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    const names = hasCa ? '`zookeeper.cert`, `zookeeper.key` and `zookeeper.clientCa`' : '`zookeeper.cert` and `zookeeper.key`';
-    keys.unresolved['ssl.keyStore.location'] = `${error.message}. Import again, or set ${names} to PEM files.`;
+    const names = hasCa
+      ? '`zookeeper.cert`, `zookeeper.key` and `zookeeper.clientCa`'
+      : '`zookeeper.cert` and `zookeeper.key`';
+    keys.unresolved['ssl.keyStore.location'] =
+      `${error.message}. Import again, or set ${names} to PEM files.`;
     return { settings: { requireCertificate }, files: new Map() };
   }
 }
@@ -71,8 +79,12 @@ function storeKeys(keys: ZooKeys, name: string): StoreKeys {
   return { name, location: text('location'), password: text('password'), passwordPath: text('passwordPath') };
 }
 
-function open({ name, location, password, passwordPath }: StoreKeys, { configDir, env }: ZooSurroundings): KeyStore {
-  if (location === '') throw new TepuiError('CONFIG', `${name}.location is neither in zoo.cfg nor in the JVM flags`);
+function open(
+  { name, location, password, passwordPath }: StoreKeys,
+  { configDir, env }: ZooSurroundings,
+): KeyStore {
+  if (location === '')
+    throw new TepuiError('CONFIG', `${name}.location is neither in zoo.cfg nor in the JVM flags`);
   const secret =
     passwordPath === ''
       ? password
@@ -83,7 +95,8 @@ function open({ name, location, password, passwordPath }: StoreKeys, { configDir
 function serverPem(keys: ZooKeys, store: KeyStore): { cert: string; key: string } {
   const entries = store.keys.filter(({ chain }) => chain.length > 0);
   const entry = entries.find(({ chain }) => !hasExpired(chain[0]!)) ?? entries[0];
-  if (entry === undefined) throw new TepuiError('CONFIG', 'ssl.keyStore.location has no private key with a certificate');
+  if (entry === undefined)
+    throw new TepuiError('CONFIG', 'ssl.keyStore.location has no private key with a certificate');
   if (entries.length > 1)
     keys.notes.push({
       key: 'ssl.keyStore.location',
@@ -97,14 +110,24 @@ function serverPem(keys: ZooKeys, store: KeyStore): { cert: string; key: string 
  * Adding an intermediate CA's root instead would admit the clients of that root's other CAs.
  */
 function trustedPem(keys: ZooKeys, { trusted }: KeyStore): string {
-  if (trusted.length === 0) throw new TepuiError('CONFIG', 'ssl.trustStore.location has no trusted certificate');
+  if (trusted.length === 0)
+    throw new TepuiError('CONFIG', 'ssl.trustStore.location has no trusted certificate');
   const blocks = trusted.map((certificate) => {
     const isRoot = certificate.subject === certificate.issuer;
-    const flaw = hasExpired(certificate) ? 'has expired' : !isRoot && !certificate.ca ? 'is neither a CA nor self-signed' : null;
+    const flaw = hasExpired(certificate)
+      ? 'has expired'
+      : !isRoot && !certificate.ca
+        ? 'is neither a CA nor self-signed'
+        : null;
     if (flaw !== null)
-      keys.notes.push({ key: 'ssl.trustStore.location', why: `${nameOf(certificate)} ${flaw}, so it admits no client in Tepui` });
+      keys.notes.push({
+        key: 'ssl.trustStore.location',
+        why: `${nameOf(certificate)} ${flaw}, so it admits no client in Tepui`,
+      });
     if (isRoot) return certificate.toString();
-    const lines = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS]).toString('base64').replaceAll(/.{1,64}/g, '$&\n');
+    const lines = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS])
+      .toString('base64')
+      .replaceAll(/.{1,64}/g, '$&\n');
     return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
   });
   return blocks.join('');

@@ -7,7 +7,7 @@ import { readText } from '../../base/documents/index.js';
 import { loadConfig, surroundingsOf, masterSchema } from '../node/config/index.js';
 import { serverFlags, systemProperties } from './java-flags.js';
 import { parseProperties } from './properties.js';
-import { translateZooConfig, type Translation } from './zoo-config.js';
+import { translateZooConfig, type ZooTranslation } from './zoo-config.js';
 import { locate } from './zoo-keys.js';
 
 export interface ImportConfigFlags {
@@ -46,7 +46,7 @@ export function importConfig(file: string, flags: ImportConfigFlags, io: CliIo):
   for (const { key, why } of notes) io.err(`note on ${printable(key)}: ${why}\n`);
 }
 
-function translate(file: string, flags: ImportConfigFlags, { env }: CliIo): Translation {
+function translate(file: string, flags: ImportConfigFlags, { env }: CliIo): ZooTranslation {
   const configDir = path.resolve(path.dirname(file));
   const entries = parseProperties(textOf(file));
   const dynamic = entries.get('dynamicConfigFile');
@@ -65,7 +65,12 @@ function translate(file: string, flags: ImportConfigFlags, { env }: CliIo): Tran
   const outDir = flags.out === undefined ? null : path.resolve(path.dirname(flags.out));
   const surroundings = { configDir, outDir, properties, jaas: flags.jaas, env };
   try {
-    return translateZooConfig(entries, flags.serverId ?? myId(entries.get('dataDir')), flags.dataDir, surroundings);
+    return translateZooConfig(
+      entries,
+      flags.serverId ?? myId(entries.get('dataDir')),
+      flags.dataDir,
+      surroundings,
+    );
   } catch (cause) {
     if (!(cause instanceof TepuiError)) throw cause;
     throw new TepuiError('CONFIG', `${file}: ${cause.message}`, { cause });
@@ -82,7 +87,9 @@ function addProperties(
   scripts: readonly string[],
 ): void {
   for (const script of scripts)
-    for (const [, key, value] of script.replaceAll(/^\s*#.*/gm, '').matchAll(/-D(zookeeper\.[\w.-]+)=["']?([^\s"']*)/g))
+    for (const [, key, value] of script
+      .replaceAll(/^\s*#.*/gm, '')
+      .matchAll(/-D(zookeeper\.[\w.-]+)=["']?([^\s"']*)/g))
       if (properties.get(key!) !== value) entries.set(key!, value!);
   for (const [name, value] of properties) {
     const [, short, key = short] = CARRIED_PROPERTY.exec(name) ?? [];

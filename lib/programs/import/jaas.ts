@@ -15,7 +15,15 @@ interface Token {
 /** As in Java's StreamTokenizer, a single slash begins a comment too. Java refuses `#` and single quotes, but their meaning is plain. */
 const TOKEN =
   /\s+|\/\*[^]*?\*\/|(?:\/(?!\*)|#).*|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|([\w$*.\-\u00a1-\uffff]+)|([^])/g;
-const ESCAPES: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
+const ESCAPES: Readonly<Record<string, string>> = {
+  a: '\x07',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+};
 const CONTROL_FLAG = /^(required|requisite|sufficient|optional)$/i;
 
 /** Returns the login modules by section. Throws CONFIG, without quoting the text, which has passwords. */
@@ -58,18 +66,22 @@ export function parseJaas(file: string, text: string): Map<string, LoginModule[]
 }
 
 function tokenize(text: string): Token[] {
-  const tokens = [...text.matchAll(TOKEN)].flatMap(({ 1: double, 2: single, 3: word, 4: sign, index }): Token[] => {
-    const quoted = double ?? single;
-    if (quoted !== undefined || word !== undefined)
-      return [{ kind: 'text', text: word ?? unescaped(quoted!), offset: index }];
-    if (sign === undefined) return [];
-    return [{ kind: '{};='.includes(sign) ? (sign as Token['kind']) : 'other', text: '', offset: index }];
-  });
+  const tokens = [...text.matchAll(TOKEN)].flatMap(
+    ({ 1: double, 2: single, 3: word, 4: sign, index }): Token[] => {
+      const quoted = double ?? single;
+      if (quoted !== undefined || word !== undefined)
+        return [{ kind: 'text', text: word ?? unescaped(quoted!), offset: index }];
+      if (sign === undefined) return [];
+      return [{ kind: '{};='.includes(sign) ? (sign as Token['kind']) : 'other', text: '', offset: index }];
+    },
+  );
   return [...tokens, { kind: 'end', text: '', offset: text.trimEnd().length }];
 }
 
 function unescaped(text: string): string {
   return text.replaceAll(/\\(?:([0-3][0-7]{0,2}|[4-7][0-7]?)|(.))/g, (_, octal?: string, letter = '') =>
-    octal === undefined ? (ESCAPES[letter as string] ?? (letter as string)) : String.fromCodePoint(parseInt(octal, 8)),
+    octal === undefined
+      ? (ESCAPES[letter as string] ?? (letter as string))
+      : String.fromCodePoint(parseInt(octal, 8)),
   );
 }

@@ -27,7 +27,8 @@ function expand(text: string, variables: ReadonlyMap<string, string>, isQuoted: 
   return text.replaceAll(
     isQuoted ? QUOTED_PART : WORD_PART,
     (whole, quoted?: string, escaped?: string, bare?: string, braced?: string, fallback?: string) => {
-      if (quoted) return quoted[0] === "'" ? quoted.slice(1, -1) : expand(quoted.slice(1, -1), variables, true);
+      if (quoted)
+        return quoted[0] === "'" ? quoted.slice(1, -1) : expand(quoted.slice(1, -1), variables, true);
       if (escaped === '\n') return '';
       if (escaped !== undefined) return isQuoted && !'"\\$`'.includes(escaped) ? whole : escaped;
       const value = variables.get((bare ?? braced)!);

@@ -33,10 +33,9 @@ export function readKeyStore(file: string, password: string, env: ProcessEnviron
   try {
     const bytes = readInput(file, MAX_STORE_BYTES);
     if (bytes.length > MAX_STORE_BYTES) throw new Error('it is larger than 16 MiB');
-    if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return readJks(file, bytes, password);
+    if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return readJks(file, checked(bytes, password), password);
     if (bytes.includes('-----BEGIN ')) return readPem(file, bytes.toString('latin1'), password);
-    const temporary = randomBytes(16).toString('hex');
-    return readJks(file, convertToJks(file, password, temporary, env), temporary);
+    return readJks(file, convertToJks(file, password, env), password);
   } catch (cause) {
     throw unreadable(file, (cause as Error).message);
   }
@@ -61,11 +60,23 @@ function readPem(file: string, text: string, passphrase: string): KeyStore {
   return { keys, trusted: chain };
 }
 
-/** The format is that of Java's sun.security.provider.JavaKeyStore. */
-function readJks(file: string, bytes: Buffer, password: string): KeyStore {
-  const secret = Buffer.from(password, 'utf16le').swap16();
-  const digest = sha1(secret, Buffer.from('Mighty Aphrodite'), bytes.subarray(0, -SHA1_BYTES));
+function passwordBytes(password: string): Buffer {
+  return Buffer.from(password, 'utf16le').swap16();
+}
+
+/** Verifies the checksum of a JKS file. A trust store can be read without its password. */
+function checked(bytes: Buffer, password: string): Buffer {
+  const digest = sha1(
+    passwordBytes(password),
+    Buffer.from('Mighty Aphrodite'),
+    bytes.subarray(0, -SHA1_BYTES),
+  );
   if (password !== '' && !digest.equals(bytes.subarray(-SHA1_BYTES))) throw new Error(WRONG_PASSWORD);
+  return bytes;
+}
+
+/** The format is that of Java's sun.security.provider.JavaKeyStore. */
+function readJks(file: string, bytes: Buffer, keyPassword: string): KeyStore {
   let at = 4;
   const take = (size: number): Buffer => {
     if (at + size > bytes.length) throw new Error('it is truncated');
@@ -92,7 +103,7 @@ function readJks(file: string, bytes: Buffer, password: string): KeyStore {
     const encrypted = take(int());
     const chain: X509Certificate[] = [];
     for (let count = int(); count > 0; count--) chain.push(certificate());
-    keys.push({ chain, key: () => decryptJksKey(file, encrypted, secret) });
+    keys.push({ chain, key: () => decryptJksKey(file, encrypted, passwordBytes(keyPassword)) });
   }
   return { keys, trusted };
 }
@@ -117,19 +128,26 @@ function sha1(...parts: readonly Buffer[]): Buffer {
   return createHash('sha1').update(Buffer.concat(parts)).digest();
 }
 
-/** The passwords go through the environment, because other users can read a command line. */
-function convertToJks(file: string, password: string, newPassword: string, env: ProcessEnvironment): Buffer {
+/** The keys keep their password. The passwords go through the environment, because other users can read a command line. */
+function convertToJks(file: string, password: string, env: ProcessEnvironment): Buffer {
   const keytool = env['JAVA_HOME'] ? path.join(env['JAVA_HOME'], 'bin', 'keytool') : 'keytool';
   const directory = mkdtempSync(path.join(tmpdir(), 'tepui-keys-'));
   const jks = path.join(directory, 'store.jks');
-  const source = ['-srckeystore', path.resolve(file), '-srcstoretype', 'PKCS12', '-srcstorepass:env', 'OLD_PASSWORD'];
+  const source = [
+    '-srckeystore',
+    path.resolve(file),
+    '-srcstoretype',
+    'PKCS12',
+    '-srcstorepass:env',
+    'OLD_PASSWORD',
+  ];
   const target = ['-destkeystore', jks, '-deststoretype', 'JKS', '-deststorepass:env', 'NEW_PASSWORD'];
   try {
     const { error, status, stdout, stderr } = spawnSync(
       keytool,
-      ['-importkeystore', '-noprompt', ...source, ...target, '-destkeypass:env', 'NEW_PASSWORD'],
+      ['-importkeystore', '-noprompt', ...source, ...target],
       {
-        env: { ...env, OLD_PASSWORD: password, NEW_PASSWORD: newPassword },
+        env: { ...env, OLD_PASSWORD: password, NEW_PASSWORD: randomBytes(16).toString('hex') },
         stdio: ['ignore', 'pipe', 'pipe'],
         encoding: 'utf8',
         timeout: KEYTOOL_TIMEOUT_MS,

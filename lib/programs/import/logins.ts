@@ -15,9 +15,15 @@ export function translateLogins(keys: ZooKeys, hasClientCa: boolean, surrounding
   const modules = serverSection(keys, surroundings);
   const krb5 = modules.find(({ className }) => className.endsWith('.Krb5LoginModule'));
   // A server with a Kerberos principal offers only GSSAPI, so the passwords of its section admit nobody.
-  const sasl = krb5 === undefined ? { saslUsers: saslUsers(keys, modules) } : { kerberos: kerberos(keys, krb5, surroundings) };
+  const sasl =
+    krb5 === undefined
+      ? { saslUsers: saslUsers(keys, modules) }
+      : { kerberos: kerberos(keys, krb5, surroundings) };
   const names = (pattern: RegExp, scheme: string): string[] =>
-    [...keys.left.keys()].filter((key) => pattern.test(key)).flatMap((key) => keys.text(key) || []).map((id) => `${scheme}:${id}`);
+    [...keys.left.keys()]
+      .filter((key) => pattern.test(key))
+      .flatMap((key) => keys.text(key) || [])
+      .map((id) => `${scheme}:${id}`);
   const superUsers = [
     ...names(/^superUser(\.|$)/, 'sasl'),
     ...(hasClientCa ? names(/^X509AuthenticationProvider\.superUser$/, 'x509') : []),
@@ -32,21 +38,32 @@ function serverSection(keys: ZooKeys, { jaas, properties, configDir }: ZooSurrou
   const file = jaas ?? (named === undefined ? undefined : locate(withoutScheme(named), configDir));
   if (file === undefined) {
     const usesSasl = [...keys.left.values()].some((value) => value.endsWith('.SASLAuthenticationProvider'));
-    if (usesSasl) keys.notes.push({ key: JAAS_PROPERTY, why: 'no JAAS file was found, so no client can log in with SASL; give --jaas' });
+    if (usesSasl)
+      keys.notes.push({
+        key: JAAS_PROPERTY,
+        why: 'no JAAS file was found, so no client can log in with SASL; give --jaas',
+      });
     return [];
   }
   if (jaas === undefined && !existsSync(file)) {
-    keys.unresolved[JAAS_PROPERTY] = `${file} was not found, so no client can log in with SASL. Import again with --jaas.`;
+    keys.unresolved[JAAS_PROPERTY] =
+      `${file} was not found, so no client can log in with SASL. Import again with --jaas.`;
     return [];
   }
   const modules = parseJaas(file, readText(file, { code: 'CONFIG', noun: 'JAAS' })).get(section);
   if (modules === undefined)
-    keys.notes.push({ key: JAAS_PROPERTY, why: `${file} has no section ${JSON.stringify(section)}, so no client can log in with SASL` });
+    keys.notes.push({
+      key: JAAS_PROPERTY,
+      why: `${file} has no section ${JSON.stringify(section)}, so no client can log in with SASL`,
+    });
   const expand = (key: string, value: string): string =>
     value.replaceAll(/\$\{(?!\{)([^}]+)\}/g, (_, name: string) => {
       const found = name === '/' ? '/' : properties.get(name);
       if (found !== undefined) return found;
-      throw new TepuiError('CONFIG', `${file}: the option ${key} uses a system property that the JVM flags do not set: add it to --jvm-flags`);
+      throw new TepuiError(
+        'CONFIG',
+        `${file}: the option ${key} uses a system property that the JVM flags do not set: add it to --jvm-flags`,
+      );
     });
   return (modules ?? []).map(({ className, options }) => ({
     className,
@@ -59,25 +76,35 @@ function saslUsers(keys: ZooKeys, modules: readonly LoginModule[]): Record<strin
   const users = new Map(options.map(([key, password]) => [key.slice(USER_PREFIX.length), password]));
   if (users.has('super')) {
     users.set('super', keys.text('SASLAuthenticationProvider.superPassword') ?? users.get('super')!);
-    const why = 'in ZooKeeper this user matches every `sasl` entry of an ACL; to let it pass every ACL, add `sasl:super` to `zookeeper.superUsers`';
+    const why =
+      'in ZooKeeper this user matches every `sasl` entry of an ACL; to let it pass every ACL, add `sasl:super` to `zookeeper.superUsers`';
     keys.notes.push({ key: 'user_super', why });
   }
   for (const [user, password] of users) {
     if (user !== '' && password !== '') continue;
     users.delete(user);
-    keys.notes.push({ key: USER_PREFIX + user, why: 'left out, since Tepui takes no empty name or password' });
+    keys.notes.push({
+      key: USER_PREFIX + user,
+      why: 'left out, since Tepui takes no empty name or password',
+    });
   }
   return users.size > 0 ? Object.fromEntries(users) : undefined;
 }
 
-function kerberos(keys: ZooKeys, { options }: LoginModule, { configDir, properties }: ZooSurroundings): object | undefined {
+function kerberos(
+  keys: ZooKeys,
+  { options }: LoginModule,
+  { configDir, properties }: ZooSurroundings,
+): object | undefined {
   const keytab = options.get('keyTab');
   if (!keytab) {
-    keys.unresolved['keyTab'] = 'The Krb5LoginModule of the JAAS file names no keytab. Set `zookeeper.kerberos`.';
+    keys.unresolved['keyTab'] =
+      'The Krb5LoginModule of the JAAS file names no keytab. Set `zookeeper.kerberos`.';
     return undefined;
   }
   const krb5 = properties.get(KRB5_PROPERTY);
-  if (krb5 !== undefined) keys.notes.push({ key: KRB5_PROPERTY, why: `run the master with KRB5_CONFIG=${JSON.stringify(krb5)}` });
+  if (krb5 !== undefined)
+    keys.notes.push({ key: KRB5_PROPERTY, why: `run the master with KRB5_CONFIG=${JSON.stringify(krb5)}` });
   const [principal, rules] = [options.get('principal'), keys.text('security.auth_to_local')];
   return {
     keytab: literalPath(locate(withoutScheme(keytab), configDir)),

@@ -87,7 +87,10 @@ const CLIENT_CERTIFICATES =
   'The ZooKeeper port requires a certificate, but without `auth` any user of this host can read and write all znodes through the gRPC and HTTP ports. Set `auth`, and give each client a policy as `cert:CN`.';
 
 /** Throws CONFIG. */
-export function findProtections(entries: ReadonlyMap<string, string>, { servesTls, servesPlain }: { readonly servesTls: boolean; readonly servesPlain: boolean }): Protections {
+export function findProtections(
+  entries: ReadonlyMap<string, string>,
+  { servesTls, servesPlain }: { readonly servesTls: boolean; readonly servesPlain: boolean },
+): Protections {
   const holds = (key: string, applies: Applies): boolean =>
     [entries.get(key), entries.get(PROPERTY_PREFIX + key)].some(
       (value) => value !== undefined && applies(value),
@@ -113,7 +116,8 @@ export function findProtections(entries: ReadonlyMap<string, string>, { servesTl
     !servesTls || holds('ssl.clientAuth', (value) => /^need$/i.test(value))
       ? 'need'
       : clientAuthOf(entries.get('ssl.clientAuth') ?? '');
-  const schemes = entries.get('enforce.auth.schemes') ?? entries.get(`${PROPERTY_PREFIX}enforce.auth.schemes`);
+  const schemes =
+    entries.get('enforce.auth.schemes') ?? entries.get(`${PROPERTY_PREFIX}enforce.auth.schemes`);
   const loginSchemes = isOn('sessionRequireClientSASLAuth')
     ? ['sasl']
     : isOn('enforce.auth.enabled')
@@ -129,7 +133,10 @@ export function findProtections(entries: ReadonlyMap<string, string>, { servesTl
       holds('admin.enableServer', isFalse) || isOn('admin.needClientAuth') || isOn('admin.forceHttps'),
     hasPlainDigest: !DIGEST_RULES.some(([key, applies]) => holds(key, applies)),
     unresolved: {
-      ...(servesTls && !servesPlain && clientAuth === 'need' && !needsLogin && { 'ssl.clientAuth': CLIENT_CERTIFICATES }),
+      ...(servesTls &&
+        !servesPlain &&
+        clientAuth === 'need' &&
+        !needsLogin && { 'ssl.clientAuth': CLIENT_CERTIFICATES }),
       ...Object.fromEntries(
         rules.filter(([key, applies]) => holds(key, applies)).map(([key, , advice]) => [key, advice]),
       ),

@@ -19,7 +19,7 @@ export interface TranslatedConfig {
   readonly notes: readonly ZooConfigRemark[];
 }
 
-export interface Translation extends TranslatedConfig {
+export interface ZooTranslation extends TranslatedConfig {
   /** The PEM files that the configuration names, by path. They have yet to be written. */
   readonly files: ClientTls['files'];
 }
@@ -65,7 +65,7 @@ export function translateZooConfig(
   ownId: number | null,
   dataDir: string,
   surroundings: ZooSurroundings,
-): Translation {
+): ZooTranslation {
   const keys = new ZooKeys(entries);
   const servers = [...entries.keys()]
     .filter((key) => key.startsWith('server.'))
@@ -154,7 +154,10 @@ function unifiesPort(keys: ZooKeys, { plain, secure }: ClientListeners): boolean
   const key = 'client.portUnification';
   if (keys.flag(key) !== true || plain === null) return false;
   if (secure !== null || keys.left.get('serverCnxnFactory')?.includes('Netty') === true) return true;
-  keys.notes.push({ key, why: 'not carried over, since ZooKeeper ignores it unless serverCnxnFactory names Netty' });
+  keys.notes.push({
+    key,
+    why: 'not carried over, since ZooKeeper ignores it unless serverCnxnFactory names Netty',
+  });
   return false;
 }
 
@@ -180,15 +183,26 @@ function listedClientAddresses(entries: ReadonlyMap<string, string>, servers: re
   return !isStandalone && servers.some(({ clientPort }) => clientPort !== undefined);
 }
 
-function securitySettings(keys: ZooKeys, protections: Protections, { plain, secure }: ClientListeners, exposed: boolean) {
+function securitySettings(
+  keys: ZooKeys,
+  protections: Protections,
+  { plain, secure }: ClientListeners,
+  exposed: boolean,
+) {
   const { protectsPeers, needsLogin, closesHttp } = protections;
   const note = (key: string, why: string): number => keys.notes.push({ key, why });
   // The peer port gives access to all znodes, so it stays closed unless ZooKeeper served strangers without TLS.
   const needsTls = protectsPeers || needsLogin || (plain === null && secure !== null);
   if (exposed && needsTls)
-    note('tls', 'ZooKeeper was protected, so the master does not start until you set `tls` for the peer port; the clients keep their ports');
+    note(
+      'tls',
+      'ZooKeeper was protected, so the master does not start until you set `tls` for the peer port; the clients keep their ports',
+    );
   else if (exposed)
-    note('insecure', 'set, since ZooKeeper listened without TLS too; replace it by `tls` when you can, and keep clients without TLS on `listen.zookeeperPlain`');
+    note(
+      'insecure',
+      'set, since ZooKeeper listened without TLS too; replace it by `tls` when you can, and keep clients without TLS on `listen.zookeeperPlain`',
+    );
   note(
     'auth',
     needsLogin
@@ -215,7 +229,9 @@ function addresses(
   const peerHost = keys.flag('quorumListenOnAllIPs') === true ? '0.0.0.0' : own?.host;
   const exposed = [clients['zookeeper']?.host, own && peerHost].some((host) => host && !LOOPBACK.test(host));
   const written = (hostOf: (host: string) => string): Record<string, string> =>
-    Object.fromEntries(Object.entries(clients).map(([key, { host, port }]) => [key, `${hostOf(host)}:${port}`]));
+    Object.fromEntries(
+      Object.entries(clients).map(([key, { host, port }]) => [key, `${hostOf(host)}:${port}`]),
+    );
   const listen = { zookeeper: 'off', ...written((host) => host) };
   if (own === null) return { listen, exposed };
   if (EVERY_HOST.test(own.host))

@@ -77,4 +77,3 @@ export class ZooKeys {
     return kept;
   }
 }
-

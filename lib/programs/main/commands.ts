@@ -168,15 +168,24 @@ function addConfig(program: Command, io: CliIo, finish: (exitCode: number) => vo
       "Translate ZooKeeper's zoo.cfg into a master's configuration, and list the keys that are dropped",
     )
     .argument('<file>', 'the zoo.cfg')
-    .option('--out <file>', 'write the YAML to this new file, and certificates beside it (default: standard output)')
+    .option(
+      '--out <file>',
+      'write the YAML to this new file, and certificates beside it (default: standard output)',
+    )
     .option(
       '--server-id <n>',
       'which server.N to translate for (default: myid in the dataDir)',
       wholeNumber('--server-id', 0, 999_999_999),
     )
     .option('--data-dir <dir>', "the master's data directory", '/var/lib/tepui')
-    .option('--jaas <file>', "the server's JAAS file (default: java.security.auth.login.config of its JVM flags)")
-    .option('--jvm-flags <flags>', "the server's JVM flags, as one argument (default: those of java.env, zookeeper-env.sh and environment beside zoo.cfg)")
+    .option(
+      '--jaas <file>',
+      "the server's JAAS file (default: java.security.auth.login.config of its JVM flags)",
+    )
+    .option(
+      '--jvm-flags <flags>',
+      "the server's JVM flags, as one argument (default: those of java.env, zookeeper-env.sh and environment beside zoo.cfg)",
+    )
     .option('--json', 'print JSON')
     .action((file: string, flags: ImportConfigFlags) => {
       const translate = async (): Promise<number> => {

@@ -44,7 +44,12 @@ export function masterObserver(config: MasterConfig, logger: FileLogger, parts: 
     ...SYSTEM,
     ...parts,
     logger,
-    host: { release: release(), dataDir, tls: config.tls ?? null },
+    host: {
+      release: release(),
+      dataDir,
+      tls: config.tls ?? null,
+      zookeeperTls: { cert: config.zookeeper.cert, ca: config.zookeeper.clientCa },
+    },
     bootId: thisPlatform().bootId,
     timing: config.timing,
     region: config.domain?.region ?? null,

@@ -16,7 +16,10 @@ import { ImportSite } from './site.js';
 
 const PASSWORD = 'change it';
 const root = authority('root');
-const [ours, sibling] = [authority('ours', { ...root, name: 'root' }), authority('sibling', { ...root, name: 'root' })];
+const [ours, sibling] = [
+  authority('ours', { ...root, name: 'root' }),
+  authority('sibling', { ...root, name: 'root' }),
+];
 const masters = authority('masters');
 
 function chained(name: string, by: Identity, byName: string): Identity {
@@ -47,7 +50,12 @@ const VISITORS: Readonly<Record<string, Visitor>> = {
   'digest user with a wrong password': { digest: 'carol:wrong' },
 };
 
-const OWNERS = { world: 'anyone', x509: 'CN=alice', sasl: 'bob', digest: digestId(Buffer.from('carol:secret')) };
+const OWNERS = {
+  world: 'anyone',
+  x509: 'CN=alice',
+  sasl: 'bob',
+  digest: digestId(Buffer.from('carol:secret')),
+};
 
 const JAAS = String.raw`/* The users of
    this ensemble. */
@@ -71,16 +79,39 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
   afterEach(() => site.stop());
 
   function keytool(...args: readonly string[]): void {
-    execFileSync(path.join(javaHome(), 'bin', 'keytool'), ['-J-XX:TieredStopAtLevel=1', ...args, '-storepass', PASSWORD, '-noprompt'], { stdio: 'pipe' });
+    execFileSync(
+      path.join(javaHome(), 'bin', 'keytool'),
+      ['-J-XX:TieredStopAtLevel=1', ...args, '-storepass', PASSWORD, '-noprompt'],
+      { stdio: 'pipe' },
+    );
   }
 
   /** Starts ZooKeeper with a self-signed RSA key, and trusts only an intermediate CA. Returns what clients trust. */
   async function start(type: 'jks' | 'p12', lines: readonly string[]): Promise<string> {
-    const store = (name: string): string[] => ['-keystore', site.path(`${name}.${type}`), '-storetype', type === 'jks' ? 'JKS' : 'PKCS12'];
-    keytool('-genkeypair', ...store('keys'), '-keyalg', 'RSA', '-dname', 'CN=zk1', '-ext', 'san=ip:127.0.0.1', '-keypass', PASSWORD);
+    const store = (name: string): string[] => [
+      '-keystore',
+      site.path(`${name}.${type}`),
+      '-storetype',
+      type === 'jks' ? 'JKS' : 'PKCS12',
+    ];
+    keytool(
+      '-genkeypair',
+      ...store('keys'),
+      '-keyalg',
+      'RSA',
+      '-dname',
+      'CN=zk1',
+      '-ext',
+      'san=ip:127.0.0.1',
+      '-keypass',
+      PASSWORD,
+    );
     keytool('-importcert', ...store('trust'), '-file', site.write('ours.pem', ours.cert));
     site.write('jaas.conf', JAAS);
-    const dynamic = site.write('zoo.cfg.dynamic', `${site.serverLine}:participant;127.0.0.1:${site.plainPort}\n`);
+    const dynamic = site.write(
+      'zoo.cfg.dynamic',
+      `${site.serverLine}:participant;127.0.0.1:${site.plainPort}\n`,
+    );
     await site.startZooKeeper(
       [
         `dynamicConfigFile=${dynamic}`,
@@ -97,19 +128,34 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
     );
     await visit(VISITORS['SASL superuser']!, site.plainPort, '', async (client) => {
       for (const [scheme, id] of Object.entries(OWNERS))
-        await client.ask({ op: OP.create, path: `/${scheme}`, data: null, acl: [{ permissions: 31, scheme, id }], flags: 0, ttlMs: 0 });
+        await client.ask({
+          op: OP.create,
+          path: `/${scheme}`,
+          data: null,
+          acl: [{ permissions: 31, scheme, id }],
+          flags: 0,
+          ttlMs: 0,
+        });
       return '';
     });
     keytool('-exportcert', ...store('keys'), '-file', site.path('zk1.der'));
     return new X509Certificate(readFileSync(site.path('zk1.der'))).toString();
   }
 
-  async function visit({ tls, sasl, digest }: Visitor, port: number, ca: string, act: (client: RawClient) => Promise<string>): Promise<string> {
+  async function visit(
+    { tls, sasl, digest }: Visitor,
+    port: number,
+    ca: string,
+    act: (client: RawClient) => Promise<string>,
+  ): Promise<string> {
     const host = '127.0.0.1';
-    const client = new RawClient(tls === undefined ? connect(port, host) : connectTls({ port, host, ca, ...tls }));
+    const client = new RawClient(
+      tls === undefined ? connect(port, host) : connectTls({ port, host, ca, ...tls }),
+    );
     try {
       await client.greet();
-      if (digest !== undefined) await client.ask({ op: OP.auth, scheme: 'digest', credentials: Buffer.from(digest) });
+      if (digest !== undefined)
+        await client.ask({ op: OP.auth, scheme: 'digest', credentials: Buffer.from(digest) });
       if (sasl !== undefined) {
         const attempt = new LoginAttempt({ user: sasl[0], password: sasl[1], flaw: 'none' });
         const challenge = (await client.ask({ op: OP.sasl, token: attempt.first() })) as JuteReader;
@@ -139,7 +185,8 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
   async function outcomes(ca: string): Promise<Record<string, string>> {
     const found: Record<string, string> = {};
     for (const [name, visitor] of Object.entries(VISITORS))
-      for (const port of ['plainPort', 'securePort'] as const) found[`${name}, ${port}`] = await visit(visitor, site[port], ca, readable);
+      for (const port of ['plainPort', 'securePort'] as const)
+        found[`${name}, ${port}`] = await visit(visitor, site[port], ca, readable);
     return found;
   }
 
@@ -154,7 +201,11 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
   it('have the same rights on both ports, beside masters with a CA of their own: JKS, the default clientAuth', async () => {
     const ca = await start('jks', []);
     const own = certificate('m1', ['127.0.0.1'], masters, 'masters');
-    const tls = { cert: site.write('m1.pem', own.cert), key: site.write('m1.key', own.key), ca: site.write('masters.pem', masters.cert) };
+    const tls = {
+      cert: site.write('m1.pem', own.cert),
+      key: site.write('m1.key', own.key),
+      ca: site.write('masters.pem', masters.cert),
+    };
     const found = await moved(ca, (config) => (config['tls'] = tls));
     assert.deepEqual(
       Object.fromEntries(Object.entries(found).filter(([, outcome]) => !/closed|failed/.test(outcome))),
@@ -169,8 +220,11 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
       },
     );
     const [plain, secure] = [`127.0.0.1:${site.plainPort}`, `127.0.0.1:${site.securePort}`];
-    assert.match(await site.tepui('zk', 'get', '/zookeeper/config', '--servers', plain), new RegExp(`;${plain}\n`));
-    const status = await site.tepui('status', '--json', '--masters', site.grpc, '--tls-ca', tls.ca);
+    assert.match(
+      await site.tepui('zk', 'get', '/zookeeper/config', '--servers', plain),
+      new RegExp(`;${plain}\n`),
+    );
+    const status = await site.tepui('status', '--json', '--masters', site.grpc, '--ca', tls.ca);
     const [{ zk, zkPlain, zkTls }] = (JSON.parse(status) as { members: [Record<string, unknown>] }).members;
     assert.deepEqual([zk, zkPlain, zkTls], [null, plain, secure]);
 
@@ -178,7 +232,10 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
     site.write('zookeeper-cert.pem', renewed.cert);
     site.write('zookeeper-key.pem', renewed.key);
     const alice = VISITORS['certificate of alice']!;
-    await eventually(async () => (await visit(alice, site.securePort, root.cert.toString(), readable)) === 'world x509', 60_000);
+    await eventually(
+      async () => (await visit(alice, site.securePort, root.cert.toString(), readable)) === 'world x509',
+      60_000,
+    );
   });
 
   it('have the same rights on a unified port: PKCS12, clientAuth=want', async () => {
@@ -194,14 +251,30 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
 
   it("still need the login that ZooKeeper enforced, under auth with the guide's policy", async () => {
     const ca = await start('jks', ['enforce.auth.enabled=true', 'enforce.auth.schemes=sasl,x509,digest']);
-    const { token, bootstrapToken } = JSON.parse(await site.tepui('tokens', 'bootstrap', '--json')) as Record<'token' | 'bootstrapToken', string>;
-    const policy = { name: 'zookeeper-clients', principals: ['bob', 'root', 'cert:*', 'digest:carol'], rules: [{ actions: ['tree.read', 'tree.write'] }] };
+    const { token, bootstrapToken } = JSON.parse(await site.tepui('tokens', 'bootstrap', '--json')) as Record<
+      'token' | 'bootstrapToken',
+      string
+    >;
+    const policy = {
+      name: 'zookeeper-clients',
+      principals: ['bob', 'root', 'cert:*', 'digest:carol'],
+      rules: [{ actions: ['tree.read', 'tree.write'] }],
+    };
     const before = await outcomes(ca);
     await site.move((config) => {
       config['auth'] = { ...(config['auth'] as object), bootstrapToken };
       config.zookeeper['digestUsers'] = [OWNERS.digest];
     });
-    await site.tepui('policies', 'apply', '-f', site.write('policy.json', JSON.stringify(policy)), '--masters', site.grpc, '--token', token);
+    await site.tepui(
+      'policies',
+      'apply',
+      '-f',
+      site.write('policy.json', JSON.stringify(policy)),
+      '--masters',
+      site.grpc,
+      '--token',
+      token,
+    );
     assert.equal(before['anonymous, plainPort'], 'error -124');
     // ZooKeeper takes any digest login as a login. Under `auth`, one that is not listed has no policy.
     assert.deepEqual(await outcomes(ca), { ...before, 'digest user with a wrong password, plainPort': '' });

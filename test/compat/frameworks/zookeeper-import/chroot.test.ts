@@ -30,12 +30,22 @@ describe('a Curator client with a chroot, whose ZooKeeper is replaced', () => {
       stops.push(() => opened.destroy());
       return opened;
     };
-    await site.startZooKeeper([`clientPort=${site.plainPort}`, 'clientPortAddress=127.0.0.1', site.serverLine]);
+    await site.startZooKeeper([
+      `clientPort=${site.plainPort}`,
+      'clientPortAddress=127.0.0.1',
+      site.serverLine,
+    ]);
     const before = await session();
     await create(before, '/app');
     assert.doesNotMatch(await textAt(before, '/zookeeper/config'), /;/);
     const classPath = `${mavenJars(`org.apache.curator:curator-framework:${version}`)}/*`;
-    const client = new Program(path.join(javaHome(), 'bin', 'java'), [...SMALL_JVM, '-cp', classPath, SOURCE, `${address}/app`]);
+    const client = new Program(path.join(javaHome(), 'bin', 'java'), [
+      ...SMALL_JVM,
+      '-cp',
+      classPath,
+      SOURCE,
+      `${address}/app`,
+    ]);
     stops.push(() => client.kill());
     const write = async (name: string): Promise<string[]> => {
       client.write(name);

@@ -51,10 +51,22 @@ export class ImportSite {
   async startZooKeeper(lines: readonly string[], javaEnv: string = ''): Promise<void> {
     mkdirSync(this.path('data'));
     this.write('data/myid', '1');
-    const common = ['tickTime=2000', 'initLimit=5', 'syncLimit=5', 'standaloneEnabled=false', 'admin.enableServer=false'];
+    const common = [
+      'tickTime=2000',
+      'initLimit=5',
+      'syncLimit=5',
+      'standaloneEnabled=false',
+      'admin.enableServer=false',
+    ];
     const config = this.write('zoo.cfg', [...common, `dataDir=${this.path('data')}`, ...lines].join('\n'));
     const classPath = SERVER.map((one) => `${mavenJars(one)}/*`).join(':');
-    const args = [...SMALL_JVM, '-cp', classPath, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', config];
+    const args = [
+      ...SMALL_JVM,
+      '-cp',
+      classPath,
+      'org.apache.zookeeper.server.quorum.QuorumPeerMain',
+      config,
+    ];
     const script = '. "$0"; exec "$JAVA_HOME/bin/java" $SERVER_JVMFLAGS "$@"';
     const env = { JAVA_HOME: javaHome(), ZOOCFGDIR: this.directory.path };
     this.running = new Program('sh', ['-c', script, this.write('java.env', javaEnv), ...args], { env });

@@ -24,7 +24,10 @@ describe('a JAAS file', () => {
 
   it('is refused with the line of its mistake, and without its passwords', () => {
     for (const [text, message] of [
-      ['Server {\n M required user_a="secret"\n};', 'line 3: expected an option, or a semicolon after the last option'],
+      [
+        'Server {\n M required user_a="secret"\n};',
+        'line 3: expected an option, or a semicolon after the last option',
+      ],
       ['Server {\n M required user_a="secret;\n};', 'line 2: expected a value, in double quotes on one line'],
       ['Server { M required; }\n', 'line 1: expected a semicolon after }'],
       ['Server { M user_a="secret"; };', 'line 1: expected required, requisite, sufficient or optional'],

@@ -29,7 +29,12 @@ const ENSEMBLE = [
 ].join('\r\n');
 
 function translated(text: string, id: number | null) {
-  const surroundings = { configDir: '/missing', outDir: null, properties: new Map<string, string>(), env: {} };
+  const surroundings = {
+    configDir: '/missing',
+    outDir: null,
+    properties: new Map<string, string>(),
+    env: {},
+  };
   const result = translateZooConfig(parseProperties(text), id, '/data', surroundings);
   return { ...result, config: JSON.parse(JSON.stringify(result.config)) as Record<string, unknown> };
 }
@@ -78,10 +83,22 @@ describe('config import', () => {
   it('keeps both ports, and keeps the plain one plain when the masters need TLS', () => {
     const peer = 'zk1:2888';
     const both = translated(`${ENSEMBLE}\nsecureClientPort=2281`, 1).config;
-    assert.deepEqual(both['listen'], { zookeeper: 'off', zookeeperPlain: '0.0.0.0:2181', zookeeperTls: '0.0.0.0:2281', peer });
+    assert.deepEqual(both['listen'], {
+      zookeeper: 'off',
+      zookeeperPlain: '0.0.0.0:2181',
+      zookeeperTls: '0.0.0.0:2281',
+      peer,
+    });
     assert.deepEqual(both['advertise'], { zookeeperPlain: 'zk1:2181', zookeeperTls: 'zk1:2281', peer });
-    assert.deepEqual(translated(`${ENSEMBLE}\nsslQuorum=true`, 1).config['listen'], { zookeeper: 'off', zookeeperPlain: '0.0.0.0:2181', peer });
-    assert.deepEqual(translated('secureClientPort=2281', 1).config['listen'], { zookeeper: 'off', zookeeperTls: '0.0.0.0:2281' });
+    assert.deepEqual(translated(`${ENSEMBLE}\nsslQuorum=true`, 1).config['listen'], {
+      zookeeper: 'off',
+      zookeeperPlain: '0.0.0.0:2181',
+      peer,
+    });
+    assert.deepEqual(translated('secureClientPort=2281', 1).config['listen'], {
+      zookeeper: 'off',
+      zookeeperTls: '0.0.0.0:2281',
+    });
   });
 
   it('lists client addresses in /zookeeper/config only where ZooKeeper did', () => {
@@ -92,7 +109,11 @@ describe('config import', () => {
       ['server.1=a:1:2;2181\nstandaloneEnabled=false', true],
       ['server.1=a:1:2;2181\nserver.2=b:1:2;2181', true],
     ] as const)
-      assert.equal((translated(text, 1).config['zookeeper'] as Record<string, unknown>)['listClientAddresses'], listed, text);
+      assert.equal(
+        (translated(text, 1).config['zookeeper'] as Record<string, unknown>)['listClientAddresses'],
+        listed,
+        text,
+      );
   });
 
   it('names the key or flag that is at fault', () => {
@@ -137,7 +158,10 @@ describe('the protections of an imported zoo.cfg', () => {
     const out = path.join(directory.path, 'master.yaml');
     for (const name of readdirSync(directory.path))
       if (/^(master|zookeeper-.*pem)/.test(name)) rmSync(path.join(directory.path, name));
-    importConfig(save('zoo.cfg', text), { out, dataDir: '/data', ...flags }, { env: {}, err: () => {} } as never);
+    importConfig(save('zoo.cfg', text), { out, dataDir: '/data', ...flags }, {
+      env: {},
+      err: () => {},
+    } as never);
     return parse(readFileSync(out, 'utf8')) as Imported;
   }
 
@@ -195,7 +219,10 @@ describe('the protections of an imported zoo.cfg', () => {
   it('include the certificates of TLS clients on a unified port', () => {
     const text = `${STORES}\nclientPort=2181\nclient.portUnification=true`;
     const config = imported(`${text}\nserverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory`);
-    assert.deepEqual([config.zookeeper['portUnification'], config.zookeeper['requireCertificate']], [true, true]);
+    assert.deepEqual(
+      [config.zookeeper['portUnification'], config.zookeeper['requireCertificate']],
+      [true, true],
+    );
     start(config);
     assert.equal(imported(text).zookeeper['portUnification'], undefined);
   });
@@ -216,7 +243,10 @@ describe('the protections of an imported zoo.cfg', () => {
   it('are written completely or not at all', () => {
     const out = path.join(directory.path, 'master.yaml');
     const taken = save('zookeeper-key.pem', 'mine');
-    assert.throws(() => importConfig(save('zoo.cfg', OPTIONAL), { out, dataDir: '/data' }, { env: {} } as never), /zookeeper-key.pem exists/);
+    assert.throws(
+      () => importConfig(save('zoo.cfg', OPTIONAL), { out, dataDir: '/data' }, { env: {} } as never),
+      /zookeeper-key.pem exists/,
+    );
     assert.deepEqual([existsSync(out), readFileSync(taken, 'utf8')], [false, 'mine']);
   });
 
@@ -231,7 +261,10 @@ describe('the protections of an imported zoo.cfg', () => {
   });
 
   it("admit the superusers of the server's flags and of zoo.cfg, and no others", () => {
-    save('java.env', 'CLIENT_JVMFLAGS=-Dzookeeper.superUser.1=client\nJVMFLAGS="-Dzookeeper.superUser=old -Dzookeeper.superUser.2=flag"');
+    save(
+      'java.env',
+      'CLIENT_JVMFLAGS=-Dzookeeper.superUser.1=client\nJVMFLAGS="-Dzookeeper.superUser=old -Dzookeeper.superUser.2=flag"',
+    );
     const { zookeeper } = imported('clientPort=2181\nsuperUser=cfg\nzookeeper.superUser.3=ignored');
     assert.deepEqual(zookeeper['superUsers'], ['sasl:cfg', 'sasl:flag']);
   });
@@ -239,12 +272,20 @@ describe('the protections of an imported zoo.cfg', () => {
   it("admit the users of the JAAS file's server section, whose passwords the master reads back unchanged", () => {
     const passwords = { a: '0123', b: 'no', c: '$HOME # x: y ', d: '~' };
     const options = Object.entries(passwords).map(([user, password]) => `user_${user}="${password}"`);
-    save('jaas.conf', `\ufeffQuorumServer { M required user_peer="x"; };\r\nServer {\r\n M required ${options.join('\r\n')} user_empty="";\r\n};`);
+    save(
+      'jaas.conf',
+      `\ufeffQuorumServer { M required user_peer="x"; };\r\nServer {\r\n M required ${options.join('\r\n')} user_empty="";\r\n};`,
+    );
     save('java.env', 'SERVER_JVMFLAGS="-Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf"');
     imported('clientPort=2181');
     const file = readConfigFile(path.join(directory.path, 'master.yaml'));
-    assert.deepEqual(loadConfig(masterSchema, file, {}, { env: {}, warn: () => {} }).zookeeper.saslUsers, passwords);
-    assert.deepEqual(imported('clientPort=2181\nsasl.serverconfig=QuorumServer').zookeeper['saslUsers'], { peer: 'x' });
+    assert.deepEqual(
+      loadConfig(masterSchema, file, {}, { env: {}, warn: () => {} }).zookeeper.saslUsers,
+      passwords,
+    );
+    assert.deepEqual(imported('clientPort=2181\nsasl.serverconfig=QuorumServer').zookeeper['saslUsers'], {
+      peer: 'x',
+    });
   });
 
   it('admit Kerberos clients by the same names, and then no password of the JAAS file', () => {
@@ -254,7 +295,10 @@ describe('the protections of an imported zoo.cfg', () => {
     );
     const rules = 'RULE:[2:$1@$0](hdfs@.*)s/.*/hadoop/ DEFAULT';
     const text = `clientPort=2181\nkerberos.removeHostFromPrincipal=true\nkerberos.removeRealmFromPrincipal=TRUE`;
-    const { zookeeper } = imported(text, { jaas, jvmFlags: `-Dkeys=/etc/keys '-Dzookeeper.security.auth_to_local=${rules}'` });
+    const { zookeeper } = imported(text, {
+      jaas,
+      jvmFlags: `-Dkeys=/etc/keys '-Dzookeeper.security.auth_to_local=${rules}'`,
+    });
     assert.equal(zookeeper['saslUsers'], undefined);
     assert.deepEqual(zookeeper['kerberos'], {
       keytab: '/etc/keys/zk.keytab',
@@ -263,7 +307,10 @@ describe('the protections of an imported zoo.cfg', () => {
       removeRealmFromPrincipal: false,
       authToLocal: [rules],
     });
-    assert.throws(() => imported(text, { jaas }), /keyTab uses a system property that the JVM flags do not set/);
+    assert.throws(
+      () => imported(text, { jaas }),
+      /keyTab uses a system property that the JVM flags do not set/,
+    );
   });
 
   it('keep the master from starting if the JAAS file of the flags is missing', () => {

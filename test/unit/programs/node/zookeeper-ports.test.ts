@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { hostFacts } from '../../../../lib/cluster/metrics/host.js';
 import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
 import { checkMaster } from '../../../../lib/programs/node/run-master.js';
 import { listsClientAddresses, zooKeeperPortsOf } from '../../../../lib/programs/node/zookeeper-ports.js';
@@ -88,6 +89,20 @@ describe("a master's ZooKeeper ports", () => {
     assert.deepEqual(
       listed.map((more) => listsClientAddresses(parse(more))),
       [true, false, false, true],
+    );
+  });
+
+  it('have the dates of their own certificates reported, for the doctor and the metrics', async () => {
+    const zookeeperTls = { cert: own.cert, ca: tls.ca };
+    const { certificates } = await hostFacts({
+      release: '1',
+      dataDir: directory.path,
+      tls: null,
+      zookeeperTls,
+    });
+    assert.deepEqual(
+      certificates.map(({ file }) => file),
+      [own.cert, tls.ca],
     );
   });
 
