@@ -6,8 +6,11 @@ import { copySetOf } from '../volumes/core/copies/records.js';
 import type { Pass, ServiceMember } from './pass.js';
 import type { Slot } from './records.js';
 
-/** Enough for a small database. A host that shuts down must still have time to take its instances out of the routes. */
-const VOLUMES_FIRST_MS = 3_000;
+/**
+ * Enough for a small database, which in a drain first waits for its `drainDelay`. A host that shuts down must still have
+ * time to take its instances out of the routes.
+ */
+const VOLUMES_FIRST_MS = { drain: 5_000, shutdown: 3_000 } as const;
 
 export function noteEvictions(pass: Pass): void {
   for (const member of pass.members)
@@ -17,14 +20,15 @@ export function noteEvictions(pass: Pass): void {
 function noteEviction(pass: Pass, member: ServiceMember): void {
   const { world, nowMs } = pass;
   const { agentId, evictedMs, deferredMs } = member.instance;
-  if (world.agent(agentId)?.mode !== 'draining') {
+  const agent = world.agent(agentId);
+  if (agent?.mode !== 'draining') {
     if ((evictedMs ?? deferredMs) !== undefined)
       pass.update(member, { evictedMs: undefined, deferredMs: undefined });
     return;
   }
   if (evictedMs !== undefined) return;
   const sinceMs = deferredMs ?? (member.passing && hasLeavingVolumes(world, agentId) ? nowMs : undefined);
-  if (sinceMs === undefined || pass.hasAged(sinceMs, VOLUMES_FIRST_MS))
+  if (sinceMs === undefined || pass.hasAged(sinceMs, VOLUMES_FIRST_MS[agent.shutdown ? 'shutdown' : 'drain']))
     pass.update(member, { evictedMs: nowMs, deferredMs: undefined });
   else if (deferredMs === undefined) pass.update(member, { deferredMs: nowMs });
 }
