@@ -34,8 +34,9 @@ export async function removeAgentFromHost(dataDir: string): Promise<void> {
     await stop(lock, 'SIGTERM');
   await stop(new LeaseFiles(dataDir, platform.bootId).guardLock, 'SIGKILL');
   for (const kind of ['host', 'cluster'] as const) await stop(resolverFile(meta, kind, 'lock'), 'SIGKILL');
-  // The agent may have died between the end of a task and the removal of its container.
-  for (const bundle of directoriesIn(path.join(meta, 'containers'))) await removeBundle(bundle);
+  // The agent may have died between the end of a task and the removal of its container. A plug-in that fails must not keep the host in the cluster.
+  for (const bundle of directoriesIn(path.join(meta, 'containers')))
+    await removeBundle(bundle).catch(() => {});
   await removeNetworkOf(dataDir);
   if (fs.existsSync(path.join(meta, 'containers'))) await removeIdleBridge();
   await unmountCopySetsOf(dataDir);
