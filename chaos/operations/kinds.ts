@@ -1,4 +1,4 @@
-// The events of the scenario `operations`, and the pauses that each may cause for clients. docs/reference/chaos.md
+// The events of the scenario `operations`, and the pauses that each may cause for clients. chaos/DESIGN.md
 // lists the same limits.
 
 /** The streams of requests that the clients send throughout a run, each with its description for the report. */

@@ -26,7 +26,13 @@ export function specReference(): string {
   const section = (title: string, keyRows: readonly string[][]): string =>
     `## ${title}\n\n${table(['Key', 'Value', 'Default', 'Meaning'], keyRows)}`;
   const volume = shapeOfKind('volume');
-  const sharedRows = rows(service, shared, '');
+  const lb = childOf(childOf(childOf(service, 'ports') ?? {}, 0) ?? {}, 'lb') ?? {};
+  const sharedRows = mergeRepeated(
+    rows(service, shared, ''),
+    rows(lb, definedKeys(lb), ''),
+    'As in `ports[].lb`.',
+    'ports[].lb.routes[].',
+  );
   const volumeRows = rows(volume, definedKeys(volume), '');
   let serviceRows = rows(service, own(service), '');
   const health = childOf(service, 'health') ?? {};
