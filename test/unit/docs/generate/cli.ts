@@ -19,7 +19,7 @@ interface Entry {
   readonly flags: readonly Flag[];
 }
 
-/** Names every command, and leaves most flags to `--help` and the man pages, which explain them. */
+/** Names every command and flag, and leaves the meaning of most flags to `--help` and the man pages. */
 export async function cliReference(): Promise<string> {
   const entries = below((await buildProgram(processIo(), ALL_COMMANDS.rows)).command, 'tepui');
   const flagsOf = (command: string): readonly Flag[] => entries.find(({ name }) => name === command)!.flags;
@@ -27,16 +27,28 @@ export async function cliReference(): Promise<string> {
   const zookeeper = flagsOf('tepui zk whoami');
   const parts = [
     '## Shared flags',
-    'Most commands that call a cluster take these connection flags:',
+    'A command takes these connection flags, unless its entry says otherwise:',
     list(connection),
-    `Commands that use ZooKeeper's protocol, such as \`tepui zk\`, have these in place of ${names(without(connection, zookeeper))}:`,
+    `The ZooKeeper connection flags have these in place of ${names(without(connection, zookeeper))}:`,
     list(without(zookeeper, connection)),
   ];
   for (const { name, usage, description, flags } of entries) {
-    parts.push(`${'#'.repeat(name.split(' ').length)} ${code(usage)}`, description);
-    if (CONFIGURED_BY_FLAGS.includes(name)) parts.push(list(flags));
+    const takes = (group: readonly Flag[]): boolean => without(group, flags).length === 0;
+    const shared = [zookeeper, connection].find(takes);
+    const own = without(flags, shared ?? []);
+    const explained = CONFIGURED_BY_FLAGS.includes(name);
+    const onlyGroupsVerbs = flags.length === 0 && entries.some((other) => other.name.startsWith(`${name} `));
+    const sentences = [description];
+    if (shared === zookeeper) sentences.push('Takes the ZooKeeper connection flags.');
+    if (shared === undefined && !onlyGroupsVerbs)
+      sentences.push(own.length === 0 ? 'Takes no flags.' : 'Takes only the flags below.');
+    parts.push(
+      `${'#'.repeat(name.split(' ').length)} ${code(usage)}`,
+      sentences.join(' '),
+      explained ? list(own) : names(own),
+    );
   }
-  return parts.join('\n\n');
+  return parts.filter((part) => part !== '').join('\n\n');
 }
 
 /** The commands that `--help` shows, each followed by its subcommands. */
