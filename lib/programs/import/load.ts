@@ -42,11 +42,17 @@ export async function loadDatabase(options: ImportLoadOptions): Promise<Loaded> 
     0,
     logs.findLastIndex(({ zxid }) => zxid <= from + 1),
   );
-  const replayed = { transactions: 0, lastZxid: from };
-  for (const log of logs.slice(first)) await replayLog(options, database, log, from, replayed);
   // A damaged snapshot still shows by its name how far the server was. One that begins an epoch stands for no transaction.
   const named = snapshots.map(({ zxid }) => zxid).filter((zxid) => zxid % EPOCH !== 0);
+  const reached = [...named, database.newestZxid];
   const known = Math.max(database.newestZxid, named.at(-1) ?? 0);
+  const replayed = { transactions: 0, lastZxid: from, lastLogged: 0 };
+  for (const log of logs.slice(first)) await replayLog(options, database, log, from, reached, replayed);
+  // A follower that got its snapshot from the leader has such logs too, so this is no error.
+  if (file !== null && from % EPOCH !== 0 && replayed.lastLogged > 0 && replayed.lastLogged < from)
+    options.warn(
+      `the logs in ${logDirectory} end at zxid ${hex(replayed.lastLogged)}, before ${file.path}; unless that is the server's current dataLogDir, the writes after the snapshot are missing`,
+    );
   if (known > replayed.lastZxid && logs.length > 0)
     missing(
       options,
@@ -86,12 +92,14 @@ async function newestSnapshot(
   );
 }
 
+/** `reached` has zxids that the server is known to have written. */
 async function replayLog(
   options: ImportLoadOptions,
   database: ImportedDatabase,
   log: SourceFile,
   snapshotZxid: number,
-  replayed: { transactions: number; lastZxid: number },
+  reached: readonly number[],
+  replayed: { transactions: number; lastZxid: number; lastLogged: number },
 ): Promise<void> {
   let isFirst = true;
   const visit = (transaction: Buffer, offset: number): void => {
@@ -103,7 +111,19 @@ async function replayLog(
           options,
           `${log.path} begins at zxid ${hex(header.zxid)}, but what comes before it ends at ${hex(replayed.lastZxid)}`,
         );
+      else if (header.zxid % EPOCH === 1) {
+        // A new epoch can follow any zxid, so only a snapshot shows that the end of the old epoch is missing.
+        const skipped = reached.find(
+          (zxid) => replayed.lastZxid < zxid && zxid < header.zxid && zxid % EPOCH !== 0,
+        );
+        if (skipped !== undefined)
+          missing(
+            options,
+            `the logs in ${options.logDirectory} go from zxid ${hex(replayed.lastZxid)} to ${hex(header.zxid)}, but a snapshot has ${hex(skipped)}`,
+          );
+      }
       isFirst = false;
+      replayed.lastLogged = header.zxid;
       if (header.zxid <= snapshotZxid) return;
       replay(database, header, r);
       replayed.transactions++;

@@ -164,13 +164,32 @@ describe('import zookeeper', () => {
     await assert.rejects(imported(files), /snapshot.4: a truncated or corrupt record at offset 36/);
   });
 
+  it('warns of logs that end before the snapshot, as those of an old dataLogDir do', async () => {
+    const log = { 'log.1': logOf(1, THREE) };
+    assert.match(
+      (await imported({ 'snapshot.9': EMPTY, ...log })).said,
+      /end at zxid 0x3, before .*snapshot.9/,
+    );
+    for (const name of ['snapshot.3', 'snapshot.100000000'])
+      assert.equal((await imported({ [name]: EMPTY, ...log })).said, '');
+  });
+
   it('refuses missing logs unless they are allowed', async () => {
+    const nextEpoch = { 'log.100000001': logOf(0x1_0000_0001, [txn.create('/d', 4)]) };
     const cases = [
       [{ 'snapshot.0': EMPTY }, /has no transaction logs/],
       [{ 'snapshot.0': EMPTY, 'log.1': logOf(1, THREE), 'log.9': logOf(9, THREE) }, /begins at zxid 0x9/],
       [
         { 'snapshot.0': snapshotOf([ROOT, { path: '/z', zxid: 8 }]), 'log.1': logOf(1, THREE) },
         /end at zxid 0x3/,
+      ],
+      [
+        { 'snapshot.0': EMPTY, 'snapshot.8': Buffer.alloc(0), 'log.1': logOf(1, THREE), ...nextEpoch },
+        /go from zxid 0x3 to 0x100000001, but a snapshot has 0x8/,
+      ],
+      [
+        { 'snapshot.0': snapshotOf([ROOT, { path: '/z', zxid: 8 }]), ...nextEpoch },
+        /go from zxid 0x0 to 0x100000001, but a snapshot has 0x8/,
       ],
     ] as const;
     for (const [files, message] of cases) {
