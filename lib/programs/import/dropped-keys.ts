@@ -1,3 +1,6 @@
+import { carriedKey } from './java-flags.js';
+
+const PROPERTY_PREFIX = /^zookeeper\./;
 /** The first pattern that matches a key of zoo.cfg says why Tepui has no counterpart. */
 const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^data(Log)?Dir$/, 'Tepui needs a directory of its own; `tepui import zookeeper` converts the data'],
@@ -18,7 +21,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   [/^ssl\./, 'only the stores and clientAuth of a server with a TLS port are carried over'],
   [/^quorum\.auth\./, 'masters authenticate each other by `tls`'],
   [
-    /^(kerberos\.|security\.auth_to_local|jaasLoginRenew)/,
+    /^(kerberos\.|security\.auth_to_local)/,
     'only the rules for names are carried over, with the Krb5LoginModule of a JAAS file',
   ],
   [/^authProvider\./, 'digest, ip, x509, ensemble and SASL are built in, and no others'],
@@ -28,10 +31,7 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
   ],
   [/^allowSaslFailedClients$/, 'a failed SASL login always closes the connection'],
   [/^DigestAuthenticationProvider\./, 'digest logins are always on, and use SHA-1'],
-  [
-    /^zookeeper\./,
-    'this is no key of zoo.cfg, and no flag of the server that Tepui carries over; it can only add a protection',
-  ],
+  [/^jaasLoginRenew$/, 'a master never contacts the KDC, so it has no ticket to renew'],
   [/^skipACL$/, 'ACLs are always checked'],
   [/superUser$/, 'a superuser by certificate needs a TLS port with a trust store that was read'],
   [/^(reconfigEnabled|extendedTypesEnabled|enforceQuota)$/, 'this is always on'],
@@ -48,5 +48,8 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 export function whyDropped(key: string): string {
-  return REASONS.find(([pattern]) => pattern.test(key))?.[1] ?? 'Tepui has no such setting';
+  if (PROPERTY_PREFIX.test(key) && carriedKey(key) !== undefined)
+    return "zoo.cfg overrides it, or it is not among the server's JVM flags; it counts only if it restricts access";
+  const bare = key.replace(PROPERTY_PREFIX, '');
+  return REASONS.find(([pattern]) => pattern.test(bare))?.[1] ?? 'Tepui has no such setting';
 }

@@ -5,7 +5,7 @@ import { TepuiError } from '../../base/primitives/index.js';
 import { printable, type CliIo } from '../../interfaces/cli/index.js';
 import { readText } from '../../base/documents/index.js';
 import { loadConfig, surroundingsOf, masterSchema } from '../node/config/index.js';
-import { serverFlags, systemProperties } from './java-flags.js';
+import { carriedKey, serverFlags, systemProperties, unreadSources } from './java-flags.js';
 import { parseProperties } from './properties.js';
 import { translateZooConfig, type ZooTranslation } from './zoo-config.js';
 import { locate } from './zoo-keys.js';
@@ -23,9 +23,6 @@ export interface ImportConfigFlags {
 const LATER_TLS = { cert: 'cert.pem', key: 'key.pem', ca: 'ca.pem' };
 /** ZooKeeper's start scripts read these from the directory of zoo.cfg. Debian's is `environment`. */
 const START_SCRIPTS = ['environment', 'zookeeper-env.sh', 'java.env'];
-/** The system properties that are taken like keys of zoo.cfg. ZooKeeper turns those keys into the same properties. */
-const CARRIED_PROPERTY =
-  /^(?:zookeeper\.((?:ssl|kerberos|enforce\.auth|(?:X509|SASL|Digest)AuthenticationProvider)\..+|superUser(?:\..*)?|client\.portUnification|serverCnxnFactory|security\.auth_to_local|sasl\.serverconfig|sessionRequireClientSASLAuth|4lw\.commands\.whitelist|ensembleAuthName)|(jute\.maxbuffer))$/;
 
 /** `tepui config import`. Throws CONFIG or USAGE. */
 export function importConfig(file: string, flags: ImportConfigFlags, io: CliIo): void {
@@ -62,8 +59,9 @@ function translate(file: string, flags: ImportConfigFlags, { env }: CliIo): ZooT
     .map(textOf);
   const properties = systemProperties(flags.jvmFlags ?? serverFlags(scripts, configDir));
   addProperties(entries, properties, scripts);
+  const unread = flags.jvmFlags === undefined ? unreadSources(scripts, configDir) : [];
   const outDir = flags.out === undefined ? null : path.resolve(path.dirname(flags.out));
-  const surroundings = { configDir, outDir, properties, jaas: flags.jaas, env };
+  const surroundings = { configDir, outDir, properties, jaas: flags.jaas, unread, env };
   try {
     return translateZooConfig(
       entries,
@@ -90,9 +88,11 @@ function addProperties(
     for (const [, key, value] of script
       .replaceAll(/^\s*#.*/gm, '')
       .matchAll(/-D(zookeeper\.[\w.-]+)=["']?([^\s"']*)/g))
-      if (properties.get(key!) !== value) entries.set(key!, value!);
+      // The shell changes a value with one of these characters, so the two spellings cannot be compared.
+      if (/[$\\]/.test(value!) ? !properties.has(key!) : properties.get(key!) !== value)
+        entries.set(key!, value!);
   for (const [name, value] of properties) {
-    const [, short, key = short] = CARRIED_PROPERTY.exec(name) ?? [];
+    const key = carriedKey(name);
     if (key !== undefined && !entries.has(key)) entries.set(key, value);
     else if (name.startsWith('zookeeper.')) entries.set(name, value);
   }

@@ -8,6 +8,28 @@ const TOKEN = new RegExp(String.raw`#.*|(?:${QUOTED}|\\[^]|[^\s;&|"'\\])+`, 'g')
 const ESCAPE_OR_VARIABLE = String.raw`\\([^])|\$(\w+)|\$\{(\w+)(?::?[-=]([^}]*))?\}`;
 const WORD_PART = new RegExp(`(${QUOTED})|${ESCAPE_OR_VARIABLE}`, 'g');
 const QUOTED_PART = new RegExp(`()(?:${ESCAPE_OR_VARIABLE})`, 'g');
+/** Comments and quoted words are matched too, so that a command in them is not taken for one that runs. */
+const SOURCED = new RegExp(
+  String.raw`#.*|${QUOTED}|(?:^|[;&|{]|\b(?:then|else|do)\b)[ \t]*(?:\.|source)[ \t]+([^\s;&|]+)`,
+  'gm',
+);
+/** The system properties that are taken like keys of zoo.cfg. ZooKeeper turns those keys into the same properties. */
+const CARRIED_PROPERTY =
+  /^(?:zookeeper\.((?:ssl|kerberos|enforce\.auth|(?:X509|SASL|Digest)AuthenticationProvider)\..+|superUser(?:\..*)?|client\.portUnification|serverCnxnFactory|security\.auth_to_local|sasl\.serverconfig|sessionRequireClientSASLAuth|4lw\.commands\.whitelist|ensembleAuthName|maxCnxns)|(jute\.maxbuffer|readonlymode\.enabled|znode\.container\.checkIntervalMs))$/;
+
+/** Returns the key of zoo.cfg that a system property is taken as, if any. */
+export function carriedKey(property: string): string | undefined {
+  const [, short, key = short] = CARRIED_PROPERTY.exec(property) ?? [];
+  return key;
+}
+
+/** Returns the files that the scripts source, and the unknown variables and commands that stand for flags or their values. */
+export function unreadSources(scripts: readonly string[], configDir: string): string[] {
+  const files = scripts.flatMap((script) => [...script.matchAll(SOURCED)].flatMap(([, file]) => file ?? []));
+  const flags = serverFlags(scripts, configDir);
+  const values = [...systemProperties(flags)].flatMap(([name, value]) => (carriedKey(name) ? value : []));
+  return [...new Set([...files, ...[...flags.split(/\s+/), ...values].filter((word) => /^[$`]/.test(word))])];
+}
 
 /**
  * Returns the server's flags after these scripts. Every assignment counts, also one under a condition. A variable that

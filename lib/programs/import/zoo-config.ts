@@ -76,6 +76,9 @@ export function translateZooConfig(
   const servesTls = clients.secure !== null || portUnification;
   const protections = findProtections(entries, { servesTls, servesPlain: clients.plain !== null });
   Object.assign(keys.unresolved, protections.unresolved);
+  if (surroundings.unread?.length)
+    keys.unresolved['SERVER_JVMFLAGS'] =
+      `The start scripts may take JVM flags, such as a required login, from ${surroundings.unread.join(', ')}. Import again with --jvm-flags and the flags that \`ps -ww -o args= PID\` shows for ZooKeeper.`;
   const voters = servers.filter(({ votes }) => votes);
   // `listen.zookeeper` changes to TLS when the operator sets `tls`, so it suits only a server that had no protection.
   const isProtected = servesTls || protections.needsLogin || protections.protectsPeers;
@@ -209,6 +212,11 @@ function securitySettings(
       ? 'set, since ZooKeeper required a login; add `auth.bootstrapToken`, and apply a policy for the clients before you start them'
       : 'until you set it, any user of this host can read all znodes through the gRPC port, whatever their ACLs',
   );
+  if (needsLogin)
+    note(
+      'zookeeper.words',
+      'with `auth`, only ruok and isro are answered; for srvr and mntr, which `zkServer.sh status` and monitoring use, name a policy with the action `metrics.read` in `auth.anonymous`',
+    );
   if (closesHttp)
     note('listen.http', 'off, since the AdminServer was off or protected; /metrics and the web UI need it');
   for (const key of protections.loginSchemes === undefined ? [] : LOGIN_KEYS) keys.text(key);

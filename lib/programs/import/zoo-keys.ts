@@ -18,6 +18,8 @@ export interface ZooSurroundings {
   readonly properties: ReadonlyMap<string, string>;
   /** The file of `--jaas`. */
   readonly jaas?: string | undefined;
+  /** The files, variables and commands that may hold further JVM flags. */
+  readonly unread?: readonly string[];
   readonly env: ProcessEnvironment;
 }
 

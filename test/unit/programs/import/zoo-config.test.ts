@@ -9,7 +9,7 @@ import { readConfigFile } from '../../../../lib/programs/node/config/file.js';
 import { loadConfig } from '../../../../lib/programs/node/config/load.js';
 import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
 import { parseProperties } from '../../../../lib/programs/import/properties.js';
-import { translateZooConfig } from '../../../../lib/programs/import/zoo-config.js';
+import { translateZooConfig, type TranslatedConfig } from '../../../../lib/programs/import/zoo-config.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
 const ENSEMBLE = [
@@ -163,6 +163,13 @@ describe('the protections of an imported zoo.cfg', () => {
       err: () => {},
     } as never);
     return parse(readFileSync(out, 'utf8')) as Imported;
+  }
+
+  function reported(text: string, flags: Partial<ImportConfigFlags> = {}): TranslatedConfig {
+    let json = '';
+    const io = { env: {}, out: (more: string) => (json += more) };
+    importConfig(save('zoo.cfg', text), { dataDir: '/data', json: true, ...flags }, io as never);
+    return JSON.parse(json) as TranslatedConfig;
   }
 
   const start = (config: object): unknown => checkMaster(masterSchema.parse(config));
@@ -337,6 +344,53 @@ describe('the protections of an imported zoo.cfg', () => {
     );
     start({ ...imported(OPTIONAL), tls });
     assert.deepEqual(imported(OPTIONAL).auth, { mode: 'enforce' });
+  });
+
+  it('keep the master from starting if a script takes flags from elsewhere, until --jvm-flags gives them', () => {
+    for (const [script, named] of [
+      ['. /etc/zookeeper/security.sh', '/etc/zookeeper/security.sh'],
+      ['[ -f "$DIR/site.env" ] && source "$DIR/site.env"', '$DIR/site.env'],
+      ['if true; then . ./more; fi', './more'],
+      ['SERVER_JVMFLAGS="-Xmx1g $SECURITY_OPTS"', '$SECURITY_OPTS'],
+      ['SERVER_JVMFLAGS="$(cat /etc/flags)"', '$(cat'],
+      ['SERVER_JVMFLAGS=-Dzookeeper.enforce.auth.enabled=${ENFORCE}', '${ENFORCE}'],
+      ['JVMFLAGS=`cat /etc/flags`', '`cat'],
+    ] as const) {
+      save('java.env', script);
+      assert.throws(() => start(imported('clientPort=2181')), /Import again with --jvm-flags/, script);
+      assert.ok(JSON.stringify(imported('clientPort=2181').zookeeper['unresolved']).includes(named), script);
+      start(imported('clientPort=2181', { jvmFlags: '-Xmx1g' }));
+    }
+    save('java.env', '# . old.sh\ncd .\necho "a; source b"\nSERVER_JVMFLAGS="$SERVER_JVMFLAGS -Xmx${HEAP}m"');
+    start(imported('clientPort=2181'));
+  });
+
+  it('include the limits that only a JVM flag sets', () => {
+    const jvmFlags =
+      '-Dzookeeper.maxCnxns=500 -Dreadonlymode.enabled=true -Dznode.container.checkIntervalMs=900';
+    const { maxConnections, readOnly, containerCheckIntervalMs } = imported('clientPort=2181', {
+      jvmFlags,
+    }).zookeeper;
+    assert.deepEqual([maxConnections, readOnly, containerCheckIntervalMs], [500, true, 900]);
+  });
+
+  it('are not reported as dropped when they were carried over, and a dropped flag has its own reason', () => {
+    const jaas = save('jaas.conf', 'Server { a.Krb5LoginModule required keyTab="/k"; };');
+    const flags = String.raw`-Dzookeeper.security.auth_to_local=RULE:[2:\$1] -Dzookeeper.extendedTypesEnabled=true`;
+    save('java.env', `SERVER_JVMFLAGS="${flags} -Dzookeeper.log.dir=/logs -Dzookeeper.maxCnxns=5"`);
+    const { dropped } = reported('clientPort=2181\nmaxCnxns=9', { jaas });
+    assert.deepEqual(Object.fromEntries(dropped.map(({ key, why }) => [key, why])), {
+      'zookeeper.extendedTypesEnabled': 'this is always on',
+      'zookeeper.log.dir': 'Tepui has no such setting',
+      'zookeeper.maxCnxns':
+        "zoo.cfg overrides it, or it is not among the server's JVM flags; it counts only if it restricts access",
+    });
+  });
+
+  it('come with a note if `auth` stops the four-letter words that monitoring uses', () => {
+    const note = (text: string) => reported(text).notes.find(({ key }) => key === 'zookeeper.words')?.why;
+    assert.match(note('clientPort=2181\nenforce.auth.enabled=true')!, /metrics\.read.*auth\.anonymous/);
+    assert.equal(note('clientPort=2181'), undefined);
   });
 
   it('include the commands and listeners that were off', () => {
