@@ -136,7 +136,7 @@ function lineOf({ path, kind, fields }: Difference): string {
   const what = {
     'only-a': 'only in A',
     'only-b': 'only in B',
-    unreadable: 'not readable; log in with --auth',
+    unreadable: 'not readable; log in with --auth, and on a cluster with `auth` give that login a policy',
     differs: fields.join(', '),
   };
   return `${printable(path)}: ${what[kind]}\n`;
