@@ -28,7 +28,7 @@ export class SessionListenerPort {
       report: (sessions) =>
         member.reportLiveness(encodeReport({ agents: [], frameworks: [], sessions: [...sessions] })),
     });
-    this.server = (this.listener as unknown as { readonly server: Server }).server;
+    this.server = (this.listener.ports[0] as unknown as { readonly server: Server }).server;
     Object.assign(this.server, {
       listen: (_port: number, _host: string, _backlog: number, done: () => void) => done(),
     });
