@@ -20,6 +20,10 @@ const SERVER_ERRORS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
   [ZK_ERROR.invalidAcl]: ['INVALID_ACL', 'the ACL is empty or has an invalid scheme or id'],
   [ZK_ERROR.authFailed]: ['AUTH_FAILED', 'the credentials were refused'],
   [ZK_ERROR.notReadOnly]: ['UNSUPPORTED', 'the server only serves reads'],
+  [ZK_ERROR.sessionClosedRequireSasl]: [
+    'NO_AUTH',
+    'the server requires a login of a scheme that it accepts; `tepui zk` takes --auth, --token or --cert',
+  ],
   [ZK_ERROR.quotaExceeded]: ['QUOTA_EXCEEDED', 'the quota is exceeded'],
   [ZK_ERROR.throttled]: ['OVERLOADED', 'the server is throttling requests'],
 };

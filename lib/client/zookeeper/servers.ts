@@ -8,6 +8,7 @@ import {
   type BackoffOptions,
 } from '../../base/primitives/index.js';
 import type { SystemPorts } from '../../base/tools/system/index.js';
+import { CLOSED_BY_SERVER } from './wire.js';
 
 /** The delays between rounds over all servers. Within a round, the next server is tried at once. */
 const BACKOFF: BackoffOptions = { firstMs: 30, maxMs: 1000, factor: 1.8 };
@@ -107,7 +108,12 @@ export class Servers {
     const untrusted = this.places.every((place) => place.untrusted);
     const code = this.reached ? 'NO_LEADER' : untrusted ? 'TLS' : 'UNREACHABLE';
     const since = this.lostAt === null ? 'no answer' : `no server available for ${formatDuration(forMs)}`;
-    return new TepuiError(code, `${since}: ${each.join('; ')}`, { fields: { forMs: Math.round(forMs) } });
+    // A port that refuses a client closes the connection, just as a server without a leader does.
+    const isClosed = this.places.every(({ trouble }) => trouble === CLOSED_BY_SERVER);
+    const hint = isClosed ? '; either there is no leader, or the port needs TLS or a client certificate' : '';
+    return new TepuiError(code, `${since}: ${each.join('; ')}${hint}`, {
+      fields: { forMs: Math.round(forMs) },
+    });
   }
 }
 

@@ -22,6 +22,9 @@ export interface WireListener {
   closed(error: TepuiError): void;
 }
 
+/** The `reason` of a connection that the server ended without an error. */
+export const CLOSED_BY_SERVER = 'closed the connection';
+
 export type ConnectWire = (address: string, listener: WireListener) => Wire;
 
 /**
@@ -82,11 +85,7 @@ class SocketWire implements Wire {
     // An error after TCP has connected and before TLS is ready is a failed handshake, usually because of a certificate.
     const untrusted = this.reached === 'host' && error !== null;
     const reason =
-      error === null
-        ? 'closed the connection'
-        : untrusted
-          ? error.message
-          : reasonOf(error.code ?? error.message);
+      error === null ? CLOSED_BY_SERVER : untrusted ? error.message : reasonOf(error.code ?? error.message);
     const fields = { reason };
     this.listener.closed(
       new TepuiError(untrusted ? 'TLS' : 'UNREACHABLE', `${this.address} ${reason}`, { fields }),

@@ -57,7 +57,7 @@ export async function openMasterDirectory(
     onFailure: (error) => die(logger, error),
   });
   if (!disk.isFormed && Object.keys(config.members).length === 0 && config.join === undefined) {
-    const message = `${config.dataDir} belongs to no cluster yet: set \`members\` to form one, or join one with --join and --masters`;
+    const message = `${config.dataDir} belongs to no cluster yet: set \`members\` to form one, join one with --join and --masters, or fill it with \`tepui snapshot restore --replace\``;
     throw new TepuiError('CONFIG', message);
   }
   const told = config.advertise.peer ?? config.members[config.id];

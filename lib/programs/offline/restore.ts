@@ -185,8 +185,9 @@ async function replaceable(
   try {
     if (!force) checkOwner(reading, memberId, clusterId);
     if (!replace) {
-      const found = reading.identity.clusterId ?? 'no cluster yet';
-      throw new TepuiError('FOLDER_OCCUPIED', `${directory} holds data of ${memberId} in cluster ${found}`);
+      const found = reading.identity.clusterId;
+      const cluster = found === null ? ', which has joined no cluster' : ` in cluster ${found}`;
+      throw new TepuiError('FOLDER_OCCUPIED', `${directory} holds data of ${memberId}${cluster}`);
     }
     return reading;
   } catch (error) {

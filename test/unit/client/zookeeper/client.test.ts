@@ -214,7 +214,17 @@ describe('a client of the ZooKeeper protocol', () => {
   it('a server that grants no session is NO_LEADER, not unreachable', async () => {
     await open(1, [], 1500);
     servers[0]!.onGreeting = 'hangs up';
-    await assert.rejects(create('/a'), { code: 'NO_LEADER' });
+    await assert.rejects(create('/a'), { code: 'NO_LEADER', message: /needs TLS or a client certificate/ });
+  });
+
+  it('says that a write was not done when the server requires a login', async () => {
+    await open(1);
+    servers[0]!.refuse = ({ op }) => (op === OP.closeSession ? null : ZK_ERROR.sessionClosedRequireSasl);
+    await assert.rejects(create('/a'), {
+      code: 'NO_AUTH',
+      certainty: 'not-done',
+      message: /requires a login/,
+    });
   });
 
   it('does not send what no server would take', async () => {
