@@ -92,11 +92,18 @@ function pem(key: KeyObject): Buffer {
 }
 
 /** A fresh authority of that name. With `parent`, it is an intermediate one. */
-export function authority(name: string, parent?: { readonly name: string; readonly key: Buffer }): Identity {
+export function authority(
+  name: string,
+  parent?: { readonly name: string; readonly key: Buffer },
+  years: Years = ALWAYS,
+): Identity {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const basic = extension('551d13', true, sequence(yes));
   const issuerKey = parent === undefined ? privateKey : createPrivateKey(parent.key);
-  return { cert: issue(name, parent?.name ?? name, publicKey, issuerKey, [basic]), key: pem(privateKey) };
+  return {
+    cert: issue(name, parent?.name ?? name, publicKey, issuerKey, [basic], years),
+    key: pem(privateKey),
+  };
 }
 
 /** A certificate of `by` (made by `authority(byName)`) for a process that answers at `addresses`. */

@@ -2,7 +2,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type Server as TlsServer, type TLSSocket } from 'node:tls';
 import type { AclIdentity } from '../../consensus/state/index.js';
 import { detectTls, gateHandshakes, serverContext, type TlsMaterial } from '../../protocol/net/index.js';
-import { certificateIdentities } from './certificates.js';
+import { certificateIdentities, pinnedCertificates } from './certificates.js';
 import { remoteOf, type Refusals } from './refusals.js';
 
 /**
@@ -39,11 +39,13 @@ export class ClientPort {
   private readonly owner: ClientPortOwner;
   private readonly secure: TlsServer | null;
   private readonly server: Server;
+  private pinned: ReadonlySet<string>;
 
   constructor(options: ClientPortOptions, owner: ClientPortOwner) {
     this.options = options;
     this.owner = owner;
     this.port = options.port;
+    this.pinned = pinnedCertificates(options.tls?.ca ?? '');
     this.secure = options.tls ? this.makeTlsServer(options.tls) : null;
     this.server = createServer({ noDelay: true, pauseOnConnect: this.isTlsOnly }, (socket) =>
       this.connected(socket),
@@ -71,6 +73,7 @@ export class ClientPort {
   /** Replaces the certificate and the client CA for new connections. */
   renew(tls: TlsMaterial): void {
     this.secure?.setSecureContext(serverContext(tls));
+    this.pinned = pinnedCertificates(tls.ca);
   }
 
   private connected(socket: Socket): void {
@@ -92,7 +95,7 @@ export class ClientPort {
       handshakeTimeout: greetingMs,
     };
     const server = createTlsServer({ ...serverContext(tls), ...options }, (socket: TLSSocket) => {
-      const identities = certificateIdentities(socket);
+      const identities = certificateIdentities(socket, this.pinned);
       if (identities === null || (identities.length === 0 && requireCertificate)) {
         refusals.add('certificate', remoteOf(socket));
         socket.destroy();

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { Clock, Logger, NodeId, Random, SessionId } from '../../base/primitives/index.js';
 import { SessionHub, type SaslUsers } from '../coordination/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
-import type { AclIdentity } from '../../consensus/state/index.js';
+import { LEVEL_OF_SASL_SUPER, type AclIdentity } from '../../consensus/state/index.js';
 import type { ZooKeeperGate } from './access/gate.js';
 import { withSuperUser } from './access/logins.js';
 import { ConnectionLimiter } from './admission.js';
@@ -66,6 +66,8 @@ export interface ZooKeeperListenerOptions {
   readonly superDigest?: string | null;
   readonly saslUsers?: SaslUsers;
   readonly superUsers?: readonly string[];
+  /** Whether the SASL user `super` matches every `sasl` entry of an ACL. */
+  readonly saslSuper?: boolean;
   readonly digestUsers?: readonly string[];
   readonly requireLogin?: readonly string[];
   /** Verifies Kerberos logins. The listener stops it. */
@@ -249,6 +251,12 @@ export class ZooKeeperListener {
     this.flushes.wrote(revision, digest, isCheckpoint, clock.wallMs());
   }
 
+  private hasSaslSuper(): boolean | null {
+    if (this.options.saslSuper !== true) return false;
+    const behind = this.options.replica.mastersBelow(LEVEL_OF_SASL_SUPER);
+    return behind?.length === 0 ? null : behind === null;
+  }
+
   private accept(socket: Socket, identities: readonly AclIdentity[]): void {
     if (this.halted) {
       this.refusals.add('not_serving', remoteOf(socket));
@@ -264,6 +272,7 @@ export class ZooKeeperListener {
         superDigest: superDigest ?? null,
         saslUsers: saslUsers ?? new Map(),
         superUsers: this.options.superUsers ?? [],
+        hasSaslSuper: () => this.hasSaslSuper(),
         digestUsers: this.options.digestUsers ?? [],
         requireLogin: this.options.requireLogin ?? [],
         kerberos: this.options.kerberos ?? null,

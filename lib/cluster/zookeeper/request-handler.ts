@@ -6,7 +6,12 @@ import {
 } from '../coordination/index.js';
 import { tokenIdOf } from '../../protocol/auth/index.js';
 import type { ProposalOutcome } from '../../consensus/replica/index.js';
-import type { AclIdentity, StateMachine } from '../../consensus/state/index.js';
+import {
+  isSaslSuper,
+  SASL_SUPER_IDENTITY,
+  type AclIdentity,
+  type StateMachine,
+} from '../../consensus/state/index.js';
 import {
   beginReply,
   OP,
@@ -52,6 +57,8 @@ export interface ZkAuthSettings {
   readonly saslUsers: SaslUsers;
   /** Further superusers, as `sasl:NAME` or `x509:SUBJECT`. */
   readonly superUsers: readonly string[];
+  /** Whether the SASL user `super` matches every `sasl` entry. Null until all masters have reported their level. */
+  readonly hasSaslSuper: () => boolean | null;
   /** The `digest` ids whose logins set the connection's principal. */
   readonly digestUsers: readonly string[];
   /** A client needs an identity in one of these schemes. If the list is empty, it needs none. */
@@ -276,7 +283,7 @@ export class RequestHandler {
   }
 
   private whoAmI(): ReadAnswer {
-    const { identities } = this.session;
+    const identities = this.session.identities.filter((one) => !isSaslSuper(one));
     return (w) => void w.vector(identities, ({ scheme, id }) => w.text(scheme).text(shown(scheme, id)));
   }
 
@@ -448,8 +455,11 @@ export class RequestHandler {
 
   private finishSasl(xid: number, user: string, proof: Uint8Array | null): void {
     const identity = this.identityOf(user);
+    const matchesAllSasl = user === 'super' && this.credentials.hasSaslSuper();
+    if (matchesAllSasl === null) return this.to.refuse('not_serving');
     this.login.add([identity]);
-    for (const more of withSuperUser([identity], this.credentials.superUsers).slice(0, -1))
+    const own = matchesAllSasl ? [SASL_SUPER_IDENTITY, identity] : [identity];
+    for (const more of withSuperUser(own, this.credentials.superUsers).slice(0, -1))
       this.session.authenticate(more, (outcome) => outcome.kind === 'applied' || this.to.drop());
     this.session.authenticate(identity, (outcome) => {
       this.applied(outcome, ({ result }) => {

@@ -113,18 +113,12 @@ function trustedPem(keys: ZooKeys, { trusted }: KeyStore): string {
   if (trusted.length === 0)
     throw new TepuiError('CONFIG', 'ssl.trustStore.location has no trusted certificate');
   const blocks = trusted.map((certificate) => {
-    const isRoot = certificate.subject === certificate.issuer;
-    const flaw = hasExpired(certificate)
-      ? 'has expired'
-      : !isRoot && !certificate.ca
-        ? 'is neither a CA nor self-signed'
-        : null;
-    if (flaw !== null)
+    if (hasExpired(certificate))
       keys.notes.push({
         key: 'ssl.trustStore.location',
-        why: `${nameOf(certificate)} ${flaw}, so it admits no client in Tepui`,
+        why: `${nameOf(certificate)} has expired. ZooKeeper still admits its clients, but Tepui does not: renew it before you move`,
       });
-    if (isRoot) return certificate.toString();
+    if (certificate.subject === certificate.issuer || !certificate.ca) return certificate.toString();
     const lines = Buffer.concat([certificate.raw, TRUSTED_FOR_CLIENTS])
       .toString('base64')
       .replaceAll(/.{1,64}/g, '$&\n');

@@ -15,10 +15,12 @@ export function translateLogins(keys: ZooKeys, hasClientCa: boolean, surrounding
   const modules = serverSection(keys, surroundings);
   const krb5 = modules.find(({ className }) => className.endsWith('.Krb5LoginModule'));
   // A server with a Kerberos principal offers only GSSAPI, so the passwords of its section admit nobody.
-  const sasl =
-    krb5 === undefined
-      ? { saslUsers: saslUsers(keys, modules) }
-      : { kerberos: kerberos(keys, krb5, surroundings) };
+  const sasl = {
+    saslUsers: krb5 === undefined ? saslUsers(keys, modules) : undefined,
+    kerberos: krb5 && kerberos(keys, krb5, surroundings),
+  };
+  // A Kerberos client can have the id `super` only without its realm.
+  const canBeSuper = sasl.saslUsers?.['super'] !== undefined || sasl.kerberos?.removeRealmFromPrincipal;
   const names = (pattern: RegExp, scheme: string): string[] =>
     [...keys.left.keys()]
       .filter((key) => pattern.test(key))
@@ -28,7 +30,11 @@ export function translateLogins(keys: ZooKeys, hasClientCa: boolean, surrounding
     ...names(/^superUser(\.|$)/, 'sasl'),
     ...(hasClientCa ? names(/^X509AuthenticationProvider\.superUser$/, 'x509') : []),
   ];
-  return { ...sasl, superUsers: superUsers.length > 0 ? [...new Set(superUsers)] : undefined };
+  return {
+    ...sasl,
+    saslSuper: canBeSuper || undefined,
+    superUsers: superUsers.length > 0 ? [...new Set(superUsers)] : undefined,
+  };
 }
 
 function serverSection(keys: ZooKeys, { jaas, properties, configDir }: ZooSurroundings): LoginModule[] {
@@ -74,12 +80,8 @@ function serverSection(keys: ZooKeys, { jaas, properties, configDir }: ZooSurrou
 function saslUsers(keys: ZooKeys, modules: readonly LoginModule[]): Record<string, string> | undefined {
   const options = modules.flatMap((one) => [...one.options]).filter(([key]) => key.startsWith(USER_PREFIX));
   const users = new Map(options.map(([key, password]) => [key.slice(USER_PREFIX.length), password]));
-  if (users.has('super')) {
+  if (users.has('super'))
     users.set('super', keys.text('SASLAuthenticationProvider.superPassword') ?? users.get('super')!);
-    const why =
-      'in ZooKeeper this user matches every `sasl` entry of an ACL; to let it pass every ACL, add `sasl:super` to `zookeeper.superUsers`';
-    keys.notes.push({ key: 'user_super', why });
-  }
   for (const [user, password] of users) {
     if (user !== '' && password !== '') continue;
     users.delete(user);
@@ -91,11 +93,7 @@ function saslUsers(keys: ZooKeys, modules: readonly LoginModule[]): Record<strin
   return users.size > 0 ? Object.fromEntries(users) : undefined;
 }
 
-function kerberos(
-  keys: ZooKeys,
-  { options }: LoginModule,
-  { configDir, properties }: ZooSurroundings,
-): object | undefined {
+function kerberos(keys: ZooKeys, { options }: LoginModule, { configDir, properties }: ZooSurroundings) {
   const keytab = options.get('keyTab');
   if (!keytab) {
     keys.unresolved['keyTab'] =

@@ -100,6 +100,7 @@ export function makeZooKeeperListener(
     ensembleNames: zookeeper.ensembleNames,
     superDigest: zookeeper.superDigest ?? null,
     superUsers: zookeeper.superUsers,
+    saslSuper: zookeeper.saslSuper,
     digestUsers: zookeeper.digestUsers,
     requireLogin: zookeeper.requireLogin,
     saslUsers: source.secrets.saslUsers,

@@ -42,6 +42,15 @@ export function isSuper(identities: readonly AclIdentity[]): boolean {
   return identities.some(({ scheme }) => scheme === 'super');
 }
 
+/** The identity that matches every `sasl` entry of an ACL, as ZooKeeper's SASL user `super` does. */
+export const SASL_SUPER_IDENTITY: AclIdentity = { scheme: 'sasl-super', id: '' };
+/** A master below this command level ignores `SASL_SUPER_IDENTITY`, so no session may get it before. */
+export const LEVEL_OF_SASL_SUPER = 16;
+
+export function isSaslSuper({ scheme }: AclIdentity): boolean {
+  return scheme === SASL_SUPER_IDENTITY.scheme;
+}
+
 /**
  * Up to this many pairs of an ACL entry and an identity are compared directly. Larger checks use the cache `grants`.
  */
@@ -94,15 +103,19 @@ function computeGranted(acl: readonly AclEntry[], identities: readonly AclIdenti
     if (scheme === 'ip') permissions |= grantedToAddress(acl, id);
     else if (SCHEMES.has(scheme)) named.set(scheme, (named.get(scheme) ?? new Set<string>()).add(id));
   }
+  const matchesAllSasl = identities.some(isSaslSuper);
   for (const entry of acl)
-    if (named.get(entry.scheme)?.has(entry.id) === true) permissions |= entry.permissions;
+    if (named.get(entry.scheme)?.has(entry.id) === true || (matchesAllSasl && entry.scheme === 'sasl'))
+      permissions |= entry.permissions;
   return permissions;
 }
 
 function matchesIdentity({ scheme, id }: AclEntry, identities: readonly AclIdentity[]): boolean {
   const rules = SCHEMES.get(scheme);
   if (rules === undefined) return false;
-  return identities.some((one) => one.scheme === scheme && rules.matches(id, one.id));
+  return identities.some((one) =>
+    one.scheme === scheme ? rules.matches(id, one.id) : scheme === 'sasl' && isSaslSuper(one),
+  );
 }
 
 /**

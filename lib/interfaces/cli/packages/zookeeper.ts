@@ -36,11 +36,26 @@ export async function zooKeeperOf(
   { members }: ClusterStatus,
   name: string,
 ): Promise<ZooKeeper> {
-  const servers = members.flatMap(({ zk }) => zk ?? []).join(',');
-  if (servers === '')
-    throw new TepuiError('USAGE', 'the package needs the ZooKeeper port, but no master has listen.zookeeper');
   const { mode } = await operator.invoke(auth.whoAmI, {});
-  return { servers, path: zooKeeperPath(name), secure: mode !== 'off', tls: context.tls !== null };
+  const secure = mode !== 'off';
+  return { ...portForPackages(members, secure, context.tls !== null), path: zooKeeperPath(name), secure };
+}
+
+/** Prefers `listen.zookeeper`. A cluster with TLS never sends a package's token to the plain port. Throws USAGE. */
+export function portForPackages(
+  members: readonly Pick<ClusterStatus['members'][number], 'zk' | 'zkPlain'>[],
+  hasAuth: boolean,
+  hasTls: boolean,
+): Pick<ZooKeeper, 'servers' | 'tls'> {
+  const servers = members.flatMap(({ zk }) => zk ?? []).join(',');
+  if (servers !== '') return { servers, tls: hasTls };
+  const plain = members.flatMap(({ zkPlain }) => zkPlain ?? []).join(',');
+  if (plain !== '' && !(hasAuth && hasTls)) return { servers: plain, tls: false };
+  const why = plain === '' ? '' : ', and listen.zookeeperPlain would carry its token without TLS';
+  throw new TepuiError(
+    'USAGE',
+    `the package needs the ZooKeeper port, but no master has listen.zookeeper${why}. Set listen.zookeeper to a free port on each master. A package has no client certificate, so zookeeper.requireCertificate must be off`,
+  );
 }
 
 async function withTree(context: Context, action: (tree: Tree) => Promise<unknown>): Promise<void> {

@@ -34,6 +34,8 @@ export interface ZooKeeperConfig {
   readonly superDigest?: string | undefined;
   /** Further identities that pass every ACL check, as `sasl:NAME` or `x509:SUBJECT`. */
   readonly superUsers: readonly string[];
+  /** The SASL user `super` matches every `sasl` entry of an ACL. */
+  readonly saslSuper: boolean;
   /** The `digest` ids whose logins are principals under `auth`. */
   readonly digestUsers: readonly string[];
   /** A client needs an identity in one of these schemes; none: no login is required. */
@@ -129,6 +131,12 @@ const keys = z.strictObject({
     .default([])
     .describe(
       'Further superusers, each as `sasl:NAME` or `x509:SUBJECT`, written as in an ACL. Under `auth`, their policies still apply.',
+    ),
+  saslSuper: z
+    .boolean()
+    .default(false)
+    .describe(
+      'A SASL login with the id `super` matches every `sasl` entry of an ACL, as in ZooKeeper. It takes effect once all masters are upgraded.',
     ),
   digestUsers: z
     .array(digestId)

@@ -21,6 +21,7 @@ const [ours, sibling] = [
   authority('sibling', { ...root, name: 'root' }),
 ];
 const masters = authority('masters');
+const pinned = certificate('alice', [], sibling, 'sibling');
 
 function chained(name: string, by: Identity, byName: string): Identity {
   const { cert, key } = certificate(name, [], by, byName);
@@ -41,6 +42,8 @@ const VISITORS: Readonly<Record<string, Visitor>> = {
   'certificate of the superuser': { tls: chained('admin', ours, 'ours') },
   'certificate of a sibling CA': { tls: chained('admin', sibling, 'sibling') },
   "certificate of the masters' CA": { tls: certificate('admin', [], masters, 'masters') },
+  'certificate that is in the trust store': { tls: pinned },
+  'SASL user named super': { sasl: ['super', 'super'] },
   'SASL user': { sasl: ['bob', 'a "b" \\ //;'] },
   'SASL user with a wrong password': { sasl: ['bob', 'wrong'] },
   'SASL superuser': { sasl: ['root', 'unquoted'] },
@@ -63,7 +66,7 @@ QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_
 Server {
   org.apache.zookeeper.server.auth.DigestLoginModule required
     user_bob = "a \"b\" \\ //;" // user_gone="gone"
-    user_root=unquoted;
+    user_super=super user_root=unquoted;
 };`.replaceAll('\n', '\r\n');
 
 const JAVA_ENV = String.raw`CLIENT_JVMFLAGS="-Dzookeeper.superUser=bob"
@@ -86,8 +89,8 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
     );
   }
 
-  /** Starts ZooKeeper with a self-signed RSA key, and trusts only an intermediate CA. Returns what clients trust. */
-  async function start(type: 'jks' | 'p12', lines: readonly string[]): Promise<string> {
+  /** Starts ZooKeeper with a self-signed RSA key, and by default trusts only an intermediate CA. Returns what clients trust. */
+  async function start(type: 'jks' | 'p12', lines: readonly string[], trusted = [ours]): Promise<string> {
     const store = (name: string): string[] => [
       '-keystore',
       site.path(`${name}.${type}`),
@@ -106,7 +109,8 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
       '-keypass',
       PASSWORD,
     );
-    keytool('-importcert', ...store('trust'), '-file', site.write('ours.pem', ours.cert));
+    for (const [i, { cert }] of trusted.entries())
+      keytool('-importcert', ...store('trust'), '-alias', `${i}`, '-file', site.write('trusted.pem', cert));
     site.write('jaas.conf', JAAS);
     const dynamic = site.write(
       'zoo.cfg.dynamic',
@@ -199,7 +203,7 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
   }
 
   it('have the same rights on both ports, beside masters with a CA of their own: JKS, the default clientAuth', async () => {
-    const ca = await start('jks', []);
+    const ca = await start('jks', [], [ours, pinned]);
     const own = certificate('m1', ['127.0.0.1'], masters, 'masters');
     const tls = {
       cert: site.write('m1.pem', own.cert),
@@ -213,6 +217,8 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
         'anonymous, plainPort': 'world',
         'certificate of alice, securePort': 'world x509',
         'certificate of the superuser, securePort': 'world x509 sasl digest',
+        'certificate that is in the trust store, securePort': 'world x509',
+        'SASL user named super, plainPort': 'world sasl',
         'SASL user, plainPort': 'world sasl',
         'SASL superuser, plainPort': 'world x509 sasl digest',
         'digest user, plainPort': 'world digest',
@@ -244,6 +250,19 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
     assert.equal(found['TLS without a certificate, securePort'], 'world');
   });
 
+  it('are refused if their CA has expired, which ZooKeeper ignores and the import reports', async () => {
+    const expired = authority('expired', undefined, [2000, 2001]);
+    const ca = await start('jks', [], [expired]);
+    const alice = { tls: certificate('alice', [], expired, 'expired') };
+    assert.equal(await visit(alice, site.securePort, ca, readable), 'world x509');
+    assert.match(
+      await site.tepui('config', 'import', site.path('zoo.cfg'), '--json'),
+      /CN=expired.* has expired/,
+    );
+    await site.move();
+    assert.equal(await visit(alice, site.securePort, ca, readable), 'closed');
+  });
+
   it('get no rights from a certificate under clientAuth=none', async () => {
     const found = await moved(await start('jks', ['ssl.clientAuth=none']));
     assert.equal(found['certificate of the superuser, securePort'], 'world');
@@ -257,7 +276,7 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
     >;
     const policy = {
       name: 'zookeeper-clients',
-      principals: ['bob', 'root', 'cert:*', 'digest:carol'],
+      principals: ['bob', 'root', 'super', 'cert:*', 'digest:carol'],
       rules: [{ actions: ['tree.read', 'tree.write'] }],
     };
     const before = await outcomes(ca);

@@ -100,7 +100,13 @@ export class Clients {
   /** Starts Chrooted.java with Curator 5.2, which logs in as `hbase`. */
   curator(connectString: string): Program {
     const login = this.kdc.javaLogin('Client', PRINCIPALS.hbase, this.keytab);
-    return this.jvm(...login, '-cp', jars('org.apache.curator:curator-framework:5.2.0'), CURATOR, connectString);
+    return this.jvm(
+      ...login,
+      '-cp',
+      jars('org.apache.curator:curator-framework:5.2.0'),
+      CURATOR,
+      connectString,
+    );
   }
 
   async stop(): Promise<void> {

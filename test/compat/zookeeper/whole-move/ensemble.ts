@@ -122,7 +122,9 @@ export class Ensemble {
       'authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
       'kerberos.removeHostFromPrincipal=true',
       'kerberos.removeRealmFromPrincipal=true',
-      ...IDS.map((one) => `server.${one}=127.0.0.1:${this.port(one, 'quorum')}:${this.port(one, 'election')}`),
+      ...IDS.map(
+        (one) => `server.${one}=127.0.0.1:${this.port(one, 'quorum')}:${this.port(one, 'election')}`,
+      ),
     ];
     this.write(id, 'zoo.cfg', `${lines.join('\n')}\n`);
     const flags = [

@@ -16,6 +16,7 @@ import { ListenerWorld, RawClient } from './listener-world.js';
 const saslUsers = new Map([
   ['admin', 'secret'],
   ['bob', 'secret'],
+  ['super', 'secret'],
 ]);
 const ROOT = { op: OP.getChildren, path: '/', watch: false } as const;
 
@@ -49,6 +50,25 @@ describe('logins on the ZooKeeper port', () => {
     assert.equal(await bob.ask(read), ZK_ERROR.noAuth);
     assert.equal(errorOf(await (await logIn(await world.session(), 'admin')).ask(read)), ZK_ERROR.ok);
   });
+
+  for (const saslSuper of [true, false])
+    it(`let the SASL user super match ${saslSuper ? 'every sasl entry with' : 'only itself without'} saslSuper`, async () => {
+      world = await ListenerWorld.open({ saslUsers, saslSuper });
+      const client = await logIn(await world.session(), 'super');
+      const errors = [];
+      // A long ACL takes another path through the check.
+      for (const length of [1, 20])
+        for (const scheme of ['sasl', 'x509']) {
+          const path = `/${scheme}-${length}`;
+          const acl = Array.from({ length }, (_, i) => ({ permissions: 2, scheme, id: `CN=${i}` }));
+          await client.ask({ op: OP.create, path, data: null, acl, flags: 0, ttlMs: 0 });
+          errors.push(errorOf(await client.ask({ op: OP.setData, path, data: null, version: -1 })));
+          assert.equal(await client.ask({ op: OP.getData, path, watch: false }), ZK_ERROR.noAuth);
+        }
+      const expected = [saslSuper ? ZK_ERROR.ok : ZK_ERROR.noAuth, ZK_ERROR.noAuth];
+      assert.deepEqual(errors, [...expected, ...expected]);
+      assert.equal(((await client.ask({ op: OP.whoAmI })) as JuteReader).int(), 2);
+    });
 
   it('are required in one of the listed schemes, or the connection is closed', async () => {
     world = await ListenerWorld.open({ saslUsers, requireLogin: ['sasl'] });

@@ -51,6 +51,22 @@ describe('the ZooKeeper listener with TLS', () => {
     await assert.rejects(clientWith(certificate('client', ['127.0.0.1'], others, 'others')), /closed/);
   });
 
+  it('admits a certificate that is itself in the CA file, while it is valid and listed', async () => {
+    const pinned = certificate('pinned', [], others, 'others');
+    const expired = certificate('expired', [], others, 'others', [2000, 2001]);
+    const [port] = world.listener.ports;
+    port!.renew({ ...server, ca: Buffer.concat([ours.cert, pinned.cert, expired.cert]) });
+    assert.deepEqual(await identities(await clientWith(pinned)), ['ip:127.0.0.1', 'x509:CN=pinned']);
+    for (const other of [
+      expired,
+      certificate('pinned', [], others, 'others'),
+      certificate('child', [], pinned, 'pinned'),
+    ])
+      await assert.rejects(clientWith(other), /closed/);
+    port!.renew(SECURE.tls);
+    await assert.rejects(clientWith(pinned), /closed/);
+  });
+
   it('turns away who shows none, where one is required', async () => {
     await world.close();
     world = await ListenerWorld.open({ ports: [SECURE], requireCertificate: true });

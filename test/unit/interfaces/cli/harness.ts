@@ -120,8 +120,11 @@ export function answerStatus(
   group: FakeGroup,
   leader: string | null,
   alarms: StatusReply['alarms'] = [],
+  each: Partial<MemberStatus> = {},
 ): void {
-  const members = ['m1', 'm2', 'm3'].map((id) => member(id, id === leader ? { role: 'leader' } : {}));
+  const members = ['m1', 'm2', 'm3'].map((id) =>
+    member(id, { ...each, ...(id === leader && { role: 'leader' }) }),
+  );
   group.answers.set('status', (address): StatusReply => {
     return {
       clusterId: 'c-1' as StatusReply['clusterId'],

@@ -92,6 +92,16 @@ describe('a context that was saved before the other masters joined', () => {
     }
   });
 
+  it('has `tepui zk` name the other ZooKeeper ports if no master has listen.zookeeper', async () => {
+    answerStatus(harness.group, 'm2', [], { zk: null, zkPlain: 'zk:2181', zkTls: 'zk:2281' });
+    save(ADDED);
+    const { err } = await harness.run('zk', 'ls', '/', '--context', 'default');
+    assert.match(
+      err,
+      /give --servers zk:2181,\S+ for the port without TLS, or --servers zk:2281,\S+ with --ca/,
+    );
+  });
+
   it('fails no command if it cannot be written', async () => {
     mkdirSync(path.join(home, `.config/tepui/contexts.json.${process.pid}`));
     assert.deepEqual(await savedAfterCommand(), OF_INIT);

@@ -1,5 +1,6 @@
 import type { MemberId } from '../../../../base/primitives/index.js';
 import { serverNumber, type MemberView } from '../../../../consensus/state/index.js';
+import { extraZooKeeperPorts } from '../../../../cluster/master/index.js';
 import type { WordSource } from '../../../../cluster/zookeeper/words/index.js';
 import type { AdminAnswer } from './answer.js';
 import type { AdminJson } from './jackson.js';
@@ -57,7 +58,8 @@ export function zabState({ replica }: WordSource): AdminAnswer {
     is_leader: leader === replica.memberId,
     quorum_address: addresses(peer),
     election_address: addresses(peer),
-    client_address: self.listeners.zk ?? '',
+    client_address:
+      extraZooKeeperPorts(replica.stateMachine, replica.memberId).plain || (self.listeners.zk ?? ''),
     voting: voter,
     last_zxid: `0x${revision.toString(16)}`,
     zab_epoch: term,
