@@ -1,4 +1,4 @@
-"""A kazoo client. Each line of its input is a JSON list: a verb, servers, paths, KazooClient's options, and variables.
+"""A kazoo client. Each line of its input is a JSON list: a verb, servers, paths, options and variables.
 
 The verb "write" keeps its client, and "visit" makes a new one.
 """
@@ -54,7 +54,8 @@ def main():
             print("reads", visit(servers, paths, options), flush=True)
             continue
         if writer is None:
-            writer = KazooClient(servers, timeout=30, connection_retry={"max_tries": -1, "max_delay": 0.5}, **options)
+            retry = {"max_tries": -1, "max_delay": 0.5}
+            writer = KazooClient(servers, timeout=30, connection_retry=retry, **options)
             writer.add_listener(lambda state: print("state", state, flush=True))
             writer.start(60)
         writer.set(paths[0], b"kazoo")
