@@ -61,6 +61,7 @@ describe("a master's configuration", () => {
         words: ['conf', 'envi', 'isro', 'mntr', 'ruok', 'srvr'],
         saslUsers: {},
         superUsers: [],
+        saslSuper: false,
         digestUsers: [],
         requireLogin: [],
         portUnification: false,
