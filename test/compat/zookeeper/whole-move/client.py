@@ -7,10 +7,12 @@ import json
 import os
 import queue
 import sys
+from functools import partial
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 from kazoo.handlers.threading import SequentialThreadingHandler
+from kazoo.protocol.states import KeeperState
 from kazoo.retry import RetryFailedError
 from kazoo.security import CREATOR_ALL_ACL
 
@@ -44,6 +46,12 @@ def visit(servers, paths, options):
     return " ".join(readable)
 
 
+def report(client, state):
+    print("state", state, flush=True)
+    if client.client_state == KeeperState.AUTH_FAILED:
+        os._exit(1)
+
+
 def main():
     writer = None
     for line in sys.stdin:
@@ -56,7 +64,7 @@ def main():
         if writer is None:
             retry = {"max_tries": -1, "max_delay": 0.5}
             writer = KazooClient(servers, timeout=30, connection_retry=retry, **options)
-            writer.add_listener(lambda state: print("state", state, flush=True))
+            writer.add_listener(partial(report, writer))
             writer.start(60)
         writer.set(paths[0], b"kazoo")
         print("wrote", writer.create(f"{paths[0]}/n-", b"kazoo", CREATOR_ALL_ACL, sequence=True), flush=True)

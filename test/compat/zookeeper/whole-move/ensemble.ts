@@ -56,8 +56,7 @@ export class Ensemble {
     await Promise.all(IDS.map((id) => this.translate(id, mastersCa)));
 
     const leader = await this.leader();
-    for (const follower of this.running.toSpliced(leader, 1)) await follower.end();
-    await this.running[leader]!.end();
+    await this.stop();
 
     const [snapshot, restored] = [this.file(1, 'zookeeper.snap'), this.file(1, 'restored')];
     const [data, logs] = [this.file(IDS[leader]!, 'data'), this.file(IDS[leader]!, 'logs')];
@@ -74,7 +73,7 @@ export class Ensemble {
     const out = this.file(1, 'zookeeper-data');
     const masters = ['--masters', this.addresses('grpc').join(), '--ca', this.file(1, 'masters-ca.pem')];
     const json = await succeeds('export', 'zookeeper', ...masters, '--out', out, '--json');
-    await Promise.all(this.running.map((master) => master.end()));
+    await this.stop();
     for (const id of IDS) {
       for (const name of ['data', 'logs'])
         renameSync(this.file(id, `${name}/version-2`), this.file(id, `old-${name}`));
@@ -83,6 +82,7 @@ export class Ensemble {
     await this.startZooKeeper((JSON.parse(json) as ZkExportJson).jvmFlags);
   }
 
+  /** Stops all servers at the same time, because kazoo gives up for good if its server stops during a SASL login. */
   async stop(): Promise<void> {
     await Promise.all(this.running.map((one) => one.kill()));
   }
