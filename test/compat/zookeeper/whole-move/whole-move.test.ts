@@ -96,7 +96,9 @@ describe('an ensemble of three ZooKeeper servers with TLS, Kerberos and ACLs', f
       const options = { servers: [address], timeoutMs: 60_000, sessionTimeoutMs: SESSION_MS, credentials };
       const client = new ZooKeeper(options, { connect: socketWires(null), world: SYSTEM });
       await client.sync('/');
-      return dump(client).finally(() => client.close());
+      const found = await dump(client);
+      await client.close();
+      return found;
     });
     const [first, ...others] = await Promise.all(trees);
     for (const other of others) assert.deepEqual(other, first);
