@@ -12,7 +12,8 @@ export class AgentProcesses {
     for (let first = 0; first < agents; first += AGENTS_PER_PROCESS) {
       const count = Math.min(AGENTS_PER_PROCESS, agents - first);
       const args = [String(first), String(count), resources, ...addresses];
-      const child = fork(new URL('agents-main.js', import.meta.url), args);
+      // Linux may divide the CPU among sessions first, so each process has its own, as if it had its own host.
+      const child = fork(new URL('agents-main.js', import.meta.url), args, { detached: true });
       this.counts.set(child, { attached: 0, repeated: 0, losses: {} });
       child.on('message', (counts: AgentCounts) => this.counts.set(child, counts));
     }

@@ -1,5 +1,6 @@
-// `npm run bench -- cluster`: three masters, simulated agents and frameworks. See docs/reference/benchmarks.md.
+// `npm run bench -- cluster`: real masters, simulated agents and frameworks. See docs/reference/benchmarks.md.
 import { spawn } from 'node:child_process';
+import { getPriority, setPriority } from 'node:os';
 import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { TEPUI } from '../../test/support/dev-cluster.js';
@@ -20,9 +21,22 @@ function whole(text: string): number {
   return Number(text);
 }
 
+function oddCount(text: string): number {
+  if (!/^[357]$/.test(text)) throw new InvalidArgumentError('It must be 3, 5 or 7.');
+  return Number(text);
+}
+
 interface Flags extends Pick<
   RunOptions,
-  'agents' | 'tasks' | 'frameworks' | 'services' | 'protocol' | 'limitSeconds' | 'nodeFlags' | 'stopAfter'
+  | 'masters'
+  | 'agents'
+  | 'tasks'
+  | 'frameworks'
+  | 'services'
+  | 'protocol'
+  | 'limitSeconds'
+  | 'nodeFlags'
+  | 'stopAfter'
 > {
   readonly busyLoops: number;
   readonly readState?: boolean;
@@ -31,6 +45,7 @@ interface Flags extends Pick<
 }
 
 const flags = new Command('npm run bench -- cluster')
+  .addOption(new Option('--masters <count>', 'real masters').argParser(oddCount).default(3))
   .option('--agents <count>', 'simulated agents', whole, 1000)
   .option('--tasks <count>', 'tasks to launch', whole, 10_000)
   .option('--frameworks <count>', 'frameworks that share them', whole, 1)
@@ -52,18 +67,21 @@ const flags = new Command('npm run bench -- cluster')
   .option('--limit-seconds <seconds>', 'the time that each phase may take', whole, 900)
   .option(
     '--node-flags <flags>',
-    'NODE_OPTIONS that load a profiler into the masters, which get SIGUSR2 before and after the launches and the failover',
+    'NODE_OPTIONS that load a profiler into the masters, which get SIGURG before and after the registrations, the launches and the failover',
     '',
   )
   .option('--json', 'print one line of JSON')
   .parse()
   .opts<Flags>();
 
+// As root, the masters would take precedence for the CPU unless they are nice. The simulated agents would then arrive only as
+// fast as the masters let them, and never overload the masters.
+setPriority(Math.max(1, getPriority()));
 for (let i = 0; i < flags.busyLoops; i++) {
   const loop = spawn('sh', ['-c', 'while :; do :; done'], { stdio: 'ignore' });
   process.once('exit', () => loop.kill('SIGKILL'));
 }
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(130));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(130));
 
 const common = {
   ...flags,

@@ -13,7 +13,7 @@ export interface Master {
   readonly process: ChildProcess;
 }
 
-/** Three real masters on loopback. */
+/** Real masters on loopback. */
 export class Masters {
   readonly all: readonly Master[];
   readonly operator: Operator;
@@ -25,12 +25,17 @@ export class Masters {
     this.operator = new Operator({ addresses: all.map(({ grpc }) => grpc), timeoutMs: 120_000 });
   }
 
-  /** `nodeFlags` are for profiling. */
-  static async start(program: string, timing: object, nodeFlags: string): Promise<Masters> {
+  /** `nodeFlags` are for profiling. `detached` gives each master a session, and so a share of the CPU, of its own. */
+  static async start(
+    program: string,
+    timing: object,
+    nodeFlags: string,
+    { count = 3, detached = false }: { readonly count?: number; readonly detached?: boolean } = {},
+  ): Promise<Masters> {
     const directory = mkdtempSync(path.join(tmpdir(), 'tepui-bench-'));
-    const offset = (await leaseOffset(3)).start;
+    const offset = (await leaseOffset(count)).start;
     const address = (base: number, i: number): string => `127.0.0.1:${base + 100 * i + offset}`;
-    const ids = ['m1', 'm2', 'm3'];
+    const ids = Array.from({ length: count }, (_, i) => `m${i + 1}`);
     const members = Object.fromEntries(ids.map((id, i) => [id, address(5070, i)]));
     const all = ids.map((id, i) => {
       const listen = {
@@ -42,7 +47,7 @@ export class Masters {
       const file = path.join(directory, `${id}.yaml`);
       writeFileSync(file, JSON.stringify({ id, dataDir: path.join(directory, id), listen, members, timing }));
       const env = { ...process.env, NODE_OPTIONS: nodeFlags };
-      const child = spawn('sh', [program, 'master', '--config', file], { env, stdio: 'ignore' });
+      const child = spawn('sh', [program, 'master', '--config', file], { env, stdio: 'ignore', detached });
       process.once('exit', () => child.kill('SIGKILL'));
       return { id, grpc: listen.grpc, http: listen.http, process: child };
     });
@@ -60,7 +65,7 @@ export class Masters {
     return this.operator.statusOnceLed();
   }
 
-  /** The process ids of the living masters: `leader`, `follower1` and `follower2`. */
+  /** The process ids of the living masters: `leader`, `follower1` and so on. */
   async pidsByRole(): Promise<Record<string, number>> {
     const { leader } = await this.status();
     let followers = 0;

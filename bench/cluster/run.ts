@@ -10,6 +10,7 @@ export const PHASES = ['launches', 'failover', 'timeout'] as const;
 
 export interface RunOptions {
   readonly program: string;
+  readonly masters: number;
   readonly agents: number;
   readonly tasks: number;
   readonly frameworks: number;
@@ -49,7 +50,10 @@ export class Run {
   }
 
   static async measure(options: RunOptions): Promise<Figures> {
-    const masters = await Masters.start(options.program, options.timing, options.nodeFlags);
+    const masters = await Masters.start(options.program, options.timing, options.nodeFlags, {
+      count: options.masters,
+      detached: true,
+    });
     const space = 2 * tasksPerAgent(options) + 1;
     const run = new Run(options, masters);
     const resources = `cpus:${(space * TASK.cpus).toFixed(1)};mem:${space * TASK.memMb}`;
@@ -103,7 +107,7 @@ export class Run {
 
   private progress(): string {
     const { acknowledged, unreachable } = this.tally;
-    return `${this.agents.total('attached')} agents attached, ${acknowledged} tasks acknowledged, ${this.reconciled()} reconciled, ${unreachable.size} agents unreachable`;
+    return `${this.agents.total('attached')} agents attached, ${this.agents.total('repeated')} registrations repeated, ${acknowledged} tasks acknowledged, ${this.reconciled()} reconciled, ${unreachable.size} agents unreachable`;
   }
 
   private reconciled(): number {
@@ -115,11 +119,13 @@ export class Run {
     const firstTerm = await this.term();
     const emptyMb = masters.residentMb();
     const registering = this.meter();
+    this.signalProfilers();
     figures['registerSeconds'] = await this.until(
       'registration',
       () => this.agents.total('attached') === options.agents,
     );
     await this.recordCpu('registerCpuSeconds', registering);
+    this.signalProfilers();
     const agentsMb = masters.residentMb();
     figures['kbPerAgent'] = (1024 * (agentsMb - emptyMb)) / options.agents;
     await (options.services > 0 ? this.deploy() : this.launch());
@@ -170,9 +176,10 @@ export class Run {
     this.signalProfilers();
   }
 
+  /** A master takes SIGUSR2 as a request to hand over, so profilers get a signal that it ignores. */
   private signalProfilers(): void {
     if (this.options.nodeFlags !== '')
-      for (const master of this.masters.living) process.kill(master.process.pid!, 'SIGUSR2');
+      for (const master of this.masters.living) process.kill(master.process.pid!, 'SIGURG');
   }
 
   /** From the leader, when half of the tasks run. */
