@@ -66,6 +66,7 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
       findOwnCopy: (access, service) => findOwnCopy(source.orchestrator.view.world(), access, service),
       registries: new RegistryServers(source.protection.registries, source.orchestrator.view),
     }),
+    backlogged: () => agents.yieldToConnections(),
     agents: agentHandlers(agents, source.secrets.tls === null ? null : new AgentCertificateGate(replica)),
     statusRelay: (ownStatus) => source.observer.statusRelay(ownStatus),
     more: generatedServices(source),

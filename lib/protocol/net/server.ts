@@ -26,8 +26,10 @@ import {
   type GrpcService,
   type CallShape,
 } from '../wire/index.js';
+import { watchAcceptBacklog } from './accept-backlog.js';
 import { gateHandshakes } from './handshake-gate.js';
 import { batchWrites } from './batched-writes.js';
+import { skipPingsDuring } from './own-heartbeats.js';
 import { MAX_UNAUTHENTICATED_CALLS, paceCalls } from './paced-calls.js';
 import { ServerStream, callerOf, type Caller } from './server-stream.js';
 import { asTepuiError, grpcStatusOf } from './status.js';
@@ -65,10 +67,15 @@ export interface GrpcServerOptions {
    */
   readonly silenceMs?: number;
   /**
-   * Tunes the server for thousands of streams of small messages, with batched writes and a longer accept backlog.
-   * `accepted` is called for each new connection.
+   * The path of a method that has heartbeats of its own. Its connections get no pings, which would cost more than those
+   * heartbeats.
    */
-  readonly manyClients?: { readonly accepted: () => void };
+  readonly ownHeartbeats?: string;
+  /**
+   * Tunes the server for thousands of streams of small messages, with batched writes and a longer accept backlog.
+   * `accepted` is called for each new connection, and `backlogged` again and again while more wait in that backlog.
+   */
+  readonly manyClients?: { readonly accepted: () => void; readonly backlogged: () => void };
   /**
    * If true, the server starts only a limited number of calls in each turn of the event loop, and closes connections
    * that flood it.
@@ -149,12 +156,15 @@ export class GrpcServer {
     messageLimitBytes,
     windowBytes,
     silenceMs,
+    ownHeartbeats,
     manyClients,
     paced,
   }: GrpcServerOptions) {
     const options: ServerOptions = {
       'grpc.max_receive_message_length': messageLimitBytes * HARD_LIMIT_FACTOR,
       'grpc.max_send_message_length': -1,
+      // No server has the channelz service, and its records take memory for each connection.
+      'grpc.enable_channelz': 0,
       'grpc-node.max_session_memory': Number.MAX_SAFE_INTEGER,
       interceptors: manyClients === undefined ? [refuseCompressed] : [refuseCompressed, batchWrites],
       ...(paced === true && { 'grpc.max_concurrent_streams': MAX_UNAUTHENTICATED_CALLS }),
@@ -169,7 +179,11 @@ export class GrpcServer {
     ignoreCancelledCalls(this.raw);
     onListener(this.raw, (listener) => {
       if (listener instanceof TlsServer) gateHandshakes(listener);
-      if (manyClients !== undefined) lengthenBacklog(listener).on('connection', manyClients.accepted);
+      if (manyClients !== undefined)
+        lengthenBacklog(listener)
+          .on('connection', manyClients.accepted)
+          .on('connection', watchAcceptBacklog(manyClients.backlogged));
+      if (ownHeartbeats !== undefined) skipPingsDuring(listener, ownHeartbeats);
       if (paced === true) this.pacers.push(paceCalls(listener));
     });
     this.credentials = credentials;

@@ -3,7 +3,12 @@ import type { LinkEvents, MasterConnector, MasterMessage } from '../../../lib/ag
 import { AgentSession } from '../../../lib/agent/control/session/session.js';
 import { SESSION_TIMING } from '../../../lib/agent/control/session/timing.js';
 import type { AgentRegistration } from '../../../lib/agent/common/types.js';
-import type { AgentId, ClusterId } from '../../../lib/base/primitives/index.js';
+import {
+  SeededRandom,
+  type AgentId,
+  type ClusterId,
+  type Random,
+} from '../../../lib/base/primitives/index.js';
 import { MasterDouble, shellTask } from '../../support/agent/master-double.js';
 import { quiet } from '../../support/quiet.js';
 import { VirtualTime } from '../../support/virtual-time.js';
@@ -46,7 +51,8 @@ describe('session with the masters', () => {
     start();
   });
 
-  function start(present?: readonly string[]): void {
+  /** By default, the session draws the first address. */
+  function start(present?: readonly string[], random: Random = { uint32: () => 0 }): void {
     session = new AgentSession({
       connector: wire,
       addresses: ['m1', 'm2', 'm3'],
@@ -55,8 +61,7 @@ describe('session with the masters', () => {
       timing: SESSION_TIMING,
       clock: time,
       timers: time,
-      // Draws the first address to begin with.
-      random: { uint32: () => 0 },
+      random,
       logger: quiet,
       events: {
         onRegistered: () => events.push('registered'),
@@ -94,6 +99,21 @@ describe('session with the masters', () => {
       }
       assert.equal(addresses(), expected);
     });
+
+  it('goes to any of the other masters when it loses one, so that they share the agents', () => {
+    const moves = new Set<string>();
+    for (let seed = 1; seed <= 50; seed++) {
+      session.stop();
+      wire = new Wire();
+      start(undefined, new SeededRandom(seed));
+      say(registered);
+      say({ kind: 'heartbeat', revision: 1, masters: ['m1', 'm2', 'm3'] });
+      wire.last.events.onClosed('killed');
+      time.advance(50);
+      moves.add(addresses());
+    }
+    assert.deepEqual([...moves].sort(), ['m1 m2', 'm1 m3', 'm2 m1', 'm2 m3', 'm3 m1', 'm3 m2']);
+  });
 
   it('tries one former master after each round of the present ones', () => {
     say(registered);
@@ -162,6 +182,14 @@ describe('session with the masters', () => {
     }
     say(registered);
     assert.deepEqual([addresses(), events], ['m1', ['registered']]);
+  });
+
+  it('waits in the queue for three of the intervals that the master names', () => {
+    say({ kind: 'heartbeat', revision: 0, intervalMs: 18_000 });
+    time.advance(53_000);
+    assert.equal(addresses(), 'm1');
+    time.advance(1100);
+    assert.equal(addresses(), 'm1 m2');
   });
 
   it('sends heartbeats at the interval that the master last named, and expects them as seldom', () => {

@@ -3,6 +3,7 @@ import {
   backoffMs,
   below,
   between,
+  pick,
   type Clock,
   type Logger,
   type Random,
@@ -70,6 +71,8 @@ interface RegisteredState {
 
 /** One silent master costs less than it takes for the group to give the agent up. */
 const MAX_TIMEOUT_FACTOR = 4;
+/** An agent whose registration is queued leaves the master after this many of its heartbeat intervals in silence. */
+const WAITING_HEARTBEATS = 3;
 /** The agents of a lost master return within this share of a heartbeat interval. */
 const RETURN_SHARE = 0.4;
 
@@ -154,8 +157,12 @@ export class AgentSession {
     this.state = { kind: 'registering', link, timer };
   }
 
-  private awaitAnswer(): TimerHandle {
-    const limitMs = Math.max(this.options.timing.registerTimeoutMs * this.timeoutFactor, this.crowdMs);
+  private awaitAnswer(leastMs: number = 0): TimerHandle {
+    const limitMs = Math.max(
+      this.options.timing.registerTimeoutMs * this.timeoutFactor,
+      this.crowdMs,
+      leastMs,
+    );
     return this.options.timers.after(limitMs, () => {
       this.timeoutFactor = Math.min(MAX_TIMEOUT_FACTOR, 2 * this.timeoutFactor);
       this.next(`no answer to the registration within ${limitMs} ms`);
@@ -174,12 +181,21 @@ export class AgentSession {
     else this.addressIndex = addresses.indexOf(others[Math.floor(attempt / round) % others.length]!);
   }
 
+  /** The agents of a lost master would otherwise all turn to the next one in their list, and double its load. */
+  private spreadOverOthers(lost: string): void {
+    const { addresses, random } = this.options;
+    const others = addresses.filter((one) => one !== lost && this.present.includes(one));
+    if (others.length < 2) return;
+    this.addressIndex = addresses.indexOf(pick(random, others));
+  }
+
   /** Leaves the present link for the next address, after a pause. */
   private next(reason: string): void {
     const { timers, timing, random, logger } = this.options;
     const { address, state } = this;
     this.stop();
     this.advance();
+    if (state.kind === 'registered') this.spreadOverOthers(address);
     const delayMs =
       (state.kind === 'registered' ? this.turnInCrowdMs(state) : 0) +
       backoffMs(
@@ -212,7 +228,7 @@ export class AgentSession {
         // The master is busy with others, and will come to this one.
         this.timeoutFactor = MAX_TIMEOUT_FACTOR;
         state.timer.cancel();
-        state.timer = this.awaitAnswer();
+        state.timer = this.awaitAnswer(WAITING_HEARTBEATS * (message.intervalMs ?? 0));
       } else this.next(`${message.kind} before the answer to the registration`);
       return;
     }

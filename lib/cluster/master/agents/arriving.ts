@@ -1,8 +1,17 @@
 import type { MasterContext } from '../context.js';
 import type { LivenessReporter } from '../liveness/index.js';
 import type { AgentsAhead } from './agents-ahead.js';
+import { heartbeatIntervalMs } from './heartbeats.js';
 import type { AgentStream } from './stream.js';
 import type { AgentServiceLimits } from './types.js';
+
+/**
+ * An agent waits 12 s for its registration after each heartbeat. More frequent heartbeats to thousands of waiting agents
+ * would take the time that their registrations need.
+ */
+const WAITING_HEARTBEAT_MS = 4_000;
+/** From this agent protocol version on, a waiting agent allows for the longer interval that a heartbeat names. */
+const PROTOCOL_OF_WAITING_INTERVALS = 5;
 
 /** Looks after the agent streams that are open but have not completed their registration. */
 export class ArrivingStreams {
@@ -10,7 +19,9 @@ export class ArrivingStreams {
   private readonly limits: AgentServiceLimits;
   private readonly liveness: LivenessReporter;
   private readonly ahead: AgentsAhead;
-  private readonly streams = new Set<AgentStream>();
+  /** The time at which each stream's next heartbeat is due. */
+  private readonly streams = new Map<AgentStream, number>();
+  private reportDueMs = 0;
 
   constructor(
     context: MasterContext,
@@ -25,7 +36,7 @@ export class ArrivingStreams {
   }
 
   add(stream: AgentStream): void {
-    this.streams.add(stream);
+    this.streams.set(stream, stream.openedMs + this.limits.heartbeatMs / 2);
   }
 
   delete(stream: AgentStream): void {
@@ -40,14 +51,21 @@ export class ArrivingStreams {
   review(now: number): void {
     const { replica } = this.context;
     const moving = replica.leadership().kind !== 'none' && (!replica.stale || replica.overloaded);
-    for (const stream of Array.from(this.streams)) {
+    const intervalMs = heartbeatIntervalMs(replica.stateMachine.agents.size + this.streams.size, this.limits);
+    const reports = now >= this.reportDueMs;
+    if (reports) this.reportDueMs = now + intervalMs - this.limits.heartbeatMs;
+    for (const [stream, dueMs] of this.streams) {
       this.closeIfUnregistered(stream, now);
-      this.keepAlive(stream);
-      const waits =
-        stream.state.kind === 'registering' && now - stream.openedMs >= this.limits.heartbeatMs / 2;
-      if (waits && moving && stream.protocol > 0)
-        stream.write({ kind: 'heartbeat', revision: 0, intervalMs: 0, masters: [] });
+      if (reports) this.keepAlive(stream);
+      if (moving && now >= dueMs) this.askToWait(stream, now, intervalMs);
     }
+  }
+
+  private askToWait(stream: AgentStream, now: number, clusterIntervalMs: number): void {
+    if (stream.state.kind !== 'registering' || stream.protocol === 0) return;
+    const intervalMs = stream.protocol >= PROTOCOL_OF_WAITING_INTERVALS ? clusterIntervalMs : 0;
+    this.streams.set(stream, now + Math.max(WAITING_HEARTBEAT_MS, intervalMs));
+    stream.write({ kind: 'heartbeat', revision: 0, intervalMs, masters: [] });
   }
 
   /**

@@ -42,8 +42,14 @@ export class Heartbeats {
     this.due = new Deadlines(limits.heartbeatMs / HEARTBEAT_BATCHES);
   }
 
-  add(stream: AgentStream, nowMs: number): void {
-    this.schedule(stream, nowMs, this.limits.heartbeatMs);
+  /**
+   * Starts the heartbeats of a stream whose registration was just answered. If the interval is longer than the one in
+   * that answer, the agent learns so at once. Otherwise it would leave a busy master after three short intervals.
+   */
+  add(stream: AgentStream, nowMs: number, revision: number, intervalMs: number): void {
+    if (this.intervalOf(stream, intervalMs) > this.limits.heartbeatMs)
+      this.beat(stream, nowMs, revision, intervalMs);
+    else this.schedule(stream, nowMs, this.limits.heartbeatMs);
   }
 
   delete(stream: AgentStream): void {
@@ -59,18 +65,22 @@ export class Heartbeats {
     this.informed = new WeakSet();
   }
 
-  /**
-   * Sends the heartbeats that are due. Each states the interval until the next one. Agents of release 0.1.0 ignore that
-   * field, so they always get the shortest interval.
-   */
+  /** Sends the heartbeats that are due. Each states the interval until the next one. */
   send(nowMs: number, revision: number, intervalMs: number): void {
-    for (const stream of this.due.expired(nowMs)) {
-      const own = stream.protocol > 0 ? intervalMs : this.limits.heartbeatMs;
-      this.schedule(stream, nowMs, own);
-      const masters = this.informed.has(stream) ? [] : this.masters;
-      this.informed.add(stream);
-      stream.write({ kind: 'heartbeat', revision, intervalMs: own, masters });
-    }
+    for (const stream of this.due.expired(nowMs)) this.beat(stream, nowMs, revision, intervalMs);
+  }
+
+  private beat(stream: AgentStream, nowMs: number, revision: number, intervalMs: number): void {
+    const own = this.intervalOf(stream, intervalMs);
+    this.schedule(stream, nowMs, own);
+    const masters = this.informed.has(stream) ? [] : this.masters;
+    this.informed.add(stream);
+    stream.write({ kind: 'heartbeat', revision, intervalMs: own, masters });
+  }
+
+  /** Agents of release 0.1.0 ignore the interval in a heartbeat, so they always get the shortest one. */
+  private intervalOf(stream: AgentStream, intervalMs: number): number {
+    return stream.protocol > 0 ? intervalMs : this.limits.heartbeatMs;
   }
 
   /**

@@ -111,7 +111,7 @@ export class AgentService {
     this.limits = limits;
     this.numbers = numbers;
     this.liveness = liveness;
-    this.registrations = new RegistrationQueue(limits.registrationsInFlight);
+    this.registrations = new RegistrationQueue(limits.registrationsInFlight, context.clock);
     this.heartbeats = new Heartbeats(limits);
     this.silence = new LeaderSilence(limits.heartbeatMs / HEARTBEAT_BATCHES);
     this.deletions = new VolumeDeletions(context, this.attached);
@@ -151,6 +151,14 @@ export class AgentService {
   /** Returns the host reports and clock offsets of the agents that are connected to this master. */
   hosts(): [AgentId, HostWatch][] {
     return Array.from(this.attached, ([agentId, { host }]) => [agentId, host]);
+  }
+
+  /**
+   * Reports that connections wait to be accepted. Those go before registrations: an agent in the accept backlog hears
+   * nothing and gives up, whereas one in the registration queue gets heartbeats and counts as alive.
+   */
+  yieldToConnections(): void {
+    this.registrations.slowDown();
   }
 
   connect(sink: AgentSink): AgentConnection {
@@ -264,13 +272,19 @@ export class AgentService {
     stream.become({ kind: 'attached', agentId, attachment });
     this.attached.set(agentId, stream);
     this.arriving.delete(stream);
-    this.heartbeats.add(stream, this.context.clock.monotonicMs());
     this.silence.clear();
     former?.refuse('STALE_CONNECTION', 'a newer connection of this agent replaced this one');
     // A later command of the same log entry may have replaced or removed this registration, so check the current state.
     if (!this.closeUnlessCurrent(agentId)) return;
     this.alive(agentId);
     this.sendRegistered(stream, agentId, request);
+    if (this.attached.get(agentId) === stream)
+      this.heartbeats.add(
+        stream,
+        this.context.clock.monotonicMs(),
+        this.stateMachine.revision,
+        this.intervalMs,
+      );
   }
 
   /**
@@ -360,6 +374,7 @@ export class AgentService {
       for (const stream of [...this.all].slice(0, CLOSES_PER_TICK)) stream.refuse('NO_LEADER', message);
     }
     this.reregisterScalarOnlyAgents();
+    this.registrations.admit();
     this.heartbeats.send(now, this.stateMachine.revision, this.intervalMs);
     if (now - this.reviewedAtMs < heartbeatMs) return;
     this.reviewedAtMs = now;

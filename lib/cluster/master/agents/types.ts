@@ -57,7 +57,7 @@ export interface AgentServiceLimits {
 }
 
 export const AGENT_SERVICE_LIMITS: AgentServiceLimits = {
-  streams: 20_000,
+  streams: 100_000,
   updatesInFlight: 1_000,
   unread: 3 * DEFAULT_LIMITS.tasksPerAgent,
   registrationsInFlight: 200,

@@ -50,6 +50,8 @@ export interface GrpcListenerOptions {
   readonly mesosOperator: Handlers<MesosOperatorMethods>;
   readonly scheduler: Handlers<SchedulerMethods>;
   readonly agents: Handlers<AgentMethods>;
+  /** Called again and again while connections wait to be accepted. */
+  readonly backlogged?: () => void;
   readonly relay: Handlers<RelayMethods>;
   /** The services of other modules. */
   readonly more?: readonly ServedService[];
@@ -91,8 +93,9 @@ export class GrpcListener {
       credentials: this.credentials,
       messageLimitBytes: CLIENT_MESSAGE_LIMIT_BYTES,
       silenceMs: SILENCE_MS,
+      ownHeartbeats: agentService.methods.connect.path,
       paced: options.authority?.mode === 'enforce',
-      manyClients: { accepted: () => replica.giveWay() },
+      manyClients: { accepted: () => replica.giveWay(), backlogged: () => options.backlogged?.() },
     });
     options.authority?.addHooks({
       admitted: ({ action, peer }) =>

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { Client, compressionAlgorithms, credentials, status, type ServiceError } from '@grpc/grpc-js';
@@ -226,6 +228,28 @@ describe('a gRPC listener', () => {
     stream.write(writeOf(1));
     await gone;
     way.close();
+  });
+
+  it('pings a connection only while it has no call with heartbeats of its own', async () => {
+    const options = { credentials: serverCredentials(null, 'ignored'), messageLimitBytes: 4 << 20 };
+    const { path } = coordinationService.methods.write;
+    server = new GrpcServer({ ...options, silenceMs: 900, ownHeartbeats: path });
+    const served: ServerStream<TreeWriteRequest, WriteReply>[] = [];
+    server.add(coordinationService, { ...NOTHING, write: (stream) => void served.push(stream) });
+    const address = `127.0.0.1:${await server.listen('127.0.0.1', 0)}`;
+    channel = new GrpcChannel(address, { credentials: channelCredentials(null, false) });
+    const [calling, idle] = [connect(`http://${address}`), connect(`http://${address}`)];
+    const call = calling.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
+    let pings = 0;
+    calling.on('ping', () => pings++);
+    for (let n = 0; n < 3; n++) await once(idle, 'ping');
+    assert.equal(pings, 0);
+    // Like a dead client, this one leaves its half of the stream open.
+    call.on('error', () => {});
+    served[0]!.write(done(1));
+    served[0]!.fail(new TepuiError('STALE_CONNECTION', 'silent'));
+    await once(calling, 'ping');
+    for (const session of [calling, idle]) session.destroy();
   });
 
   it('delivers messages that a paused reader had not taken when the stream ended', async () => {

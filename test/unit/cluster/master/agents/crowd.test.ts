@@ -49,6 +49,47 @@ describe('a crowd of agents', () => {
     );
   });
 
+  it('registers slowly while connections wait to be accepted, and at once afterwards', () => {
+    const world = new AgentWorld(1, { registrationsInFlight: 2 });
+    world.services[0]!.yieldToConnections();
+    const agents = arrive(world, 10, 1);
+    const registered = () => agents.filter((one) => one.of('registered').length > 0).length;
+    for (let ms = 0; ms < 1500; ms += 100) {
+      world.services[0]!.yieldToConnections();
+      world.advance(100);
+    }
+    assert.equal(registered(), 4);
+    world.advance(300);
+    assert.equal(registered(), 10);
+  });
+
+  it('gets few heartbeats while it waits, and the fewer the larger it is', () => {
+    const world = new AgentWorld(1, { agentTimeoutMs: 150_000 });
+    world.group.holding = true;
+    const [[released], [current]] = [arrive(world, 1, 4), arrive(world, 5000, 5)];
+    world.advance(20_000);
+    const intervals = (agent: FakeAgent) => agent.of('heartbeat').map(({ intervalMs }) => intervalMs);
+    assert.deepEqual(intervals(released!), [0, 0, 0, 0, 0]);
+    assert.deepEqual(intervals(current!), [10_000, 10_000]);
+  });
+
+  it('learns a longer heartbeat interval together with its registration', () => {
+    const world = new AgentWorld(1, { heartbeatMs: 20 });
+    arrive(world, 39, 1);
+    const [last] = arrive(world, 1, 2);
+    assert.deepEqual(
+      last!.messages.map(({ kind }) => kind),
+      ['registered', 'heartbeat'],
+    );
+    assert.equal(last!.of('heartbeat')[0]!.intervalMs, 80);
+  });
+
+  it('may bring one master all 50,000 agents of a cluster', () => {
+    const world = new AgentWorld();
+    const agents = Array.from({ length: 50_000 }, () => world.open());
+    assert.equal(agents.at(-1)!.code, 'open');
+  });
+
   it('stays alive while it waits to register again', () => {
     const world = new AgentWorld();
     const first = world.join();
