@@ -15,6 +15,7 @@ const STREAM = 1;
 const EMPTY: Buffer = Buffer.alloc(0);
 
 export interface RawEvents {
+  connected?(): void;
   message(bytes: Buffer): void;
   closed(reason: string): void;
 }
@@ -51,6 +52,7 @@ export class RawStream {
   constructor(address: string, path: string, events: RawEvents) {
     this.events = events;
     this.socket = connect({ ...parseAddress(address), noDelay: true })
+      .on('connect', () => events.connected?.())
       .on('data', (chunk) => this.read(chunk))
       .on('error', (error: NodeJS.ErrnoException) => this.lost(error.code ?? error.message))
       .on('close', () => this.lost('closed'));

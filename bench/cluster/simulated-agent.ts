@@ -29,6 +29,7 @@ const { path, request, response } = agentService.methods.connect;
 const CONNECTOR: MasterConnector = {
   connect(address, registration, events) {
     const stream = new RawStream(address, path, {
+      connected: () => events.onConnected?.(),
       message: (bytes) => events.onMessage(masterMessage(response.decode(bytes))),
       closed: (reason) => events.onClosed(reason),
     });

@@ -110,6 +110,8 @@ export type AgentMessage =
   | { readonly kind: 'heartbeat'; readonly sentAtMs: number; readonly report?: Uint8Array };
 
 export interface LinkEvents {
+  /** The master's host has taken the TCP connection. The master itself may not have accepted it yet. */
+  onConnected?(): void;
   onMessage(message: MasterMessage): void;
   /** The stream ended and was not closed by us. Called at most once; no message follows. */
   onClosed(reason: string): void;

@@ -19,6 +19,8 @@ export interface GrpcChannelOptions {
   readonly windowBytes?: number;
   /** Returns the value of the `authorization` metadata. It is called for each gRPC call. */
   readonly authorization?: (() => string) | undefined;
+  /** Called when a TCP connection is established, before TLS and HTTP/2 begin. */
+  readonly onConnected?: () => void;
 }
 
 export interface CallOptions {
@@ -44,7 +46,7 @@ export class GrpcChannel {
   private readonly connections: OwnedConnections;
 
   /** Throws CONFIG when `address` is not `host:port`. */
-  constructor(address: string, { credentials, windowBytes, authorization }: GrpcChannelOptions) {
+  constructor(address: string, { credentials, windowBytes, authorization, onConnected }: GrpcChannelOptions) {
     const options: ChannelOptions = {
       'grpc.enable_http_proxy': 0,
       'grpc.enable_retries': 0,
@@ -63,7 +65,7 @@ export class GrpcChannel {
     };
     this.address = address;
     this.authorization = authorization;
-    this.connections = new OwnedConnections(credentials, parseAddress(address).host);
+    this.connections = new OwnedConnections(credentials, parseAddress(address).host, onConnected);
     this.client = new Client(address, this.connections, options);
   }
 

@@ -15,10 +15,12 @@ export class OwnedConnections extends ChannelCredentials {
   private readonly security: ChannelSecurity;
   private readonly host: string;
   private readonly sockets: Set<Socket> = new Set();
+  private readonly onConnected: (() => void) | undefined;
   private closed = false;
 
-  constructor(security: ChannelSecurity, host: string) {
+  constructor(security: ChannelSecurity, host: string, onConnected?: () => void) {
     super();
+    this.onConnected = onConnected;
     this.security = security;
     this.host = host;
   }
@@ -48,6 +50,7 @@ export class OwnedConnections extends ChannelCredentials {
     return {
       connect: async (socket) => {
         this.own(socket);
+        this.onConnected?.();
         return this.security === null
           ? { socket, secure: false }
           : { socket: await this.secure(socket, this.security), secure: true };

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { parseAttributes, parseResources } from '../../../lib/base/resources/index.js';
 import { grpcConnector } from '../../../lib/agent/control/grpc/connector.js';
 import type { MasterLink, MasterMessage } from '../../../lib/agent/common/link.js';
@@ -296,5 +298,19 @@ describe('stream of an agent over gRPC', () => {
     const second = await eventually(() => received[1], LIMIT_MS);
     assert.ok(second.kind === 'register');
     assert.deepEqual([second.agentId, second.clusterId], ['A1', 'C']);
+  });
+});
+
+describe('stream of an agent to a master that does not answer', () => {
+  it('reports that its TCP connection is up', async () => {
+    const silent = createServer((socket) => socket.on('error', () => {}).resume());
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    const connector = grpcConnector(null);
+    await new Promise<void>((onConnected) => {
+      const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
+      connector.connect(address, REGISTRATION, { onConnected, onMessage: () => {}, onClosed: () => {} });
+    });
+    connector.close();
+    silent.close();
   });
 });

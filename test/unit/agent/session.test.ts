@@ -221,6 +221,38 @@ describe('session with the masters', () => {
     assert.equal(addresses(), 'm1 m2');
   });
 
+  /** The seconds for which the agent stays at each of four masters that do not answer. */
+  function waitsForSilentMasters(connects: boolean): number[] {
+    return Array.from({ length: 4 }, () => {
+      const [stream, sinceMs] = [wire.last, time.monotonicMs()];
+      if (connects) stream.events.onConnected!();
+      while (wire.last === stream) time.advance(10);
+      return Math.floor((time.monotonicMs() - sinceMs) / 1000);
+    });
+  }
+
+  it('waits ever longer at masters that take its connection, since it may be in their accept backlog', () => {
+    assert.deepEqual(waitsForSilentMasters(true), [12, 24, 48, 48]);
+  });
+
+  it('does not wait longer for hosts that do not take its connection', () => {
+    assert.deepEqual(waitsForSilentMasters(false), [12, 12, 12, 12]);
+  });
+
+  it('does not wait so long in a backlog that it would be marked unreachable', () => {
+    say({ ...registered, timeoutMs: 15_000 });
+    wire.last.events.onClosed('killed');
+    time.advance(50);
+    assert.deepEqual(waitsForSilentMasters(true), [3, 6, 12, 12]);
+  });
+
+  it('counts its wait from the moment of the connection', () => {
+    time.advance(11_000);
+    wire.last.events.onConnected!();
+    time.advance(11_000);
+    assert.equal(addresses(), 'm1');
+  });
+
   it('leaves a master that falls silent before the group gives the agent up', () => {
     say(registered);
     time.advance(registered.timeoutMs / 2);

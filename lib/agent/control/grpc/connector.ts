@@ -29,7 +29,11 @@ export function grpcConnector(tls: TlsFiles | null): MasterConnector {
   return {
     connect: (address, registration, events) => {
       const link = new GrpcLink(
-        new GrpcChannel(address, { credentials, windowBytes: DOWNLOAD_WINDOW_BYTES }),
+        new GrpcChannel(address, {
+          credentials,
+          windowBytes: DOWNLOAD_WINDOW_BYTES,
+          onConnected: () => events.onConnected?.(),
+        }),
         events,
         () => open.delete(link),
       );

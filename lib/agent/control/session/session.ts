@@ -71,6 +71,8 @@ interface RegisteredState {
 
 /** One silent master costs less than it takes for the group to give the agent up. */
 const MAX_TIMEOUT_FACTOR = 4;
+/** The longest wait in a master's accept backlog, unless half of the agent timeout is shorter. */
+const LONGEST_BACKLOG_WAIT_MS = 48_000;
 /** An agent whose registration is queued leaves the master after this many of its heartbeat intervals in silence. */
 const WAITING_HEARTBEATS = 3;
 /** The agents of a lost master return within this share of a heartbeat interval. */
@@ -92,6 +94,12 @@ export class AgentSession {
    * thousands of agents lost their master together, each in turn would be given up before it can answer.
    */
   private timeoutFactor = 1;
+  /**
+   * The least wait for an answer once the TCP connection is up. It doubles each time that such a wait is in vain. The
+   * connection may be in a busy master's accept backlog, and a master that accepts only abandoned connections never recovers.
+   */
+  private backlogWaitMs = 0;
+  private longestBacklogWaitMs = LONGEST_BACKLOG_WAIT_MS;
   /** Makes what an abandoned link still says recognisable. */
   private generation = 0;
   /** The last heartbeat interval. It grows with the cluster, and so do the wait for an answer and the pause between attempts. */
@@ -147,6 +155,9 @@ export class AgentSession {
     const current = (): boolean => generation === this.generation;
     const timer = this.awaitAnswer();
     const link = connector.connect(this.address, registration(), {
+      onConnected: () => {
+        if (current()) this.connected();
+      },
       onMessage: (message) => {
         if (current()) this.handle(message);
       },
@@ -157,13 +168,24 @@ export class AgentSession {
     this.state = { kind: 'registering', link, timer };
   }
 
-  private awaitAnswer(leastMs: number = 0): TimerHandle {
+  /** Restarts the wait, because a full accept backlog may have delayed the connection for most of it. */
+  private connected(): void {
+    const { state } = this;
+    if (state.kind !== 'registering') return;
+    state.timer.cancel();
+    state.timer = this.awaitAnswer(this.backlogWaitMs, (waitedMs) => {
+      this.backlogWaitMs = Math.min(2 * waitedMs, this.longestBacklogWaitMs);
+    });
+  }
+
+  private awaitAnswer(leastMs: number = 0, timedOut?: (waitedMs: number) => void): TimerHandle {
     const limitMs = Math.max(
       this.options.timing.registerTimeoutMs * this.timeoutFactor,
       this.crowdMs,
       leastMs,
     );
     return this.options.timers.after(limitMs, () => {
+      timedOut?.(limitMs);
       this.timeoutFactor = Math.min(MAX_TIMEOUT_FACTOR, 2 * this.timeoutFactor);
       this.next(`no answer to the registration within ${limitMs} ms`);
     });
@@ -221,6 +243,7 @@ export class AgentSession {
   private handle(message: MasterMessage): void {
     const { state } = this;
     this.timeoutFactor = 1;
+    this.backlogWaitMs = 0;
     if (message.kind === 'refused') return this.refused(message.code, message.message);
     if (state.kind === 'registering') {
       if (message.kind === 'registered') this.registered(state.link, message);
@@ -253,6 +276,7 @@ export class AgentSession {
     }
     if (this.state.kind === 'registering') this.state.timer.cancel();
     this.attempt = 0;
+    this.longestBacklogWaitMs = Math.min(LONGEST_BACKLOG_WAIT_MS, message.timeoutMs / 2);
     this.outage.registered(this.address);
     this.state = {
       kind: 'registered',
