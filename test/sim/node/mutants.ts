@@ -576,7 +576,7 @@ const SCHEDULERS: readonly Mutant[] = [
     'false',
   ]),
   schedulerMutant('scheduler-fence', 'only-subscribe-fenced', 'the calls after SUBSCRIBE carry no fence', [
-    'cluster/master/scheduler/service',
+    'cluster/master/scheduler/requests',
     'stream.treeCaller, stream.fence, transaction)',
     'stream.treeCaller, null, transaction)',
   ]),
