@@ -45,7 +45,11 @@ describe('a tree that came from ZooKeeper, was changed in Tepui, and is exported
       { ...options, maxRequestBytes: LARGEST_BYTES },
       { connect: socketWires(null), world: SYSTEM },
     );
-    return await reader(client).finally(() => client.close());
+    try {
+      return await reader(client);
+    } finally {
+      await client.close();
+    }
   }
 
   async function session(address: string, lastZxidSeen = 0): Promise<RawSession> {
