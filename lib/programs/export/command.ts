@@ -70,7 +70,7 @@ async function exportZooKeeper(
       io.err('tepui: interrupted: nothing was written\n');
       process.exit(EXIT.interrupted);
     });
-    const download = path.join(draft, 'tepui.snap');
+    const download = path.join(draft, 'state.snapshot');
     let done = 0;
     try {
       if (file === undefined) await downloadSnapshot(download, flags, io, bar);

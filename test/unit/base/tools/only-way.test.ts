@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 const LIB = fileURLToPath(new URL('../../../../../lib', import.meta.url));
 /** Commands, which a person watches and can interrupt. */
 const COMMANDS =
-  /^(interfaces\/cli|programs\/(dev|setup))\/|^platform\/packages\/(registries|download-tools|micromamba)/;
+  /^(interfaces\/cli|programs\/(dev|setup))\/|^platform\/packages\/(registries|download-tools|micromamba)|^programs\/import\/key-stores/;
 /** These may use `spawn` and `fork`, for what is not a tool. */
 const STARTERS = [
   // Commands of users, with the limits that they chose.
@@ -18,6 +18,7 @@ const STARTERS = [
   // Tepui's own workers.
   /^agent\/(data\/backups\/(pause\/pause|staging\/copier)|tasks\/fetcher\/workers)/,
   /^programs\/node\/backups\/verify|^consensus\/storage\/leveldb\/level-marks/,
+  /^cluster\/zookeeper\/kerberos\/acceptor-process/,
 ];
 
 describe('the daemons', () => {

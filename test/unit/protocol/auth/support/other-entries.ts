@@ -72,6 +72,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
       'join-tokens': 'list show create remove',
       certificates: 'issue remove',
       snapshot: 'save restore show',
+      export: 'zookeeper',
     }),
     'Agent connect',
     ...entries('Reboots', 'beginReboot cancelReboot'),
