@@ -55,7 +55,7 @@ export class Gathering {
     return true;
   }
 
-  /** The gathered commands were appended or dropped. */
+  /** Starts the next entry. Call it when the leader has appended or dropped the gathered commands. */
   taken(): void {
     if (this.commands < Infinity)
       this.waitsUntilMs = this.commands >= STREAM_COMMANDS ? this.nowMs() + LONGEST_GATHER_MS : -Infinity;
