@@ -83,7 +83,7 @@ async function listed(operator: Operator, name: string): ReturnType<Operator['sc
   } catch (cause) {
     if (!(cause instanceof TepuiError) || cause.code !== 'UNSUPPORTED') throw cause;
     const message =
-      'schedulers need a release after 0.4.0 on every master; `tepui status` shows the releases';
+      'schedulers need release 0.5.0 or later on every master; `tepui status` shows the releases';
     throw new TepuiError('UNSUPPORTED', message, { cause });
   }
 }

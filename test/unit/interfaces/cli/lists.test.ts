@@ -102,7 +102,7 @@ describe('tepui agents, frameworks, tasks, members', () => {
     assert.deepEqual([shown, Object.keys(removed), harness.err], [list.items[0], ['index'], '']);
     assert.match(
       (await harness.run('schedulers')).err,
-      /schedulers need a release after 0.4.0 on every master/,
+      /schedulers need release 0.5.0 or later on every master/,
     );
   });
 
