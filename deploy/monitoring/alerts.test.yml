@@ -97,6 +97,18 @@ tests:
               description: See docs/operations/incidents.md#slow-leader.
   - interval: 1m
     input_series:
+      - { series: 'tepui_disk_stall_seconds_total{cluster="c",instance="m1"}', values: 0+12x40 }
+      - { series: 'tepui_disk_stall_seconds_total{cluster="c",instance="m2"}', values: 0+1x40 }
+    alert_rule_test:
+      - alertname: TepuiDiskStalls
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, instance: m1 }
+            exp_annotations:
+              summary: The disk of a master hangs for over a tenth of the time
+              description: See docs/operations/incidents.md#hung-disks.
+  - interval: 1m
+    input_series:
       - { series: 'tepui_commit_duration_seconds_bucket{cluster="c",instance="m1",le="0.01"}', values: 0x40 }
       - { series: 'tepui_commit_duration_seconds_bucket{cluster="c",instance="m1",le="1"}', values: 0+60x40 }
       - {

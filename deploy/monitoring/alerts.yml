@@ -52,6 +52,13 @@ groups:
         annotations:
           summary: Synced writes of a master are slow
           description: See docs/operations/incidents.md#slow-leader.
+      - alert: TepuiDiskStalls
+        expr: rate(tepui_disk_stall_seconds_total[5m]) > 0.1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of a master hangs for over a tenth of the time
+          description: See docs/operations/incidents.md#hung-disks.
       - alert: TepuiSlowCommits
         expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(tepui_commit_duration_seconds_bucket[5m]))) > 0.5
         for: 10m

@@ -28,5 +28,6 @@ export { rewordRefusal, rewordResult } from './proposals/reworded-refusals.js';
 export { inThisTerm } from './proposals/wanted.js';
 export { requireLevel, requireLevelReports } from './required-level.js';
 export { commit, currentState, essentialWrite, updateRecords } from './promises.js';
+export { describeHungWrite } from './status/disk-stalls.js';
 export { listenersOf } from './listeners.js';
 export type { Duplicate } from './peers/duplicates.js';

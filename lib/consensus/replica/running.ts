@@ -17,6 +17,7 @@ import { Boots } from './startup/boots.js';
 import { ServingCondition } from './status/condition.js';
 import { makeRaftNode } from './loop/consensus.js';
 import { ClusterClock } from './leadership/cluster-clock.js';
+import { DiskStallWatch, describeHungWrite } from './status/disk-stalls.js';
 import { Lag } from './status/lag.js';
 import { ProposalTraffic } from './proposals/proposal-traffic.js';
 import type { ProposalQueue } from './proposals/proposal-queue.js';
@@ -98,6 +99,7 @@ export class RunningMember {
   private readonly unchanged = { index: 0, ticks: 0 };
   readonly reads: LinearizableReads;
   readonly boots: Boots;
+  readonly diskWatch: DiskStallWatch;
   readonly peers: PeerAcknowledgements;
 
   constructor(
@@ -125,10 +127,12 @@ export class RunningMember {
     );
     this.lease = new Lease(raft, nowMs);
     this.candidacy = this.makeCandidacy(nowMs);
+    this.diskWatch = new DiskStallWatch(nowMs, logger);
     const persister = new Persister({
       log,
       clock,
       timing: options.timings?.sync,
+      diskWatch: this.diskWatch,
       done: (installed) => this.turn.persisted(installed),
       fatal: hooks.fatal,
     });
@@ -264,7 +268,8 @@ export class RunningMember {
 
   /** Returns a message for operators that describes this member's condition, and why it does not serve. */
   trouble(): string {
-    return this.condition.trouble();
+    const [trouble, hung] = [this.condition.trouble(), describeHungWrite(this.diskWatch.stalls)];
+    return hung === null ? trouble : `${trouble}; ${hung}`;
   }
 
   requestFlush(): void {
@@ -309,6 +314,7 @@ export class RunningMember {
     unchanged.ticks = unchanged.index === appliedIndex ? unchanged.ticks + 1 : 0;
     unchanged.index = appliedIndex;
     this.gaps.check();
+    this.diskWatch.tick();
     this.traffic.tick();
     this.reads.tick();
     this.lag.tick();
@@ -432,6 +438,7 @@ export class RunningMember {
    */
   private onStall(gapMs: number, stallMs: number | null): void {
     if (stallMs !== null) this.options.logger.warn({ gapMs: Math.round(stallMs) }, 'the event loop stalled');
+    this.diskWatch.loopStalled(gapMs);
     this.raft.stalled(gapMs / this.options.limits.tickMs);
   }
 

@@ -166,6 +166,16 @@ export interface InterruptionCounts {
   readonly quorumLosses: number;
 }
 
+/** The time that this member has spent in log writes of a second or more. */
+export interface DiskStalls {
+  /** The age of the write that hangs now, or 0 if none does. The other two fields include it. */
+  readonly hungMs: number;
+  /** The sum of the stalls that ended in the last five minutes. */
+  readonly recentMs: number;
+  /** The sum since the process started. */
+  readonly totalMs: number;
+}
+
 /** The cluster's setting for leader leases, and this member's use of them. */
 export interface LeaseStatus {
   /** The length of a lease, or 0 if leases are off. */
@@ -206,6 +216,7 @@ export interface ReplicaStatus {
   /** A message for operators about why this member does not serve, or null if it does. */
   readonly trouble: string | null;
   readonly interruptions: InterruptionCounts;
+  readonly diskStalls: DiskStalls;
   readonly lease: LeaseStatus;
 }
 

@@ -75,7 +75,7 @@ import {
   makeMember,
   openMasterDirectory,
 } from './master-member.js';
-import type { Replica } from '../../consensus/replica/index.js';
+import { describeHungWrite, type Replica } from '../../consensus/replica/index.js';
 
 const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
@@ -263,6 +263,7 @@ export class MasterProcess {
       timings: this.timings,
       warnings: () => [
         ...rebuildWarnings(orchestrator),
+        ...[describeHungWrite(replica.status().diskStalls) ?? []].flat(),
         ...space.warnings(),
         ...this.renewal.warnings(),
         ...master.authority.warnings(),

@@ -10,6 +10,7 @@ import { diagnosticsService } from '../../../lib/protocol/wire/index.js';
 import { buildRelease04 } from '../../compat/upgrade/release.js';
 import { LoopbackCluster, freeListeners } from '../../support/loopback-cluster.js';
 import { TIMEOUT_MS } from '../../support/program.js';
+import { found } from '../../unit/platform/observe/support.js';
 
 const IDS = ['m1', 'm2', 'm3'];
 const STALLS = Math.ceil(Number(process.env['STALL_SECONDS'] ?? 30) / 10);
@@ -123,6 +124,19 @@ for (const [followers, program] of [
       assert.equal(cluster.loggedAt('m1', 'the log level is changed').length, STALLS);
     });
 
+    it('is reported by the doctor after a long stall of all disks', async () => {
+      await Promise.all(IDS.map((id) => cluster.freeze(id)));
+      await cluster.waitFor(
+        'a critical finding',
+        async () => (await found(cluster.operator, 'slow-disk', /master m1 hangs/)).severity === 'critical',
+      );
+      await Promise.all(IDS.map((id) => cluster.thaw(id)));
+      const { evidence } = await found(cluster.operator, 'slow-disk', /master m1 is slow/);
+      assert.match(evidence.join('\n'), /its writes of the last five minutes hung for/);
+      const written = cluster.writtenAt.length;
+      await cluster.waitFor('a write', async () => cluster.writtenAt.length > written);
+    });
+
     it('hands over when only its own disk hangs, and the next leader takes writes', async () => {
       await cluster.freeze('m1');
       const frozenAt = Date.now();
@@ -133,6 +147,10 @@ for (const [followers, program] of [
         cluster.writtenAt.find((at) => at > electedAt),
       );
       console.log(`The next leader's first write came ${writtenAt - frozenAt} ms after the disk hung.`);
+      const { evidence } = await found(cluster.operator, 'slow-disk', /master m1 hangs/);
+      assert.match(evidence.join('\n'), /has hung for[^]*gave up leadership 1 time/);
+      const { warnings } = await cluster.operator.status();
+      assert.ok(warnings.some(({ member, text }) => member === 'm1' && text.includes('disk has hung')));
       await cluster.thaw('m1');
       await cluster.waitFor(
         'the cause in the log',

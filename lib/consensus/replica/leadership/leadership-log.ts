@@ -25,7 +25,7 @@ const STEP_DOWNS: Readonly<Record<StepDownCause, readonly ['info' | 'warn', stri
   renewal: ['info', 'a restore starts a new term'],
 };
 
-/** Logs a change of the leadership view. If this member has lost leadership, logs the reason first. */
+/** Logs a change of the leadership view. If this member has lost leadership or its leader, logs the reason first. */
 export function logViewChange(
   logger: Logger,
   view: LeadershipView,
@@ -39,5 +39,11 @@ export function logViewChange(
     const told = peer === null ? {} : { peer: memberOf(peer) };
     logger[level]({ term, cause, ...told }, `this member is no longer the leader: ${why}`);
   }
+  // A hand-over or another member's election raises the term, whereas a timeout first leads to a pre-vote.
+  if (before.kind === 'following' && view.kind === 'none' && view.term === before.term)
+    logger.info(
+      { term: view.term, cause: 'silent-leader', leader: before.leader },
+      'this member no longer hears from the leader',
+    );
   logger.info({ view }, 'leadership');
 }

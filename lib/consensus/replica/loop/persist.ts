@@ -1,6 +1,7 @@
 import { assert, type Clock, type NodeId, type Timing } from '../../../base/primitives/index.js';
 import type { Persist } from '../../raft/index.js';
 import type { InstalledState, LogPosition, RaftLog } from '../../storage/index.js';
+import type { DiskStallWatch } from '../status/disk-stalls.js';
 
 const NOBODY: ReadonlyMap<NodeId, LogPosition> = new Map();
 
@@ -8,6 +9,7 @@ export interface PersistHost {
   readonly log: RaftLog;
   readonly clock: Clock;
   readonly timing: Timing | undefined;
+  readonly diskWatch: DiskStallWatch;
   /**
    * Called once the batch is durable, outside the turn that began the write. `installed` is the snapshot that the batch
    * named, if any.
@@ -41,11 +43,13 @@ export class Persister {
     assert(!this.busy, 'consensus handed out a write while one is in flight');
     this.busy = true;
     const acknowledged = this.takeAcknowledged();
-    const { clock, timing } = this.host;
+    const { clock, timing, diskWatch } = this.host;
     const beganMs = clock.monotonicMs();
+    diskWatch.writeBegan(beganMs);
     this.host.log.append(batch, acknowledged, installed).then(
       () => {
         timing?.observe(clock.monotonicMs() - beganMs);
+        diskWatch.writeEnded();
         this.busy = false;
         this.host.done(installed);
       },

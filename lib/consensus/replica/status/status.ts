@@ -40,6 +40,7 @@ export function describeMember(
       group: null,
       trouble: trouble(),
       interruptions: NONE,
+      diskStalls: { hungMs: 0, recentMs: 0, totalMs: 0 },
       lease: { leaseMs: 0, held: false, reads: 0 },
     };
   }
@@ -61,6 +62,7 @@ export function describeMember(
     group: groupMembers(running.present),
     trouble: running.serving ? null : trouble(),
     interruptions: running.interruptions,
+    diskStalls: running.diskWatch.stalls,
     lease: running.leaseStatus,
   };
 }

@@ -90,6 +90,11 @@ function ofMember(replica: Replica): MetricFamily[] {
       'Leaderships given up for a slow disk',
       interruptions.diskHandOvers,
     ),
+    counter(
+      'tepui_disk_stall_seconds_total',
+      'Time in log writes of a second or more, including one that still hangs',
+      status.diskStalls.totalMs / 1000,
+    ),
     counter('tepui_quorum_losses_total', 'Leaderships given up without a quorum', interruptions.quorumLosses),
     counter('tepui_lease_reads_total', 'Reads answered under a leader lease', lease.reads),
   ];

@@ -1,6 +1,7 @@
 import { open, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { formatDuration, shellWord } from '../../../base/primitives/index.js';
+import { describeHungWrite } from '../../../consensus/replica/index.js';
 import { counted } from '../words.js';
 import type { Finding } from './finding.js';
 import type { ObservedMaster } from '../source.js';
@@ -9,6 +10,8 @@ const SLOW_MS = 50;
 /** An idle master writes little, and its first writes compete with its start. With fewer than `sure`, a probe decides. */
 const WRITES = { least: 3, sure: 32 } as const;
 const PROBES = 3;
+/** Stalls that have ended are reported from this sum in five minutes on. A write that hangs this long is critical. */
+const STALLED_MS = 10_000;
 
 export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.floor((sorted.length - 1) * share)] ?? 0;
@@ -18,26 +21,44 @@ export function quantile(sorted: readonly number[], share: number): number {
 export async function slowDiskFindings(source: ObservedMaster, syncs: readonly number[]): Promise<Finding[]> {
   const { replica, timing, host } = source;
   const median = quantile(syncs, 0.5);
+  const { diskStalls, interruptions } = replica.status();
+  const { diskHandOvers } = interruptions;
+  const hung = describeHungWrite(diskStalls);
+  const hasStalled = diskStalls.recentMs - diskStalls.hungMs >= STALLED_MS;
+  // A probe of a disk that hangs would only block another thread.
   const isSlow =
     syncs.length >= WRITES.sure
       ? median > SLOW_MS || quantile(syncs, 0.9) > timing.electionMs
-      : syncs.length >= WRITES.least && median > SLOW_MS && (await isSlowNow(source));
-  if (!isSlow) return [];
-  const { diskHandOvers } = replica.status().interruptions;
+      : syncs.length >= WRITES.least && median > SLOW_MS && (hung !== null || (await isSlowNow(source)));
+  if (!isSlow && !hasStalled && hung === null) return [];
   return [
     {
       code: 'slow-disk',
-      severity: median > timing.electionMs ? 'critical' : 'warning',
+      severity:
+        (isSlow && median > timing.electionMs) || diskStalls.hungMs >= STALLED_MS ? 'critical' : 'warning',
       subject_kind: 'master',
       subject: replica.memberId,
-      summary: `The disk of master ${replica.memberId} is slow`,
+      summary: `The disk of master ${replica.memberId} ${hung === null ? 'is slow' : 'hangs'}`,
       evidence: [
-        `of its last ${counted(syncs.length, 'synced write')}, half took ${formatDuration(median)} or more, and the slowest ${formatDuration(syncs.at(-1)!)}`,
+        ...(hung === null ? [] : [hung]),
+        ...(isSlow
+          ? [
+              `of its last ${counted(syncs.length, 'synced write')}, half took ${formatDuration(median)} or more, and the slowest ${formatDuration(syncs.at(-1)!)}`,
+            ]
+          : []),
+        ...(hasStalled
+          ? [`its writes of the last five minutes hung for ${formatDuration(diskStalls.recentMs)} in all`]
+          : []),
         ...(diskHandOvers === 0 ? [] : [`it gave up leadership ${counted(diskHandOvers, 'time')} for that`]),
       ],
       remedy:
-        'Give the data directory an SSD that no task uses; see docs/operations/incidents.md#slow-leader.',
-      command: `dd if=/dev/zero of=${shellWord(`${host.dataDir}/sync-test`)} bs=4k count=100 oflag=dsync`,
+        hung === null
+          ? 'Give the data directory an SSD that no task uses; see docs/operations/incidents.md#slow-leader.'
+          : 'Check the storage of that host; see docs/operations/incidents.md#hung-disks.',
+      command:
+        hung !== null
+          ? 'dmesg | tail'
+          : `dd if=/dev/zero of=${shellWord(`${host.dataDir}/sync-test`)} bs=4k count=100 oflag=dsync`,
     },
   ];
 }

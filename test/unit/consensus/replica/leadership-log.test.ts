@@ -41,3 +41,28 @@ describe('replica: a leader logs once why it lost leadership', () => {
     assert.deepEqual(told, [{ level: 'info', term, cause: 'transfer', peer: next }]);
   });
 });
+
+describe('replica: a follower logs that its leader fell silent', () => {
+  function silences(group: Group): object[] {
+    return group.alive
+      .flatMap(({ log }) => log.lines.filter(({ message }) => message.includes('no longer hears')))
+      .map(({ fields }) => fields);
+  }
+
+  it('when the leader is frozen', async () => {
+    const group = await Group.serving();
+    const old = group.leader!;
+    const { term } = old.views.at(-1)!;
+    old.freeze();
+    await group.until('another leader', () => group.alive.some((one) => one !== old && one.leads));
+    assert.deepEqual(silences(group)[0], { term, cause: 'silent-leader', leader: old.id });
+  });
+
+  it('but not when the leader handed over', async () => {
+    const group = await Group.serving();
+    const old = group.leader!;
+    old.member.transferLeadership(null, () => {});
+    await group.until('another leader', () => group.leader !== null && group.leader !== old);
+    assert.deepEqual(silences(group), []);
+  });
+});
