@@ -148,6 +148,7 @@ describe('tepui snapshot', function () {
     ];
     const held = await tepui(restore);
     assert.deepEqual([held.code, /FOLDER_IN_USE/.test(held.stderr)], [2, true], held.stderr);
+    assert.ok(held.stderr.includes(`${path.join(dir, 'm1')} is in use by another process`), held.stderr);
     const pids = ['m2', 'm3'].map((id) => running.pid(id));
     running.signal('m1', 'SIGKILL');
     await eventually(

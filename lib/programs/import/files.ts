@@ -40,3 +40,17 @@ export class SourceDamage extends Error {
     super(`${file}: ${what} at offset ${offset}${unpacked}`);
   }
 }
+
+/** ZooKeeper's files cannot give the whole tree. The catalogue's remedy for this code is about Tepui's own snapshots. */
+export class IncompleteSource extends TepuiError {
+  private readonly advice: string;
+
+  constructor(message: string, { remedy, cause }: { remedy?: string; cause?: unknown } = {}) {
+    super('SNAPSHOT_DAMAGED', message, { cause });
+    this.advice = remedy ?? 'Import the files of another server.';
+  }
+
+  override get remedy(): string {
+    return this.advice;
+  }
+}

@@ -13,7 +13,7 @@ import {
 } from '../../consensus/state/index.js';
 import { AtomicFile, archiveBytes, snapshotOfRuns } from '../../consensus/storage/archive/index.js';
 import type { OnBytes } from './chunks.js';
-import { sourceDirectory } from './files.js';
+import { IncompleteSource, sourceDirectory } from './files.js';
 import { loadDatabase } from './load.js';
 
 export interface ZkImportOptions {
@@ -110,10 +110,7 @@ function review(
   warn: (text: string) => void,
 ): void {
   if (withoutAcl !== null)
-    throw new TepuiError(
-      'SNAPSHOT_DAMAGED',
-      `neither the snapshot nor the logs have the ACL of ${printable(withoutAcl)}: import the files of another server`,
-    );
+    throw new IncompleteSource(`neither the snapshot nor the logs have the ACL of ${printable(withoutAcl)}`);
   if (largestDataBytes > DEFAULT_REQUEST_BYTES)
     warn(
       `the largest znode has ${count(largestDataBytes)} bytes: raise zookeeper.maxRequestBytes above that, or it cannot be written again`,

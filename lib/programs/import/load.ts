@@ -2,7 +2,7 @@ import { MalformedError, TepuiError } from '../../base/primitives/index.js';
 import { ImportedTree, MAX_RESTORED_COUNTER } from '../../consensus/state/index.js';
 import { JuteReader } from '../../protocol/wire/zookeeper/index.js';
 import type { OnBytes } from './chunks.js';
-import { SourceDamage, hex, sourceFiles, type SourceFile } from './files.js';
+import { IncompleteSource, SourceDamage, hex, sourceFiles, type SourceFile } from './files.js';
 import { readLog } from './log.js';
 import { readSnapshot, type ImportedDatabase } from './snapshot.js';
 import { readTxnHeader, replay } from './transactions.js';
@@ -86,10 +86,7 @@ async function newestSnapshot(
     return { database: { tree, sessions: new Set(), newestZxid: 0 }, file: null };
   }
   const why = damage?.message ?? `${snapshotDirectory} has no snapshot`;
-  throw new TepuiError(
-    'SNAPSHOT_DAMAGED',
-    `${why}, and the logs do not go back to the start: import the files of another server`,
-  );
+  throw new IncompleteSource(`${why}, and the logs do not go back to the start`);
 }
 
 /** `reached` has zxids that the server is known to have written. */
@@ -141,9 +138,7 @@ async function replayLog(
       );
   } catch (cause) {
     if (!(cause instanceof SourceDamage)) throw cause;
-    throw new TepuiError('SNAPSHOT_DAMAGED', `${cause.message}: import the files of another server`, {
-      cause,
-    });
+    throw new IncompleteSource(cause.message, { cause });
   }
 }
 
@@ -155,6 +150,6 @@ function follows(before: number, zxid: number): boolean {
 function missing({ allowMissingLogs, warn }: ImportLoadOptions, what: string): void {
   if (allowMissingLogs) return warn(`${what}; writes may be missing`);
   const remedy =
-    'give the dataLogDir of zoo.cfg as --log-dir, or --allow-missing-logs to import without those writes';
-  throw new TepuiError('SNAPSHOT_DAMAGED', `${what}: ${remedy}`);
+    'Give the dataLogDir of zoo.cfg as --log-dir, import the files of another server, or add --allow-missing-logs to go on without those writes.';
+  throw new IncompleteSource(what, { remedy });
 }

@@ -87,6 +87,9 @@ export async function readDirectory(path: string): Promise<DirectoryReading> {
     return opened;
   } catch (error) {
     await opened.close();
+    // LevelDB's error names the copy, which the user has never heard of.
+    if (error instanceof TepuiError && error.code === 'FOLDER_IN_USE')
+      throw new TepuiError('FOLDER_IN_USE', `${path} is in use by another process`, { cause: error });
     throw error;
   }
 }

@@ -139,7 +139,11 @@ describe('import zookeeper', () => {
   it('refuses a log with a corrupt record or length, by file and offset', async () => {
     const log = Buffer.concat([logOf(1, THREE), PADDING]);
     for (const at of [SECOND_AT + 8, SECOND_AT + 10, SECOND_AT + 40, THIRD_AT - 1]) {
-      const expected = { code: 'SNAPSHOT_DAMAGED', message: new RegExp(`log.1: .* at offset ${SECOND_AT}:`) };
+      const expected = {
+        code: 'SNAPSHOT_DAMAGED',
+        message: new RegExp(`log.1: .* at offset ${SECOND_AT}$`),
+        remedy: 'Import the files of another server.',
+      };
       await assert.rejects(imported({ 'snapshot.0': EMPTY, 'log.1': flipped(log, at) }), expected);
     }
   });
