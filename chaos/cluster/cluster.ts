@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { chmodSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import {
@@ -88,6 +88,8 @@ export class Cluster {
   }
 
   static async create(dir: string, shape: ClusterShape): Promise<Cluster> {
+    // Root's agents run tasks as other users, who must be able to reach their sandboxes.
+    if (process.getuid?.() === 0) chmodSync(dir, 0o711);
     return new Cluster(dir, shape, await layOut(dir, shape));
   }
 

@@ -86,7 +86,8 @@ export class ClusterConfigs {
 
 function writeConfig(directory: string, config: object): void {
   mkdirSync(directory, { recursive: true });
-  writeFileSync(configFile(directory), stringify(config));
+  // It can hold a token, and other users can reach it.
+  writeFileSync(configFile(directory), stringify(config), { mode: 0o600 });
 }
 
 /** Returns a master's configuration with the timeouts of `shape`. */

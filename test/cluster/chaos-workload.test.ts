@@ -1,6 +1,6 @@
 // Tags: slow
 import assert from 'node:assert/strict';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellLine } from '../../lib/base/primitives/index.js';
@@ -57,6 +57,15 @@ else for (;; await setTimeout(100)) await tree.create('/' + crypto.randomUUID())
 await setTimeout(600_000);
 `;
 
+/** Its task runs as `nobody`, if the test runs as root. */
+const UNPRIVILEGED = `
+import { Scheduler, connectionFromEnv } from '${SDK}';
+const scheduler = await Scheduler.start({ ...connectionFromEnv(), name: 'guest', user: 'nobody' });
+const command = 'touch "$MESOS_SANDBOX/own" && touch "$DIR/shared"';
+await scheduler.run({ id: 'touch', command, env: { DIR: process.env.TEPUI_CHAOS_DIR }, cpus: 0.1, memMb: 32 });
+await scheduler.finish();
+`;
+
 describe('tepui chaos run --workload', function () {
   this.timeout(300_000);
   let directory: ReturnType<typeof tempDirectory>;
@@ -79,6 +88,19 @@ describe('tepui chaos run --workload', function () {
     assert.equal(code, 0, stdout + stderr);
     const { faults } = JSON.parse(stdout) as ChaosReport;
     assert.deepEqual(faults.map(({ kind }) => kind).sort(), ['kill-framework', 'kill-leader']);
+  });
+
+  it('lets a task of another user reach its sandbox and the shared directory', async () => {
+    const file = path.join(directory.path, 'guest.mjs');
+    writeFileSync(file, UNPRIVILEGED);
+    chmodSync(directory.path, 0o755);
+    const { code, stdout, stderr } = await run(
+      shellLine([process.execPath, file]),
+      'seconds: 1\nworkloads: [framework]\nfaults: [kill-leader]\n',
+      '--check',
+      'ls "$TEPUI_CHAOS_DIR/shared"',
+    );
+    assert.equal(code, 0, stdout + stderr);
   });
 
   function runWriter(mode: string, keys: string, ...flags: string[]): Promise<Ending> {

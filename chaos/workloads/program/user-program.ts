@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellLine } from '../../../lib/base/primitives/index.js';
@@ -74,6 +74,8 @@ export class UserProgram {
       data: { kind: 'program', command, replicas, check, expectProgress },
     });
     mkdirSync(this.scratch, { recursive: true });
+    // Root's agents run tasks as the users that the program names.
+    if (process.getuid?.() === 0) chmodSync(this.scratch, 0o1777);
     this.calls.start(replicaProxies);
     await this.frameworks.start();
     for (const replica of this.replicas) replica.launch();
