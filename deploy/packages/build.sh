@@ -82,7 +82,7 @@ release=$(node bin/tepui --version)
 version=$(node -p 'require("./package.json").version')
 # Both package managers sort 1.0.0~rc.1 before 1.0.0.
 package_version=${version//-/\~}
-summary='Highly available cluster manager for services, Compose files, Mesos frameworks and ZooKeeper clients'
+summary='Highly available cluster manager for your own schedulers, Mesos frameworks, ZooKeeper clients and applications'
 
 stage_application() {
   mkdir -p "$app"

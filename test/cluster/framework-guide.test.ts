@@ -43,9 +43,13 @@ describe('the guide "Write a framework", on a secure cluster', function () {
     return program.lines;
   }
 
-  it('shows the first example as it is in its file, and so does the README', () => {
+  it('shows the first example as it is in its file', () => {
+    assert.equal(PROGRAMS[0], EXAMPLE);
+  });
+
+  it("shows the README's scheduler as it is in its file", () => {
     const inReadme = blocksOf('README.md').find(({ language }) => language === 'js')!.text;
-    assert.deepEqual([PROGRAMS[0], inReadme], [EXAMPLE, EXAMPLE]);
+    assert.equal(inReadme, readFileSync('examples/frameworks/steps.mjs', 'utf8'));
   });
 
   it('runs three tasks although the active replica is killed, and launches nothing in a later run', async () => {

@@ -1,17 +1,22 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from '../../unit/docs/pages.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { DevCluster } from '../../support/dev-cluster.js';
-import { blocksOf, commandsOf } from '../../support/document.js';
+import { blocksOf } from '../../support/document.js';
 import { Program } from '../../support/program.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 
 function shellLines(page: string): string[] {
   return blocksOf(page)
     .filter(({ language }) => language === 'sh')
-    .flatMap(({ text }) => text.trim().split('\n'))
+    .flatMap(({ text }) =>
+      text
+        .replaceAll(/\\\n +/g, '')
+        .trim()
+        .split('\n'),
+    )
     .map((line) => line.replace(/ +#.*/, ''));
 }
 
@@ -34,21 +39,31 @@ describe("the README's commands", function () {
     return program.stdout;
   }
 
-  it('are run here, by CI, or by the test of the three-hosts guide', () => {
-    const guide = blocksOf('docs/guides/three-hosts.md')
-      .flatMap(commandsOf)
-      .map(({ line }) => line);
+  it('are run here or by CI', () => {
     assert.deepEqual(
-      lines.filter(
-        (line) => !guide.includes(line) && !/^(?:node|curl|bin\/tepui (?:apply|zk|chaos)) /.test(line),
-      ),
+      lines.filter((line) => !/^(?:curl|bin\/tepui (?:apply|zk|chaos|lock)) /.test(line)),
       ['npm install && npm start', 'npm test'],
     );
   });
 
-  it('inject faults, and write a report', async () => {
-    await run(starting('bin/tepui chaos').map((line) => line.replace('.tepui/report', work.path)));
+  const chaosCommand = (): string => starting('bin/tepui chaos')[0]!.replace('.tepui/report', work.path);
+
+  it('kill the leader and the scheduler while it works, and find that each step ran once', async () => {
+    await run([chaosCommand()]);
     assert.ok(existsSync(path.join(work.path, 'index.html')));
+    const events = readFileSync(path.join(work.path, 'events.yaml'), 'utf8');
+    for (const fault of ['kill-leader', 'kill-framework']) assert.ok(events.includes(fault), events);
+  });
+
+  it('find repeated steps if the scheduler forgets its work', async () => {
+    const forgetful = readFileSync('examples/frameworks/steps.mjs', 'utf8').replace(
+      'step-$',
+      '$${process.pid}-$',
+    );
+    const command = chaosCommand().replace(/node \S+steps\.mjs/, 'node --input-type=module -e "$$FORGETFUL"');
+    const program = new Program('sh', ['-c', command], { cwd: ROOT, env: { FORGETFUL: forgetful } });
+    assert.equal(await program.exited, 1, program.tail);
+    assert.match(program.stdout, /steps differ/);
   });
 
   describe('on a local cluster', () => {
@@ -75,10 +90,14 @@ describe("the README's commands", function () {
       assert.match(await runThere(['bin/tepui services']), /^files .*\b2\/2\b/m);
     });
 
-    for (const line of new Set([...starting('node'), ...shellLines('examples/frameworks/README.md')]))
+    for (const line of shellLines('examples/frameworks/README.md'))
       it(`finish three tasks with ${line}`, async () => {
         assert.equal((await runThere([line])).match(/TASK_FINISHED/g)?.length, 3);
       });
+
+    it('run a command under a lock', async () => {
+      assert.match(await runThere(starting('bin/tepui lock')), /\d\d:\d\d:\d\d/);
+    });
 
     it("reach Mesos's and ZooKeeper's APIs", async () => {
       assert.equal((JSON.parse(await runThere(starting('curl'))) as { slaves: [] }).slaves.length, 2);

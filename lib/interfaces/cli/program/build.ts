@@ -42,7 +42,7 @@ function rootCommand(io: CliIo): Command {
   return (
     new TepuiCommand('tepui')
       .description(
-        'Tepui is a highly available cluster manager for services, Compose files, Mesos frameworks and ZooKeeper clients. Its masters share an embedded Raft log on LevelDB, and serve a gRPC API',
+        'Tepui is a highly available cluster manager for your own schedulers, Mesos frameworks, ZooKeeper clients and applications. Its masters share an embedded Raft log on LevelDB, and serve a gRPC API',
       )
       .version(release(), '--version', 'print the version and its commit')
       .helpOption('-h, --help', 'show this help')
