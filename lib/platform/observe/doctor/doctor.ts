@@ -15,6 +15,7 @@ import { listRoutes } from '../routes/list.js';
 import type { TrafficSurvey } from '../routes/traffic-survey.js';
 import type { Timeline } from '../timeline/timeline.js';
 import { visibleTo } from '../timeline/visibility.js';
+import { acknowledgementFindings } from './acknowledgements.js';
 import { acmeFindings } from './acme.js';
 import { agentFindings } from './agents.js';
 import {
@@ -192,6 +193,7 @@ async function examineFully(
     ...limitFindings(source.orchestrator.world(), metLimits, access, nowMs),
     ...ofHostLock,
     ...drainFindings(stateMachine, services, nowMs),
+    ...acknowledgementFindings(stateMachine, nowMs),
     ...workloads.findings,
     ...crashLoopFindings(stateMachine, events, healthy, nowMs).filter(
       ({ subject_kind: kind, subject }) => kind !== 'service' || !diagnosed.has(subject),

@@ -202,6 +202,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'history-single-host': anyAgent,
   'receiver-failing': never,
   'offer-hoarding': reporter,
+  'unacknowledged-updates': never,
   'spec-warning': never,
   'claim-conflict': never,
 };

@@ -78,6 +78,7 @@ export const FINDING_CODES = [
   'history-single-host',
   'receiver-failing',
   'offer-hoarding',
+  'unacknowledged-updates',
   'spec-warning',
   'claim-conflict',
 ] as const;
