@@ -9,7 +9,7 @@ const DOCS = /^docs\/|\.md$/;
 const NODE_ONLY_TESTS = /^test\/(?:unit|sim|cluster)\/.*\.test\.ts$/;
 
 const PARTS_THAT_CHECK_EVERYTHING = /^(?:build|install|static|skips)$/;
-const PARTS_WITH_NODE_ONLY_TESTS = /^(?:test|node|slow|operator-api|sim-services)(?:-|$)/;
+const PARTS_WITH_NODE_ONLY_TESTS = /^(?:test|node|slow|operator-api|my-framework|sim-services)(?:-|$)/;
 
 /**
  * @param {string} part

@@ -1,4 +1,3 @@
-// Tags: release
 import assert from 'node:assert/strict';
 import { TIMEOUT_MS, SecuredCluster } from '../../unit/protocol/auth/support/secured-cluster.js';
 import { TASK_USER } from '../../unit/protocol/auth/support/team.js';

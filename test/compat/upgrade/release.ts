@@ -105,3 +105,9 @@ export function buildRelease03(): string {
 export function buildRelease04(): string {
   return programOf(RELEASE_0_4);
 }
+
+/** The releases that the upgrades of whole hosts start from, by version. */
+export const RECENT_RELEASES: ReadonlyMap<string, () => string> = new Map([
+  ['0.3.0', buildRelease03],
+  ['0.4.0', buildRelease04],
+]);

@@ -1,4 +1,3 @@
-// Tags: release
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';

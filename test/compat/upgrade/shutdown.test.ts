@@ -1,4 +1,3 @@
-// Tags: release
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { SecuredCluster } from '../../unit/protocol/auth/support/secured-cluster.js';

@@ -1,4 +1,3 @@
-// Tags: release
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { softwareService } from '../../../lib/protocol/wire/index.js';

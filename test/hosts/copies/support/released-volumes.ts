@@ -17,7 +17,7 @@ interface Cluster {
   tepui(...args: string[]): Promise<string>;
 }
 
-/** What an upgrade from 0.3.0 must keep: `ledger` has copies and a lease, `queue` moves, and `wiki` has a backup and trash. */
+/** What an upgrade must keep: `ledger` has copies and a lease, `queue` moves, and `wiki` has a backup and trash. */
 export class ReleasedVolumes {
   private readonly cluster: Cluster;
   /** While this file exists, `queue` ignores SIGTERM, and so holds up its move. */

@@ -1,9 +1,11 @@
-// Each failover comes from a network partition, so that the tasks and task supervisors of 0.3.0 last to the end.
+// Each failover comes from a network partition, so that the tasks and task supervisors of the old release last to the end.
 import assert from 'node:assert/strict';
 import { createBridge } from '../../../../chaos/hosts/host.js';
 import { Site, TEPUI } from '../../../../chaos/hosts/site.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { ReleasedVolumes } from './released-volumes.js';
+
+const OLD_VERSION = process.env['OLD_VERSION']!;
 
 /** By the hosts' indexes. Leaders and primaries of both releases take their turns. */
 const STAGES = [
@@ -15,7 +17,7 @@ const STAGES = [
   { role: 'agent', upgraded: 2, leader: 0, primary: 2 },
 ] as const;
 
-describe('a cluster of 0.3.0 with copies, leases, trash and backups', () => {
+describe(`a cluster of ${OLD_VERSION} with copies, leases, trash and backups`, () => {
   const directory = tempDirectory();
   const site = new Site(directory.path, new AbortController().signal, {
     program: process.env['OLD_PROGRAM']!,
@@ -75,7 +77,7 @@ describe('a cluster of 0.3.0 with copies, leases, trash and backups', () => {
     });
   }
 
-  it('restores the trash and the backup of 0.3.0', async () => {
+  it(`restores the trash and the backup of ${OLD_VERSION}`, async () => {
     await volumes.untilHolds('wiki', 'saved');
     assert.deepEqual(await tasksOf('wiki'), wiki);
     await volumes.assertRestores(savedByMs);

@@ -7,6 +7,7 @@ import { LoopbackCluster } from '../../../support/loopback-cluster.js';
 import { TEPUI, TepuiProcess } from '../../../support/tepui-process.js';
 
 const OLD = process.env['OLD_PROGRAM']!;
+const OLD_VERSION = process.env['OLD_VERSION']!;
 const MASTER = '127.0.0.1:5060';
 
 /** Besides `plain`, each service has something that release 0.3.0 ignored or read in another way. */
@@ -37,7 +38,7 @@ configs: { page: { file: page.txt } }
 secrets: { key: { environment: IMAGE } }
 `;
 
-describe('a Compose project that release 0.3.0 deployed', () => {
+describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
   const cluster = new LoopbackCluster();
   const registry = new Registry(path.join(cluster.dir, 'registry'));
   const operator = cluster.connect({ addresses: [MASTER], timeoutMs: 60_000 });
@@ -122,31 +123,43 @@ describe('a Compose project that release 0.3.0 deployed', () => {
     assert.deepEqual(await containers(), deployed);
   });
 
-  it('has a reason in the diff for each key that changes', async () => {
-    const diff = await run(['diff'], 1);
-    assert.match(diff, /\+ maxPids: 50/);
-    for (const change of diff.split(/^(?=\S)/m)) {
-      const reasons = change.match(/^ +why: .*/gm)?.join() ?? '';
-      for (const [, key] of change.matchAll(/^ +[-+~] (\S+):/gm))
-        assert.ok(
-          key!.split('.').some((step) => /^\D/.test(step) && reasons.includes(step)),
-          `${key} has no reason:\n${diff}`,
-        );
-    }
-  });
+  if (OLD_VERSION === '0.3.0') {
+    it('has a reason in the diff for each key that changes', async () => {
+      const diff = await run(['diff'], 1);
+      assert.match(diff, /\+ maxPids: 50/);
+      for (const change of diff.split(/^(?=\S)/m)) {
+        const reasons = change.match(/^ +why: .*/gm)?.join() ?? '';
+        for (const [, key] of change.matchAll(/^ +[-+~] (\S+):/gm))
+          assert.ok(
+            key!.split('.').some((step) => /^\D/.test(step) && reasons.includes(step)),
+            `${key} has no reason:\n${diff}`,
+          );
+      }
+    });
 
-  it('replaces only those containers at the next apply, and runs no job again', async () => {
-    await run(['apply']);
-    assert.deepEqual(
-      (await containers()).map((one, i) => one === deployed[i]),
-      [true, true, false, false],
-    );
-    assert.deepEqual(
-      (await operator.jobs.list()).items.map(({ successes }) => successes),
-      [1],
-    );
-    assert.equal(await run(['diff']), '');
-  });
+    it('replaces only those containers at the next apply, and runs no job again', async () => {
+      await run(['apply']);
+      assert.deepEqual(
+        (await containers()).map((one, i) => one === deployed[i]),
+        [true, true, false, false],
+      );
+      assert.deepEqual(
+        (await operator.jobs.list()).items.map(({ successes }) => successes),
+        [1],
+      );
+      assert.equal(await run(['diff']), '');
+    });
+  } else {
+    it('has no difference afterwards, and the next apply replaces no container and runs no job again', async () => {
+      assert.equal(await run(['diff']), '');
+      await run(['apply']);
+      assert.deepEqual(await containers(), deployed);
+      assert.deepEqual(
+        (await operator.jobs.list()).items.map(({ successes }) => successes),
+        [1],
+      );
+    });
+  }
 
   it('is deleted with its worker, which is still a job', async () => {
     await run(['delete']);

@@ -5,9 +5,10 @@ import { createBridge } from '../../../../chaos/hosts/host.js';
 import { Site, TEPUI } from '../../../../chaos/hosts/site.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
+const OLD_VERSION = process.env['OLD_VERSION']!;
 const COUNT = 4;
 
-describe('a cluster of 0.3.0 with checked containers, load balancers, a copy and backups', () => {
+describe(`a cluster of ${OLD_VERSION} with checked containers, load balancers, a copy and backups`, () => {
   const directory = tempDirectory();
   const site = new Site(directory.path, new AbortController().signal, {
     program: process.env['OLD_PROGRAM']!,
@@ -66,7 +67,7 @@ describe('a cluster of 0.3.0 with checked containers, load balancers, a copy and
     assert.deepEqual([running(), await cluster.healthyContainers()], [before, tasks]);
   });
 
-  it('goes on checking a container that 0.3.0 started, and restarts it after a crash', async () => {
+  it(`goes on checking a container that ${OLD_VERSION} started, and restarts it after a crash`, async () => {
     // Three crashes would fail a version that is still watched.
     await site.until(
       'the version has run well',
@@ -83,7 +84,7 @@ describe('a cluster of 0.3.0 with checked containers, load balancers, a copy and
     assert.equal(await inStore('/bin/busybox cat /data/row'), 'kept\n');
   });
 
-  it('deploys under the supervisors and load balancers of 0.3.0, and then upgrades the load balancers', async () => {
+  it(`deploys under the supervisors and load balancers of ${OLD_VERSION}, and then upgrades the load balancers`, async () => {
     await site.tepui('services', 'scale', 'shop/web1', String(COUNT));
     await untilHealthy(COUNT + 1);
     await site.tepui('upgrade', 'lb');
