@@ -2,7 +2,7 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 
-/** `slow`: too slow for a plain `npm test`. `ci`: .ci/run runs the file. `release`: the release check runs the file. */
+/** `slow`: too slow for a plain `npm test`. `ci`: .ci/run runs the file. `release`: the release check runs tests of the file. */
 const TAGS = ['slow', 'ci', 'release'];
 
 /** The directories whose tests need nothing but Node. */

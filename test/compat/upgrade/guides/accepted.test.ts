@@ -11,6 +11,7 @@ import { authority } from '../../../support/certificates.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 import { MANUAL_0_2 } from './manual-0.2.js';
 import { MANUAL_0_3 } from './manual-0.3.js';
+import { MANUAL_0_4 } from './manual-0.4.js';
 import { releasedPages } from './pages.js';
 import type { Manual } from './plans.js';
 
@@ -84,8 +85,9 @@ function acceptanceTests({ commit, expected }: Manual): void {
       await validate('-f', save('compose.yaml', text), '-p', 'shop');
       return 'Compose';
     }
-    if (/^volumes:\n +orders:/.test(text))
-      return check(`${text}services: { db: { image: postgres, volumes: ['orders:/data'] } }\n`);
+    const volume = /^volumes:\n +(\w+):/.exec(text)?.[1];
+    if (volume !== undefined)
+      return check(`${text}services: { db: { image: postgres, volumes: ['${volume}:/data'] } }\n`);
     if (/^ports:.*\nsubsets:/.test(text))
       return check(`name: db\nimage: postgres\nnetwork: cluster\n${text}`);
     if (text.includes('- actions:')) {
@@ -144,5 +146,5 @@ function acceptanceTests({ commit, expected }: Manual): void {
   });
 }
 
-for (const manual of [MANUAL_0_2, MANUAL_0_3])
+for (const manual of [MANUAL_0_2, MANUAL_0_3, MANUAL_0_4])
   describe(`the manual of release ${manual.version}`, () => acceptanceTests(manual));

@@ -300,7 +300,8 @@ export const MANUAL_0_2: Manual = {
     },
     fates: {
       run: 176,
-      [REASONS.unchanged]: 52,
+      [REASONS.unchanged]: 50,
+      [REASONS.moved]: 2,
       [REASONS.software]: 60,
       [REASONS.host]: 33,
       [REASONS.long]: 6,

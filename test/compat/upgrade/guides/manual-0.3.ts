@@ -6,6 +6,7 @@ import {
   REASONS,
   SERVER,
   SOFTWARE,
+  amendedPlan,
   apply,
   idFrom,
   type Manual,
@@ -32,11 +33,7 @@ const IN_DIRECTORY: Step = { replace: ['s3:https://s3.example.com/my-bucket/tepu
 /** Release 0.3.0 also refuses these commands in a script without the flag. */
 const CONFIRMED: Step = { replace: [/$/, ' --yes'] };
 
-/** The plan for the page of 0.2.0, with further or other steps. */
-function amended(page: string, steps: Plan['steps']): Plan {
-  const plan = MANUAL_0_2.plans[page]!;
-  return { ...plan, steps: { ...plan.steps, ...steps } };
-}
+const amended = (page: string, steps: Plan['steps']): Plan => amendedPlan(MANUAL_0_2, page, steps);
 
 const PLANS: Readonly<Record<string, Plan>> = {
   ...Object.fromEntries(SAME_PLANS.map((page) => [page, amended(page, {})])),
@@ -184,7 +181,8 @@ export const MANUAL_0_3: Manual = {
     blocks: { spec: 21, Compose: 6, policy: 5, master: 6, agent: 3, chaos: 1, 'Prometheus, not checked': 1 },
     fates: {
       run: 160,
-      [REASONS.unchanged]: 52,
+      [REASONS.unchanged]: 50,
+      [REASONS.moved]: 2,
       [REASONS.software]: 60,
       [REASONS.host]: 47,
       [REASONS.long]: 4,

@@ -44,11 +44,29 @@ export interface Manual {
 }
 
 export function findStep({ steps }: Plan, line: string): Step {
+  if (namesMovedExample(line)) return { leftOut: REASONS.moved };
   return Object.entries(steps).find(([pattern]) => new RegExp(pattern).test(line))?.[1] ?? {};
+}
+
+/** The plan of an earlier manual's page, with further or other steps. */
+export function amendedPlan({ plans }: Manual, page: string, steps: Plan['steps']): Plan {
+  const plan = plans[page]!;
+  return { ...plan, steps: { ...plan.steps, ...steps } };
+}
+
+/** From the path in a released manual to today's. */
+export const MOVED_EXAMPLES: Readonly<Record<string, string>> = {
+  'dist/docs/example-framework.js': 'examples/frameworks/framework.ts',
+  'docs/example_framework.py': 'examples/frameworks/grpc_framework.py',
+};
+
+export function namesMovedExample(line: string): boolean {
+  return Object.keys(MOVED_EXAMPLES).some((file) => line.includes(file));
 }
 
 export const REASONS = {
   unchanged: "unchanged in today's manual, where another test runs it",
+  moved: 'names an example that has moved',
   software: 'needs third-party software or images',
   host: 'installs on a host, or needs root or further hosts',
   terminal: 'is meant for a terminal',

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { debianPackages } from '../../../support/debian-packages.js';
 import { blocksOf } from '../../../support/document.js';
@@ -6,8 +7,9 @@ import { suiteOffset } from '../../../support/suite-offset.js';
 import { ROOT } from '../release.js';
 import { MANUAL_0_2 } from './manual-0.2.js';
 import { MANUAL_0_3 } from './manual-0.3.js';
+import { MANUAL_0_4 } from './manual-0.4.js';
 import { releasedPages, shellCommands } from './pages.js';
-import { REASONS, findStep, type Manual } from './plans.js';
+import { MOVED_EXAMPLES, REASONS, findStep, namesMovedExample, type Manual } from './plans.js';
 import { Reader } from './reader.js';
 
 function commandTests({ commit, plans, leftOut, successors, expected }: Manual): void {
@@ -36,7 +38,8 @@ function commandTests({ commit, plans, leftOut, successors, expected }: Manual):
       const current =
         successor === undefined ? [] : blocksOf(path.join(ROOT, successor)).flatMap(shellCommands);
       for (const { line } of commands) {
-        const fate = plan === undefined ? leftOut[name] : (findStep(plan, line).leftOut ?? 'run');
+        const ofPage = namesMovedExample(line) ? REASONS.moved : leftOut[name];
+        const fate = plan === undefined ? ofPage : (findStep(plan, line).leftOut ?? 'run');
         assert.ok(fate !== undefined, `${name} has no plan`);
         if (fate === REASONS.unchanged)
           assert.ok(
@@ -47,8 +50,9 @@ function commandTests({ commit, plans, leftOut, successors, expected }: Manual):
       }
     }
     assert.deepEqual(counts, expected.fates);
+    for (const file of Object.values(MOVED_EXAMPLES)) assert.ok(existsSync(path.join(ROOT, file)), file);
   });
 }
 
-for (const manual of [MANUAL_0_2, MANUAL_0_3])
+for (const manual of [MANUAL_0_2, MANUAL_0_3, MANUAL_0_4])
   describe(`the commands in the manual of release ${manual.version}`, () => commandTests(manual));

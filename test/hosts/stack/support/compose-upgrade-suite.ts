@@ -149,20 +149,27 @@ describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
       );
       assert.equal(await run(['diff']), '');
     });
+
+    it('is deleted with its worker, which is still a job', async () => {
+      await run(['delete']);
+      assert.deepEqual((await operator.jobs.list()).items, []);
+    });
   } else {
-    it('has no difference afterwards, and the next apply replaces no container and runs no job again', async () => {
+    it('has no difference afterwards, and the next apply starts no task', async () => {
+      const taskIds = async (): Promise<string[]> =>
+        (await operator.tasks()).items.map(({ id }) => id).sort();
+      const before = await taskIds();
       assert.equal(await run(['diff']), '');
       await run(['apply']);
-      assert.deepEqual(await containers(), deployed);
-      assert.deepEqual(
-        (await operator.jobs.list()).items.map(({ successes }) => successes),
-        [1],
+      assert.deepEqual([await containers(), await taskIds()], [deployed, before]);
+    });
+
+    it('is deleted', async () => {
+      await run(['delete']);
+      await cluster.waitFor(
+        'no service is left',
+        async () => (await operator.services.list()).items.length === 0,
       );
     });
   }
-
-  it('is deleted with its worker, which is still a job', async () => {
-    await run(['delete']);
-    assert.deepEqual((await operator.jobs.list()).items, []);
-  });
 });
