@@ -15,12 +15,13 @@ const PLANS: Readonly<Record<string, Plan>> = {
       chaos: { leftOut: REASONS.long },
     },
   },
+  'debug-a-task': amended('debug-a-task', { 'grep error': { replace: ['error', 'up'], prints: /up/ } }),
   keys: amended('keys', {
     // The command exits with 1 for any finding, and some findings depend on the host that runs the test.
     doctor: { replace: [/$/, ' || test $? = 1'], prints: /keys export/ },
   }),
   maintenance: amended('maintenance', { reboot: HOST }),
-  restore: amended('restore', { ' postgres( --at|$)': SOFTWARE }),
+  restore: amended('restore', { '(?:show|recover) postgres': SOFTWARE }),
 };
 
 export const MANUAL_0_4: Manual = {
@@ -34,10 +35,10 @@ export const MANUAL_0_4: Manual = {
     mentions: 310,
     blocks: { spec: 21, Compose: 8, policy: 5, master: 5, agent: 2, chaos: 1, 'Prometheus, not checked': 1 },
     fates: {
-      run: 150,
+      run: 148,
       [REASONS.unchanged]: 50,
       [REASONS.moved]: 3,
-      [REASONS.software]: 62,
+      [REASONS.software]: 64,
       [REASONS.host]: 56,
       [REASONS.long]: 6,
       [REASONS.terminal]: 1,

@@ -48,10 +48,11 @@ export function findStep({ steps }: Plan, line: string): Step {
   return Object.entries(steps).find(([pattern]) => new RegExp(pattern).test(line))?.[1] ?? {};
 }
 
-/** The plan of an earlier manual's page, with further or other steps. */
+/** The plan of an earlier manual's page, with further or other steps. The further ones apply first. */
 export function amendedPlan({ plans }: Manual, page: string, steps: Plan['steps']): Plan {
   const plan = plans[page]!;
-  return { ...plan, steps: { ...plan.steps, ...steps } };
+  const further = Object.entries(steps).filter(([pattern]) => !(pattern in plan.steps));
+  return { ...plan, steps: { ...Object.fromEntries(further), ...plan.steps, ...steps } };
 }
 
 /** From the path in a released manual to today's. */

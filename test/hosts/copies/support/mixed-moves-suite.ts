@@ -113,7 +113,7 @@ describe('volumes with copies on hosts of 0.4.0 and of this release', () => {
     await site.tepui('install', 'registry', '--set', 'disk=1G');
     const image = await pushImage(site, 'writer', writeBusyboxLayer);
     await site.apply(
-      // These tasks keep the agents from replacing their task supervisors.
+      // With these tasks, no task supervisor is ever idle.
       { ...SERVICE, name: 'idle', command: 'exec sleep 1d', instances: 3, constraints: ['hostname UNIQUE'] },
       ...WRITERS.map((name) => ({
         ...SERVICE,
