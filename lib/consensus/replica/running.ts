@@ -1,4 +1,4 @@
-import { must, type MemberId, type NodeId } from '../../base/primitives/index.js';
+import { memberOf, must, type MemberId, type NodeId } from '../../base/primitives/index.js';
 import type { Configuration, ProposeResult, RaftNode, RaftStatus } from '../raft/index.js';
 import type { StateMachine, Refusal, StateEvent } from '../state/index.js';
 import type { FlushMeta, RaftLog } from '../storage/index.js';
@@ -269,7 +269,7 @@ export class RunningMember {
   /** Returns a message for operators that describes this member's condition, and why it does not serve. */
   trouble(): string {
     const [trouble, hung] = [this.condition.trouble(), describeHungWrite(this.diskWatch.stalls)];
-    return hung === null ? trouble : `${trouble}; ${hung}`;
+    return hung === null ? trouble : `${trouble}; ${memberOf(this.node)} reports that ${hung}`;
   }
 
   requestFlush(): void {
