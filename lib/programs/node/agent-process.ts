@@ -103,6 +103,8 @@ export async function runAgent(config: AgentConfig): Promise<void> {
     ...SYSTEM,
     ...(fd === undefined ? {} : { lifelineFd: fd }),
   });
+  // An agent that waited for a hung disk could not report that disk, and would be marked unreachable.
+  file.writeInBackground();
   monitor.start();
   new HostRules({
     dataDir: config.dataDir,
