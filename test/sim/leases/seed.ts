@@ -9,6 +9,7 @@ const STORM_FAULTS = 30;
 const AMBUSH_MS = 40_000;
 const LONGEST_FAULT_MS = 90_000;
 const SEAL_MS = 4000;
+const SHORT_FREEZE_MS = 5000;
 const SETTLE_MS = 60_000;
 /** The aim of 30 s leaves the rest to the application's start. */
 const RESUME_MS = 25_000;
@@ -47,6 +48,7 @@ export function simulateSeed(seed: number): SeedResult {
     ambushShutdown(cluster);
     rebootWriter(cluster);
     loseWriter(cluster);
+    ambushFrozenClock(cluster);
     returnWithoutWriter(cluster);
     return result;
   } catch (error) {
@@ -167,6 +169,25 @@ function rebootWriter(cluster: Cluster): void {
   primary.shutDown(between(world.random, 0, 2 * SEAL_MS));
   cluster.run(SEAL_MS);
   inject(cluster, 'power', primary, 1000);
+  settle(cluster);
+}
+
+/**
+ * Only the leader renews the lease. The writer's clock stops in freezes that are too short for a failover, so the writer
+ * underestimates the age of its copies. It then writes for a while, and dies.
+ */
+function ambushFrozenClock(cluster: Cluster): void {
+  const { primary, world, maxLossMs } = cluster;
+  if (!chance(world.random, 0.2)) return;
+  const endCut = FAULTS['cut from other hosts']!(cluster, primary);
+  for (let frozenMs = 0; frozenMs < maxLossMs; frozenMs += SHORT_FREEZE_MS) {
+    inject(cluster, 'freeze', primary, SHORT_FREEZE_MS);
+    cluster.run(SHORT_FREEZE_MS + between(world.random, 200, 2000));
+  }
+  cluster.run(between(world.random, 0, AMBUSH_MS));
+  inject(cluster, 'power', primary, AMBUSH_MS);
+  endCut();
+  cluster.run(AMBUSH_MS);
   settle(cluster);
 }
 
