@@ -53,7 +53,7 @@ function unreachable(stateMachine: StateMachine, nowMs: number): Finding[] {
       : '';
     const back = isRevokedAgent(stateMachine, agentId)
       ? 'Its certificate was revoked, so run `tepui join agent` there with a new token'
-      : 'Start it again';
+      : 'Start it again, or if it runs, check its disk and its network';
     return [
       {
         code: 'agent-unreachable',
