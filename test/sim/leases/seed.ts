@@ -179,14 +179,14 @@ function rebootWriter(cluster: Cluster): void {
 function ambushFrozenClock(cluster: Cluster): void {
   const { primary, world, maxLossMs } = cluster;
   if (!chance(world.random, 0.2)) return;
-  const endCut = FAULTS['cut from other hosts']!(cluster, primary);
+  const endPartition = FAULTS['cut from other hosts']!(cluster, primary);
   for (let frozenMs = 0; frozenMs < maxLossMs; frozenMs += SHORT_FREEZE_MS) {
     inject(cluster, 'freeze', primary, SHORT_FREEZE_MS);
     cluster.run(SHORT_FREEZE_MS + between(world.random, 200, 2000));
   }
   cluster.run(between(world.random, 0, AMBUSH_MS));
   inject(cluster, 'power', primary, AMBUSH_MS);
-  endCut();
+  endPartition();
   cluster.run(AMBUSH_MS);
   settle(cluster);
 }
