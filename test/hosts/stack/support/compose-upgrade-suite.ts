@@ -164,11 +164,12 @@ describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
       assert.deepEqual([await containers(), await taskIds()], [deployed, before]);
     });
 
-    it('is deleted', async () => {
+    it('has no service left after delete', async () => {
       await run(['delete']);
-      await cluster.waitFor(
-        'no service is left',
-        async () => (await operator.services.list()).items.length === 0,
+      const { items } = await operator.services.list({ prefix: 'shop/' });
+      assert.deepEqual(
+        items.map(({ name, state }) => `${name} ${state}`),
+        [],
       );
     });
   }
