@@ -268,7 +268,8 @@ export const PLANTED: readonly PlantedBug[] = [
         replace: 'return execute(command.command), before;',
       },
     ],
-    faults: ['kill-leader', 'kill-all'],
+    // A deaf leader replicates writes that it never answers, so its clients resend them. A kill seldom hits that moment.
+    faults: ['deafen-leader', 'kill-leader'],
     workloads: ['transactions'],
     seconds: 12,
     expectedViolation: /^transactions: .* was applied \d+ times/,

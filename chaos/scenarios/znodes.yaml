@@ -1,4 +1,15 @@
 description: The SDK's transactions, fenced locks and watches through failovers
 agents: 1
 workloads: [transactions, fenced-lock, subtree-watch]
-faults: [kill-leader, kill-one, kill-all, pause-leader, pause-one, isolate-leader, isolate-one, reset-links]
+faults:
+  [
+    kill-leader,
+    kill-one,
+    kill-all,
+    pause-leader,
+    pause-one,
+    isolate-leader,
+    isolate-one,
+    deafen-leader,
+    reset-links,
+  ]
