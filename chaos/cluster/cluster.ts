@@ -88,7 +88,7 @@ export class Cluster {
   }
 
   static async create(dir: string, shape: ClusterShape): Promise<Cluster> {
-    // Root's agents run tasks as other users, who must be able to reach their sandboxes.
+    // Agents that run as root can start tasks as other users, who must be able to reach their sandboxes.
     if (process.getuid?.() === 0) chmodSync(dir, 0o711);
     return new Cluster(dir, shape, await layOut(dir, shape));
   }

@@ -268,7 +268,8 @@ export const PLANTED: readonly PlantedBug[] = [
         replace: 'return execute(command.command), before;',
       },
     ],
-    // A deaf leader replicates writes that it never answers, so its clients resend them. A kill seldom hits that moment.
+    // A leader that receives nothing still replicates its writes, but never learns that they committed, so its clients
+    // resend them. A kill does that only if it falls between a commit and its reply.
     faults: ['deafen-leader', 'kill-leader'],
     workloads: ['transactions'],
     seconds: 12,

@@ -74,7 +74,7 @@ export class UserProgram {
       data: { kind: 'program', command, replicas, check, expectProgress },
     });
     mkdirSync(this.scratch, { recursive: true });
-    // Root's agents run tasks as the users that the program names.
+    // Agents that run as root can start tasks as other users, who must be able to write here too.
     if (process.getuid?.() === 0) chmodSync(this.scratch, 0o1777);
     this.calls.start(replicaProxies);
     await this.frameworks.start();

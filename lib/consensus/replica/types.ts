@@ -170,9 +170,9 @@ export interface InterruptionCounts {
 export interface DiskStalls {
   /** The age of the write that hangs now, or 0 if none does. The other two fields include it. */
   readonly hungMs: number;
-  /** The sum of the stalls that ended in the last five minutes. */
+  /** The total duration of the stalls that ended in the last five minutes. */
   readonly recentMs: number;
-  /** The sum since the process started. */
+  /** The total duration of all stalls since the process started. */
   readonly totalMs: number;
 }
 

@@ -48,7 +48,7 @@ describe("the README's commands", function () {
 
   const chaosCommand = (): string => starting('bin/tepui chaos')[0]!.replace('.tepui/report', work.path);
 
-  it('kill the leader and the scheduler while it works, and find that each step ran once', async () => {
+  it('kill the leader and the scheduler, and find that each step ran once', async () => {
     await run([chaosCommand()]);
     assert.ok(existsSync(path.join(work.path, 'index.html')));
     const events = readFileSync(path.join(work.path, 'events.yaml'), 'utf8');

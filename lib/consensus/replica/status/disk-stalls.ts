@@ -5,7 +5,7 @@ import type { DiskStalls } from '../types.js';
 const STALL_MS = 1000;
 const RECENT_MS = 5 * 60_000;
 
-/** Returns a clause for operators about the write that hangs, or null if none does. */
+/** Returns the part of a status message that says how long a log write has hung, or null if no write hangs. */
 export function describeHungWrite({ hungMs }: DiskStalls): string | null {
   return hungMs === 0 ? null : `a write to its disk has hung for ${formatDuration(hungMs)}`;
 }
@@ -54,7 +54,7 @@ export class DiskStallWatch {
     if (this.beganMs !== null) this.beganMs += ms;
   }
 
-  /** The caller must first have reported any stall of the event loop. */
+  /** Updates the age of the outstanding write. Call `loopStalled` first, or a paused process looks like a hung disk. */
   tick(): void {
     if (this.beganMs === null) return;
     const ms = this.nowMs() - this.beganMs;
