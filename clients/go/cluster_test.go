@@ -51,11 +51,19 @@ func whenEnded(f *Framework) error {
 	return f.Err()
 }
 
-func TestAnotherCAIsRefused(t *testing.T) {
+func TestAnotherCAIsRefusedBeforeTheTimeout(t *testing.T) {
 	config := must(ConfigFromEnv())
-	config.CA, config.CallTimeout = must(os.ReadFile(os.Getenv("CLIENT_CERT"))), 2*time.Second
+	config.CA, config.CallTimeout = must(os.ReadFile(os.Getenv("CLIENT_CERT"))), 10*time.Second
 	tree, path := open(t, config)
-	expect(t, errorOf(tree.Create(t.Context(), path, nil)), ErrTLS, ErrNotDone, context.DeadlineExceeded)
+	for _, err := range []error{
+		errorOf(tree.Create(t.Context(), path, nil)),
+		errorOf(tree.Get(t.Context(), path)),
+		errorOf(Subscribe(t.Context(), config, FrameworkOptions{Name: t.Name(), User: "nobody"})),
+	} {
+		if expect(t, err, ErrTLS, ErrNotDone); errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("the call was retried until its timeout: %v", err)
+		}
+	}
 }
 
 func TestAClientWithoutACAIsToldThatTheMasterMayNeedOne(t *testing.T) {

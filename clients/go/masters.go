@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,6 +30,8 @@ type masters struct {
 	ctx     context.Context
 	end     context.CancelCauseFunc
 	closing sync.Once
+	// answered is true once any master has sent a reply, which shows that the Config's CA is right.
+	answered atomic.Bool
 
 	mu      sync.Mutex
 	all     []*master
@@ -40,7 +43,9 @@ type master struct {
 	address    string
 	config     Config
 	conn       *grpc.ClientConn
+	answered   *atomic.Bool // shared by all masters
 	avoidUntil time.Time
+	untrusted  bool
 }
 
 func newMasters(config Config) (*masters, error) {
@@ -50,7 +55,7 @@ func newMasters(config Config) (*masters, error) {
 	config.CallTimeout = cmp.Or(config.CallTimeout, 30*time.Second)
 	ms := &masters{config: config}
 	for _, address := range config.Masters {
-		m, err := newMaster(config, address)
+		m, err := ms.newMaster(address)
 		if err != nil {
 			ms.disconnect()
 			return nil, err
@@ -62,8 +67,8 @@ func newMasters(config Config) (*masters, error) {
 }
 
 // newMaster does not connect. The first call does.
-func newMaster(config Config, address string) (*master, error) {
-	transport, err := config.transportTo(address)
+func (ms *masters) newMaster(address string) (*master, error) {
+	transport, err := ms.config.transportTo(address)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +81,7 @@ func newMaster(config Config, address string) (*master, error) {
 	if err != nil {
 		return nil, newError(ErrInvalidArgument, "the master's address %q: %v", address, err)
 	}
-	return &master{address: address, config: config, conn: conn}, nil
+	return &master{address: address, config: ms.config, conn: conn, answered: &ms.answered}, nil
 }
 
 // close ends all calls, and disconnects after closeSessions.
@@ -111,7 +116,7 @@ func (ms *masters) leave(m *master, silent bool) {
 	defer ms.mu.Unlock()
 	position := slices.Index(ms.all, m)
 	if silent && position >= 0 {
-		if fresh, err := newMaster(m.config, m.address); err == nil {
+		if fresh, err := ms.newMaster(m.address); err == nil {
 			fresh.avoidUntil, ms.all[position] = time.Now().Add(avoidSilentFor), fresh
 			go m.conn.Close()
 		}
@@ -126,6 +131,15 @@ func (ms *masters) leave(m *master, silent bool) {
 			return
 		}
 	}
+}
+
+// distrust notes that m's certificate was not verified, and reports whether the Config's CA must be wrong. A client that
+// has had a reply keeps trying instead, so that a running program outlasts expired certificates.
+func (ms *masters) distrust(m *master) bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	m.untrusted = true
+	return !ms.answered.Load() && !slices.ContainsFunc(ms.all, func(other *master) bool { return !other.untrusted })
 }
 
 func (m *master) withToken(ctx context.Context) (context.Context, error) {
@@ -152,6 +166,7 @@ func (m *master) Invoke(ctx context.Context, method string, request, reply any, 
 	if err := m.conn.Invoke(ctx, method, request, reply, options...); err != nil {
 		return m.statusError(err, trailer, reached.Addr != nil)
 	}
+	m.answered.Store(true)
 	return nil
 }
 
@@ -182,5 +197,6 @@ func (s masterStream) RecvMsg(message any) error {
 	if err := s.ClientStream.RecvMsg(message); err != nil {
 		return s.master.statusError(err, s.Trailer(), true)
 	}
+	s.master.answered.Store(true)
 	return nil
 }

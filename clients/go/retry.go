@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	pb "tepui.invalid/tepui/proto/tepui/v1"
@@ -46,6 +47,9 @@ func (ms *masters) try(ctx context.Context, timeout time.Duration, use func(*att
 		e.silent, e.Message = true, a.address+" did not answer in time"
 	}
 	ms.leave(a.master, e.silent)
+	if e.Code == ErrTLS && strings.Contains(e.Message, "failed to verify certificate") && ms.distrust(a.master) {
+		return newError(ErrTLS, "the CA (TEPUI_TLS_CA) verifies none of the masters; %s", e.Message)
+	}
 	return e
 }
 
