@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import type { ChaosReport } from '../../../chaos/report/report.js';
 import { ROOT } from '../../unit/docs/pages.js';
 import { debianPackages } from '../../support/debian-packages.js';
 import { DevCluster } from '../../support/dev-cluster.js';
@@ -48,11 +49,18 @@ describe("the README's commands", function () {
 
   const chaosCommand = (): string => starting('bin/tepui chaos')[0]!.replace('.tepui/report', work.path);
 
-  it('kill the leader and the scheduler, and find that each step ran once', async () => {
+  it('kill the leader and the scheduler before the last step, and find that each step ran once', async () => {
     await run([chaosCommand()]);
     assert.ok(existsSync(path.join(work.path, 'index.html')));
-    const events = readFileSync(path.join(work.path, 'events.yaml'), 'utf8');
-    for (const fault of ['kill-leader', 'kill-framework']) assert.ok(events.includes(fault), events);
+    const { faults, program } = JSON.parse(
+      readFileSync(path.join(work.path, 'result.json'), 'utf8'),
+    ) as ChaosReport;
+    const lastStep = program!.timeline.find(
+      ({ kind, text }) => kind === 'launch' && text.includes('step-30'),
+    );
+    assert.ok(lastStep, 'the timeline lacks the launch of the last step');
+    const earlier = faults.filter(({ healedMs }) => healedMs < lastStep.atMs).map(({ kind }) => kind);
+    assert.deepEqual(new Set(earlier), new Set(['kill-leader', 'kill-framework']));
   });
 
   it('find repeated steps if the scheduler forgets its work', async () => {
