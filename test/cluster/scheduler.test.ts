@@ -123,7 +123,10 @@ describe('Scheduler, on a secure cluster', function () {
     const second = await start();
     assert.deepEqual(await second.run(task('a')), results[0]);
     assert.equal((await failureOf(second.run(task('c', 'exit 3')))).message, failure.message);
-    await assert.rejects(second.run(task('a', 'true', { memMb: 64 })), /already given with another memMb/);
+    await assert.rejects(
+      second.run(task('a', 'true', { memMb: 64 })),
+      /already given with another value for memMb/,
+    );
     await assert.rejects(second.run(task('d')), { code: 'SCHEDULER_FINISHED' });
     await second.finish();
     assert.deepEqual(starts(), ['a', 'b', 'c']);

@@ -115,7 +115,8 @@ def spec_conflict(known: ScheduledTask, given: ScheduledTask) -> ValueError | No
         if getattr(known, name) != getattr(given, name):
             option = {"shell": "command", "arguments": "command", "timeout_ms": "timeout"}.get(name, name)
             remedy = "use a new id for other work, or remove the scheduler to start afresh"
-            return ValueError(f"task {known.id!r} was already given with another {option}; {remedy}")
+            problem = f"task {known.id!r} was already given with another value for {option}"
+            return ValueError(f"{problem}; {remedy}")
     return None
 
 

@@ -166,12 +166,17 @@ class Scheduler:
             raise conflict
         if not task.has_caller:
             task.has_caller, task.with_launch, task.with_result = True, with_launch, with_result
+        was_done = not task.is_open
         await self._settle(task, lambda: False)
         if task.refusal:
             raise task.refusal
         if (result := task_result(task.record)).state == "TASK_FINISHED":
             return result
-        error = TaskFailedError("TASK_FAILED", f"task {id!r} ended as {result.state}: {result.message}")
+        message = f"task {id!r} ended as {result.state}: {result.message}"
+        if was_done:
+            remedy = "to run the work again, use a new id, or remove the scheduler"
+            message += f". This is a stored result; {remedy}"
+        error = TaskFailedError("TASK_FAILED", message)
         error.result = result
         raise error
 

@@ -50,7 +50,9 @@ class SchedulerTest(unittest.IsolatedAsyncioTestCase):
         await first.finish()
         second = await self.start()
         self.assertEqual(await self.failure(second.run("a", **spec)), result)
-        with self.assertRaisesRegex(ValueError, "another retries"):
+        with self.assertRaisesRegex(TaskFailedError, "stored result.*use a new id"):
+            await second.run("a", **spec)
+        with self.assertRaisesRegex(ValueError, "another value for retries"):
             await second.run("a", command="exit 3", **SMALL)
         with self.assertRaisesRegex(NotDoneError, "SCHEDULER_FINISHED"):
             await second.run("b", **spec)
@@ -173,8 +175,8 @@ class SchedulerTest(unittest.IsolatedAsyncioTestCase):
             ({"env": {"A": 1}}, "env is invalid"),
             ({"command": b"true"}, "command is invalid"),
             ({"retries": -1}, "retries is invalid"),
-            ({"command": "false"}, "another command;"),
-            ({"timeout": 5}, "another timeout;"),
+            ({"command": "false"}, "value for command;"),
+            ({"timeout": 5}, "value for timeout;"),
             ({"with_launch": op.check("/")}, "list of operations"),
         ):
             with self.assertRaisesRegex((TypeError, ValueError), pattern):

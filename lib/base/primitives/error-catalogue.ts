@@ -205,8 +205,10 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
   },
   NO_AUTH: {
     certainty: 'not-done',
-    meaning: 'The ACL of the znode or of its parent denies the operation.',
-    remedy: 'Authenticate as an identity that the ACL allows.',
+    meaning:
+      "The ACL of the znode or of its parent denies the operation. The ZooKeeper port also reports a policy's denial with this code.",
+    remedy:
+      'Authenticate as an identity that the ACL allows. On a secure cluster, its policy must allow the path too.',
   },
   INVALID_ACL: {
     certainty: 'not-done',
@@ -316,9 +318,9 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     remedy: "Wait for the task's last status update, which says how it ended.",
   },
   TASK_FAILED: {
-    certainty: 'not-done',
+    certainty: 'unknown',
     meaning:
-      "The last attempt of a scheduler's task failed, was lost or was cancelled. That result is stored.",
+      "The last attempt of a scheduler's task failed, was lost or was cancelled. It may have done some or all of its work. That result is stored.",
     remedy: 'Read the result in the error. To run the work again, use a new id.',
   },
   UNKNOWN_SCHEDULER: {

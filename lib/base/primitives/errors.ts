@@ -6,22 +6,30 @@ export class TepuiError extends Error {
   override readonly name = 'TepuiError';
   readonly code: ErrorCode;
   readonly fields: Readonly<Record<string, unknown>>;
-  private readonly notDone: boolean;
+  private readonly givenCertainty: Certainty | null;
 
-  /** `notDone`: whoever throws it knows that, whatever the catalogue says of the code. Only the code crosses a wire. */
+  /**
+   * `notDone` and `inDoubt` override the catalogue's certainty for the code, where the thrower knows better. Only the
+   * code crosses a wire.
+   */
   constructor(
     code: ErrorCode,
     message: string,
-    options: { fields?: Readonly<Record<string, unknown>>; cause?: unknown; notDone?: boolean } = {},
+    options: {
+      fields?: Readonly<Record<string, unknown>>;
+      cause?: unknown;
+      notDone?: boolean;
+      inDoubt?: boolean;
+    } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.fields = options.fields ?? {};
-    this.notDone = options.notDone ?? false;
+    this.givenCertainty = options.notDone ? 'not-done' : options.inDoubt ? 'unknown' : null;
   }
 
   get certainty(): Certainty {
-    return this.notDone ? 'not-done' : CATALOGUE[this.code].certainty;
+    return this.givenCertainty ?? CATALOGUE[this.code].certainty;
   }
 
   get remedy(): string {

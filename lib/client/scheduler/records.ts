@@ -140,13 +140,16 @@ export function describeFailure(record: ScheduledRecord): string {
   return `${state}${hostname && ` on ${hostname}`}${cause && `: ${cause}`}`;
 }
 
-/** Returns the result of a task that is done. Throws TASK_FAILED unless it succeeded. */
-export function successOf(record: ScheduledRecord): TaskResult {
+/** Returns the result of a task that is done. Throws TASK_FAILED, with `remark` in its message, unless it succeeded. */
+export function successOf(record: ScheduledRecord, remark: string = ''): TaskResult {
   const result = resultOf(record);
   if (hasSucceeded(record)) return result;
   const { id, cancelled, attempts, taskId } = result;
   const what = cancelled
     ? 'was cancelled'
     : `failed in attempt ${attempts} (${taskId}) with ${describeFailure(record)}`;
-  throw new TepuiError('TASK_FAILED', `task ${JSON.stringify(id)} ${what}`, { fields: { ...result } });
+  throw new TepuiError('TASK_FAILED', `task ${JSON.stringify(id)} ${what}${remark}`, {
+    fields: { ...result },
+    notDone: attempts === 0,
+  });
 }

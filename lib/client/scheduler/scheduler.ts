@@ -64,6 +64,9 @@ const FATAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TOO_LARGE',
 ]);
 
+const STORED_FAILURE =
+  '. This is a stored result; to run the work again, use a new id, or remove the scheduler';
+
 const RETRY = { firstMs: 50, maxMs: 5_000 };
 /** Failures that are further apart do not add to the back-off. */
 const CALM_MS = 10_000;
@@ -177,6 +180,8 @@ export class Scheduler {
    * - INVALID_ARGUMENT if the spec is invalid, or if the id was used with another spec.
    * - The masters' error, such as PERMISSION_DENIED, if they refuse the first launch for good. Nothing is stored then.
    * - TOO_LARGE for a new id beyond 1,000,000 tasks or 1 GiB of records, and SCHEDULER_FINISHED for one after `finish`.
+   * - The error that ends this replica, such as UNAUTHENTICATED. Its `certainty` is `unknown`, because the task may run
+   *   on. Start a replica again, and give it the same id.
    */
   run(spec: RunSpec, options: RunOptions = {}): Promise<TaskResult> {
     try {
@@ -184,9 +189,9 @@ export class Scheduler {
       checkOptions('the second argument of run', options, { withLaunch: ANY, withResult: FUNCTION });
       if (options.withLaunch !== undefined) ownOperationBytes('withLaunch', options.withLaunch);
       const done = this.tasks.findDone(stored);
-      if (done !== undefined) return Promise.resolve(successOf(done));
+      if (done !== undefined) return Promise.resolve(successOf(done, STORED_FAILURE));
       if (this.hasFinished) throw this.finishedError(stored.id);
-      if (this.failure !== null) throw this.failure;
+      if (this.failure !== null) throw inDoubt(this.failure);
       const task = this.tasks.join(stored, options);
       this.period?.adopt(task);
       return task.caller!.result.promise;
@@ -371,9 +376,9 @@ export class Scheduler {
   private end(error: TepuiError | null): void {
     if (this.failure !== null) return;
     const failure = (this.failure = error ?? new TepuiError('SHUTTING_DOWN', 'the scheduler was closed'));
-    this.tasks.rejectAll(failure, error === null);
+    this.tasks.rejectAll(inDoubt(failure), error === null);
     this.started.reject(failure);
-    this.finished.resolve(failure);
+    this.finished.resolve(inDoubt(failure));
     this.closing.abort(failure);
     this.directory.close();
     void Promise.all([this.period?.close(), this.tree.close()]).then(() => this.ended.resolve(error));
@@ -404,4 +409,9 @@ export class Scheduler {
     if (onNotice === undefined) process.stderr.write(`${name}: ${notice.message}\n`);
     else queueMicrotask(() => onNotice(notice));
   }
+}
+
+/** Returns a replica's last error for a call whose work may go on without the replica. */
+function inDoubt(cause: TepuiError): TepuiError {
+  return new TepuiError(cause.code, cause.message, { fields: cause.fields, cause, inDoubt: true });
 }

@@ -121,6 +121,6 @@ export class SchedulerTasks {
 function specConflict(known: api.ScheduledTask, given: api.ScheduledTask): TepuiError | null {
   const field = differingField(known, given);
   if (field === null) return null;
-  const message = `task ${JSON.stringify(known.id)} was already given with another ${field}; use a new id for other work, or remove the scheduler to start afresh`;
+  const message = `task ${JSON.stringify(known.id)} was already given with another value for ${field}; use a new id for other work, or remove the scheduler to start afresh`;
   return new TepuiError('INVALID_ARGUMENT', message, { fields: { id: known.id, field } });
 }

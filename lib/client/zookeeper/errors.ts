@@ -11,7 +11,7 @@ const SERVER_ERRORS: Readonly<Record<number, readonly [ErrorCode, string]>> = {
   [ZK_ERROR.unimplemented]: ['UNSUPPORTED', 'the server does not support this operation'],
   [ZK_ERROR.badArguments]: ['BAD_ARGUMENTS', 'the path, a flag or the TTL is invalid'],
   [ZK_ERROR.noNode]: ['NO_NODE', 'no such node'],
-  [ZK_ERROR.noAuth]: ['NO_AUTH', 'the ACL does not allow it'],
+  [ZK_ERROR.noAuth]: ['NO_AUTH', 'the ACL or a policy does not allow it'],
   [ZK_ERROR.badVersion]: ['BAD_VERSION', 'the node has another version'],
   [ZK_ERROR.noChildrenForEphemerals]: ['NO_CHILDREN_FOR_EPHEMERALS', 'ephemeral nodes have no children'],
   [ZK_ERROR.nodeExists]: ['NODE_EXISTS', 'the node exists'],

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import type { FrameworkId } from '../../../lib/base/primitives/index.js';
-import { Framework, taskInfo, type Offer, type RunSpec } from '../../../lib/client/index.js';
+import {
+  Framework,
+  taskInfo,
+  type Offer,
+  type RunSpec,
+  type Scheduler,
+  type TaskResult,
+} from '../../../lib/client/index.js';
 import { outcomeOf, type ScheduledRecord } from '../../../lib/client/scheduler/records.js';
 import { hashOfId, storedSpecOf } from '../../../lib/client/scheduler/spec.js';
 import { SchedulerTasks } from '../../../lib/client/scheduler/tasks.js';
@@ -184,6 +191,37 @@ describe('Scheduler, with a master in virtual time', () => {
       [{ command: ['sleep', 5] }, /command\[1\] of run must be a string, but is the number 5/],
     ] as const)
       assert.throws(() => storedSpecOf(task('t', more as never), {}), { code: 'INVALID_ARGUMENT', message });
+  });
+
+  async function launched(scheduler: Scheduler, id: string): Promise<{ result: Promise<TaskResult> }> {
+    const result = scheduler.run(task(id));
+    await rig.group.time.until(`${id} is launched`, () => scheduler.counts.running === 1);
+    return { result };
+  }
+
+  it('does not call a task or a finish "not done" if the replica ends while it waits', async () => {
+    const scheduler = await rig.start();
+    const { result } = await launched(scheduler, 't');
+    const waiting = [result, scheduler.finish(), scheduler.cancel('t')];
+    const outcomes = Promise.allSettled([...waiting, scheduler.close(), scheduler.run(task('t'))]);
+    const errors = (await rig.awaited(outcomes)).filter((one) => one.status === 'rejected');
+    assert.deepEqual(
+      errors.map(({ reason }) => `${reason.code} ${reason.certainty}`),
+      Array.from({ length: 4 }, () => 'SHUTTING_DOWN unknown'),
+    );
+  });
+
+  it('calls a failed task "not done" only if it had no attempt, and says when a failure is an earlier one', async () => {
+    const scheduler = await rig.start();
+    const { result } = await launched(scheduler, 't');
+    const failed = assert.rejects(result, { certainty: 'unknown', message: /^(?!.*stored)/ });
+    rig.report(scheduler.frameworkId as FrameworkId, 't.1', 1, TASK_STATE.FAILED);
+    await rig.awaited(failed);
+    const stored = { code: 'TASK_FAILED', certainty: 'unknown', message: /stored result.*use a new id/ };
+    await assert.rejects(scheduler.run(task('t')), stored);
+    const queued = scheduler.run(task('large', { cpus: 100 }));
+    const cancelled = assert.rejects(queued, { code: 'TASK_FAILED', certainty: 'not-done' });
+    await rig.awaited(Promise.all([scheduler.cancel('large'), cancelled]));
   });
 
   it('ends quietly after its own remove, even if the removal overtakes the reply', async () => {
