@@ -1,6 +1,7 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
+import { printable } from '../table.js';
 import { withZooKeeper, type ZkFlags } from './context.js';
 import { dataJson, statJson, statText } from './shapes.js';
 import { levelsBelow } from './walk.js';
@@ -15,7 +16,11 @@ export function ls(context: Context<LsFlags>, path: string): Promise<number> {
   if (withStat === true && recursive === true) throw new TepuiError('USAGE', '-s and -R cannot be combined');
   return withZooKeeper(context, async (client) => {
     if (recursive === true) {
-      const paths = (await levelsBelow(client, path)).flat().sort(byParts);
+      const onPrivate = (hidden: string): void =>
+        context.io.err(
+          `tepui: the znodes below ${printable(hidden)} are private to their principal, and are not listed\n`,
+        );
+      const paths = (await levelsBelow(client, path, onPrivate)).flat().sort(byParts);
       context.print({ path, paths }, () => lines(paths));
       return EXIT.done;
     }

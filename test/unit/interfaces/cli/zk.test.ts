@@ -127,6 +127,19 @@ describe('tepui zk', () => {
     assert.equal((await zk('ls', '/', '-R')).out, '/\n/a\n/a/b\n/a/b/d\n/a/c\n/a-b\n/zookeeper\n');
   });
 
+  it("ls -R names the schedulers' znodes that it may not read, and lists the rest", async () => {
+    for (const one of ['/a', '/tepui-schedulers', '/tepui-schedulers/ann', '/tepui-schedulers/ann/s'])
+      put(one);
+    let hidden = '/tepui-schedulers/ann';
+    server.refuse = (request) => ('path' in request && request.path === hidden ? ZK_ERROR.noAuth : null);
+    const { exitCode, out, err } = await zk('ls', '/', '-R');
+    assert.deepEqual([exitCode, out], [0, '/\n/a\n/tepui-schedulers\n/tepui-schedulers/ann\n/zookeeper\n']);
+    assert.match(err, /below \/tepui-schedulers\/ann .*private/);
+    assert.equal((await zk('ls', hidden, '-R')).exitCode, 3);
+    hidden = '/a';
+    assert.equal((await zk('ls', '/', '-R')).exitCode, 3);
+  });
+
   it('set --version is refused with 3 where the node has another one', async () => {
     put('/a');
     assert.equal((await zk('set', '/a', 'x', '--version', '0')).exitCode, 0);
