@@ -45,14 +45,14 @@ export class Nemesis {
   private readonly plan: FaultPlan;
   private readonly make: MakeFault;
   private readonly cluster: Pick<Cluster, 'awaitServing' | 'network'>;
-  private readonly history: Pick<History, 'add'>;
+  private readonly history: Pick<History, 'add' | 'now'>;
   private readonly progress: (line: string) => void;
 
   constructor(
     plan: FaultPlan,
     make: MakeFault,
     cluster: Pick<Cluster, 'awaitServing' | 'network'>,
-    history: Pick<History, 'add'>,
+    history: Pick<History, 'add' | 'now'>,
     progress: (line: string) => void,
   ) {
     this.plan = plan;
@@ -88,7 +88,8 @@ export class Nemesis {
       const { planned } = begun.at(-1)!;
       await this.recordFailureOf(planned, this.cluster.awaitServing(SERVING_LIMIT_MS, signal));
       if (this.failures.length > failedBefore) return;
-      for (const one of begun) await this.recordFailureOf(one.planned, this.recordRecovery(one));
+      const servingNs = this.history.now();
+      for (const one of begun) await this.recordFailureOf(one.planned, this.recordRecovery(one, servingNs));
     } finally {
       for (const { fault } of begun) fault.close?.();
     }
@@ -146,8 +147,11 @@ export class Nemesis {
     });
   }
 
-  /** Records that the fault is over and how the cluster recovered. Call it once all masters serve again. */
-  private async recordRecovery({ planned, fault, beginNs, healed }: ActiveFault): Promise<void> {
+  /** Records that the fault is over and how the cluster recovered. All masters have served since `servingNs`. */
+  private async recordRecovery(
+    { planned, fault, beginNs, healed }: ActiveFault,
+    servingNs: number,
+  ): Promise<void> {
     const { number, kind, durationMs, afterMs } = planned;
     const { victims } = fault;
     const became = (await fault.over?.()) ?? null;
@@ -156,7 +160,7 @@ export class Nemesis {
     const where = afterMs === null ? '' : ` on top of ${number - 1}, ${afterMs} ms after it began`;
     this.progress(
       `${number}/${this.plan.faults.length} ${kind} of ${victims.join(', ')} for ${durationMs} ms${where}: ` +
-        `${healed!.confirmed}; all serve ${Math.round((endNs - healed!.atNs) / 1e6)} ms after the heal` +
+        `${healed!.confirmed}; all masters serve ${Math.round((servingNs - healed!.atNs) / 1e6)} ms after the heal` +
         (became === null ? '' : `; ${became}`),
     );
   }

@@ -18,6 +18,8 @@ const LATER: PlannedFault = { ...ONE, number: 3, kind: 'pause-one' };
 /** Faults that write down what is asked of them. */
 class Stage {
   readonly log: string[] = [];
+  readonly printed: string[] = [];
+  nowNs = 0;
   readonly taken: Record<number, readonly string[]> = {};
   private readonly overrides: Readonly<Record<number, Partial<Fault>>>;
 
@@ -31,12 +33,12 @@ class Stage {
       awaitServing: () => this.note('all serve'),
       network: new ProxyNetwork([], [], new Map()),
     };
-    const history = { add: () => 0 };
+    const history = { add: () => this.nowNs, now: () => this.nowNs };
     const make: MakeFault = (planned, taken) => {
       this.taken[planned.number] = taken;
       return Promise.resolve(this.fault(planned.number));
     };
-    const nemesis = new Nemesis(plan, make, cluster, history, () => undefined);
+    const nemesis = new Nemesis(plan, make, cluster, history, (line) => this.printed.push(line));
     await nemesis.run(new AbortController().signal);
     return nemesis;
   }
@@ -59,6 +61,13 @@ class Stage {
 }
 
 describe('the nemesis', () => {
+  it("does not count the wait for a fault's other effects as the masters' time to recover", async () => {
+    const stage: Stage = new Stage({ 1: { over: () => Promise.resolve(`at ${(stage.nowNs += 8e9)}`) } });
+    const { windows } = await stage.play(ONE);
+    assert.match(stage.printed.join(), /all masters serve 0 ms after the heal/);
+    assert.equal(windows[0]!.endNs, 8e9);
+  });
+
   it('begins a fault when the one before is over and all serve', async () => {
     const stage = new Stage();
     const { windows, failures } = await stage.play(ONE, LATER);
