@@ -36,7 +36,7 @@ export function identityFor(
   const user = platform.userIds(name);
   if (user === undefined)
     return {
-      problem: `no user ${name} on this host; create it there, or name a user of the image with the spec's imageUser`,
+      problem: `no user ${name} on this host; create it there, or name another user (in a spec, imageUser names a user of the image)`,
     };
   const uid = parseUid(name);
   if (uid !== null && uid !== user.uid) return { problem: `user ${name} has uid ${user.uid} on this host` };
