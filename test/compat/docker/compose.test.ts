@@ -10,7 +10,6 @@ import { PROJECTS } from './compose-sides.js';
 import { installDocker } from './engine.js';
 
 const SUITE = new URL('./compose-suite.js', import.meta.url);
-const PAGE = new URL('../../../../docs/reference/compose-differences.md', import.meta.url);
 
 function has(value: unknown, [step, ...rest]: readonly string[]): boolean {
   if (step === undefined) return true;
@@ -21,11 +20,13 @@ function has(value: unknown, [step, ...rest]: readonly string[]): boolean {
 describe('Compose projects beside those of a Docker engine', function () {
   this.timeout(1_200_000);
 
-  it('have every key that is honoured or warned of, unless the manual leaves it out', () => {
+  it('have every key that is honoured or warned of, unless test/README.md leaves it out', () => {
     const files = ['keys/compose.yaml', 'keys/peer.yaml', 'outside/compose.yaml'].map((name): unknown =>
       parse(fs.readFileSync(new URL(name, PROJECTS), 'utf8')),
     );
-    const leftOut = fs.readFileSync(PAGE, 'utf8').split('## Not compared')[1]!;
+    const leftOut = /^### Keys that are not compared with Docker$([^#]+)/m.exec(
+      fs.readFileSync('test/README.md', 'utf8'),
+    )![1]!;
     const missing = Object.values(KEY_RULES)
       .flat()
       .flatMap(({ keys, verdict }) => (verdict === 'error' ? [] : keys))
