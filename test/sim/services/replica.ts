@@ -40,6 +40,8 @@ export class Log {
   stateMachine = new StateMachine(DEFAULT_LIMITS);
   term = 0;
   index = 0;
+  /** Counts the master's processes, as a data directory does. Stream numbers grow with it. */
+  boots = 0;
   private readonly entries: { readonly term: number; readonly data: Uint8Array }[] = [];
   private readonly applied: (events: readonly StateEvent[]) => void;
 
@@ -85,6 +87,7 @@ export class LoneReplica implements Replica {
   private readonly listeners = new Set<ReplicaListeners>();
   private readonly calls: CallForwarder;
   private readonly clusterClock: ClusterClock;
+  private readonly hello: PeerHello;
   private view: LeadershipView;
   private pending: Proposal[] = [];
   private reads: (() => void)[] = [];
@@ -94,6 +97,7 @@ export class LoneReplica implements Replica {
     this.stateMachine = log.stateMachine;
     this.host = host;
     this.commitMs = commitMs;
+    this.hello = { ...HELLO, boot: ++log.boots };
     this.view = { kind: 'none', term: log.term, since: host.monotonicMs() };
     const nowMs = (): number => host.monotonicMs();
     this.clusterClock = new ClusterClock({
@@ -205,9 +209,9 @@ export class LoneReplica implements Replica {
       appliedIndex: 0,
       revision: this.stateMachine.revision,
       clusterId: CLUSTER,
-      self: HELLO,
+      self: this.hello,
       voter: true,
-      members: [{ id: MEMBER, hello: HELLO, voter: true, connected: true }],
+      members: [{ id: MEMBER, hello: this.hello, voter: true, connected: true }],
       synced: [],
       group: { voters: [MEMBER], learners: [], changing: false },
       trouble: leads ? null : 'there is no leader',
@@ -261,10 +265,9 @@ export class LoneReplica implements Replica {
   }
 }
 
-const HELLO: PeerHello = {
+const HELLO: Omit<PeerHello, 'boot'> = {
   memberId: MEMBER,
   nodeId: NODE,
-  boot: 1,
   clusterId: CLUSTER,
   release: '0.1.0',
   pid: 1,
