@@ -74,7 +74,9 @@ export class AgentSearch {
     // An agent that left well after the span had sent all of it.
     const matters = ({ status }: AgentView): boolean =>
       !isStored || status.kind === 'connected' || status.sinceMs < selector.untilMs + 10 * MINUTE_MS;
-    const lost = isStored ? 'lines that had not been sent to a store from there are' : 'any output there is';
+    const lost = isStored
+      ? 'lines from there that none of the present stores has received are'
+      : 'any output there is';
     note(silent.filter(matters), 'agent', (names) => `no answer from ${names}, so ${lost} missing`);
     note(removed.filter(matters), 'agent', (names) => `${names} left the cluster, so ${lost} missing`);
     note(
