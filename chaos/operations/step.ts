@@ -7,7 +7,6 @@ import type { StepRecord } from './evidence.js';
 import { STREAM_NAMES, describeStep, type PlanStep } from './kinds.js';
 import { recover } from './recovery.js';
 import { ACCEPTED_CODES } from './remedies.js';
-import { JOB } from './shop.js';
 import { StepContext } from './stage.js';
 import { chooseHosts } from './targets.js';
 import { measureUsage } from './usage.js';
@@ -99,6 +98,7 @@ export async function recordUsage({ cluster, history }: OperationsWorld): Promis
 async function recoverAndCount(stage: StepContext, fromNs: number): Promise<StepRecord['lostNs']> {
   const { world } = stage;
   await recover(world, stage.remedies);
+  world.jobOutput.noteRecovery();
   const lostNs = await world.clients.takeLosses();
   const isNotified = (): boolean =>
     world.pager.notices.some(({ code, sinceNs }) => code === 'failover' && sinceNs > fromNs);
@@ -131,13 +131,5 @@ async function awaitFinalCleanUp(world: OperationsWorld): Promise<void> {
     assert.ok(open.length === 0, open.map(({ summary }) => summary).join('; '));
   };
   await world.until('the end of each problem is notified', assertResolved, RESOLVED_MS);
-  const firstRun = world.clients
-    .runs()
-    .find(({ of }) => of === 'job')!
-    .succeeded.toSorted()[0]!
-    .slice(0, 19);
-  assert.ok(
-    (await world.terminal.sh(`tepui logs ${JOB} --since 1d --grep ${firstRun}`)).includes(firstRun),
-    "history has lost the output of the job's first run",
-  );
+  await world.jobOutput.assertOldestKept();
 }

@@ -26,6 +26,7 @@ import {
   shopProject,
   type ShopVersion,
 } from './shop.js';
+import { JobOutputCheck } from './job-output-check.js';
 import { Terminal } from './terminal.js';
 
 const TIMEOUT_MS = 300_000;
@@ -45,6 +46,7 @@ export class OperationsWorld {
   readonly pager: Pager;
   readonly ca: Pebble;
   readonly clients: Clients;
+  readonly jobOutput: JobOutputCheck;
   /** The version of the application that the operator currently wants to run. */
   version: ShopVersion = { release: 'web', volumeMb: 500 };
   /**
@@ -68,6 +70,7 @@ export class OperationsWorld {
       new Visitor(readFileSync(ca.rootFile, 'utf8')),
       history,
     );
+    this.jobOutput = new JobOutputCheck(this.cluster, this.clients, this.terminal);
   }
 
   static async create(surroundings: RunContext, history: History): Promise<OperationsWorld> {

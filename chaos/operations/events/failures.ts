@@ -43,9 +43,10 @@ export const partition: EventAction = async (stage, host, { seconds }) => {
 
 /** Fails a host's disk. The host's processes keep running until the operator replaces the host. */
 export const deadDisk: EventAction = async (stage, host) => {
-  const { cluster } = stage.world;
+  const { cluster, jobOutput } = stage.world;
   stage.victims.add(host.name);
   await cluster.saveLogs(host);
+  await stage.world.until('the history stores are found', () => jobOutput.noteDeadDisk(host));
   host.disk.fail();
   await stage.hold(undefined, noticeAbout(host, 'agent-unreachable', 'agent-fault'));
   await cluster.scrap(host);

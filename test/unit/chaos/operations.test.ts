@@ -13,6 +13,7 @@ import {
 import { KIND_NAMES, STREAM_NAMES, type EventKindName } from '../../../chaos/operations/kinds.js';
 import { drawSteps, formatSteps, readSteps } from '../../../chaos/operations/plan.js';
 import { commandsFor } from '../../../chaos/operations/remedies.js';
+import { oldestStoredRun } from '../../../chaos/operations/job-output-check.js';
 import { pageOf } from '../../../chaos/report/page.js';
 import { reportOf } from '../../../chaos/report/report.js';
 import { formatDuration } from '../../../lib/base/primitives/index.js';
@@ -166,5 +167,19 @@ describe('the scenario operations', () => {
     assert.match(page, /1 partition<.*<td>21\.00 s<.*2 writes of 1\.00 s/);
     assert.equal(page.match(/<svg/g)!.length, STREAM_NAMES.length);
     assert.doesNotMatch(page, /tepui <b>/);
+  });
+});
+
+describe('the oldest run that history must have', () => {
+  const [first, early, late] = ['2027-01-01T10:00:00Z', '2027-01-01T10:10:00Z', '2027-01-01T10:20:00Z'];
+
+  it('is the first run while either store has its first disk', () => {
+    assert.equal(oldestStoredRun(first, new Map()), first);
+    for (const ordinal of [0, 1]) assert.equal(oldestStoredRun(first, new Map([[ordinal, late]])), first);
+  });
+
+  it('is the first run of the older store once both disks have died', () => {
+    const firstRuns = new Map([late, early].entries());
+    assert.equal(oldestStoredRun(first, firstRuns), early);
   });
 });
