@@ -33,7 +33,12 @@ interface Unit {
   /** The highest of its records. */
   priority: number;
   stopping: boolean;
+  /** Any want that needs its resources kills it. */
+  readonly givesWay: boolean;
 }
+
+/** Priorities below those of all specs: of a want that may not preempt, and of a task that gives way even to that want. */
+const [NOT_PREEMPTING, GIVING_WAY] = [-1, -2];
 
 type Victim = PlacedTask & { readonly unit: Unit };
 
@@ -94,12 +99,12 @@ function freeCapacityFor(
     barrier = placement.barrierFor(request);
     if (barrier?.barsQuota(role, allowances)) return unmet;
     const { preempt = false, priority = 0 } = request;
-    // A want that may not preempt is below every task, so it can only wait for those that are stopping.
+    // A want that may not preempt can only wait for the tasks that are stopping, and kill those that give way.
     const choice = placer.place({
       ...request,
       spares: victimGroup(request.owner),
       preempt: true,
-      priority: preempt ? priority : -1,
+      priority: preempt ? priority : NOT_PREEMPTING,
     });
     if (choice.bin !== undefined || choice.preemption === undefined) return unmet;
     const { agentId, victims: chosen } = choice.preemption;
@@ -120,7 +125,7 @@ function freeCapacityFor(
   });
 }
 
-/** What is stopping, or may be preempted by this priority. Sorted, so that equals are chosen alike by every leader. */
+/** What is stopping, gives way, or may be preempted by this priority. Sorted, so that equals are chosen alike by every leader. */
 function tenantsBelow(world: Mirror, priority: number): Tenant[] {
   const tenants = new Map<string, Tenant>();
   const units = new Map<string, Unit>();
@@ -134,17 +139,24 @@ function tenantsBelow(world: Mirror, priority: number): Tenant[] {
     if (!killRequested && !givesWay && priority === -Infinity) continue;
     const tasks = liveTasks(world, record.value);
     const key = unitKey(record);
-    const unit = units.get(key) ?? { isGang: key !== record.key, taskIds: [], priority: 0, stopping: false };
+    const unit = units.get(key) ?? {
+      isGang: key !== record.key,
+      taskIds: [],
+      priority: 0,
+      stopping: false,
+      givesWay,
+    };
     units.set(key, unit);
     for (const task of tasks) unit.taskIds.push(task.id);
     unit.priority = Math.max(unit.priority, record.value.priority ?? Infinity);
-    unit.stopping ||= givesWay || tasks.some((task) => task.killRequested);
+    unit.stopping ||= tasks.some((task) => task.killRequested);
     tenants.set(record.key, { record, tasks, unit });
   }
   return [...tenants.values()]
     .filter(
       ({ tasks, unit }) =>
-        (unit.stopping || unit.priority < priority) && takesTasks(world.agent(tasks[0]!.agentId)),
+        (unit.stopping || unit.givesWay || unit.priority < priority) &&
+        takesTasks(world.agent(tasks[0]!.agentId)),
     )
     .sort((a, b) => (a.record.key < b.record.key ? -1 : 1));
 }
@@ -157,7 +169,7 @@ function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string):
     group: victimGroup(ownerOfKey(record.key)),
     agent: placerFacts(world.agent(tasks[0]!.agentId)!),
     ...footprintOf(usableBy(role, held)),
-    priority: victimRank(unit.priority, unit.isGang ? unit.taskIds.length : 1),
+    priority: unit.givesWay ? GIVING_WAY : victimRank(unit.priority, unit.isGang ? unit.taskIds.length : 1),
     stopping: unit.stopping,
   };
 }
