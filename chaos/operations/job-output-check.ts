@@ -30,14 +30,14 @@ export class JobOutputCheck {
     this.terminal = terminal;
   }
 
-  /** Call it before the host's disk dies. */
+  /** Records which history stores the host has. Call it before the host's disk dies, while they are still listed there. */
   async noteDeadDisk({ name, address }: SystemdHost): Promise<void> {
     const { instances } = await this.cluster.operator.services.get(STORES);
     for (const { host, ordinal } of instances)
       if (host === name || host === address) this.lostOrdinals.add(ordinal!);
   }
 
-  /** Call it once the cluster has recovered. A new store gets the output that the hosts still have. */
+  /** Records the job's latest run as the oldest that each replaced store must have. Call it after each recovery. */
   noteRecovery(): void {
     for (const ordinal of this.lostOrdinals) this.firstRunsOfNewStores.set(ordinal, this.runs().at(-1)!);
     this.lostOrdinals.clear();

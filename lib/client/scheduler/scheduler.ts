@@ -411,7 +411,7 @@ export class Scheduler {
   }
 }
 
-/** Returns a replica's last error for a call whose work may go on without the replica. */
+/** Copies the error that ended a replica, with the certainty `unknown`, because launched tasks outlive the replica. */
 function inDoubt(cause: TepuiError): TepuiError {
   return new TepuiError(cause.code, cause.message, { fields: cause.fields, cause, inDoubt: true });
 }

@@ -37,8 +37,10 @@ interface Unit {
   readonly givesWay: boolean;
 }
 
-/** Priorities below those of all specs: of a want that may not preempt, and of a task that gives way even to that want. */
-const [NOT_PREEMPTING, GIVING_WAY] = [-1, -2];
+/** The priority of a want that may not preempt. It is below that of every spec, so the want kills no ordinary task. */
+const NOT_PREEMPTING = -1;
+/** The priority of a task with `givesWay`, such as a backup drill. It is the lowest, so any want may kill the task. */
+const GIVING_WAY = -2;
 
 type Victim = PlacedTask & { readonly unit: Unit };
 
