@@ -122,7 +122,12 @@ describe('Scheduler, on a secure cluster', function () {
 
     const second = await start();
     assert.deepEqual(await second.run(task('a')), results[0]);
-    assert.equal((await failureOf(second.run(task('c', 'exit 3')))).message, failure.message);
+    const stored = await failureOf(second.run(task('c', 'exit 3')));
+    assert.deepEqual(stored.fields, failure.fields);
+    assert.equal(
+      stored.message,
+      `${failure.message}. This is a stored result; to run the work again, use a new id, or remove the scheduler`,
+    );
     await assert.rejects(
       second.run(task('a', 'true', { memMb: 64 })),
       /already given with another value for memMb/,
