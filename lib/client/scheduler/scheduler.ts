@@ -64,6 +64,14 @@ const FATAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TOO_LARGE',
 ]);
 
+/** A removal can cause these errors, so they are reported only once OpenScheduler has shown that the scheduler exists. */
+const SIGNS_OF_REMOVAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'FRAMEWORK_REMOVED',
+  'LOCK_LOST',
+  'FENCED',
+  'NO_NODE',
+]);
+
 const STORED_FAILURE =
   '. This is a stored result; to run the work again, use a new id, or remove the scheduler';
 
@@ -272,24 +280,24 @@ export class Scheduler {
   private async serve(): Promise<void> {
     const { clock, random } = this.ports.world;
     let [failures, failedAt] = [0, -Infinity];
+    let error: TepuiError | null = null;
     while (!this.hasFinished && this.failure === null) {
-      const error = await this.serveOnce().catch(asTepuiError);
+      error = await this.serveOnce(error).catch(asTepuiError);
       if (error === null || this.failure !== null) continue;
       if (FATAL.has(error.code)) return this.end(error);
       failures = clock.monotonicMs() - failedAt > CALM_MS ? 0 : failures + 1;
       failedAt = clock.monotonicMs();
-      // The next OpenScheduler says whether the scheduler has finished or was removed.
-      if (error.code !== 'FRAMEWORK_REMOVED')
-        this.notifyState('trouble', `this replica is not active, and keeps trying: ${error.message}`, error);
+      if (!SIGNS_OF_REMOVAL.has(error.code)) this.notifyTrouble(error);
       await this.pause(backoffMs(RETRY, failures, random));
     }
   }
 
-  /** Returns the error that deposed this replica, or null. */
-  private async serveOnce(): Promise<TepuiError | null> {
+  /** Returns the error that deposed this replica, or null. `previous` is what the last call returned or threw. */
+  private async serveOnce(previous: TepuiError | null): Promise<TepuiError | null> {
     const { tree, tasks, options, ports } = this;
     const { path, head } = await this.open();
     if (head!.finished) return this.replay(path);
+    if (previous !== null) this.notifyTrouble(previous);
     await this.deleteLostContender();
     const grant = await tree.campaign(`${path}/lock`, options.replicaName!, {
       signal: this.closing.signal,
@@ -395,6 +403,10 @@ export class Scheduler {
       const timer = this.ports.world.timers.after(ms, done);
       signal.addEventListener('abort', done);
     });
+  }
+
+  private notifyTrouble(error: TepuiError): void {
+    this.notifyState('trouble', `this replica is not active, and keeps trying: ${error.message}`, error);
   }
 
   private notifyState(kind: SchedulerNotice['kind'], message: string, error?: TepuiError): void {

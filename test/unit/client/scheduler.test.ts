@@ -8,10 +8,12 @@ import {
   type Scheduler,
   type TaskResult,
 } from '../../../lib/client/index.js';
+import { SchedulerDirectory } from '../../../lib/client/scheduler/directory.js';
 import { outcomeOf, type ScheduledRecord } from '../../../lib/client/scheduler/records.js';
 import { hashOfId, storedSpecOf } from '../../../lib/client/scheduler/spec.js';
 import { SchedulerTasks } from '../../../lib/client/scheduler/tasks.js';
 import { operatorCommands } from '../../../lib/cluster/master/operator/commands.js';
+import { asMaster } from '../../../lib/cluster/schedulers/stored.js';
 import { LEVEL_OF_CALL_TRANSACTIONS, TASK_STATE } from '../../../lib/consensus/state/index.js';
 import { schedulerPathOf } from '../../../lib/protocol/auth/index.js';
 import {
@@ -232,6 +234,26 @@ describe('Scheduler, with a master in virtual time', () => {
     assert.equal(outcomes[0].status, 'fulfilled');
     await assert.rejects(waiting, { code: 'SHUTTING_DOWN' });
     assert.equal(await scheduler.whenEnded(), null);
+  });
+
+  it('does not say that it keeps trying when another program removes it', async () => {
+    const scheduler = await rig.start();
+    const { result } = await launched(scheduler, 't');
+    const removed = assert.rejects(result, { code: 'FRAMEWORK_REMOVED' });
+    rig.replyDelaysMs.set(schedulerService.methods.connectWithTransactions.path, 2_000);
+    const directory = new SchedulerDirectory('s', ['m1:1'], rig.clientPorts);
+    await rig.awaited(Promise.all([directory.remove(0, null), removed]));
+    assert.deepEqual(rig.notices, []);
+  });
+
+  it('says that it keeps trying when it loses its lock, and when it is active again', async () => {
+    const scheduler = await rig.start();
+    assert.ok(rig.commit(asMaster([{ op: 'delete', path: scheduler.fence.path, version: -1 }])).ok);
+    await rig.pass(5_000);
+    assert.deepEqual(
+      rig.notices.map(({ kind }) => kind),
+      ['trouble', 'active'],
+    );
   });
 
   it('does not start from a record that is junk or under the name of another task, and names the znode', async () => {
