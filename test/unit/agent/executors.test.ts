@@ -203,7 +203,10 @@ describe('an executor', () => {
     const first = rig.launch('t', { command: { value: 'x', user: 'no such user' } });
     await rig.states(first, ['FAILED']);
     assert.equal(reasonOf(first), 'CONTAINER_LAUNCH_FAILED');
-    assert.match(rig.master.lastOf(first.task)!.message, /no user no such user/);
+    assert.match(
+      rig.master.lastOf(first.task)!.message,
+      /no user no such user .*create it there, or name another user/,
+    );
     await exits();
     assert.equal(rig.master.exits[0]!.waitStatus, null);
   });

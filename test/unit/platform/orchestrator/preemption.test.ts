@@ -1,6 +1,10 @@
 // Tags: slow, ci
 import assert from 'node:assert/strict';
 import { deleteWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
+import { ownerOf } from '../../../../lib/platform/orchestrator/engine/records.js';
+import { UNRESTRICTED } from '../../../../lib/protocol/auth/index.js';
+import { PROTOCOL_OF_DRILLS } from '../../../../lib/protocol/wire/index.js';
+import { parseSpec } from '../../../../lib/workloads/spec/index.js';
 import { ModelCluster } from './support/model-cluster.js';
 
 const command = 'serve';
@@ -42,6 +46,24 @@ describe('preemption by the orchestrator', () => {
     await cluster.until(() => cluster.live().length === 1);
     cluster.call((situation) => deleteWrites(situation, { name: 'urgent', delete_volumes: false }));
     await cluster.until(() => cluster.tasks.size === 4, 2000);
+  });
+
+  it("a service that may not preempt kills a backup's drill, and no other job", async () => {
+    const cluster = new ModelCluster(1, 1);
+    cluster.changeAgent([...cluster.agents.keys()][0]!, { protocol: PROTOCOL_OF_DRILLS });
+    const drill = { service: 'db', ordinal: 0, ports: {}, lookups: [] };
+    for (const [name, more] of Object.entries({ drill: { drill }, other: {} })) {
+      const spec = parseSpec({ kind: 'job', name, command, cpus: 4 });
+      const desired = { spec, version: 1, manager: '', grant: UNRESTRICTED, createdMs: 0, updatedMs: 0 };
+      cluster.call(() => [{ key: ownerOf('job', name), value: { ...desired, ...more } }]);
+    }
+    await cluster.until(() => cluster.live().length === 2, 15_000);
+    cluster.apply({ name: 'modest', command, cpus: 4, priority: 0 });
+    await cluster.until(() => cluster.service('modest').state === 'healthy', 15_000);
+    assert.deepEqual(
+      cluster.live().map(({ facts }) => facts.id.split('.')[0]),
+      ['other', 'modest'],
+    );
   });
 
   it('an agent is not kept for instances that have no victim there', async () => {
