@@ -25,6 +25,7 @@ export {
 } from './context.js';
 export { lifetimeFlag, pastTimeFlag } from './durations.js';
 export { followDrain } from './commands/agents-drain.js';
+export { confirmIfLastOldMaster } from './last-old-master.js';
 export { masterTrouble, upgradePlan, type UpgradePlan } from './upgrade-plan.js';
 export { askOnTerminal, describeVolume, volumesWithData } from './volumes/confirm.js';
 export { followMoves } from './volumes/moves.js';

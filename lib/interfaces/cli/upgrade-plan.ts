@@ -98,10 +98,16 @@ function oldMasters(members: readonly MemberStatus[], to: string | undefined): s
     return tooOld.map(
       ({ id }) => `master ${id} does not know command level ${level}, which is in use: upgrade it now`,
     );
+  const last = lastOldMaster(members, to);
+  if (last === undefined) return [];
+  return [`${last} is the last old master: after its upgrade, only a backup takes the cluster back`];
+}
+
+/** Returns the id of the only master whose release is older than `to`, or by default than that of another master. */
+export function lastOldMaster(members: readonly MemberStatus[], to?: string): string | undefined {
   const targets = to === undefined ? members.map(({ release }) => release) : [to];
   const old = members.filter(({ release }) => targets.some((target) => isNewer(target, release)));
-  if (old.length !== 1) return [];
-  return [`${old[0]!.id} is the last old master: after its upgrade, only a backup takes the cluster back`];
+  return old.length === 1 ? old[0]!.id : undefined;
 }
 
 function oldAgent(agents: readonly UpgradeAgentState[], { agent, to }: Expectations): string[] {

@@ -11,6 +11,7 @@ import type {
 import { keysService } from '../../../protocol/wire/index.js';
 import { addClientFlags, type ClientFlags, type Context, type CommandRunner } from '../context.js';
 import { EXIT } from '../exit.js';
+import { LAST_OLD_MASTER_HELP, confirmIfLastOldMaster } from '../last-old-master.js';
 import { addList, addShow } from '../nouns.js';
 import { memberJson } from '../shapes.js';
 import { unreachableError } from '../trouble.js';
@@ -50,7 +51,8 @@ function addVerbs(command: Command, run: CommandRunner): void {
     .command('add')
     .description('Print a token that lets one new master join within an hour')
     .argument('[member]', 'the id of the new master (default: any id)')
-    .option('--replaces <member>', 'the voter that the new master replaces once it has caught up');
+    .option('--replaces <member>', 'the voter that the new master replaces once it has caught up')
+    .option('--yes', LAST_OLD_MASTER_HELP);
   addClientFlags(add).action((id: string | undefined) =>
     run(add.optsWithGlobals<AddFlags>(), (context) => invite(context, id, context.flags.replaces)),
   );
@@ -58,7 +60,8 @@ function addVerbs(command: Command, run: CommandRunner): void {
     .command('replace')
     .description('Replace a voter with a learner, or print the command that its replacement runs')
     .argument('<member>', 'the voter to replace')
-    .argument('[by]', 'the learner that replaces it (default: print a command to join)');
+    .argument('[by]', 'the learner that replaces it (default: print a command to join)')
+    .option('--yes', LAST_OLD_MASTER_HELP);
   addClientFlags(replace).action((member: string, by: string | undefined) =>
     run(replace.optsWithGlobals(), (context) =>
       by === undefined
@@ -68,6 +71,7 @@ function addVerbs(command: Command, run: CommandRunner): void {
   );
   for (const [name, what] of SIMPLE) {
     const verb = command.command(name).description(what).argument('<member>', 'the id of the master');
+    if (name === 'remove') verb.option('--yes', LAST_OLD_MASTER_HELP);
     addClientFlags(verb).action((member: string) =>
       run(verb.optsWithGlobals(), (context) => change(context, { kind: name, value: member as MemberId })),
     );
@@ -94,6 +98,8 @@ async function transfer(context: Context, operator: Operator, to: string | undef
 
 function change(context: Context, request: ChangeMembersRequest): Promise<number> {
   return withOperator(context, async (operator) => {
+    if (request.kind === 'remove') await confirmIfLastOldMaster(context, operator, request.value);
+    if (request.kind === 'replace') await confirmIfLastOldMaster(context, operator, request.member);
     const reply = await operator.changeMembers(request);
     const { index, voters, learners } = reply;
     context.print({ index, voters, learners }, () => `${whoIsIn(reply)}\n`);
@@ -103,6 +109,7 @@ function change(context: Context, request: ChangeMembersRequest): Promise<number
 
 function invite(context: Context, id: string | undefined, replaces: string | undefined): Promise<number> {
   return withOperator(context, async (operator) => {
+    if (replaces !== undefined) await confirmIfLastOldMaster(context, operator, replaces);
     const request = { id: (id ?? null) as MemberId | null, replaces: (replaces ?? null) as MemberId | null };
     const { index, token, tokenExpiresMs } = await operator.changeMembers({ kind: 'add', ...request });
     const { members } = await operator.status(context.timeoutMs);

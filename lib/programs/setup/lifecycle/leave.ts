@@ -1,7 +1,13 @@
 // `tepui leave`. Each step finds out whether it is done already, so the command can be repeated.
 import { storedAgentId } from '../../../agent/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
-import { Context, EXIT, askOnTerminal, type CliIo } from '../../../interfaces/cli/index.js';
+import {
+  Context,
+  EXIT,
+  askOnTerminal,
+  confirmIfLastOldMaster,
+  type CliIo,
+} from '../../../interfaces/cli/index.js';
 import type { AgentSummary, Operator } from '../../../client/index.js';
 import { keysService } from '../../../protocol/wire/index.js';
 import { eraseFiles, removeFirewallRules, retire } from './clean-up.js';
@@ -95,12 +101,12 @@ async function leaveInTurn(context: HostContext, operator: Operator, flags: Leav
       context.note(`the cluster has another ${describeProcesses([one])} than this host's, and keeps it`);
   // A lock in this host's name would be that of its replacement.
   if (own.processes.length === 0) return leaveCluster(context, operator, flags);
+  const master = own.idOf('master');
+  if (master !== undefined) await confirmIfLastOldMaster(new Context(context.io, flags), operator, master);
   const turn = new LifecycleLock(own);
   let code: number | undefined;
   try {
-    await turn.take(async () =>
-      own.idOf('master') === undefined ? [] : (await planStop(own, operator)).blockers,
-    );
+    await turn.take(async () => (master === undefined ? [] : (await planStop(own, operator)).blockers));
     try {
       code = await leaveCluster(context, operator, flags);
       return code;

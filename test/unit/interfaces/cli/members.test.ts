@@ -3,7 +3,7 @@ import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import type { api } from '../../../../lib/protocol/wire/index.js';
 import type { ChangeMembersReply } from '../../../../lib/client/index.js';
 import { camel } from '../../../../lib/client/camel.js';
-import { Harness, answerStatus } from './harness.js';
+import { Harness, answerStatus, member } from './harness.js';
 
 const AUTOPILOT = {
   promoteAfterMs: 2000,
@@ -64,6 +64,51 @@ describe('tepui members', () => {
       assert.equal(out, 'm1 votes; m2, m3 learn\n');
     });
   }
+
+  describe('during an upgrade', () => {
+    const WARNING = /m3 is the last old master: once it has left, only a backup takes the cluster back/;
+
+    function runReleases(...releases: string[]): void {
+      const members = releases.map((release, i) => member(`m${i + 1}`, { release }));
+      answerStatus(harness.group, 'm1');
+      const status = harness.group.answers.get('status')!;
+      harness.group.answers.set('status', (address, request) => ({
+        ...(status(address, request) as object),
+        members,
+        self: members.find(({ grpc }) => grpc === address),
+      }));
+    }
+
+    for (const words of ['remove m3', 'replace m3 m4', 'replace m3', 'add --replaces m3']) {
+      it(`${words} warns a script if m3 is the last old master`, async () => {
+        runReleases('0.5.0', '0.5.0', '0.4.0');
+        const { exitCode, err } = await harness.run('members', ...words.split(' '));
+        assert.deepEqual([exitCode, asked.length], [0, 1]);
+        assert.match(err, WARNING);
+      });
+
+      it(`${words} asks on a terminal, and changes nothing without a yes`, async () => {
+        runReleases('0.5.0', '0.5.0', '0.4.0');
+        const questions: string[] = [];
+        Object.assign(harness.io, { ask: async (text: string) => String(questions.push(text)) });
+        const { exitCode } = await harness.run('members', ...words.split(' '));
+        assert.deepEqual([exitCode, asked], [2, []]);
+        assert.match(questions.join(), WARNING);
+      });
+    }
+
+    it('remove is silent if an old master remains', async () => {
+      for (const releases of [
+        ['0.5.0', '0.4.0', '0.4.0'],
+        ['0.5.0', '0.4.0', '0.5.0'],
+        ['0.4.0', '0.4.0', '0.4.0'],
+      ]) {
+        runReleases(...releases);
+        const { exitCode, err } = await harness.run('members', 'remove', 'm3');
+        assert.deepEqual([exitCode, err], [0, '']);
+      }
+    });
+  });
 
   it('replace takes two members, or prints a token for the second', async () => {
     await harness.run('members', 'replace', 'm2', 'm4');
