@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict';
 import { TEPUI } from '../../support/dev-cluster.js';
 import { tempDirectory } from '../../support/temp-directory.js';
+import { tepui } from '../../support/tepui-process.js';
 import { MixedCluster } from './cluster.js';
 import { Load } from './load.js';
 import { buildRelease04 } from './release.js';
 import {
   UNCHANGED,
   applyWorkloads,
+  clientFlags,
   databaseStarts,
   orchestrate,
   runningWork,
@@ -57,6 +59,9 @@ describe('a cluster of release 0.4.0 with services, jobs and a framework', () =>
           assert.deepEqual(await applyWorkloads(cluster.addresses, program), UNCHANGED);
         await servicesHealthy(cluster.operator);
         assert.deepEqual(await runningWork(cluster.operator), work, `after the upgrade of ${id}`);
+        // Without a successor, this command only prints a join token.
+        const { code, stderr } = await tepui(['members', 'replace', 'm3', ...clientFlags(cluster.addresses)]);
+        assert.deepEqual([code, stderr.includes('m3 is the last old master')], [0, id === 'm2'], stderr);
       }
       assert.equal(databaseStarts(cluster.dataDir('a1')), 1);
       await load.finish();
