@@ -15,6 +15,8 @@ const LONGEST_POLL_MS = 1_000;
 
 interface TlsHandle {
   readonly fd: number;
+  /** While this is false, Node calls `readStart` as soon as the stream wants data. */
+  reading: boolean;
   readStart(): void;
   readStop(): void;
   receive(bytes: Buffer): void;
@@ -89,6 +91,8 @@ function feed(socket: TLSSocket, raw: Socket, limitBytes: number): void {
   };
   // Bytes may already have been read from the socket, to distinguish TLS from another protocol on the same port.
   const first = raw.readableLength > 0 ? (raw.read(raw.readableLength) as Buffer) : null;
+  // A paused socket is not marked as reading. Node would then read it too, and pass later bytes to TLS before ours.
+  handle.reading = true;
   handle.readStop();
   socket.prependOnceListener('secure', () => {
     secure = true;

@@ -1,12 +1,25 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect as connectPlain, type AddressInfo, type Socket } from 'node:net';
-import { connect, createServer, type ConnectionOptions, type Server } from 'node:tls';
+import {
+  connect as connectPlain,
+  createServer as createPlainServer,
+  type AddressInfo,
+  type Server,
+  type Socket,
+} from 'node:net';
+import { connect, createServer, type ConnectionOptions } from 'node:tls';
 import { HandshakeQueue } from '../../../../lib/protocol/net/handshake-queue.js';
 import { gateHandshakes, serverContext } from '../../../../lib/protocol/net/index.js';
 import { authority, certificate, slowChain } from '../../../support/certificates.js';
 
-describe('a TLS server behind the handshake gate', () => {
+describe('a TLS server behind the handshake gate', () => testGate((secure) => secure));
+
+describe('a TLS server behind the handshake gate, which is handed paused sockets', () =>
+  testGate((secure) =>
+    createPlainServer({ pauseOnConnect: true }, (socket) => secure.emit('connection', socket)),
+  ));
+
+function testGate(listenerFor: (secure: Server) => Server): void {
   const ca = authority('ca');
   const own = certificate('server', ['127.0.0.1'], ca, 'ca');
   let server: Server;
@@ -18,12 +31,13 @@ describe('a TLS server behind the handshake gate', () => {
       requestCert: true,
       rejectUnauthorized: false,
     };
-    server = gateHandshakes(
+    const secure = gateHandshakes(
       createServer(options, (socket) => {
         socket.on('error', () => undefined).write(`${socket.authorized} `);
         socket.pipe(socket);
       }),
     );
+    server = listenerFor(secure);
     await once(server.listen(0, '127.0.0.1'), 'listening');
     ({ port } = server.address() as AddressInfo);
   });
@@ -62,7 +76,7 @@ describe('a TLS server behind the handshake gate', () => {
     await once(raw, 'close');
     assert.ok(raw.destroyed);
   });
-});
+}
 
 describe('the queue of handshakes', () => {
   function work(ms: number): void {
