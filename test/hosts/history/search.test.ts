@@ -306,7 +306,11 @@ describe('searching logs and events with history', () => {
   });
 
   it("waits for slow stores as long as the caller's timeout allows", async () => {
-    const { searchLogs, timeline } = diagnosticsService.methods;
+    const { doctor, searchLogs, timeline } = diagnosticsService.methods;
+    // A store that failed its last probe gets only a short wait while there is a better one.
+    await cluster.waitFor('every store to pass its probe', async () =>
+      (await cluster.admin.invoke(doctor, {})).findings.every(({ code }) => code !== 'history-down'),
+    );
     const signal = (name: NodeJS.Signals) => stores.logs.forEach(({ program }) => program.child.kill(name));
     signal('SIGSTOP');
     const patient = [
