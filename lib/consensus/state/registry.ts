@@ -35,7 +35,7 @@ import { TREE_CODECS } from './tree/codec.js';
  * of specs. Masters report their level in `member-info`, and a command is proposed only once every master has reached
  * the command's level.
  */
-export const COMMAND_LEVEL = 16;
+export const COMMAND_LEVEL = 17;
 
 /** The command level that introduced `accept`, executors, resources of every type, and subscriptions over HTTP. */
 export const LEVEL_OF_ACCEPT = 12;

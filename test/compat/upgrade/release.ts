@@ -44,6 +44,12 @@ export const RELEASE_0_4: Release = {
   build: ['bin/build.js'],
 };
 
+const RELEASE_0_5: Release = {
+  commit: '4de986a00',
+  variable: 'TEPUI_RELEASE_0_5',
+  build: ['bin/build.js'],
+};
+
 export const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 
 function run(cwd: string, command: string, ...args: string[]): void {
@@ -104,6 +110,10 @@ export function buildRelease03(): string {
 
 export function buildRelease04(): string {
   return programOf(RELEASE_0_4);
+}
+
+export function buildRelease05(): string {
+  return programOf(RELEASE_0_5);
 }
 
 /** The releases that the upgrades of whole hosts start from, by version. */

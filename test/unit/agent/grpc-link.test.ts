@@ -126,7 +126,7 @@ describe('stream of an agent over gRPC', () => {
       incarnation,
       knownRevision,
       tasks,
-      protocol: 5,
+      protocol: 6,
       enforced: [],
       hostAccess: null,
       dnsPort: 0,

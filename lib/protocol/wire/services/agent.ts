@@ -36,7 +36,7 @@ import {
 } from '../struct.js';
 
 /** The agent protocol version of this release. `Register.protocol` in agent.proto lists what each version adds. */
-export const AGENT_PROTOCOL = 5;
+export const AGENT_PROTOCOL = 6;
 /**
  * The agent protocol version that a task needs if it is more than a plain command, such as a task with a custom
  * executor or in a task group.
