@@ -101,7 +101,6 @@ async function measure(cluster: DevCluster, started: Program[]): Promise<void> {
   writeFileSync(config, handWritten(port + 2, await startApplication(cluster)));
   const flags = [
     '--on-demand',
-    '--drop-client-headers',
     '--listen',
     `127.0.0.1:${port}`,
     '--https-port',

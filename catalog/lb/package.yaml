@@ -1,5 +1,5 @@
 name: lb
-version: 1.4.0
+version: 1.5.0
 description: The load balancer on every agent, with HTTPS. The agents need HAProxy
 
 parameters:
@@ -44,8 +44,7 @@ parameters:
   dropClientHeaders:
     type: boolean
     default: true
-    upgradeDefault: false
-    description: Removes X-Real-IP and X-Forwarded-Host, -Port and -Prefix, unless a trusted proxy sent them. Off in older installations.
+    description: Removes X-Real-IP, X-Forwarded-* and similar headers, unless a trusted proxy sent them.
   ipv6:
     type: boolean
     default: true
@@ -153,6 +152,7 @@ services:
       edge='${% if params.ipv6 %} --ipv6${% endif %}${% if params.dropClientHeaders %} --drop-client-headers${% endif %}${% for source in params.trustedProxies %} --trusted-proxy ${{ source }}${% endfor %}'
       ${% if params.program == '' %}[ "$LB_HAS_STOP_FLAGS" ] && [ "$TEPUI_PROGRAM" != tepui ] || ${% endif %}[ -z "$edge" ] || "$TEPUI_PROGRAM" lb --help | grep -q -e --ipv6 ||
         { echo "tepui: warning: upgrade this agent and restart ${{ name }}/proxy, which runs without$edge" >&2; edge=; }
+      ${% unless params.dropClientHeaders %}! "$TEPUI_PROGRAM" lb --help | grep -q -e --no-drop-client-headers || edge="$edge --no-drop-client-headers"${% endunless %}
       exec "$TEPUI_PROGRAM" lb $stopping $edge --on-demand --listen ${{ params.address }}:${{ params.httpPort }} \
         ${% if params.httpsPort > 0 %}--https-port ${{ params.httpsPort }}${% endif %} \
         ${% if params.masters == empty %}--learn-masters${% endif %} \

@@ -51,7 +51,7 @@ function describeRules(world: Secrets, route: RouteSpec): api.DiscoveredServiceR
   const given = {
     ...(allow && { allow }),
     ...(basicAuth && { basic_auth: versioned(world, basicAuth) }),
-    ...(route.stripAuthorization && { strip_authorization: true }),
+    ...(route.stripAuthorization !== undefined && { strip_authorization: route.stripAuthorization }),
     ...(rateLimit && { rate_limit: parseRate(rateLimit) }),
     ...(sticky && { sticky }),
     ...(headers && { headers }),

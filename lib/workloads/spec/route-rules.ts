@@ -49,7 +49,7 @@ export const ruleFields = {
     .boolean()
     .optional()
     .describe(
-      'With `true`, instances do not get the header `Authorization`, which has the password of `basicAuth`.',
+      'With `false`, instances get the passwords of `basicAuth`. With `true`, they get no header `Authorization` at all. Default: only those passwords are removed.',
     ),
   rateLimit: z
     .string()

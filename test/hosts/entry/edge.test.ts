@@ -169,7 +169,7 @@ for (const version of HAPROXY_VERSIONS)
 
     for (const [where, options] of Object.entries({ with: {}, without: { https: undefined } }))
       it(`believes only trusted proxies, ${where} an HTTPS port`, async () => {
-        await start({ trustedProxies, dropClientHeaders: true, ipv6Address: '::1', ...options });
+        await start({ trustedProxies, ipv6Address: '::1', ...options });
         const headers = { ...CLAIMS, forwarded: 'for=198.51.100.1' };
         assert.deepEqual(await send(CDN, headers), CLAIMS);
         assert.deepEqual(await send('::1', headers), CLAIMS);
@@ -177,12 +177,12 @@ for (const version of HAPROXY_VERSIONS)
       });
 
     it("drops a client's X-Real-IP and X-Forwarded-Host without any trusted proxy", async () => {
-      await start({ dropClientHeaders: true });
+      await start({});
       assert.deepEqual(await send(STRANGER, CLAIMS), direct(STRANGER));
     });
 
-    it('keeps those headers, and stays off IPv6, without the settings', async () => {
-      await start({});
+    it('keeps those headers with --no-drop-client-headers, and stays off IPv6 without --ipv6', async () => {
+      await start({ dropClientHeaders: false });
       assert.deepEqual(await send(STRANGER, CLAIMS), { ...CLAIMS, ...direct(STRANGER) });
       await assert.rejects(send('::1'), { code: 'ECONNREFUSED' });
     });
@@ -203,7 +203,6 @@ for (const version of HAPROXY_VERSIONS)
       await start({
         trustedProxies: [...trustedProxies, LAYER_4],
         proxies: [LAYER_4],
-        dropClientHeaders: true,
       });
       const through = (source: string) => {
         const socket = connect({ host: '127.0.0.1', port, localAddress: LAYER_4 });
@@ -215,7 +214,7 @@ for (const version of HAPROXY_VERSIONS)
     });
 
     it('keeps the client and its scheme in a request that a replaced worker passes on', async () => {
-      const balancer = await start({ trustedProxies, dropClientHeaders: true, ipv6Address: '::1' });
+      const balancer = await start({ trustedProxies, ipv6Address: '::1' });
       const ofIpv6 = { ...CLAIMS, 'x-forwarded-for': '2001:db8:2::7' };
       const cases = [
         { from: CDN, sent: { ...CLAIMS, host: 'secure.test' }, seen: CLAIMS },

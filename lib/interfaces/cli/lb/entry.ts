@@ -42,7 +42,11 @@ export function addEntryFlags(command: Command): Command {
     )
     .option(
       '--drop-client-headers',
-      'remove X-Real-IP and X-Forwarded-Host, -Port and -Prefix, unless a trusted proxy sent them',
+      'remove X-Real-IP, X-Forwarded-* and similar headers, unless a trusted proxy sent them (the default)',
+    )
+    .option(
+      '--no-drop-client-headers',
+      'pass those headers on from every client, except X-Forwarded-For, X-Forwarded-Proto and Forwarded',
     )
     .option(
       '--proxy-from <subnet>',

@@ -1,10 +1,6 @@
 /** What `tepui lb` prints while it runs. */
 import type { Operator } from '../../../client/index.js';
-import {
-  labelWarnings,
-  ungroupedWarnings,
-  type BalancerPlan,
-} from '../../../platform/discovery/balancer/index.js';
+import { labelWarnings, type BalancerPlan } from '../../../platform/discovery/balancer/index.js';
 import { swapFileSync } from '../../../base/tools/index.js';
 import { authService, type api } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
@@ -23,12 +19,11 @@ export async function warnOfExpiry(operator: Operator, warn: (text: string) => v
 
 /** Prints each warning about `HAPROXY_` labels once. */
 export function labelReporter({
-  flags,
   io,
 }: Context<LbFlags>): (services: readonly api.DiscoveredService[]) => void {
   let before = new Set<string>();
   return (services) => {
-    const warnings = flags.group === undefined ? ungroupedWarnings(services) : labelWarnings(services);
+    const warnings = labelWarnings(services);
     for (const text of warnings) if (!before.has(text)) io.err(`tepui: warning: ${printable(text)}\n`);
     before = warnings;
   };

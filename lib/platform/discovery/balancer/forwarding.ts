@@ -5,7 +5,7 @@ export interface Forwarding {
   readonly proxies?: readonly string[] | undefined;
   /** The addresses and subnets whose X-Forwarded-For and X-Forwarded-Proto count. */
   readonly trustedProxies?: readonly string[] | undefined;
-  /** Removes `CLIENT_HEADERS`, unless a trusted proxy sent them. */
+  /** Removes `PROXY_HEADERS`, unless a trusted proxy sent them. Default: true. */
   readonly dropClientHeaders?: boolean | undefined;
 }
 
@@ -15,7 +15,17 @@ export const FROM_WORKER = 'worker';
 /** Holds if the client used HTTPS, perhaps only as far as a trusted proxy. Never holds without trusted proxies. */
 export const CLIENT_USED_HTTPS = '{ var(txn.scheme) -m str https }';
 
-const CLIENT_HEADERS = ['X-Real-IP', 'X-Forwarded-Host', 'X-Forwarded-Port', 'X-Forwarded-Prefix'];
+/** What proxies tell an application about the client, its scheme and its URL. CGI reads `Proxy` as $HTTP_PROXY. */
+const PROXY_HEADERS = [
+  '(x-)?(original-)?forwarded(-.*)?',
+  '(x-)?(real|client|true-client|cluster-client|originating|remote|proxyuser)-ip',
+  '(cf-connecting|fastly-client|fly-client|proxy-client|wl-proxy-client)-ip(v6)?',
+  'x-(remote-addr|envoy-external-address|host|http-host-override|script-name|(url-)?scheme)',
+  'x-(original|rewrite)-(url|uri|host)',
+  'front-end-https|cf-visitor|proxy',
+];
+/** HAProxy has the names in lower case. Many applications take `_` and `.` for `-`. */
+const DROP_PROXY_HEADERS = `http-request del-header '^(${PROXY_HEADERS.join('|').replaceAll('-', '[-_.]')})$' -m reg`;
 /** HAProxy can address only the last 10 values of a header. */
 const MOST_HOPS = 10;
 /** HAProxy would match a 6to4 address against the IPv4 address in it. */
@@ -23,7 +33,7 @@ export const NOT_6TO4 = '!{ src 2002::/16 }';
 const IS_PASSED_ON = `{ so_name -m str ${FROM_WORKER} }`;
 const IS_PROXY = `tepui-proxy ${NOT_6TO4}`;
 /** The variable counts the values of X-Forwarded-For that were accepted. */
-const FROM_PROXY = '{ var(txn.hops) -m found }';
+export const FROM_PROXY = '{ var(txn.hops) -m found }';
 
 export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
   return proxies.map(
@@ -32,23 +42,19 @@ export function proxyProtocolRules({ proxies = [] }: Forwarding): string[] {
   );
 }
 
-/**
- * `scheme` is the listener's. It is undefined if a proxy in front ends TLS, and without a list of trusted proxies, any client may be
- * that proxy. The backends add X-Forwarded-For again, with the client's address.
- */
+/** `scheme` is the listener's. The backends add X-Forwarded-For again, with the client's address. */
 export function forwardingRules(
-  { trustedProxies = [], dropClientHeaders = false }: Forwarding,
-  scheme: 'http' | 'https' | undefined,
+  { trustedProxies = [], dropClientHeaders = true }: Forwarding,
+  scheme: 'http' | 'https',
 ): string[] {
-  const clientHeaders = dropClientHeaders ? CLIENT_HEADERS : [];
-  const drops = clientHeaders.map((name) => `http-request del-header ${name}`);
-  const setScheme = `http-request set-header X-Forwarded-Proto ${scheme ?? 'http'}`;
+  const drops = dropClientHeaders ? [DROP_PROXY_HEADERS] : [];
+  const setScheme = `http-request set-header X-Forwarded-Proto ${scheme}`;
   const dropChain = ['http-request del-header X-Forwarded-For', 'http-request del-header Forwarded'];
-  if (trustedProxies.length === 0) return scheme === undefined ? drops : [setScheme, ...dropChain, ...drops];
+  if (trustedProxies.length === 0) return [...drops, setScheme, ...dropChain];
   return [
     ...trustedProxies.map((source) => `acl tepui-proxy src ${source}`),
     `http-request set-var(txn.hops) int(0) if !${IS_PASSED_ON} ${IS_PROXY}`,
-    ...[setScheme, ...drops].map((rule) => `${rule} if !${IS_PASSED_ON} !${FROM_PROXY}`),
+    ...[...drops, setScheme].map((rule) => `${rule} if !${IS_PASSED_ON} !${FROM_PROXY}`),
     `${setScheme} unless { req.hdr(x-forwarded-proto,1) -i http https }`,
     'http-request set-var(txn.scheme) req.hdr(x-forwarded-proto,1),lower',
     `http-request set-header X-Forwarded-Proto %[var(txn.scheme)] if ${FROM_PROXY}`,

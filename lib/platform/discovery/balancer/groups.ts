@@ -1,22 +1,29 @@
 // `tepui lb --group`, which serves Marathon's apps as marathon-lb does.
 import type { api } from '../../../protocol/wire/index.js';
+import { portRoutes } from './routes.js';
+
+/** marathon-lb's usual name for the apps that anyone may reach. */
+const PUBLIC_GROUP = 'external';
 
 /**
  * The service with the routes of its labels in place of `lb`, for the ports that are in one of `groups`. `*` is every group, and none.
- * `sharedPorts` are those on which the load balancer routes by host.
+ * Without `groups`, labels open nothing, but they can close a port. `sharedPorts` are those on which the load balancer routes by host.
  */
 export function inGroups(
   service: api.DiscoveredService,
   groups: readonly string[],
   sharedPorts: readonly number[],
 ): api.DiscoveredService {
-  if (groups.length === 0) return service;
   const narrowed = <T extends api.DiscoveredServiceEarlier>(version: T): T => ({
     ...version,
     ports: version.ports.flatMap(({ labelled, ...port }): api.DiscoveredServicePort[] => {
       if (labelled === undefined) return [port];
-      if (!groups.some((one) => one === '*' || labelled.groups.includes(one))) return [];
       const { lb: _, ruled: __, ...closed } = port;
+      if (groups.length === 0) {
+        const warnings = closingReasons(portRoutes(port), labelled);
+        return [warnings.length === 0 ? port : { ...closed, labelled: { ...labelled, warnings } }];
+      }
+      if (!groups.some((one) => one === '*' || labelled.groups.includes(one))) return [];
       // A service port takes requests for any host. On a shared port, those would be other apps' requests.
       const hasHosts = labelled.routes.some(({ hosts }) => hosts.length > 0);
       const routes = labelled.routes.filter((lb) => !hasHosts || !sharedPorts.includes(lb.port));
@@ -35,18 +42,16 @@ export function labelWarnings(services: readonly api.DiscoveredService[]): Set<s
   );
 }
 
-/** For a load balancer without groups: the service ports that it opens whatever their apps' labels say. */
-export function ungroupedWarnings(services: readonly api.DiscoveredService[]): Set<string> {
-  return new Set(
-    services.flatMap((service) =>
-      [service, ...service.earlier]
-        .filter(({ labels }) => Object.keys(labels).some((key) => key.startsWith('HAPROXY_')))
-        .flatMap(({ ports }) => ports)
-        .flatMap(({ lb, labelled }) =>
-          lb === undefined || labelled === undefined
-            ? []
-            : `${service.name}: port ${lb.port} is open to every client, since HAPROXY_ labels have no effect without --group. Give --group, such as --group external`,
-        ),
-    ),
-  );
+/** For a load balancer without groups. Empty if the labels open the service port in `named` to everyone. */
+function closingReasons(
+  named: readonly api.DiscoveredServiceRoute[],
+  { groups, routes, warnings }: NonNullable<api.DiscoveredServicePort['labelled']>,
+): string[] {
+  return named.flatMap(({ port }) => {
+    if (!routes.some((one) => one.port === port))
+      return [`port ${port} is closed by the app's HAPROXY_ labels`, ...warnings];
+    return groups.includes(PUBLIC_GROUP)
+      ? []
+      : `port ${port} is closed, since its HAPROXY_GROUP is not ${PUBLIC_GROUP}. To serve it, give --group with its group, or --group '*'`;
+  });
 }

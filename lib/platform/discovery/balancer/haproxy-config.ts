@@ -5,6 +5,7 @@ import { sourceOption, sourceRules } from './client-address.js';
 import { ipv6BindLines, ipv6PortsIn } from './dual-stack.js';
 import {
   CLIENT_USED_HTTPS,
+  FROM_PROXY,
   FROM_WORKER,
   forwardingRules,
   proxyProtocolRules,
@@ -91,7 +92,7 @@ export const REPLACED = 'tepui-worker/replaced';
  * passes requests to the current one; null for a configuration that `tepui lb` does not run.
  */
 export function renderConfig(
-  { frontends, backends, https, challenges, isEdge, ipv6, logTags }: BalancerPlan,
+  { frontends, backends, https, challenges, ipv6, logTags }: BalancerPlan,
   bind: string,
   sockets: string | null,
   forwarding: Forwarding = {},
@@ -100,7 +101,8 @@ export function renderConfig(
   const sections = [
     ...sharedSections(backends, sockets),
     ...(https === undefined || sockets === null ? [] : httpsSections(https, listening, sockets)),
-    ...frontends.flatMap((one) => frontendSections(one, listening, sockets, isEdge ? 'http' : undefined)),
+    ...frontends.flatMap((one) => frontendSections(one, listening, sockets, 'http')),
+    ...(https === undefined ? noHttpsSections(frontends) : []),
     ...backends.map(backendLines),
     ...(challenges === undefined ? [] : [challengeBackend(challenges)]),
     // HAProxy does not start without a listener.
@@ -132,6 +134,20 @@ function httpsSections({ port, rules }: Https, listening: Listening, directory: 
   ];
 }
 
+/** Answers plain HTTP on the routes that need HTTPS, where only a trusted proxy in front can serve that. */
+function noHttpsSections(frontends: readonly Frontend[]): string[][] {
+  if (!frontends.some(({ rules }) => rules.some((one) => one.redirects))) return [];
+  const text = String.raw`"This site needs HTTPS, which its load balancer does not serve.\n"`;
+  return [
+    [
+      `backend ${REDIRECT}`,
+      'mode http',
+      `http-request redirect location https://%[${HOST}]%[pathq] code 308 if ${FROM_PROXY}`,
+      `http-request deny deny_status 503 content-type text/plain string ${text}`,
+    ],
+  ];
+}
+
 /**
  * A replaced worker keeps its idle connections, but takes no more changes of servers. So it routes no further request by itself.
  * The PROXY protocol keeps the client's address.
@@ -140,7 +156,7 @@ function frontendSections(
   { port, address, mode, rules }: Frontend,
   { bind, ipv6, forwarding, acmeHosts, logTags }: Listening,
   sockets: string | null,
-  scheme?: 'http' | 'https',
+  scheme: 'http' | 'https',
 ): string[][] {
   const list = quoted(`${sockets}/${CERTIFICATE_LIST}`);
   const tls =

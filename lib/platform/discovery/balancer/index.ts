@@ -6,7 +6,7 @@ export { Confirmations } from './confirmations.js';
 export { IPV6_COUNTERPARTS, withIpv6 } from './dual-stack.js';
 export type { Forwarding } from './forwarding.js';
 export { listenFault } from './listen-fault.js';
-export { inGroups, labelWarnings, ungroupedWarnings } from './groups.js';
+export { inGroups, labelWarnings } from './groups.js';
 export { renderConfig } from './haproxy-config.js';
 export type { Haproxy } from './haproxy.js';
 export { Readiness } from './readiness.js';

@@ -6,6 +6,7 @@ import { planChallenges, type Challenges } from './challenges.js';
 import { decideOwnership, inClaimOrder, listenerKey, type PlanOptions } from './ownership.js';
 import { RouteIndex } from './route-index.js';
 import { backendName, bySpecificity, type BalancerRoute } from './routes.js';
+import { hiddenPasswords } from './rules/hidden-passwords.js';
 import {
   decidePolicy,
   isGuarded,
@@ -45,7 +46,7 @@ export interface RoutingRule {
   /** Empty for any. */
   readonly path: string;
   readonly backend: string;
-  /** Its requests are redirected to HTTPS. */
+  /** It is not served over plain HTTP. Its requests are redirected to HTTPS, or get 503 if there is none. */
   readonly redirects?: true;
   /** It also takes other spellings of its path, such as `//admin`. */
   readonly anySpelling?: Spellings;
@@ -101,8 +102,6 @@ export interface BalancerPlan {
   readonly challenges?: Challenges;
   /** By port: the first field of its lines in the access log. Without it, nothing is logged. */
   readonly logTags?: ReadonlyMap<number, string>;
-  /** Nothing ends TLS in front of it, so what clients say about forwarding is not passed on. */
-  readonly isEdge: boolean;
   readonly frontends: readonly Frontend[];
   readonly backends: readonly Backend[];
   /** Routes that were left out, and why. */
@@ -153,7 +152,6 @@ export function planOf(services: Iterable<api.DiscoveredService>, options: PlanO
   const challenges = planChallenges(faults, hasHttps);
   const plan = {
     ...(challenges && { challenges }),
-    isEdge: options.httpsPort !== undefined,
     frontends,
     backends: [...backends.values()],
     conflicts: [...conflicts],
@@ -185,12 +183,14 @@ function claimsOf(
     redirects,
   } of inClaimOrder(routes, (one) => CLAIM_IDS.certificate(one.host))) {
     if (redirects && tls === undefined && !hasHttps)
-      conflicts.add(`${name} asks for a redirect to HTTPS, and gets plain HTTP: no HTTPS is served`);
+      conflicts.add(`${name} asks for a redirect to HTTPS, and gets 503 over plain HTTP: no HTTPS is served`);
     if (tls === undefined || host === '') continue;
     const { secret, version } = tls;
     const first = claims.get(host);
     if (!hasHttps)
-      conflicts.add(`the certificate of ${name} is not served, and it gets plain HTTP: give --https-port`);
+      conflicts.add(
+        `the certificate of ${name} is not served: give --https-port, or --trusted-proxy for a proxy that ends TLS. Plain HTTP gets 503, except with lb.allowHttp`,
+      );
     else if (first === undefined)
       claims.set(host, { host, service: name, owner: `${name} ${created_ms}`, secret, version });
     else if (first.secret !== secret && first.service !== name)
@@ -212,6 +212,8 @@ function rulesOf(
 ): RoutingRule[] {
   const spellingsOf = spellingPolicies([...routes, ...leftOut]);
   const takenBy = takenSpellings(routes);
+  const httpsOnly = new Set(routes.flatMap(({ host, tls }) => (tls?.allow_http === false ? host : [])));
+  const hiddenOn = hiddenPasswords(routes, options);
   const byService = new Map<api.DiscoveredService, Set<BalancerRoute>>();
   for (const route of routes) index(byService, route.service, route);
   const indexOf = remembered(
@@ -220,8 +222,10 @@ function rulesOf(
   const rules = new Map<string, RoutingRule>();
   for (const route of routes) {
     const { service, host, mode } = route;
-    const redirects =
-      options.httpsPort !== undefined && route.redirects && route.rules?.redirect_to === undefined;
+    const needsHttps =
+      route.redirects ||
+      (route.rules?.basic_auth !== undefined && route.tls === undefined && httpsOnly.has(host));
+    const redirects = needsHttps && route.rules?.redirect_to === undefined;
     const versions = service.earlier.length === 0 ? undefined : indexOf(service);
     for (const path of [...(versions?.takeSplits(route) ?? []), route.path]) {
       if (rules.has(`${host} ${path}`)) continue;
@@ -232,7 +236,8 @@ function rulesOf(
       const byVersion = withOnePrefix(matching);
       const guarded = matching.find((one) => one?.path === path && isGuarded(one));
       const [own, spellings] = [decidePolicy(matching, byVersion, options), spellingsOf(guarded ?? route)];
-      const policy = (own ?? spellings) && { ...own, ...spellings };
+      const hidden = hiddenOn(matching.find(Boolean)!, host);
+      const policy = (own ?? spellings ?? hidden) && { ...own, ...spellings, ...hidden };
       const name = backendName(service, byVersion) + (policy === undefined ? '' : `:${shortHash(policy)}`);
       rules.set(`${host} ${path}`, {
         host,

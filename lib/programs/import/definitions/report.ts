@@ -77,7 +77,7 @@ export function buildReport({ product, plan, layout, warnings, pauses }: Outcome
 }
 
 const PORTS_WARNING =
-  'A `tepui lb` without --group opens the service ports of these apps to every client, whatever their HAPROXY_GROUP or HAPROXY_n_AUTH says.';
+  'A `tepui lb` without --group serves only the service ports of the HAPROXY_GROUP external, and no HAPROXY_n_VHOST.';
 
 /** None if no spec names a service port or has a group. */
 function balancerCommandsFor(plan: readonly PlannedDefinition[]): string[] {

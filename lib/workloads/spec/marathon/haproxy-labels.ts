@@ -37,6 +37,13 @@ const KNOWN = new Set(['GROUP', 'ENABLED', 'PORT', 'MODE', 'VHOST', 'PATH', 'RED
 const PROTECTIONS = ['AUTH', 'BACKEND_NETWORK_ALLOWED_ACL', 'BIND_ADDR', 'BIND_OPTIONS', 'SSL_CERT'];
 /** In a template: an action of HAProxy that turns clients away, or a test of their password or address. */
 const ACCESS_RULE = /\s(?:deny|reject|auth|tarpit|silent-drop)(?:\s|$)|http_auth|(?:\{|\bacl\s+\S+)\s+src\s/;
+/** These templates say where a port listens and which requests reach it. Even an empty one restricts access. */
+const ROUTING_TEMPLATE = /FRONTEND|_ACL/;
+/** These hold lines of a backend, other than the options of its servers. */
+const BACKEND_TEMPLATE = /BACKEND_(?!SERVER_)\w{0,40}(?:HEAD|OPTIONS|GLUE|TO_HTTPS)/;
+/** A line of a backend that turns no client away. */
+const HARMLESS_LINE =
+  /^(?:$|#|(?:backend|balance|hash-type|mode|(?:no )?option|timeout|retries|cookie|stick|stick-table|compression|(?:http|tcp)-check|default-server|fullconn|http-reuse|log|errorfile|reqadd|rspadd|http-(?:request|response) (?:set|add|del)-header)\b)/;
 
 /** The keys of `lb` that do what these labels do. */
 const EQUIVALENTS: ReadonlyMap<string, string> = new Map([
@@ -61,7 +68,7 @@ export function labelRoutes(spec: ServiceSpec, assigned?: AssignedPorts): (PortR
   const isLabelled = hasHaproxyLabels(spec);
   const unknown = haproxyKeys(spec.labels).filter(isUnknown);
   const rules = new Set(
-    unknown.filter((key) => /^HAPROXY_\d+_/.test(key) && ACCESS_RULE.test(spec.labels[key]!)),
+    unknown.filter((key) => /^HAPROXY_\d+_/.test(key) && mayRestrictAccess(key, spec.labels[key]!)),
   );
   const firstRules = new Map([...rules].reverse().map((key) => [key.split('_', 2)[1]!, key]));
   const ignored = unknown
@@ -103,6 +110,11 @@ function isUnknown(key: string): boolean {
   return key !== 'HAPROXY_GROUP' && !KNOWN.has(name) && !PROTECTIONS.includes(name);
 }
 
+function mayRestrictAccess(key: string, template: string): boolean {
+  if (ROUTING_TEMPLATE.test(key) || ACCESS_RULE.test(template)) return true;
+  return BACKEND_TEMPLATE.test(key) && !template.split('\n').every((line) => HARMLESS_LINE.test(line.trim()));
+}
+
 function isTrue(text: string): boolean {
   return ['true', 't', 'yes', 'y'].includes(text.toLowerCase());
 }
@@ -113,7 +125,7 @@ function listIn(text: string | undefined, separator: string | RegExp): string[] 
 
 const sharedGroups = remembered((labels: ServiceSpec['labels']) => listIn(labels['HAPROXY_GROUP'], ','));
 
-/** `rule` is the port's first label with an access rule. */
+/** `rule` is the port's first template that may restrict access. */
 function portRoutes(
   { labels }: ServiceSpec,
   index: number,
@@ -129,7 +141,7 @@ function portRoutes(
     warnings: [
       {
         path: ['labels', keyOf(name)],
-        text: `${why}${equivalentOf(keyOf(name))}, so \`tepui lb --group\` does not serve this port`,
+        text: `${why}${equivalentOf(keyOf(name))}, so \`tepui lb\` does not serve this port`,
       },
     ],
   });
@@ -137,7 +149,7 @@ function portRoutes(
   const protection = PROTECTIONS.find((name) => label(name));
   if (protection !== undefined) return closed(protection, 'is not supported');
   if (rule !== undefined)
-    return closed(rule.slice(keyOf('').length, 100), 'has an access rule, and templates are not supported');
+    return closed(rule.slice(keyOf('').length, 100), 'may restrict access, and templates are not supported');
 
   const port = Number(label('PORT') ?? servicePort);
   if (label('PORT') !== undefined && !(/^\d+$/.test(label('PORT')!) && port >= 1 && port <= 65_535))

@@ -34,7 +34,6 @@ for (const version of HAPROXY_VERSIONS)
         listen: `127.0.0.1:${rig.port}`,
         ipv6Address: '::1',
         trustedProxies: [CDN],
-        dropClientHeaders: true,
         traffic,
         onApplied: () => {},
       });
@@ -79,6 +78,17 @@ for (const version of HAPROXY_VERSIONS)
         (await send(rig.port, 'a.test', '/', { localAddress, headers: { 'x-forwarded-prefix': '/x' } }))
           .headers['x-prefix'];
       assert.deepEqual([await prefix('127.0.0.1'), await prefix(CDN)], ['', '/x']);
+    });
+
+    it('reach a route with a certificate through a trusted proxy that has ended TLS', async () => {
+      await balancer.apply([rig.service('web', { hosts: ['a.test'], certificate: 'tls' }, instances)]);
+      const ask = async (localAddress: string, scheme: string) =>
+        (await send(rig.port, 'a.test', '/', { localAddress, headers: { 'x-forwarded-proto': scheme } }))
+          .status;
+      assert.deepEqual(
+        [await ask(CDN, 'https'), await ask(CDN, 'http'), await ask('127.0.0.1', 'https')],
+        [200, 308, 503],
+      );
     });
 
     it('are admitted and logged by their own address where lb.clientAddress cannot pass it on', async () => {

@@ -80,6 +80,7 @@ export class RouteRig {
       response.setHeader('content-type', 'text/plain').setHeader('x-powered-by', 'test');
       response.setHeader('x-prefix', headers['x-forwarded-prefix'] ?? '');
       response.setHeader('x-authorization', headers.authorization ?? '');
+      response.setHeader('x-received', JSON.stringify(headers));
       if (url === '/hold') server.emit('held', response);
       else response.end(url === '/large' ? LARGE_BODY : `${name} ${url}`);
     });

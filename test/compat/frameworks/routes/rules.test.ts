@@ -56,7 +56,7 @@ for (const version of HAPROXY_VERSIONS)
           assert.equal(await location('x.old.test:1.evil.test'), '308 http://shop.test/a?b=%20');
           assert.equal(
             await location('x.old.test', { 'x-forwarded-proto': 'https' }),
-            '308 https://shop.test/a?b=%20',
+            '308 http://shop.test/a?b=%20',
           );
         },
       ));
@@ -111,16 +111,67 @@ for (const version of HAPROXY_VERSIONS)
         assert.doesNotMatch(readFileSync(rig.haproxy.file, 'utf8'), /builder/);
       }));
 
-    it('passes the password to the instance, unless the route or one above it has stripAuthorization', async () => {
-      const received = async (target: string) => (await get(target, ANN)).headers['x-authorization'];
-      const routes = [{ path: '/admin', basicAuth: 'staff' }];
-      await rig.balancer.apply([web({ routes })]);
-      assert.match(String(await received('/admin')), /^Basic /);
-      const kept = { path: '/api', stripAuthorization: false };
-      await beforeAndAfterReload({ stripAuthorization: true, routes: [...routes, kept] }, async () => {
-        assert.deepEqual([await received('/admin'), await received('/')], ['', '']);
-        assert.deepEqual([await status('/admin'), await status('/admin', ANN)], [401, 200]);
-        assert.match(String(await received('/api')), /^Basic /);
+    it('asks for no password over plain HTTP if the route has a certificate and no HTTPS is served', async () => {
+      const site = { certificate: 'tls', basicAuth: 'staff' };
+      await rig.balancer.apply([web(site)]);
+      for (const options of [{}, ANN, { headers: { 'x-forwarded-proto': 'https' } }])
+        assert.equal(await status('/', options), 503);
+      assert.match(rig.conflicts.join(), /give --https-port/);
+      await rig.balancer.apply([web({ ...site, allowHttp: true })]);
+      assert.deepEqual([await status('/'), await status('/', ANN)], [401, 200]);
+    });
+
+    it('asks for no password over plain HTTP if another route has a certificate for the host', async () => {
+      const admin = rig.service(
+        'admin',
+        { hosts: ['shop.test'], path: '/admin', basicAuth: 'staff' },
+        instances,
+      );
+      await rig.balancer.apply([web({ certificate: 'tls' }), admin]);
+      assert.equal(await status('/admin'), 503);
+    });
+
+    const received = async (target: string, options: RequestOptions = ANN) =>
+      (await get(target, options)).headers['x-authorization'];
+
+    it('passes the password to no instance of the site, but leaves other credentials alone', async () => {
+      const blog = rig.service('blog', { hosts: ['shop.test'], path: '/blog' }, instances);
+      const site = (hosts: string[]) =>
+        web({ hosts, routes: [{ path: '/admin', hosts: ['shop.test'], basicAuth: 'staff' }] });
+      for (const hosts of [['shop.test'], ['*.test']]) {
+        await rig.balancer.apply([site(hosts), blog]);
+        for (const target of ['/admin', '/', '/blog']) assert.equal(await received(target), '', target);
+      }
+      for (const authorization of ['Bearer token', `Basic ${btoa('git:own')}`])
+        assert.equal(await received('/', { headers: { authorization } }), authorization);
+      rig.setSecret('staff', null);
+      await rig.balancer.apply([site(['shop.test'])]);
+      assert.equal(await received('/'), '');
+    });
+
+    it('passes the password with stripAuthorization: false, and no credentials at all with true', async () => {
+      const routes = [
+        { path: '/admin', basicAuth: 'staff', stripAuthorization: false },
+        { path: '/api', stripAuthorization: false },
+      ];
+      await beforeAndAfterReload({ stripAuthorization: true, routes }, async () => {
+        assert.equal(await received('/', { headers: { authorization: 'Bearer token' } }), '');
+        assert.equal(await status('/admin'), 401);
+        for (const target of ['/admin', '/api']) assert.match(String(await received(target)), /^Basic /);
+      });
+    });
+
+    it('passes on nothing that a client claims about itself, its scheme or its URL', async () => {
+      const names = `X-Real-IP X-Forwarded-For X-Forwarded-Proto X-Forwarded-Host X-Forwarded-Ssl X-Forwarded-User
+        X-Forwarded Forwarded Forwarded-For X_Forwarded_For X-Real_IP True-Client-IP CF-Connecting-IP X-Client-IP
+        X-Original-Forwarded-For X-Original-URL X-Rewrite-URL X-Url-Scheme Front-End-Https Proxy X-Request-Id`;
+      const headers = Object.fromEntries(names.split(/\s+/).map((name) => [name, 'claimed']));
+      await rig.balancer.apply([web({})]);
+      assert.deepEqual(JSON.parse(String((await get('/', { headers })).headers['x-received'])), {
+        host: 'shop.test',
+        'x-request-id': 'claimed',
+        'x-forwarded-for': '127.0.0.1',
+        'x-forwarded-proto': 'http',
       });
     });
 

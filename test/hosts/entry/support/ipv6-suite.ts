@@ -56,7 +56,7 @@ describe('the package lb on IPv6', () => {
 
   after(() => site.close(hasFailed));
 
-  it("opens nothing and drops nothing at an upgrade of release 0.3.0's package", async () => {
+  it("opens no IPv6 port, and drops clients' headers, after an upgrade of release 0.3.0's package", async () => {
     const old = path.join(site.dir, 'old');
     mkdirSync(old);
     writeFileSync(
@@ -65,7 +65,7 @@ describe('the package lb on IPv6', () => {
     );
     await site.cli(`install ${old}`);
     await site.cli('upgrade lb --from lb');
-    await answers(first.address, `${client.address} claimed`);
+    await answers(first.address, client.address);
     assert.deepEqual(await openAt(ipv6Of(first)), []);
   });
 
@@ -74,9 +74,7 @@ describe('the package lb on IPv6', () => {
       site.cli('upgrade lb --set trustedProxies=:::'),
       /must be an IP address or a subnet/,
     );
-    await site.cli(
-      `upgrade lb --set ipv6=true --set dropClientHeaders=true --set trustedProxies=${ipv6Of(client)}`,
-    );
+    await site.cli(`upgrade lb --set ipv6=true --set trustedProxies=${ipv6Of(client)}`);
     await answers(`[${ipv6Of(first)}]`, '192.0.2.7 claimed');
     await answers(first.address, client.address);
   });

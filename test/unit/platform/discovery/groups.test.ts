@@ -4,7 +4,6 @@ import {
   labelWarnings,
   planOf,
   renderConfig,
-  ungroupedWarnings,
 } from '../../../../lib/platform/discovery/balancer/index.js';
 import { describeService } from '../../../../lib/platform/discovery/describe.js';
 import { planApply } from '../../../../lib/platform/orchestrator/api/apply.js';
@@ -38,7 +37,7 @@ function served(groups: string[], specs: Spec[], httpsPort?: number) {
         `${mode} ${host}:${port}${path} ${redirects ? 'redirect' : backend}`,
     ),
   );
-  return { plan, routes, warnings: [...(groups.length === 0 ? ungroupedWarnings : labelWarnings)(services)] };
+  return { plan, routes, warnings: [...labelWarnings(services)] };
 }
 
 describe("marathon-lb's labels", () => {
@@ -50,16 +49,37 @@ describe("marathon-lb's labels", () => {
     parseSpec({ name: 'e', command: 'serve', ports: [{ name: 'http', lb: {} }] }),
   ];
 
-  it('open nothing on a load balancer without --group', () => {
-    assert.deepEqual(served([], mixed).routes, ['http :80 e:http', 'tcp :9000 d:port0']);
+  it('open only the numbered service ports of the group external on a load balancer without --group', () => {
+    const web = app('f', { HAPROXY_GROUP: 'external' }, { ports: [9001, 0] });
+    assert.deepEqual(served([], [...mixed, web]).routes, ['http :80 e:http', 'tcp :9001 f:port0']);
   });
 
-  it('draw a warning from a load balancer without --group, for each port that it opens', () => {
-    const specs = [...mixed, app('f', { HAPROXY_0_AUTH: 'realm:user:hash' }, { ports: [9001, 0, 9002] })];
-    assert.deepEqual(
-      served([], specs).warnings.map((text) => /^(.*) is open to every client.*--group/.exec(text)?.[1]),
-      ['f: port 9001', 'f: port 9002'],
-    );
+  it('keep a port closed without --group, with a warning, if they restrict access to it', () => {
+    const restrictions = [
+      { HAPROXY_GROUP: 'internal' },
+      { HAPROXY_GROUP: '' },
+      { HAPROXY_0_GROUP: 'internal' },
+      { HAPROXY_0_AUTH: 'realm:user:hash' },
+      { HAPROXY_0_BACKEND_NETWORK_ALLOWED_ACL: '10.0.0.0/8' },
+      { HAPROXY_0_BIND_ADDR: '127.0.0.1' },
+      { HAPROXY_0_ENABLED: 'false' },
+      { HAPROXY_0_PORT: '9100' },
+      { HAPROXY_0_BACKEND_HEAD: 'backend a\n  http-request deny\n' },
+    ];
+    const ruled = parseSpec({
+      name: 'a',
+      command: 'serve',
+      labels: { HAPROXY_GROUP: 'internal' },
+      ports: [
+        { name: 'db', lb: { mode: 'tcp', port: 9000 } },
+        { name: 'http', lb: { sticky: true } },
+      ],
+    });
+    for (const spec of [...restrictions.map((labels) => external(labels, { ports: [9000] })), ruled]) {
+      const { routes, warnings } = served([], [spec]);
+      assert.doesNotMatch(routes.join(), /tcp/, JSON.stringify(spec.labels));
+      assert.match(warnings.join(), /^a: port 9000 is closed/);
+    }
   });
 
   it('give an app with a host no other requests of a shared port', () => {
@@ -134,6 +154,10 @@ describe("marathon-lb's labels", () => {
       HAPROXY_0_FRONTEND_HEAD: 'frontend a\n  tcp-request connection reject',
       HAPROXY_0_BACKEND_HEAD: 'backend a\n  http-request auth realm a\n',
       HAPROXY_0_HTTP_FRONTEND_ACL: '  use_backend {backend} if {{ src 10.0.0.0/8 }}\n',
+      HAPROXY_0_HTTPS_FRONTEND_ACL: '  use_backend {backend} if {{ ssl_c_used }}\n',
+      HAPROXY_0_FRONTEND_BACKEND_GLUE: '',
+      HAPROXY_0_BACKEND_STICKY_OPTIONS: '  cookie id\n  reqideny ^[^ ]*\\ /admin\n',
+      HAPROXY_0_BACKEND_HSTS_OPTIONS: '  http-request lua.check-token\n',
     };
     for (const [key, value] of Object.entries(bad)) {
       const { routes, warnings } = served(['*'], [external({ HAPROXY_0_VHOST: 'a.test', [key]: value })]);

@@ -30,9 +30,11 @@ describe("the load balancer's plan for HTTPS", () => {
     );
   });
 
-  it('warns of a certificate, and redirects nothing, without an HTTPS port', () => {
+  it('warns of a certificate, and keeps its route from plain HTTP, without an HTTPS port', () => {
     const { frontends, conflicts } = planOf([secured('site', 'a', '', 1)], { sharedPort: 80 });
-    assert.deepEqual(frontends[0]!.rules, [{ host: 'a.test', path: '', backend: 'site:http' }]);
+    assert.deepEqual(frontends[0]!.rules, [
+      { host: 'a.test', path: '', backend: 'site:http', redirects: true },
+    ]);
     assert.match(conflicts.join(), /give --https-port/);
   });
 

@@ -54,7 +54,7 @@ describe('the package lb', () => {
     assert.deepEqual(values['trustedProxies'], ['10.0.0.0/8', '192.0.2.0/24', '2001:db8::/32']);
   });
 
-  it('turns on IPv6 and drops headers only in a new installation, through any number of upgrades', () => {
+  it('turns on IPv6 only in a new installation, through any number of upgrades', () => {
     const found = loadPackage('lb');
     const fresh = valuesOf(found, {});
     const { ipv6: _ipv6, dropClientHeaders: _drop, ...old } = fresh;
@@ -70,13 +70,16 @@ describe('the package lb', () => {
       all.map((one) => one['ipv6']),
       [true, true, false, false, true],
     );
-    assert.deepEqual(
-      all.map((one) => one['dropClientHeaders']),
-      [true, true, false, false, false],
-    );
     const installation = { package: 'lb', version: found.version, params: upgraded } as PackageInstallation;
     assert.equal(isSameInstallation(installation, found, {}), true);
     assert.equal(isSameInstallation(installation, found, { ipv6: 'true' }), false);
+  });
+
+  it("drops clients' headers after an upgrade, unless the operator has turned that off", () => {
+    const found = loadPackage('lb');
+    const old = { ...valuesOf(found, {}), dropClientHeaders: false };
+    assert.equal(valuesOf(found, {}, old)['dropClientHeaders'], true);
+    assert.equal(valuesOf(found, { dropClientHeaders: 'false' }, old)['dropClientHeaders'], false);
   });
 
   it('runs a `tepui lb` that checks the same', () => {

@@ -131,10 +131,7 @@ describe('tepui import marathon and chronos, from files', () => {
     assert.deepEqual(await commandsFor(app('/a')), []);
     assert.deepEqual(await commandsFor(db, web), ['tepui lb --group edge', 'tepui lb --group internal']);
     const { out: text } = await runImport('marathon', write(db), '--out', out);
-    assert.match(
-      text,
-      /without --group opens the service ports[^]*\n {2}tepui lb --group external\n[^]*tepui apply/,
-    );
+    assert.match(text, /without --group serves only[^]*\n {2}tepui lb --group external\n[^]*tepui apply/);
   });
 
   it('the files of an app without warnings draw none when they are read', async () => {

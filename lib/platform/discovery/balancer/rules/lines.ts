@@ -2,6 +2,7 @@
 import { NOT_6TO4 } from '../forwarding.js';
 import type { Backend } from '../plan.js';
 import { HOSTS_PER_LINE, quoted } from '../syntax.js';
+import type { PasswordList } from './passwords.js';
 import type { BackendPolicy } from './policy.js';
 import { spellingLines } from './spellings.js';
 
@@ -14,6 +15,9 @@ const TEXT_TYPES = [
 /** HAProxy keeps 1 KiB of a buffer free for new headers, and answers 500 if they need more. */
 const FEW_HEADER_BYTES = 512;
 const LARGER_RESERVE = ['global', `tune.bufsize ${16_384 + 5120}`, `tune.maxrewrite ${1024 + 5120}`];
+
+const AUTHORIZATION = 'req.fhdr(authorization)';
+const IS_BASIC = `{ ${AUTHORIZATION} -m beg -i 'basic ' }`;
 
 /** Who is served at all. */
 export function admissionLines({ mode, policy }: Backend): string[] {
@@ -57,7 +61,7 @@ export function handlingLines({ mode, policy }: Backend): string[] {
   return [
     ...preflightLines(policy),
     ...passwordLines(policy),
-    ...(policy.strip_authorization === true ? ['http-request del-header authorization'] : []),
+    ...hidingLines(policy),
     ...redirectLines(policy),
     ...stripLines(policy),
     ...cookieLines(policy),
@@ -93,12 +97,20 @@ function preflightLines({ passwords, headers = {} }: BackendPolicy): string[] {
 /** HAProxy's own user lists would run crypt(3) for each request, on the threads that serve every team. */
 function passwordLines({ passwords }: BackendPolicy): string[] {
   if (passwords === undefined) return [];
-  const header = 'req.fhdr(authorization)';
-  const digest = `'${header},word(2," "),b64dec,hmac(sha256,${passwords.salt}),hex'`;
-  const isBasic = `{ req.fhdr_cnt(authorization) eq 1 } { ${header} -m beg -i 'basic ' }`;
   return [
-    `http-request auth realm Restricted unless ${isBasic} { ${digest} -m str -f ${quoted(passwords.file)} }`,
+    `http-request auth realm Restricted unless { req.fhdr_cnt(authorization) eq 1 } ${IS_BASIC} ${isListed(passwords)}`,
   ];
+}
+
+function isListed({ salt, file }: PasswordList): string {
+  return `{ '${AUTHORIZATION},word(2," "),b64dec,hmac(sha256,${salt}),hex' -m str -f ${quoted(file)} }`;
+}
+
+function hidingLines({ strip_authorization, hidden = [] }: BackendPolicy): string[] {
+  const remove = 'http-request del-header authorization';
+  if (strip_authorization === true) return [remove];
+  if (hidden === 'all') return [`${remove} if ${IS_BASIC}`];
+  return hidden.map((list) => `${remove} if ${IS_BASIC} ${isListed(list)}`);
 }
 
 function redirectLines({ redirect_to: host, httpsPort }: BackendPolicy): string[] {

@@ -13,6 +13,8 @@ export interface BackendPolicy extends Partial<Omit<Rules, 'basic_auth' | 'rate_
   /** Why it serves no request. */
   readonly closed?: string;
   readonly passwords?: PasswordList;
+  /** Basic credentials that instances do not get: those in these lists, or all. */
+  readonly hidden?: readonly PasswordList[] | 'all';
   /** `id` names the route's counters, and outlasts changes of its rules. */
   readonly rate?: api.DiscoveredServiceRate & { readonly id: string };
   readonly cookie?: { readonly name: string; readonly key: string; readonly isSecure: boolean };

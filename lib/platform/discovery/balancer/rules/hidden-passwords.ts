@@ -1,0 +1,23 @@
+// Keeps the passwords of `basicAuth` from instances. A browser sends the password for `/admin` to the site's other paths too.
+import { index } from '../../../../base/primitives/index.js';
+import type { BalancerRoute } from '../routes.js';
+import type { BackendPolicy, PolicyOptions } from './policy.js';
+
+/** For the routes of one frontend: the passwords that a route removes, which are those of its service and of its host. */
+export function hiddenPasswords(
+  routes: readonly BalancerRoute[],
+  { passwords }: PolicyOptions,
+): (route: BalancerRoute, host: string) => BackendPolicy | undefined {
+  const secrets = new Map<BalancerRoute['service'] | string, Set<string>>();
+  for (const { service, host, rules } of routes)
+    if (rules?.basic_auth !== undefined)
+      for (const key of [service, host]) index(secrets, key, rules.basic_auth.secret);
+  return ({ service, mode, rules }, host) => {
+    if (mode === 'tcp' || rules?.strip_authorization !== undefined) return undefined;
+    if (rules?.basic_auth !== undefined) return { hidden: 'all' };
+    const names = new Set([service, host].flatMap((key) => [...(secrets.get(key) ?? [])]));
+    if (names.size === 0) return undefined;
+    const lists = [...names].sort().map((name) => passwords?.get(name));
+    return { hidden: lists.every((one) => typeof one === 'object') ? lists : 'all' };
+  };
+}
