@@ -22,6 +22,8 @@ export class Releases implements Observer {
   private readonly byTask = new Map<string, Release>();
   /** When the masters decided to launch each task. */
   readonly claimedMs: Map<string, number> = new Map();
+  /** The id of the agent that they chose for each task. */
+  readonly claimedOn: Map<string, string | undefined> = new Map();
   private readonly cluster: Parts;
 
   constructor(cluster: Parts) {
@@ -92,12 +94,13 @@ export class Releases implements Observer {
     events.emit('released', release, before);
   }
 
-  private claim(name: string, { taskIds = [], version }: RecordClaim & { version?: number }): void {
+  private claim(name: string, { taskIds = [], agentId, version }: RecordClaim & { version?: number }): void {
     const release = this.of<Spec>(name).findLast((one) => one.version === (version ?? one.version));
     for (const id of taskIds) {
       if (release === undefined || this.byTask.has(id)) continue;
       this.byTask.set(id, release);
       this.claimedMs.set(id, this.cluster.time.nowMs);
+      this.claimedOn.set(id, agentId);
     }
   }
 }

@@ -35,7 +35,7 @@ export function observe(pass: Pass): Failed[] {
 }
 
 function note(pass: Pass, member: ServiceMember): void {
-  const { readyMs, recoveredMs, killAtMs, streak } = member.instance;
+  const { readyMs, recoveredMs, killAtMs } = member.instance;
   const { nowMs } = pass;
   if (killAtMs !== undefined) return;
   if (member.passing && readyMs === undefined) pass.update(member, { readyMs: nowMs });
@@ -46,8 +46,13 @@ function note(pass: Pass, member: ServiceMember): void {
   if (balancerTaskId !== undefined && member.instance.balancerTaskId === undefined)
     pass.update(member, { balancerTaskId });
   const upSinceMs = upSince(member.instance);
-  if (streak !== undefined && upSinceMs !== null && pass.hasAged(upSinceMs, SETTLED_MS))
-    pass.update(member, { streak: undefined, lastUpMs: undefined });
+  if (failuresInARow(member.instance) > 0 && upSinceMs !== null && pass.hasAged(upSinceMs, SETTLED_MS))
+    pass.update(member, { streak: undefined, inheritedStreak: undefined, lastUpMs: undefined });
+}
+
+/** Includes the failures of the instances that it replaced, whether they crashed or were moved. */
+export function failuresInARow({ streak, inheritedStreak }: Instance): number {
+  return streak ?? inheritedStreak ?? 0;
 }
 
 function noteLoss(pass: Pass, member: ServiceMember): void {
@@ -123,5 +128,5 @@ function restarted(pass: Pass, member: ServiceMember): Failed | null {
 function streakAfter(pass: Pass, instance: Instance, times: number): Pick<Instance, 'streak' | 'lastUpMs'> {
   const upSinceMs = upSince(instance);
   const upMs = upSinceMs === null ? 0 : pass.world.ageMs(upSinceMs, pass.nowMs);
-  return { streak: (instance.streak ?? 0) + times, lastUpMs: Math.min(upMs, SETTLED_MS) };
+  return { streak: failuresInARow(instance) + times, lastUpMs: Math.min(upMs, SETTLED_MS) };
 }

@@ -2,6 +2,7 @@
 import { rebalanceObstacle, wantsRebalancing } from '../../../workloads/spec/index.js';
 import { crowding, findRelief, type Relief } from './crowding.js';
 import { instanceWant } from './launches.js';
+import { failuresInARow } from './observe.js';
 import { isActive, type ServiceMember } from './pass.js';
 import type { Rebalancing } from './records.js';
 import type { Rollout } from './rollout.js';
@@ -94,7 +95,8 @@ function placing(rollout: Rollout, state: Rebalancing, { member, agentIds }: Rel
       state,
       'resources, quota or constraints allow no further instance on the agents that have fewer',
     );
-  const want = instanceWant(rollout, desired, { relieves: member.instance.id });
+  const inheritedStreak = failuresInARow(member.instance) || undefined;
+  const want = instanceWant(rollout, desired, { relieves: member.instance.id, inheritedStreak });
   const request = { ...want.request, priority: 0, preempt: false };
   pass.wants.push(...pins.admit(desired, [{ ...want, request, optionalOn: agentIds }]));
   return state;

@@ -101,6 +101,8 @@ export interface Instance {
   readonly restarts?: number;
   /** Failures in a row: its own, and those of the instances that it replaces. A minute of readiness ends them. */
   readonly streak?: number | undefined;
+  /** The `streak` of the instance that a drain or a rebalancing replaced with this one. Its own first failure continues it. */
+  readonly inheritedStreak?: number | undefined;
   /** For how long it was ready before the last of those failures. */
   readonly lastUpMs?: number | undefined;
   /** It replaces an instance that failed. */

@@ -5,6 +5,7 @@ import { launchObstacle } from './absent.js';
 import { inKeepingOrder } from './balance.js';
 import { giveUpLost } from './host-loss.js';
 import { instanceWant } from './launches.js';
+import { failuresInARow } from './observe.js';
 import { isActive, type ServiceMember } from './pass.js';
 import { settleMove } from './rebalance.js';
 import type { Instance, VersionRecord } from './records.js';
@@ -153,7 +154,10 @@ function spawn(rollout: Rollout, version: VersionRecord, vacant: number, most: n
     const want = { amongEquals: fallback !== null, ...instanceWant(rollout, version, more) };
     return exceptAgentId === undefined ? want : { ...want, request: { ...want.request, exceptAgentId } };
   };
-  const wants = retries.wants(version.hash, null, vacant - failing.length, launch);
+  const streaks = pass.members
+    .filter((one) => one.instance.hash === version.hash && rollout.isEvicted(one))
+    .flatMap(({ instance }) => failuresInARow(instance) || []);
+  const wants = retries.wants(version.hash, null, vacant - failing.length, launch, streaks);
   const places =
     wants.length === 0
       ? 0

@@ -40,8 +40,17 @@ export class Retries {
     return this.claimed.size > 0;
   }
 
-  /** One want for each of `vacant` places whose back-off is over. Places without a failure come first. */
-  wants(hash: string, place: Retry['place'], vacant: number, launch: InstanceLauncher): Want[] {
+  /**
+   * One want for each of `vacant` places whose back-off is over. Places without a failure come first. The last of those
+   * inherit `streaks`, so that a streak is handed on only once if the places are filled over several steps.
+   */
+  wants(
+    hash: string,
+    place: Retry['place'],
+    vacant: number,
+    launch: InstanceLauncher,
+    streaks: readonly number[] = [],
+  ): Want[] {
     if (vacant <= 0) return [];
     const retries = this.unclaimed.get(`${hash} ${place}`)?.splice(0, vacant) ?? [];
     for (const retry of retries) this.claimed.add(retry);
@@ -50,8 +59,12 @@ export class Retries {
         limits.some(({ from, limitMb }) => sharedVolume(this.pass.world, from)?.limitMb !== limitMb) ||
         this.pass.hasAged(sinceMs, delayMs),
     );
-    const untried = retries.length < vacant ? Array<Want>(vacant - retries.length).fill(launch({})) : [];
-    return [...untried, ...due.map((retry) => this.successor(retry, launch))];
+    const heirs = streaks
+      .slice(0, vacant - retries.length)
+      .map((inheritedStreak) => launch({ inheritedStreak }));
+    const others = vacant - retries.length - heirs.length;
+    const untried = others > 0 ? Array<Want>(others).fill(launch({})) : [];
+    return [...untried, ...heirs.reverse(), ...due.map((retry) => this.successor(retry, launch))];
   }
 
   /** Deletes what was not claimed, and sums up the rest. */

@@ -7,6 +7,7 @@ import { isHeard, type World } from '../engine/world.js';
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import { countToResume } from './autoscale.js';
 import { conditionOf } from './condition.js';
+import { failuresInARow } from './observe.js';
 import { agentName, serviceProblems, type DiagnosedProblem } from './problems.js';
 import {
   ServiceRecords,
@@ -308,7 +309,8 @@ function instanceView(
     ready_ms: instance.readyMs ?? 0,
     message: tasks[0]?.message ?? '',
     restarts,
-    failures_in_a_row: instance.streak ?? 0,
+    // A replacement that is still starting has not failed.
+    failures_in_a_row: passing ? failuresInARow(instance) : (instance.streak ?? 0),
   };
 }
 

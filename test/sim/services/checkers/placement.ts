@@ -135,15 +135,37 @@ export class Placement extends Checker implements Observer {
       counter(spec, present),
     ];
 
-    const better = capacity
+    const emptier = capacity
       .openings(counted, present, sinceMs)
-      .find((one) => !this.mayBeAvoided(one, spec) && count(one) < here - 1);
+      .filter((one) => !this.mayBeAvoided(one, spec) && count(one) < here - 1);
+    const countPresumed = counter(spec, this.presumedRunning(release, present, sinceMs));
+    const missing = Math.max(0, Number(spec.instances) - others.length - 1);
+    const better = emptier.find((one) => count(one) + Math.min(countPresumed(one), missing) < here - 1);
+    if (emptier.length > 0 && better === undefined)
+      return this.excuse('an instance on a silent agent may still run', 'placement/spread');
     this.expect(
       better === undefined,
       () =>
         `${task.id} made ${here} at ${task.agent.field(fieldOf(spec))}, although ${better!.name} had room, and ${count(better!)}`,
       'placement/spread',
     );
+  }
+
+  /** The tasks that never reached their silent agent, or that ended there. The masters cannot tell that these do not run. */
+  private presumedRunning(
+    { spec, hash }: Release,
+    present: readonly Task[],
+    sinceMs: number,
+  ): { agent: HostState }[] {
+    const { agents, releases, tasks } = this.cluster;
+    return [...releases.claimedOn].flatMap(([taskId, agentId]) => {
+      const [release, task] = [releases.launchedAs(taskId)!, tasks.get(taskId)];
+      const agent = agents.find(({ id }) => id === agentId);
+      if (release.spec.name !== spec.name || release.hash !== hash || agent === undefined) return [];
+      const isUnreported =
+        task === undefined || (!present.includes(task) && task.committed < task.updates.length);
+      return agent.silentMs > sinceMs && isUnreported ? { agent } : [];
+    });
   }
 
   /** Whether the service has failed there, or two others have. */
@@ -165,7 +187,7 @@ function fieldOf({ constraints, spread }: ServiceSpec): string {
   return constraints.find(({ operator }) => operator === 'GROUP_BY')?.field ?? spread[0] ?? 'hostname';
 }
 
-function counter(spec: ServiceSpec, tasks: readonly Task[]): (agent: HostState) => number {
+function counter(spec: ServiceSpec, tasks: readonly { agent: HostState }[]): (agent: HostState) => number {
   const field = fieldOf(spec);
   return (agent) => tasks.filter((one) => one.agent.field(field) === agent.field(field)).length;
 }

@@ -6,7 +6,7 @@ import { AGENT_TIMEOUT_MS } from '../masters.js';
 import type { Release } from '../release.js';
 import type { Task } from '../task.js';
 import { Checker, seconds } from './checker.js';
-import { CHECK_MS, failuresOf, isChecked, shown, liveTasks } from './facts.js';
+import { CHECK_MS, failuresOf, isChecked, isReplicated, shown, liveTasks } from './facts.js';
 
 type Status = ServiceView['status'];
 
@@ -87,8 +87,15 @@ export class Truth extends Checker implements Observer {
       .map(({ id }) => tasks.get(id));
     const routed = balancer.routed(name);
     // The masters' silence alone does not take a service's last instances out of traffic. They must not be listed as ready.
-    const isLastResort = routed.length > 0 && routed.every((one) => this.isBeyondProbes(one));
-    if (isLastResort) this.excuse('no agent can probe the last instances');
+    // The masters cannot know of an agent's return before it has registered.
+    const settled = routed.filter(({ agent }) => agent.lostMs !== null || agent.partitionMs < nowMs - lagMs);
+    const isLastResort = settled.length > 0 && settled.every((one) => this.isBeyondProbes(one));
+    if (isLastResort)
+      this.excuse(
+        settled.length < routed.length
+          ? 'the masters have yet to hear an agent that is back'
+          : 'no agent can probe the last instances',
+      );
     const known = isLastResort ? [] : routed.filter((one) => !this.isOnlyUnheard(one));
     if (!isLastResort && known.length < routed.length) this.excuse('only the masters have lost its host');
     for (const task of new Set([...listed, ...known]))
@@ -109,15 +116,26 @@ export class Truth extends Checker implements Observer {
       release.program.lifeMs < 20_000 &&
       crashes.filter((atMs) => atMs > release.fromMs).length >= 3 * desired;
     const drainMs = release.spec.drainDelay * 1000;
-    // An instance that a person stops, drains or moves takes its count of failures with it.
+    // An instance that a person stops or moves takes its count of failures with it. So does one that a drain stops before
+    // it has a replacement.
     const wasReset = own.some(
       ({ id, agent, launchedMs, killedMs }) =>
         this.cluster.operator.killed.has(id) ||
-        (killedMs < Infinity && agent.drainedMs > launchedMs) ||
+        (killedMs < Infinity &&
+          agent.drainedMs > launchedMs &&
+          !(
+            isReplicated(release.spec) &&
+            desired === 1 &&
+            own.some((one) => one.launchedMs > launchedMs && one.launchedMs < killedMs)
+          )) ||
         (killedMs < Infinity &&
           this.cluster.operator.volumes.movesOf(release.spec, killedMs - drainMs).length > 0),
     );
     if (isLooping && wasReset) return this.excuse('a person reset a crash loop');
+    // A move of its volumes also ends the back-off of an instance that is down.
+    const loopSinceMs = crashes.toSorted((a, b) => a - b).at(-3 * desired) ?? nowMs;
+    if (isLooping && this.cluster.operator.volumes.movesOf(release.spec, loopSinceMs).length > 0)
+      return this.excuse('a move reset a crash loop');
     // The old address may have caused the failures, so instances with a new one begin a new count.
     const alike = own.filter(({ env }) => listed.some((one) => one?.env['PEER'] === env['PEER']));
     if (isLooping && alike.flatMap(failuresOf).filter((atMs) => crashes.includes(atMs)).length < 3 * desired)

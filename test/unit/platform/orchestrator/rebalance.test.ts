@@ -53,6 +53,18 @@ describe('replicas that share an agent', () => {
       assert.deepEqual([await request(cluster), places(cluster)], ['', 'a0 a1 a2']);
     });
 
+  it('keep their failures in a row when they move', async () => {
+    const cluster = new ModelCluster(1, 1);
+    cluster.apply({ ...WEB, instances: 2 });
+    await cluster.healthy('web');
+    for (const task of cluster.live()) cluster.end(task, 'TASK_FAILED');
+    await cluster.run(10_000);
+    cluster.addAgent('a1');
+    assert.deepEqual([await request(cluster), places(cluster)], ['', 'a0 a1']);
+    const failures = cluster.service('web').instances.map((one) => one.failures_in_a_row);
+    assert.deepEqual(failures, [1, 1]);
+  });
+
   it('stay if an earlier release stored their service, also after an unchanged apply', async () => {
     const cluster = await crowded();
     const { key, value } = cluster.truth.record('service/web')!;

@@ -48,6 +48,54 @@ describe('what is shown of a service', () => {
     assert.deepEqual([web().state, web().restarts, codes()], ['healthy', 3, []]);
   });
 
+  async function crash(times: number): Promise<void> {
+    for (let left = times; left > 0; left--) {
+      const restarts = web().restarts + 1;
+      cluster.end(cluster.live()[0]!, 'TASK_FAILED');
+      await cluster.until(() => web().restarts === restarts && web().ready === 1);
+    }
+  }
+
+  async function drain(): Promise<void> {
+    const { id, agentId } = cluster.live()[0]!.facts;
+    cluster.changeAgent(agentId, { mode: 'draining' });
+    await cluster.until(() => web().instances.every(({ task_ids }) => !task_ids.includes(id)));
+  }
+
+  it('a crash loop outlasts drains, until the replacement has been ready for a minute', async () => {
+    await deploy({ drainDelay: 0 });
+    await crash(3);
+    await drain();
+    await drain();
+    assert.deepEqual([web().ready, web().state], [1, 'crash-looping']);
+    await cluster.run(61_000);
+    assert.equal(web().state, 'healthy');
+  });
+
+  it('failures before and after a drain add up to a crash loop', async () => {
+    await deploy({ drainDelay: 0 });
+    await crash(2);
+    await drain();
+    assert.equal(web().state, 'healthy');
+    await crash(1);
+    assert.deepEqual(problems(), ['crash-loop: 1 instance has failed 3 times in a row: It ended']);
+  });
+
+  it('a crash loop is handed to only one replacement, also if they are placed one by one', async () => {
+    cluster = new ModelCluster(1, 1);
+    await deploy({ instances: 2, cpus: 3, maxUnavailable: 0 });
+    cluster.end(cluster.live()[0]!, 'TASK_FAILED');
+    await cluster.until(() => web().restarts === 1 && web().ready === 2);
+    cluster.changeAgent('a0', { mode: 'draining' });
+    for (const id of ['a1', 'a2']) {
+      cluster.addAgent(id);
+      cluster.changeAgent(id, { resources: parseResources('cpus:4;mem:1024;ports:[31000-31099]') });
+      await cluster.until(() => web().instances.some((one) => one.agent_id === id && one.ready));
+    }
+    const moved = web().instances.filter(({ agent_id }) => agent_id !== 'a0');
+    assert.deepEqual(new Set(moved.map((one) => one.failures_in_a_row)), new Set([0, 1]));
+  });
+
   it('the errors of a program with a terminal are looked for in stdout', async () => {
     for (const id of cluster.agents.keys()) cluster.changeAgent(id, { protocol: 4 });
     const more = { image: `app@sha256:${'0'.repeat(64)}`, tty: true };
