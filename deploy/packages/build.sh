@@ -91,7 +91,7 @@ stage_application() {
   # Terraform keeps state, variables and providers beside a module.
   find "$app/deploy" \( -name .terraform -o -name '*.tfstate*' -o -name '*.tfvars' -o -name .env \) -prune -exec rm -rf {} +
   # Tasks inherit the agent's PATH, so this Node stays off it.
-  sed -i '2s|exec node |exec /opt/tepui/node |' "$app/bin/tepui"
+  sed -i '/^.:. /s|exec node |exec /opt/tepui/node |' "$app/bin/tepui"
 }
 
 # stage_runtime CPU: Node, and the modules with their native code.

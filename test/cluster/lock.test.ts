@@ -153,6 +153,67 @@ describe('tepui lock on a secure cluster', () => {
     assert.equal(await program.exited, 143);
   });
 
+  it('outlasts a logout under nohup, while it waits and while the command runs', async () => {
+    const grant = await tree.lock(lockPath);
+    const job = ['sh', '-c', 'echo "pid $$"; read line; echo "got $line"'];
+    const program = start('nohup', [TEPUI, 'lock', lockPath, '--', ...job]);
+    await program.until(() => program.stderr !== '', 'a note');
+    process.kill(-program.pid, 'SIGHUP');
+    await grant.release();
+    for (const pid of [Number(await program.next('pid')), -program.pid]) process.kill(pid, 'SIGHUP');
+    program.write('done');
+    assert.equal(await program.next('got'), 'done');
+    assert.equal(await program.exited, 0);
+  });
+
+  it('outlasts any other signal that it was told to ignore, and does not pass it on', async () => {
+    const job = `process.on('SIGUSR2', () => console.log('got USR2')).on('SIGINT', () => console.log('got INT'));
+      console.log('ready'); process.stdin.once('data', () => process.exit(0));`;
+    const command = [TEPUI, 'lock', lockPath, '--', process.execPath, '-e', job];
+    const program = start('sh', ['-c', 'trap "" INT ALRM; exec "$@"', 'sh', ...command]);
+    await program.next('ready');
+    for (const name of ['SIGALRM', 'SIGINT', 'SIGUSR2'] as const) program.child.kill(name);
+    assert.equal(await program.next('got'), 'USR2');
+    program.write('');
+    assert.equal(await program.exited, 0);
+  });
+
+  describe('gives the command what flock would', () => {
+    before(function () {
+      if (process.platform !== 'linux') this.skip();
+    });
+
+    /** `setup` is a line of bash that ends with a program, such as `env`, which runs its arguments. */
+    async function compare(setup: string, ...command: string[]): Promise<void> {
+      const [ours, theirs] = await Promise.all(
+        [`${TEPUI} lock ${lockPath} --`, `flock -o ${cluster.dir}/flock`].map(
+          (locker) => start('bash', ['-c', `${setup} ${locker} ${command.join(' ')}`]).whenEnded,
+        ),
+      );
+      assert.deepEqual([theirs!.code, theirs!.stderr], [0, '']);
+      assert.deepEqual(ours, theirs);
+    }
+
+    it('ignored signals and limits', async () => {
+      const show = `grep -hE '^Sig(Ign|Blk)|^Max' /proc/self/status /proc/self/limits`;
+      await compare('env', show);
+      await compare(`trap '' HUP QUIT PIPE USR1 RTMIN+3; ulimit -Sn 300; env`, show);
+    });
+
+    it('descriptors', async () => {
+      const opened = [3, 4, 5, 6, 7, 8, 9, 10, 200].map((fd) => `${fd}<<<${fd}`).join(' ');
+      await compare(`exec ${opened}; env`, `bash -c 'ls /proc/self/fd; cat <&3; cat <&10; cat <&200'`);
+      await compare('exec 7</dev/null; env', 'ls /proc/self/fd');
+    });
+
+    it('the variables and arguments, byte for byte, and only the two variables of the lock besides', async () => {
+      const odd = `a.b=1 'BASH_FUNC_f%%=() { :; }' IFS=x tepui_flags=y $'LATIN=caf\\xe9\\n'`;
+      const own = `grep -avE '^TEPUI_LOCK_(TOKEN|CONTENDER)='`;
+      await compare(`set -o pipefail; env -i PATH="$PATH" $(env | grep ^TEPUI_) ${odd}`, `env | ${own} | cat -v`);
+      await compare('env', `printf '%s|' $'caf\\xe9' '' é | cat -v`);
+    });
+  });
+
   it('leaves a daemon alone that a command has started before it exited by itself', async () => {
     const program = lock('sleep 600 >/dev/null 2>&1 & echo $!');
     const pid = Number((await program.whenEnded).stdout);

@@ -11,7 +11,7 @@ else
     echo "This Node does not run on Debian 12. Use Tepui's Debian package, or an official build of Node." >&2
     exit 1
   }
-  sed -i '2s|exec node |exec /opt/tepui/node |' bin/tepui
+  sed -i '/^.:. /s|exec node |exec /opt/tepui/node |' bin/tepui
   chmod -R a+rX /opt
   ln -s /opt/tepui/bin/tepui /usr/bin/tepui
   cp -r --no-preserve=mode deploy/systemd/* /lib/systemd/system

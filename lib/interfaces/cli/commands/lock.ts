@@ -5,6 +5,7 @@ import { Tree } from '../../../client/index.js';
 import { addClientFlags, type ClientFlags, type CommandRunner, type Context } from '../context.js';
 import { durationFlag } from '../durations.js';
 import { acquire } from '../lock/acquire.js';
+import { INHERITANCE_VARIABLE, parseInheritance, signalNames } from '../lock/inheritance.js';
 import { runLocked } from '../lock/run-locked.js';
 import { ENDING_SIGNALS, SignalRelay, signalExitCode } from '../lock/signals.js';
 import { asAction } from '../verb.js';
@@ -56,7 +57,8 @@ function lock(context: Context<LockFlags>, lockPath: string, command: string[]):
     const { signal } = interruption;
     const signals = new SignalRelay();
     signals.listener = (name) => ENDING_SIGNALS.includes(name) && interruption.abort(name);
-    signals.start();
+    const { ignoredSignals, descriptors } = parseInheritance(io.env[INHERITANCE_VARIABLE]);
+    signals.start(signalNames(ignoredSignals));
     try {
       const grant = await acquire(io, tree, { lockPath, value, waitMs, signal });
       const { env } = io;
@@ -65,6 +67,7 @@ function lock(context: Context<LockFlags>, lockPath: string, command: string[]):
         grant,
         command,
         env,
+        descriptors,
         sessionTimeoutMs,
         signals,
         interrupted: signal,

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Grant } from '../../../client/index.js';
 import type { CliIo } from '../io.js';
@@ -8,8 +9,7 @@ import { ENDING_SIGNALS, signalExitCode, type SignalRelay } from './signals.js';
 import { signalProcess } from './stop-processes.js';
 import { Watchdog } from './watchdog.js';
 
-/** The shell reports its pid before it becomes the command, so the command never runs unknown to the watchdog. */
-const LAUNCHER = 'echo $$ >&3 && exec "$@" 3>&-';
+const LAUNCHER = fileURLToPath(new URL('./launcher-main.js', import.meta.url));
 /** A terminal sends these to its whole foreground process group. */
 const KEYBOARD_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
 
@@ -18,6 +18,8 @@ export interface LockedRun {
   readonly grant: Grant;
   readonly command: readonly string[];
   readonly env: CliIo['env'];
+  /** The descriptors that the command inherits. */
+  readonly descriptors: readonly number[];
   readonly sessionTimeoutMs: number;
   readonly signals: SignalRelay;
   /** Aborts if a signal ends the run before the command has started. */
@@ -47,20 +49,17 @@ export async function runLocked(run: LockedRun): Promise<number> {
 }
 
 async function supervise(run: LockedRun, watchdog: Watchdog, sharedGroup: number | null): Promise<number> {
-  const { grant } = run;
-  const child = spawn('/bin/sh', ['-c', LAUNCHER, 'tepui', ...run.command], {
+  const { grant, descriptors } = run;
+  const stdio = Array.from({ length: Math.max(...descriptors) + 1 }, (_, fd) =>
+    descriptors.includes(fd) ? fd : ('ignore' as const),
+  );
+  const child = spawn(process.execPath, ['--', LAUNCHER, String(stdio.length), ...run.command], {
     detached: sharedGroup === null,
-    stdio: ['inherit', 'inherit', 'inherit', watchdog.input],
-    env: {
-      ...run.env,
-      // The command does not inherit that descriptor.
-      TEPUI_LIFELINE_FD: undefined,
-      TEPUI_LOCK_TOKEN: String(grant.token),
-      TEPUI_LOCK_CONTENDER: grant.path,
-    },
+    stdio: [...stdio, watchdog.input],
+    env: { ...run.env, TEPUI_LOCK_TOKEN: String(grant.token), TEPUI_LOCK_CONTENDER: grant.path },
   });
   const exited = once(child, 'exit');
-  // If the shell could not be started, this rejects.
+  // If the launcher could not be started, this rejects.
   if (child.pid === undefined) await exited;
   const pid = child.pid!;
   let wasAskedToEnd = false;

@@ -14,8 +14,10 @@ export class SignalRelay {
   private readonly names: readonly NodeJS.Signals[] = [...ENDING_SIGNALS, 'SIGUSR1', 'SIGUSR2'];
   private readonly relay = (name: NodeJS.Signals): void => this.listener(name);
 
-  start(): void {
-    for (const name of this.names) process.on(name, this.relay);
+  /** `ignored` are the signals that this process was started to ignore. They are dropped until it exits. */
+  start(ignored: readonly NodeJS.Signals[]): void {
+    for (const name of ignored) process.on(name, () => {});
+    for (const name of this.names) if (!ignored.includes(name)) process.on(name, this.relay);
   }
 
   stop(): void {

@@ -37,6 +37,7 @@ const SURROUNDINGS = [
   'TEPUI_LIFELINE_FD',
   'TEPUI_LOCK_TOKEN',
   'TEPUI_LOCK_CONTENDER',
+  'TEPUI_LOCK_INHERITANCE',
 ];
 
 /** Also set for tasks, and once more for each named port. */
