@@ -40,7 +40,7 @@ export async function readSnapshot(file: string, onBytes: OnBytes): Promise<Impo
     const acls = new Map<number, readonly AclEntry[]>([[OPEN_ACL_NUMBER, OPEN_ACL]]);
     await eachOfList(stream, (r) => void acls.set(r.long(), readAcls(r)));
     await stream.each((r) => {
-      const node = readNode(r, acls);
+      const node = readNode(r, acls, database.sessions);
       if (node === null) return false;
       if (!isPlausible(node)) throw damage('a corrupt znode');
       if (!database.tree.load(node)) throw damage('a znode that has no parent, or comes twice,');
@@ -70,7 +70,11 @@ async function eachOfList(stream: JuteStream, item: (r: JuteReader) => void): Pr
 }
 
 /** The root has the empty path, and `/` ends the list. */
-function readNode(r: JuteReader, acls: ReadonlyMap<number, readonly AclEntry[]>): StoredNode | null {
+function readNode(
+  r: JuteReader,
+  acls: ReadonlyMap<number, readonly AclEntry[]>,
+  sessions: ReadonlySet<SessionId>,
+): StoredNode | null {
   const path = r.requiredText('a path');
   if (path === '/') return null;
   return {
@@ -84,7 +88,7 @@ function readNode(r: JuteReader, acls: ReadonlyMap<number, readonly AclEntry[]>)
     version: r.int(),
     creations: r.int(),
     aversion: r.int(),
-    owner: ownerOf(r.int() >>> 0, r.int() >>> 0),
+    owner: ownerOf(r.int() >>> 0, r.int() >>> 0, sessions),
     pzxid: r.long(),
   };
 }
@@ -102,13 +106,14 @@ const PERSISTENT = { kind: 'persistent' } as const;
 
 /**
  * ZooKeeper's EphemeralType. A TTL has 0xff in the highest byte (0x80 in 3.5.3), then two bytes of zeros. Sessions of the
- * servers 255 and 128 have the same first byte, but a time in the next two.
+ * servers 255 and 128 can begin alike, since the next bytes hold the host's uptime. A session that is too new for the
+ * snapshot's list does no harm, because the log creates its znodes again.
  */
-function ownerOf(high: number, low: number): StoredNode['owner'] {
+function ownerOf(high: number, low: number, sessions: ReadonlySet<SessionId>): StoredNode['owner'] {
   if (high === 0 && low === 0) return PERSISTENT;
   if (high === 0x8000_0000 && low === 0) return { kind: 'container' };
-  if (high >>> 8 === 0xff_0000 || high >>> 8 === 0x80_0000)
+  const session = [high, low].map((half) => half.toString(16).padStart(8, '0')).join('') as SessionId;
+  if ((high >>> 8 === 0xff_0000 || high >>> 8 === 0x80_0000) && !sessions.has(session))
     return { kind: 'ttl', ttlMs: (high & 0xff) * POW32 + low };
-  const session = [high, low].map((half) => half.toString(16).padStart(8, '0')).join('');
-  return { kind: 'session', session: session as SessionId };
+  return { kind: 'session', session };
 }

@@ -27,9 +27,9 @@ function bytesOf(write: (w: JuteWriter) => unknown): Buffer {
   return Buffer.from(w.take());
 }
 
-export function snapshotOf(znodes: readonly Znode[]): Buffer {
+export function snapshotOf(znodes: readonly Znode[], session: string = SESSION): Buffer {
   const body = bytesOf((w) => {
-    w.raw(Buffer.from('ZKSN')).int(2).long(-1).int(1).hexLong(SESSION).int(30_000).int(0);
+    w.raw(Buffer.from('ZKSN')).int(2).long(-1).int(1).hexLong(session).int(30_000).int(0);
     for (const {
       path,
       data = '',
