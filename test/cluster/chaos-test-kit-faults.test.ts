@@ -95,7 +95,7 @@ describe("the test kit's faults", function () {
   });
 
   it("shows a replica its own proxies in the masters' znodes and redirects", async () => {
-    const { http, zookeeper } = cluster.replica('r2');
+    const { http } = cluster.replica('r2');
     const client = zooKeeper('r2');
     const read = async (znode: string) => Buffer.from((await client.get(znode)).data!).toString();
     const [first] = (await client.children('/mesos')).names;
@@ -104,7 +104,7 @@ describe("the test kit's faults", function () {
       port: number;
     };
     assert.ok(http.includes(`${hostname}:${port}`));
-    assert.ok((await read('/zookeeper/config')).includes(zookeeper.split(',')[0]!));
+    assert.doesNotMatch(await read('/zookeeper/config'), /;/);
     const { headers } = await fetch(`http://${http[0]}/redirect`, { redirect: 'manual' });
     assert.ok(http.includes(headers.get('location')!.slice('//'.length)));
   });

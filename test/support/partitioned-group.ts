@@ -9,6 +9,8 @@ const IDS = ['m1', 'm2', 'm3'];
 /** Three real masters, each with a ZooKeeper listener, and a proxy for each direction between two of them. */
 export class PartitionedGroup extends LoopbackCluster {
   readonly network: ProxyNetwork;
+  /** The masters' gRPC addresses. */
+  readonly addresses: string[];
   private readonly listeners: ReadonlyMap<string, Listeners>;
   private readonly operator: Operator;
 
@@ -16,7 +18,8 @@ export class PartitionedGroup extends LoopbackCluster {
     super();
     this.listeners = listeners;
     this.network = network;
-    this.operator = this.connect({ addresses: [...listeners.values()].map(({ grpc }) => grpc) });
+    this.addresses = [...listeners.values()].map(({ grpc }) => grpc);
+    this.operator = this.connect({ addresses: this.addresses });
   }
 
   /** Resolves when all of them serve; `zookeeper` is that part of each one's configuration. */

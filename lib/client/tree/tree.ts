@@ -236,7 +236,8 @@ export class Tree {
 
   /**
    * Waits for the lock at `path`, which needs no setup. Contenders get the lock in the order of their arrival, also
-   * those of Curator's InterProcessMutex. The lock is not reentrant: a second call waits for the first one's release.
+   * those of Curator's InterProcessMutex or kazoo's Lock. The lock is not reentrant: a second call waits for the first
+   * one's release.
    *
    * Rejects with LOCK_TIMEOUT or the signal's reason if a limit in `options` ends the wait, with ZNODE_SESSION_LOST if
    * the znode session is lost, and with LOCK_LOST if another client deletes the contender. A call that rejects leaves

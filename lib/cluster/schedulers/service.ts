@@ -84,7 +84,11 @@ function planRemoval(
   const ops = updateHead(stored, { removing: true });
   if (fence === undefined) return ops;
   const { contender: path, token } = fence;
-  if (!path.startsWith(`${stored.path}/lock/`) || state.tree.exists(path)?.czxid !== token)
+  if (
+    !path.startsWith(`${stored.path}/lock/`) ||
+    state.tree.exists(path)?.czxid !== token ||
+    state.tree.stillWaits(path)
+  )
     throw new TepuiError('FENCED', `this replica of scheduler ${name} is not the active one`);
   return [...ops, { op: 'check-czxid', path, czxid: token, version: -1 }];
 }

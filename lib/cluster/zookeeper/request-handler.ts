@@ -14,6 +14,7 @@ import {
 } from '../../consensus/state/index.js';
 import {
   beginReply,
+  CREATE_FLAGS,
   OP,
   writeBareReply,
   writeMultiResults,
@@ -142,6 +143,10 @@ export class RequestHandler {
     if (this.session.readOnly && needsQuorum(request.op)) return this.read(xid, () => ZK_ERROR.notReadOnly);
     if (this.access?.permits(request) === false)
       return request.op === OP.auth ? this.refuseCredentials(xid) : this.read(xid, () => ZK_ERROR.noAuth);
+    if (ensuresPath(request))
+      this.session.keepIfProvisional(request.path, (outcome) => {
+        if (outcome.kind !== 'applied') this.to.drop();
+      });
     switch (request.op) {
       case OP.create:
       case OP.create2:
@@ -492,6 +497,12 @@ export class RequestHandler {
       this.to.answered();
     } else this.to.drop();
   }
+}
+
+/** Returns whether the request is one of the two ways in which clients make sure that a path exists. */
+function ensuresPath(request: ZkRequest): request is ZkRequest & { readonly path: string } {
+  if (request.op === OP.exists) return !request.watch;
+  return (request.op === OP.create || request.op === OP.create2) && request.flags === CREATE_FLAGS.persistent;
 }
 
 const NO_BODY = (): void => undefined;

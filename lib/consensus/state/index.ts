@@ -179,6 +179,14 @@ export { withLaunchRevision } from './tasks/codec.js';
 export { isTerminal } from './tasks/states.js';
 export { validateLaunch, type LaunchValidationFacts } from './tasks/validate-launch.js';
 export { MAX_SEQUENCE_SUFFIX_LENGTH } from './tree/create.js';
+export {
+  grantedContenders,
+  hasLockName,
+  hasSequenceNumber,
+  LEVEL_OF_GRANTED_FENCES,
+  precedes,
+  type Contender,
+} from './tree/contenders.js';
 export { isQuotaStatsPath } from './tree/quotas.js';
 export { hasIdentity, identitiesFault } from './zookeeper/identities.js';
 export { OPEN_ACL, PERMISSION } from './tree/acl.js';

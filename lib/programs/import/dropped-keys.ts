@@ -25,9 +25,10 @@ const REASONS: readonly (readonly [RegExp, string])[] = [
     'only the rules for names are carried over, with the Krb5LoginModule of a JAAS file',
   ],
   [/^authProvider\./, 'digest, ip, x509, ensemble and SASL are built in, and no others'],
+  [/^(sessionRequireClientSASLAuth|enforce\.auth\.)/, '`zookeeper.requireLogin` and `auth` require a login'],
   [
-    /^(sessionRequireClientSASLAuth|requireClientAuthScheme|enforce\.auth\.)/,
-    '`zookeeper.requireLogin` and `auth` require a login',
+    /^requireClientAuthScheme$/,
+    'ZooKeeper ignores it, and admitted clients without a login; to require one, set `zookeeper.requireLogin` and `auth`',
   ],
   [/^allowSaslFailedClients$/, 'a failed SASL login always closes the connection'],
   [/^DigestAuthenticationProvider\./, 'digest logins are always on, and use SHA-1'],

@@ -86,6 +86,10 @@ const RULES: readonly Rule[] = [
 const CLIENT_CERTIFICATES =
   'The ZooKeeper port requires a certificate, but without `auth` any user of this host can read and write all znodes through the gRPC and HTTP ports. Set `auth`, and give each client a policy as `cert:CN`.';
 
+const LOGIN_SWITCHES = ['sessionRequireClientSASLAuth', 'enforce.auth.enabled'];
+const UNCERTAIN_LOGIN =
+  'ZooKeeper reads this name only as a JVM flag, and may have admitted clients without a login. If `ps -ww -o args= PID` does not show the flag, remove `auth` and `zookeeper.requireLogin`.';
+
 /** Throws CONFIG. */
 export function findProtections(
   entries: ReadonlyMap<string, string>,
@@ -123,7 +127,8 @@ export function findProtections(
     : isOn('enforce.auth.enabled')
       ? knownSchemes(schemes ?? '')
       : undefined;
-  const needsLogin = loginSchemes !== undefined || holds('requireClientAuthScheme', isSet);
+  const needsLogin = loginSchemes !== undefined;
+  const isCertain = LOGIN_SWITCHES.some((key) => isTrue(entries.get(key) ?? ''));
   return {
     protectsPeers: isOn('sslQuorum') || isOn('quorum.auth.enableSasl'),
     clientAuth,
@@ -137,6 +142,7 @@ export function findProtections(
         !servesPlain &&
         clientAuth === 'need' &&
         !needsLogin && { 'ssl.clientAuth': CLIENT_CERTIFICATES }),
+      ...(needsLogin && !isCertain && { [PROPERTY_PREFIX + LOGIN_SWITCHES.find(isOn)!]: UNCERTAIN_LOGIN }),
       ...Object.fromEntries(
         rules.filter(([key, applies]) => holds(key, applies)).map(([key, , advice]) => [key, advice]),
       ),

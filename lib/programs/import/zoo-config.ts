@@ -87,13 +87,17 @@ export function translateZooConfig(
   const tls = servesTls ? translateClientTls(keys, protections.clientAuth, surroundings) : null;
   const zookeeper = {
     ...clientSettings(keys, protections),
-    listClientAddresses: listedClientAddresses(entries, servers),
     portUnification: portUnification || undefined,
     ...tls?.settings,
     ...translateLogins(keys, tls?.settings.clientCa !== undefined, surroundings),
     requireLogin: protections.loginSchemes,
     unresolved: Object.keys(keys.unresolved).length > 0 ? keys.unresolved : undefined,
   };
+  if (listedClientAddresses(entries, servers))
+    keys.notes.push({
+      key: 'zookeeper.listClientAddresses',
+      why: 'left off, so Curator keeps its connect string and its chroot; set it if clients must learn of new masters from /zookeeper/config',
+    });
   for (const [key, advice] of Object.entries(keys.unresolved)) {
     const why = `the master does not start until you remove this entry of \`zookeeper.unresolved\`. ${advice}`;
     keys.notes.push({ key, why });

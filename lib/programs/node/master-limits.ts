@@ -2,7 +2,6 @@ import { MASTER_LIMITS, parseMinimum } from '../../cluster/master/index.js';
 import type { MasterConfig } from './config/schema.js';
 import { treeLimitsOf } from './config/zookeeper.js';
 import { leaderSilenceMs, allowedSilenceMs } from './config/timing.js';
-import { listsClientAddresses } from './zookeeper-ports.js';
 
 /** The default limits, with those that the configuration sets. */
 export function masterLimits(config: MasterConfig): typeof MASTER_LIMITS {
@@ -26,8 +25,12 @@ export function masterLimits(config: MasterConfig): typeof MASTER_LIMITS {
     allocator,
     offers: { ...MASTER_LIMITS.offers, offerTimeoutMs },
     maxShareOut: config.hostHealth.maxShareOut,
-    collector: { ...MASTER_LIMITS.collector, intervalMs: config.zookeeper.containerCheckIntervalMs },
-    serverList: { ...MASTER_LIMITS.serverList, clientAddresses: listsClientAddresses(config) },
+    collector: {
+      ...MASTER_LIMITS.collector,
+      intervalMs: config.zookeeper.containerCheckIntervalMs,
+      emptyContainerMs: config.zookeeper.emptyContainerMs,
+    },
+    serverList: { ...MASTER_LIMITS.serverList, clientAddresses: config.zookeeper.listClientAddresses },
     tree: treeLimitsOf(config.zookeeper),
   };
 }

@@ -29,12 +29,6 @@ export function advertisedExtraPorts(config: MasterConfig): ExtraZooKeeperPorts 
   return { plain: zookeeperPlain ?? '', tls: zookeeperTls ?? '' };
 }
 
-/** With several kinds of port, a listed address would send Curator clients to a port of the wrong kind. */
-export function listsClientAddresses(config: MasterConfig): boolean {
-  const { zookeeperPlain, zookeeperTls } = listenOf(config);
-  return config.zookeeper.listClientAddresses ?? (zookeeperPlain === null && zookeeperTls === null);
-}
-
 export function plainPortWarnings(config: MasterConfig): string[] {
   const address = listenOf(config).zookeeperPlain;
   if (address === null || isLoopback(address)) return [];

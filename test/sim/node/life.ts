@@ -32,7 +32,7 @@ const NO_SPACE_BYTES = 1;
 const SPACE_INTERVAL_MS = 5_000;
 
 /** Looks more often than a real one, so that nodes are collected within a run. */
-const COLLECTOR = { intervalMs: 1_500, nodesPerRound: 1_000 };
+const COLLECTOR = { intervalMs: 1_500, emptyContainerMs: 1_500, nodesPerRound: 1_000 };
 
 export interface LifeOptions {
   readonly id: MemberId;

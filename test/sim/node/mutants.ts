@@ -491,7 +491,7 @@ const ZNODES: readonly Mutant[] = [
     'return EMPTY_OUTCOME;',
   ]),
   znodeMutant('znode-lock', 'newest-contender-first', 'a lock goes to the contender that came last', [
-    'cluster/coordination/locks/queue',
+    'consensus/state/tree/contenders',
     'return a.token < b.token;',
     'return a.token > b.token;',
   ]),
@@ -505,7 +505,7 @@ const ZNODES: readonly Mutant[] = [
     'znode-lock',
     'every-contender-granted',
     'a lock is granted without waiting for earlier contenders',
-    ['cluster/coordination/locks/subjects', "first?.path === path ? 'GRANTED' : 'WAITING'", "'GRANTED'"],
+    ['cluster/coordination/locks/subjects', "queue.granted.has(path) ? 'GRANTED' : 'WAITING'", "'GRANTED'"],
   ),
   znodeMutant(
     'znode-session',

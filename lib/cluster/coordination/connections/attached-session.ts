@@ -1,6 +1,7 @@
 import type { SessionId } from '../../../base/primitives/index.js';
 import type { ProposalOutcome } from '../../../consensus/replica/index.js';
 import {
+  LEVEL_OF_GRANTED_FENCES,
   PERMISSION,
   MAX_SEQUENCE_SUFFIX_LENGTH,
   allows,
@@ -147,6 +148,16 @@ export class AttachedSession {
     const { session, attachment } = this;
     this.propose({ kind: 'coordination-write', session, attachment, ops, multi }, done);
     this.weigh(extraWorkBytes(this.parts.stateMachine().tree, ops, this.claimed));
+  }
+
+  /**
+   * Makes the znode persistent before the next request, if a lock has created it. A client that makes sure that a path
+   * exists would have created a persistent znode itself, and does not look again.
+   */
+  keepIfProvisional(path: string, done: (outcome: ProposalOutcome) => void): void {
+    const { tree, cluster } = this.parts.stateMachine();
+    if (!this.readOnly && tree.isProvisional(path) && cluster.lowestCommandLevel >= LEVEL_OF_GRANTED_FENCES)
+      this.write([{ op: 'check', path, version: -1 }], false, done);
   }
 
   deleteContainer(path: string, done: (outcome: ProposalOutcome) => void): void {

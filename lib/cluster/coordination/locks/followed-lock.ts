@@ -1,7 +1,8 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
+import type { Contender } from '../../../consensus/state/index.js';
 import type { LockLimits } from './limits.js';
-import { LockQueue, type Contender } from './queue.js';
+import { LockQueue } from './queue.js';
 import type { Work, WorkQueue } from './work-queue.js';
 
 const CHILDREN_PER_STEP = 500;
@@ -31,6 +32,8 @@ export class FollowedLock implements Work {
   /** The first contender when the streams were last woken. */
   private first: Contender | undefined;
   private firstChanged = false;
+  /** The contenders that had the lock when the streams were last woken. */
+  private granted: ReadonlySet<string> = new Set();
 
   /** `abandoned` is called when the last stream has left. */
   constructor(context: FollowedLockContext, path: string, abandoned: () => void) {
@@ -81,6 +84,7 @@ export class FollowedLock implements Work {
     units += this.queue.read(tree, CHILDREN_PER_STEP);
     if (this.queue.isComplete) {
       this.first = this.queue.contenders[0];
+      this.granted = this.queue.granted;
       for (const contender of this.followers.keys()) this.wake(contender);
     } else work.add(this, false);
     return units;
@@ -94,14 +98,16 @@ export class FollowedLock implements Work {
   }
 
   entryApplied(): void {
-    const contenders = this.completeQueue?.contenders;
-    if (contenders === undefined) return;
+    const queue = this.completeQueue;
+    if (queue === null) return;
+    const { contenders, granted } = queue;
     if (contenders.length > this.context.limits.children) return this.failAsTooLarge();
+    for (const path of granted) if (!this.granted.has(path)) this.wake(path);
+    this.granted = granted;
     const [first] = contenders;
     if (first === this.first && !this.firstChanged) return;
     this.first = first;
     this.firstChanged = false;
-    if (first !== undefined) this.wake(first.path);
     this.wake(null);
   }
 

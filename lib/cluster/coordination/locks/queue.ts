@@ -1,34 +1,15 @@
 import { utf8Decode } from '../../../base/primitives/index.js';
-import type { TreeView } from '../../../consensus/state/index.js';
-
-/** The suffix of a sequential znode. It has a minus sign once the parent's counter has overflowed. */
-const SEQUENCE = /[-\d]\d{9}$/;
-const SEQUENCE_LENGTH = 10;
-
-/** An ephemeral child of a lock whose name ends in a sequence number. */
-export interface Contender {
-  readonly path: string;
-  /** The znode's czxid. */
-  readonly token: number;
-}
-
-export function hasSequenceNumber(path: string): boolean {
-  return SEQUENCE.test(path.slice(-SEQUENCE_LENGTH));
-}
+import {
+  grantedContenders,
+  hasSequenceNumber,
+  precedes,
+  type Contender,
+  type TreeView,
+} from '../../../consensus/state/index.js';
 
 /** Returns the path of the lock for which the znode at `path` would contend. */
 export function lockPathOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/')) || '/';
-}
-
-/**
- * Orders contenders by their arrival. Curator and kazoo sort by the sequence number alone, which gives the same order
- * until the counter overflows. Only the contenders of one transaction share a token.
- */
-function precedes(a: Contender, b: Contender): boolean {
-  if (a.token !== b.token) return a.token < b.token;
-  const [x, y] = [a.path.slice(-SEQUENCE_LENGTH), b.path.slice(-SEQUENCE_LENGTH)];
-  return x === y ? a.path < b.path : x < y;
 }
 
 /**
@@ -40,6 +21,7 @@ export class LockQueue {
   private readonly byPath = new Map<string, Contender>();
   private readonly prefix: string;
   private readonly unread: string[] = [];
+  private grantedPaths: ReadonlySet<string> | null = null;
 
   /** Copies the names of the lock's children, so check their number first. */
   constructor(tree: TreeView, path: string) {
@@ -55,6 +37,11 @@ export class LockQueue {
     return this.order;
   }
 
+  /** The paths of the contenders that have the lock. */
+  get granted(): ReadonlySet<string> {
+    return (this.grantedPaths ??= new Set(grantedContenders(this.order).map(({ path }) => path)));
+  }
+
   /** Looks up at most `count` further children, and returns how many it has looked up. */
   read(tree: TreeView, count: number): number {
     const names = this.unread.splice(-count);
@@ -67,6 +54,7 @@ export class LockQueue {
     const stat = hasSequenceNumber(path) ? tree.exists(path) : null;
     const token = stat === null || stat.ephemeralOwner === null ? null : stat.czxid;
     const known = this.byPath.get(path);
+    this.grantedPaths = null;
     if (known !== undefined) {
       if (known.token === token) return;
       this.order.splice(this.positionOf(known), 1);

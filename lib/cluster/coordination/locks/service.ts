@@ -1,12 +1,12 @@
 import { TepuiError, type Timers } from '../../../base/primitives/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
-import type { StateEvent } from '../../../consensus/state/index.js';
+import { hasSequenceNumber, type StateEvent } from '../../../consensus/state/index.js';
 import type { ZnodeCaller } from '../caller.js';
 import type { ReplySink, ServedStream } from '../sink.js';
 import type { StreamMonitor } from '../stream-monitor.js';
 import { FollowedLock } from './followed-lock.js';
 import { LOCK_LIMITS, type LockLimits } from './limits.js';
-import { hasSequenceNumber, lockPathOf } from './queue.js';
+import { lockPathOf } from './queue.js';
 import { LockStream, type CallerUsage, type LockStreamContext } from './stream.js';
 import {
   contenderSubject,

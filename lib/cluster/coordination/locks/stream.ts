@@ -81,7 +81,7 @@ export class LockStream<Reply> implements ServedStream, MonitoredStream, LockFol
     const { usage } = this;
     const queue = this.lock?.completeQueue ?? null;
     if (queue === null || this.unreadBytes !== null) return 1;
-    const seen = this.subject.observe(this.context.replica.stateMachine, queue.contenders[0]);
+    const seen = this.subject.observe(this.context.replica.stateMachine, queue);
     if (seen instanceof TepuiError) {
       this.fail(seen);
       return UNITS_PER_REPLY;

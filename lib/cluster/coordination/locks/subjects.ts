@@ -4,11 +4,13 @@ import {
   MAX_SEQUENCE_SUFFIX_LENGTH,
   PERMISSION,
   allows,
+  hasSequenceNumber,
+  type Contender,
   type NodeStat,
   type StateMachine,
 } from '../../../consensus/state/index.js';
 import type { ZnodeCaller } from '../caller.js';
-import { hasSequenceNumber, lockPathOf, type Contender } from './queue.js';
+import { lockPathOf, type LockQueue } from './queue.js';
 
 const NO_DATA = new Uint8Array(0);
 
@@ -40,7 +42,7 @@ export interface LockSubject<Reply> {
   readonly contender: string | null;
   /** Returns why the request is refused whatever the tree holds, or null. */
   refusal(state: StateMachine): TepuiError | null;
-  observe(state: StateMachine, first: Contender | undefined): SubjectState<Reply> | TepuiError;
+  observe(state: StateMachine, queue: LockQueue): SubjectState<Reply> | TepuiError;
 }
 
 export function contenderSubject({ path, token }: Contender, caller: ZnodeCaller): LockSubject<LockUpdate> {
@@ -57,7 +59,7 @@ export function contenderSubject({ path, token }: Contender, caller: ZnodeCaller
       policyRefusal(caller, path) ??
       (hasSequenceNumber(path) ? null : noContender('its name does not end in a sequence number')) ??
       (token > 0 ? null : noContender('the token is 0')),
-    observe({ tree, revision: index }, first) {
+    observe({ tree, revision: index }, queue) {
       const refusal = policyRefusal(caller, path);
       if (refusal !== null) return refusal;
       const node = tree.peek(path);
@@ -65,7 +67,7 @@ export function contenderSubject({ path, token }: Contender, caller: ZnodeCaller
       if (node?.stat.czxid === token) {
         if (!allows(node.acl, PERMISSION.read, caller.identities)) return aclRefusal(path);
         if (node.stat.ephemeralOwner === null) return noContender('it is not ephemeral');
-        state = first?.path === path ? 'GRANTED' : 'WAITING';
+        state = queue.granted.has(path) ? 'GRANTED' : 'WAITING';
       }
       return { key: state, dataBytes: 0, isLast: state === 'LOST', reply: () => ({ index, state }) };
     },
@@ -77,7 +79,7 @@ export function leaderSubject(lockPath: string, caller: ZnodeCaller): LockSubjec
     lockPath,
     contender: null,
     refusal: (state) => pathRefusal(state, lockPath) ?? policyRefusal(caller, lockPath),
-    observe({ tree, revision: index }, first) {
+    observe({ tree, revision: index }, { contenders: [first] }) {
       const refusal = policyRefusal(caller, lockPath);
       if (refusal !== null) return refusal;
       const lockAcl = tree.acl(lockPath);

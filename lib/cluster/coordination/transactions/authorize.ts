@@ -84,6 +84,7 @@ function translate(operation: api.Operation, { random, limits }: AuthorizeContex
     return { op: 'set-acl', path, acl: parseAcl(set_acl.acl), version: set_acl.aversion ?? ANY_VERSION };
   if (contend !== undefined) {
     const uuid = [4, 2, 2, 2, 6].map((bytes) => randomHex(random, bytes)).join('-');
+    // Apply turns this into a name that kazoo knows too, once every master would.
     const name = `_c_${uuid}-${contend.election ? 'latch' : 'lock'}-`;
     return { op: 'contend', path: `${path === '/' ? '' : path}/${name}`, data: contend.value, fromDepth: 1 };
   }

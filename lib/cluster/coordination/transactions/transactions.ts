@@ -2,6 +2,7 @@ import type { Random, SessionId } from '../../../base/primitives/index.js';
 import type { ProposalOutcome, Replica } from '../../../consensus/replica/index.js';
 import {
   encodeCommand,
+  hasLockName,
   OPEN_ACL,
   type NodeStat,
   type Refusal,
@@ -13,6 +14,7 @@ import type { api } from '../../../protocol/wire/index.js';
 import { aclBytes } from '../acl.js';
 import type { ZnodeCaller } from '../caller.js';
 import { extraWorkBytes } from '../connections/index.js';
+import { lockPathOf } from '../locks/index.js';
 import { answerOf, refusedBy, type RefusedRequest } from '../service.js';
 import { sessionIdFault, SessionUsage, type SessionUse } from '../session-usage.js';
 import { ancestorCount, authorizeTransaction } from './authorize.js';
@@ -22,6 +24,8 @@ import { TransactionPacer } from './pacer.js';
 const PARENT_BYTES = 256;
 /** The memory of a request, and of each of its operations, in addition to their paths, data and ACLs. */
 const OBJECT_BYTES = 256;
+/** The work of looking at one child of a fence's lock. */
+const SIBLING_BYTES = 8;
 const SHOWN_PATH_LENGTH = 200;
 
 export interface OperationAnswer {
@@ -158,6 +162,8 @@ export function transactionWorkBytes(tree: TreeView, { ops, identities }: Transa
   for (const op of ops) {
     if (op.op === 'create' || op.op === 'set-acl') plain.push(op);
     if (op.op === 'create-with-parents') plain.push({ ...op, op: 'create' });
+    if (op.op === 'check-czxid' && hasLockName(op.path))
+      bytes += SIBLING_BYTES * (tree.exists(lockPathOf(op.path))?.numChildren ?? 0);
     if ('fromDepth' in op)
       bytes +=
         ancestorCount(op.path) * (PARENT_BYTES + op.path.length + aclBytes('acl' in op ? op.acl : OPEN_ACL));

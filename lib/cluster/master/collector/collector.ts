@@ -7,6 +7,8 @@ import type { LeaderLoop } from '../leader-loop.js';
 export interface CollectorLimits {
   /** The interval between two rounds of collection. */
   readonly intervalMs: number;
+  /** How long a container must have been empty. Its clients may still list it, or be about to create a child. */
+  readonly emptyContainerMs: number;
   /**
    * The maximum number of znodes that one round proposes to delete. The next round continues where this one stopped.
    */
@@ -16,11 +18,12 @@ export interface CollectorLimits {
 /** For comparison, ZooKeeper's ContainerManager runs once a minute, and deletes at most 10,000 znodes in that time. */
 export const COLLECTOR_LIMITS: CollectorLimits = {
   intervalMs: 5_000,
+  emptyContainerMs: 60_000,
   nodesPerRound: 1_000,
 };
 
 /**
- * The leader's garbage collector. It deletes container znodes that no longer have children, and znodes whose TTL has
+ * The leader's garbage collector. It deletes container znodes that have been empty for a while, and znodes whose TTL has
  * expired. Each proposal carries the zxids that the znode had when it was examined, so a znode that changed or got a
  * child in the meantime is kept.
  *
@@ -44,6 +47,10 @@ export class Collector implements LeaderLoop {
   private inFlight = 0;
   /** The position at which the next scan of the znodes resumes. */
   private from = 0;
+  /** The state's revision at each round of the last `emptyContainerMs`. A znode records no time when a child leaves. */
+  private recentRounds: { readonly atMs: number; readonly revision: number }[] = [];
+  /** The revision of the latest round before those, or -1. */
+  private emptySince = -1;
 
   constructor(context: MasterContext, limits: CollectorLimits) {
     this.context = context;
@@ -59,6 +66,8 @@ export class Collector implements LeaderLoop {
   start(): void {
     this.inFlight = 0;
     this.from = 0;
+    this.recentRounds = [];
+    this.emptySince = -1;
     this.timer = repeat(this.context.timers, this.limits.intervalMs, () => {
       if (this.inFlight === 0) this.round();
     });
@@ -70,7 +79,12 @@ export class Collector implements LeaderLoop {
   }
 
   private round(): void {
-    const { replica } = this.context;
+    const { replica, clock } = this.context;
+    const { recentRounds } = this;
+    const atMs = clock.monotonicMs();
+    recentRounds.push({ atMs, revision: replica.stateMachine.revision });
+    while (recentRounds.length > 0 && atMs - recentRounds[0]!.atMs >= this.limits.emptyContainerMs)
+      this.emptySince = recentRounds.shift()!.revision;
     const nowMs = this.clusterClock.stampMs();
     this.scan(nowMs, this.limits.nodesPerRound);
     const { staging } = replica.stateMachine.restores;
@@ -85,8 +99,8 @@ export class Collector implements LeaderLoop {
    */
   private scan(nowMs: number, limit: number): void {
     const { coordination } = this.context.replica.stateMachine;
-    const { from } = this;
-    const { nodes, next } = coordination.findExpiredNodes(nowMs, { from, limit });
+    const { from, emptySince } = this;
+    const { nodes, next } = coordination.findExpiredNodes(nowMs, { from, limit, emptySince });
     for (const { path, czxid, mzxid, pzxid } of nodes) {
       this.propose({ kind: 'coordination-collect', path, czxid, mzxid, pzxid });
     }

@@ -75,7 +75,14 @@ function runTransaction(
   const fault = transactionFault(state, context, transaction);
   if (fault !== null) return refuseWith(context, fault);
   const { identities, owner, ops } = transaction;
-  const at: TransactionContext = { context, session: owner?.session ?? null, identities, undo, parents: 0 };
+  const at: TransactionContext = {
+    context,
+    session: owner?.session ?? null,
+    identities,
+    undo,
+    parents: 0,
+    siblings: 0,
+  };
   const writes: TransactionWrite[] = [];
   for (let operation = 0; operation < ops.length; operation++) {
     const op = ops[operation]!;

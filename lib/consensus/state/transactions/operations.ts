@@ -6,7 +6,9 @@ import type { StateLimits } from '../limits.js';
 import { PERMISSION } from '../tree/acl.js';
 import { applyOp } from '../tree/apply.js';
 import { applyCheck } from '../tree/change.js';
-import { applyCreate, isSequential, MAX_SEQUENCE_SUFFIX_LENGTH } from '../tree/create.js';
+import { LEVEL_OF_GRANTED_FENCES } from '../tree/contenders.js';
+import { applyCreate, isSequential, MAX_SEQUENCE_SUFFIX_LENGTH, sequenceNumber } from '../tree/create.js';
+import { SIBLINGS_PER_COMMAND, siblingsToCheck, stillWaits } from '../tree/fences.js';
 import {
   EMPTY_OUTCOME,
   refused,
@@ -32,6 +34,8 @@ const NO_DATA = new Uint8Array(0);
 export interface TransactionContext extends OpContext {
   /** The number of ancestors that the transaction has created so far. */
   parents: number;
+  /** The number of locks' children that the transaction's fences have looked at so far. */
+  siblings: number;
 }
 
 /** Returns whether the operation creates a znode whose name ends with a sequence number. */
@@ -80,13 +84,25 @@ export function applyTransactionOp(tree: TreeTables, at: TransactionContext, op:
 
 type Op<Name extends TransactionOp['op']> = Extract<TransactionOp, { readonly op: Name }>;
 
-function checkCzxid(tree: TreeTables, at: OpContext, { path, czxid, version }: Op<'check-czxid'>): OpOutcome {
+function checkCzxid(
+  tree: TreeTables,
+  at: TransactionContext,
+  { path, czxid, version }: Op<'check-czxid'>,
+): OpOutcome {
   const row = tree.nodes.find(path);
   if (row < 0) return refused('FENCED', `${path} does not exist`);
   const checked = applyCheck(tree, at, { op: 'check', path, version });
   const found = tree.nodes.czxid.get(row);
-  if (found === czxid || (!checked.ok && checked.code === 'NO_AUTH')) return checked;
-  return refused('FENCED', `${path} was created at revision ${found}, not ${czxid}`);
+  if (!checked.ok && checked.code === 'NO_AUTH') return checked;
+  if (found !== czxid) return refused('FENCED', `${path} was created at revision ${found}, not ${czxid}`);
+  if (tree.level() < LEVEL_OF_GRANTED_FENCES) return checked;
+  at.siblings += siblingsToCheck(tree.nodes, row, path);
+  if (at.siblings > SIBLINGS_PER_COMMAND)
+    return refused(
+      'TOO_LARGE',
+      `the locks of a transaction's fences have over ${SIBLINGS_PER_COMMAND} children`,
+    );
+  return stillWaits(tree.nodes, row, path) ? refused('FENCED', `${path} still waits for its lock`) : checked;
 }
 
 /** The contender and its new ancestors inherit an ACL, so that whoever may not use a lock cannot disturb its contenders. */
@@ -94,8 +110,8 @@ function contend(tree: TreeTables, at: TransactionContext, op: Op<'contend'>): O
   const { nodes } = tree;
   const parents = createParents(tree, at, op, (ancestor) => createProvisional(tree, at, ancestor));
   if (!parents.ok) return parents;
-  const { path, data } = op;
-  const lock = nodes.findParent(path);
+  const { data } = op;
+  const lock = nodes.findParent(op.path);
   if (nodes.children(lock) >= CONTENDERS_PER_LOCK)
     return refused('TOO_LARGE', `the lock has ${CONTENDERS_PER_LOCK} contenders, the most there may be`);
   const acl = nodes.aclOf(lock);
@@ -103,7 +119,19 @@ function contend(tree: TreeTables, at: TransactionContext, op: Op<'contend'>): O
     const remedy = "a new lock inherits its parent's ACL, so create the lock's znode with an ACL of its own";
     return refused('NO_AUTH', `the lock's ACL must let the caller create, delete and read; ${remedy}`);
   }
+  const path =
+    tree.level() < LEVEL_OF_GRANTED_FENCES ? op.path : sharedName(op.path, nodes.creations.get(lock));
   return applyCreate(tree, at, { ...emptyZnode(path, acl, 'ephemeral-sequential'), data }, acl);
+}
+
+/**
+ * Turns `_c_UUID-lock-` and `_c_UUID-latch-` into `N_c_UUID__lock__`, to which the sequence number N is appended again.
+ * kazoo sees only names that end in `__lock__N`. Curator sorts a name without `lock-` or `latch-` as a whole.
+ */
+function sharedName(path: string, creations: number): string {
+  const nameAt = path.lastIndexOf('/') + 1;
+  const stem = /^(.*)-(?:lock|latch)-$/.exec(path.slice(nameAt))?.[1];
+  return stem === undefined ? path : `${path.slice(0, nameAt)}${sequenceNumber(creations)}${stem}__lock__`;
 }
 
 function createProvisional(tree: TreeTables, at: OpContext, path: string): OpOutcome {

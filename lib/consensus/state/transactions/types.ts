@@ -10,7 +10,7 @@ type CreateOp = Extract<TreeOp, { readonly op: 'create' }>;
 export type TransactionOp =
   | TreeOp
   | { readonly op: 'check-absent'; readonly path: string }
-  /** A `check` that is refused with FENCED unless the znode exists and has this czxid. */
+  /** A `check` that is refused with FENCED unless the znode exists, has this czxid, and waits for no lock. */
   | { readonly op: 'check-czxid'; readonly path: string; readonly czxid: number; readonly version: number }
   /** A `create` whose missing ancestors become empty persistent znodes with the same ACL. */
   | (Omit<CreateOp, 'op'> & { readonly op: 'create-with-parents'; readonly fromDepth: number })
@@ -32,7 +32,7 @@ export interface Transaction {
   readonly ops: readonly TransactionOp[];
 }
 
-/** A znode that must still exist for a command to run, such as the contender that has a lock. */
+/** A znode that must still exist for a command to run. If it is a contender, it must have its lock. */
 export interface Fence {
   readonly path: string;
   /** The znode's czxid. */

@@ -5,6 +5,8 @@ import type { UnwrappedCommand, WithTransaction } from '../command.js';
 import type { CommandResult } from '../results.js';
 import type { State } from '../state.js';
 import { isTerminal } from '../tasks/states.js';
+import { LEVEL_OF_GRANTED_FENCES } from '../tree/contenders.js';
+import { stillWaits } from '../tree/fences.js';
 import { applyTransactionThen } from './apply.js';
 import type { Fence } from './types.js';
 
@@ -41,6 +43,8 @@ export function applyWithTransaction(
   if (!CALLS.has(command.kind))
     return refuse(context, 'INVALID_ARGUMENT', `${command.kind} cannot carry a transaction`);
   if (fence !== null && !holds(state, fence)) return refuseWith(context, lockLost(fence));
+  if (fence !== null && waits(state, fence))
+    return refuse(context, 'LOCK_LOST', `the scheduler's contender ${fence.path} still waits for its lock`);
   if (transaction === null) return execute();
   // The transaction records why the task is killed, which would be wrong for a task that has ended by itself.
   if (command.kind === 'task-kill') {
@@ -54,4 +58,8 @@ export function applyWithTransaction(
 function holds({ tree }: State, { path, token }: Fence): boolean {
   const row = tree.find(path);
   return row >= 0 && tree.czxid.get(row) === token;
+}
+
+function waits({ tree, cluster }: State, { path }: Fence): boolean {
+  return cluster.lowestCommandLevel >= LEVEL_OF_GRANTED_FENCES && stillWaits(tree, tree.find(path), path);
 }

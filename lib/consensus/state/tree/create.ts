@@ -51,7 +51,7 @@ export function applyCreate(
   if (!allows(nodes.aclOf(parent), PERMISSION.create, at.identities)) {
     return refused('NO_AUTH', `no permission to create ${op.path}`);
   }
-  const path = isSequential(op.mode) ? op.path + suffix(nodes.creations.get(parent)) : op.path;
+  const path = isSequential(op.mode) ? op.path + sequenceNumber(nodes.creations.get(parent)) : op.path;
   const wrong = pathFault(path);
   if (wrong !== null) return refused('BAD_ARGUMENTS', wrong);
   // Sessions store this message, so it must match the text of release 0.1.0.
@@ -174,7 +174,7 @@ export function isSequential(mode: CreateMode): boolean {
  * Formats the suffix of a sequential znode. As in ZooKeeper, the counter is a signed 32-bit number, so the suffix has a
  * minus sign after an overflow.
  */
-function suffix(creations: number): string {
+export function sequenceNumber(creations: number): string {
   const counter = creations | 0;
   const digits = Math.abs(counter).toString();
   return counter < 0

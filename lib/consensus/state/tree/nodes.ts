@@ -140,6 +140,24 @@ export class NodeTable {
     return utf8Decode(this.table.key(row));
   }
 
+  /** Returns the last bytes of the znode's path, one character for each. */
+  pathEnd(row: number, length: number): string {
+    let end = '';
+    this.table.viewKey(row, (bytes, from, to) => {
+      end = String.fromCharCode(...bytes.subarray(Math.max(from, to - length), to));
+    });
+    return end;
+  }
+
+  /** Returns the row of one child, or -1. `nextSiblingOf` leads to the others, in no particular order. */
+  firstChildOf(row: number): number {
+    return this.firstChild.get(row) - 1;
+  }
+
+  nextSiblingOf(row: number): number {
+    return this.next.get(row) - 1;
+  }
+
   parentOf(row: number): number {
     return this.parent.get(row) - 1;
   }

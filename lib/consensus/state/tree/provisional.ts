@@ -1,5 +1,6 @@
 import type { NodeTable } from './nodes.js';
 import { CONTAINER, PERSISTENT } from './owner.js';
+import type { TreeOp } from './types.js';
 import type { UndoLog } from './undo.js';
 
 /**
@@ -18,4 +19,14 @@ export function keepIfProvisional(nodes: NodeTable, row: number, undo: UndoLog |
     nodes.setProvisional(again, true);
     nodes.setOwner(again, CONTAINER);
   });
+}
+
+/**
+ * Keeps the provisional znode on which a ZooKeeper client's successful op relies: the znode that it has checked, or the
+ * parent of kazoo's contender. Unlike Curator, kazoo creates a lock's znode only once, and fails for good without it.
+ */
+export function keepForZooKeeperClient(nodes: NodeTable, op: TreeOp): void {
+  if (op.op === 'check') keepIfProvisional(nodes, nodes.find(op.path), null);
+  else if (op.op === 'create' && op.path.endsWith('lock__'))
+    keepIfProvisional(nodes, nodes.findParent(op.path), null);
 }

@@ -71,6 +71,10 @@ export interface TreeView {
   forEachChild(path: string, visit: NameVisitor): void;
   /** Returns the total size of the children's names, so that a caller can check it before fetching a large list. */
   childBytes(path: string): number;
+  /** Returns whether the znode is a lock's contender that is not granted. It looks at all children of the lock. */
+  stillWaits(path: string): boolean;
+  /** Returns whether the znode is a container that a lock has created, and that no client relies on yet. */
+  isProvisional(path: string): boolean;
 }
 
 export interface QuotaView {

@@ -1,3 +1,4 @@
+import { stillWaits } from './fences.js';
 import type { NodeTable } from './nodes.js';
 import type { AclEntry, NameVisitor, NodeStat, ZnodeView, TreeView } from './types.js';
 
@@ -59,6 +60,16 @@ export class NodeTableView implements TreeView {
     let bytes = 0;
     this.forEachChild(path, (_, from, to) => void (bytes += to - from));
     return bytes;
+  }
+
+  stillWaits(path: string): boolean {
+    const row = this.nodes.find(path);
+    return row >= 0 && stillWaits(this.nodes, row, path);
+  }
+
+  isProvisional(path: string): boolean {
+    const row = this.nodes.find(path);
+    return row >= 0 && this.nodes.isProvisional(row);
   }
 
   private node(row: number, data: Uint8Array): ZnodeView {

@@ -174,6 +174,8 @@ export interface CollectableScan {
   /** The row at which to start: 0, or the `next` of the previous step. */
   readonly from: number;
   readonly limit: number;
+  /** A container has expired only if it has had no child since this revision. */
+  readonly emptySince: number;
 }
 
 export interface CollectableScanResult {

@@ -50,7 +50,7 @@ export class CoordinationTableView implements CoordinationView {
     return empty.map((row) => this.collectableNode(row));
   }
 
-  findExpiredNodes(nowMs: number, { from, limit }: CollectableScan): CollectableScanResult {
+  findExpiredNodes(nowMs: number, { from, limit, emptySince }: CollectableScan): CollectableScanResult {
     const { tree } = this.state;
     const { rowLimit } = tree.table;
     const nodes: CollectableNode[] = [];
@@ -60,7 +60,9 @@ export class CoordinationTableView implements CoordinationView {
       if (!tree.isContainerOrTtl(row) || tree.children(row) > 0) continue;
       const owner = tree.owner(row);
       const over =
-        owner.kind === 'ttl' ? nowMs - tree.mtimeMs.get(row) > owner.ttlMs : tree.creations.get(row) > 0;
+        owner.kind === 'ttl'
+          ? nowMs - tree.mtimeMs.get(row) > owner.ttlMs
+          : tree.creations.get(row) > 0 && tree.pzxid.get(row) <= emptySince;
       if (over) nodes.push(this.collectableNode(row));
     }
     return { nodes, next: row < rowLimit ? row : null };

@@ -1,19 +1,13 @@
 // Who has a lock, and who waits for it. The generators yield now and then, for `inSlices`.
 import { LOCK_LIMITS, LockQueue } from '../../../cluster/coordination/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
-import { PERMISSION, allows, type TreeView } from '../../../consensus/state/index.js';
+import { PERMISSION, allows, hasLockName, type TreeView } from '../../../consensus/state/index.js';
 import type { Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 
 const SHOWN_CONTENDERS = 100;
 const SHOWN_BYTES = 256;
 const CHILDREN_PER_YIELD = 10;
-/**
- * The names of Curator's mutex, latch and read-write lock, and of kazoo's locks. Other ephemeral sequential znodes are
- * mostly the members of a group, of which the first is nothing special.
- */
-const CONTENDER = /(?:lock-|latch-|__READ__|__WRIT__|__lock__|__rlock__)-?\d{9,10}$/;
-const READER = /(?:__READ__|__rlock__)-?\d{9,10}$/;
 
 interface LockViewer {
   readonly replica: Replica;
@@ -41,11 +35,10 @@ export function* locksAt(
     const queue = new LockQueue(tree(), path);
     while (queue.read(tree(), CHILDREN_PER_YIELD) > 0) yield;
     const contenders = queue.contenders.map((contender) => contender.path);
-    if (!contenders.some((one) => CONTENDER.test(one))) continue;
-    const firstWriter = contenders.findIndex((one) => !READER.test(one));
+    if (!contenders.some(hasLockName)) continue;
     locks.set(path, {
       total: contenders.length,
-      holding: firstWriter < 0 ? contenders.length : Math.max(1, firstWriter),
+      holding: queue.granted.size,
       contenders: contenders.slice(0, shownContenders).map((one) => describeContender(viewer, one)),
     });
   }

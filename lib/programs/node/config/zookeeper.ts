@@ -21,6 +21,7 @@ export interface ZooKeeperConfig {
   readonly maxSessionTimeoutMs: number;
   readonly maxRequestBytes: number;
   readonly containerCheckIntervalMs: number;
+  readonly emptyContainerMs: number;
   /** What `addauth ensemble` accepts; none: every name. */
   readonly ensembleNames: readonly string[];
   /** Connections in all, and from one address; 0: no limit. */
@@ -41,7 +42,7 @@ export interface ZooKeeperConfig {
   /** A client needs an identity in one of these schemes; none: no login is required. */
   readonly requireLogin: readonly (typeof LOGIN_SCHEMES)[number][];
   /** Absent: true, unless the master has `listen.zookeeperPlain` or `listen.zookeeperTls`. */
-  readonly listClientAddresses?: boolean | undefined;
+  readonly listClientAddresses: boolean;
   /** The certificate and key of `listen.zookeeperTls` and of port unification, if they are not those of `tls`. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
@@ -99,6 +100,13 @@ const keys = z.strictObject({
     .max(2 ** 31 - 1)
     .default(5_000)
     .describe("How often empty containers and expired TTL nodes are deleted. The leader's value applies."),
+  emptyContainerMs: z
+    .number()
+    .int()
+    .min(0)
+    .max(3_600_000)
+    .default(60_000)
+    .describe("How long a container znode is kept after its last child. The leader's value applies."),
   ensembleNames: z
     .array(z.string().min(1))
     .default([])
@@ -152,9 +160,9 @@ const keys = z.strictObject({
     ),
   listClientAddresses: z
     .boolean()
-    .optional()
+    .default(false)
     .describe(
-      "Whether `/zookeeper/config` lists the masters' client addresses, which Curator then uses in place of its connect string. The leader's value applies. Default: true, unless `listen.zookeeperPlain` or `listen.zookeeperTls` is set.",
+      "List the masters' client addresses in `/zookeeper/config`. Curator then uses them in place of its connect string, and up to 5.5.0 loses its chroot. The leader's value applies.",
     ),
   cert: localPath
     .optional()

@@ -226,10 +226,7 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
       },
     );
     const [plain, secure] = [`127.0.0.1:${site.plainPort}`, `127.0.0.1:${site.securePort}`];
-    assert.match(
-      await site.tepui('zk', 'get', '/zookeeper/config', '--servers', plain),
-      new RegExp(`;${plain}\n`),
-    );
+    assert.match(await site.tepui('zk', 'get', '/zookeeper/config', '--servers', plain), /:participant\n/);
     const status = await site.tepui('status', '--json', '--masters', site.grpc, '--ca', tls.ca);
     const [{ zk, zkPlain, zkTls }] = (JSON.parse(status) as { members: [Record<string, unknown>] }).members;
     assert.deepEqual([zk, zkPlain, zkTls], [null, plain, secure]);

@@ -112,6 +112,25 @@ describe('Curator beside the SDK', function () {
     await leaders.return?.();
   });
 
+  it("Curator waits for the SDK's locks and leaders alike, and not for later ones", async () => {
+    for (const [join, leave, first] of [
+      ['lock', 'unlock', () => tree.campaign('/mixed-lock', 'sdk')],
+      ['lead', 'resign', () => tree.lock('/mixed-lead')],
+    ] as const) {
+      const lock = `/mixed-${join}`;
+      const grant = await first();
+      const second = curator(join, lock, 'mixed');
+      await awaitContenders(lock, 2);
+      const third = tree.lock(lock);
+      await awaitContenders(lock, 3);
+      assert.ok(!java.lines.includes(`done ${join} ${lock} mixed`));
+      await grant.release();
+      await second;
+      await curator(leave, lock, 'mixed');
+      await (await third).release();
+    }
+  });
+
   it("Curator's cache sees the SDK's writes and transactions", async () => {
     await tree.create('/cached');
     await curator('watch', '/cached');

@@ -192,7 +192,7 @@ describe("ZooKeeper's own shell, while the leader is killed and the next one cut
     await shells[2]!.does('sync /', /^Sync is OK$/);
     await shells[2]!.does(`get ${path}`, /^Insufficient permission : /);
     await shell.does(`getEphemerals ${shell.base}`, new RegExp(`^\\[${shell.base}/mine\\]$`));
-    await shell.does('config', /^server\.1=.*participant;/);
+    await shell.does('config', /^server\.1=.*participant$/);
     shell.process.write(`deleteall ${path}`);
     await shell.does(`stat ${path}`, /^Node does not exist: /);
   });

@@ -12,6 +12,8 @@ import { World } from './world.js';
 
 const SESSION = '0000000000000001' as SessionId;
 const { intervalMs, nodesPerRound } = MASTER_LIMITS.collector;
+/** An empty container is deleted after a minute, and the rounds in which it is noticed and collected. */
+const CONTAINER_MS = 60_000 + 2 * intervalMs;
 
 /** A group with a coordination session that writes. */
 function begin(): World {
@@ -55,8 +57,18 @@ describe('the collection of nodes that end by themselves', () => {
     write(world, create('/a', 'container'), create('/a/x'), create('/b', 'container'), create('/b/x'));
     world.advance(2 * intervalMs);
     write(world, remove('/a/x'));
-    world.advance(intervalMs);
+    world.advance(CONTAINER_MS);
     assert.deepEqual([has(world, '/a'), has(world, '/b')], [false, true]);
+  });
+
+  it('keeps a container for a minute after each last child, so that its clients can still list it', () => {
+    const world = begin();
+    write(world, create('/a', 'container'));
+    for (let round = 0; round < 3; round++) {
+      write(world, create('/a/x'), remove('/a/x'));
+      world.advance(59_999);
+      assert.ok(has(world, '/a'));
+    }
   });
 
   it('leaves a container that never had a child alone, as ZooKeeper does: somebody may watch for its first one', () => {
@@ -69,7 +81,7 @@ describe('the collection of nodes that end by themselves', () => {
   it('takes containers in each other one after the other', () => {
     const world = begin();
     write(world, create('/a', 'container'), create('/a/b', 'container'), create('/a/b/x'), remove('/a/b/x'));
-    world.advance(2 * intervalMs);
+    world.advance(2 * CONTAINER_MS);
     assert.ok(!has(world, '/a'));
   });
 
@@ -138,7 +150,7 @@ describe('the collection of nodes that end by themselves', () => {
     const world = begin();
     world.group.elect(2);
     write(world, create('/a', 'container'), create('/a/x'), remove('/a/x'));
-    world.advance(intervalMs);
+    world.advance(CONTAINER_MS);
     assert.ok(!has(world, '/a'));
     assert.deepEqual(
       [1, 2, 3].map((at) => collects(world, at)),

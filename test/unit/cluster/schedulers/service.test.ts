@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { TepuiError, type FrameworkId } from '../../../../lib/base/primitives/index.js';
+import { TepuiError, type FrameworkId, type SessionId } from '../../../../lib/base/primitives/index.js';
 import { LEVEL_OF_CALL_TRANSACTIONS } from '../../../../lib/consensus/state/index.js';
 import {
   FULL_ACCESS,
@@ -167,5 +167,21 @@ describe('the service Schedulers', () => {
     const reply = await list(OPERATOR);
     assert.ok(schedulersService.methods.listSchedulers.response.encode(reply).length < 4 << 20);
     assert.ok(reply.truncated && reply.items.length > 100);
+  });
+
+  it('does not let a standby replica remove its scheduler', async () => {
+    const { path } = await open(BLUE);
+    const owner = { session: '00000000000000a1' as SessionId, password: new Uint8Array(16) };
+    const { node: member } = rig.group.member(1);
+    rig.commit({ kind: 'coordination-open', ...owner, timeoutMs: 60_000, identities: [], member });
+    const contend = { op: 'contend', path: `${path}/lock/_c_1-lock-`, data: JUNK, fromDepth: 1 } as const;
+    const identities = [{ scheme: 'sasl', id: 'blue' }];
+    const result = rig.commit({ kind: 'tree-transaction', identities, owner, ops: [contend, contend] });
+    assert.ok(result.ok && result.value.kind === 'transaction');
+    const [active, standby] = result.value.writes.map((write) => ({
+      fence: { contender: write.path!, token: write.stat.czxid, release_on_disconnect: false },
+    }));
+    await assert.rejects(remove(BLUE, standby), { code: 'FENCED' });
+    await remove(BLUE, active);
   });
 });

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import type { SessionId } from '../../../../lib/base/primitives/index.js';
+import { encodeCommand } from '../../../../lib/consensus/state/index.js';
 import {
   CREATE_FLAGS,
   EVENT,
@@ -32,6 +34,26 @@ describe('requests to the ZooKeeper listener', () => {
   async function multi(...requests: MultiWrite[]): Promise<readonly MultiResult[]> {
     return readMultiResults((await client.ask({ op: OP.multi, requests })) as JuteReader);
   }
+
+  it("keep a lock's znode once they have made sure that it exists, but not after a read or a watch", async () => {
+    const { member } = world.process;
+    const session = client.session as SessionId;
+    const owner = { session, password: member.stateMachine.coordination.get(session)!.password };
+    const locks = ['/exists', '/created', '/watched', '/read'];
+    const ops = locks.map(
+      (lock) => ({ op: 'contend', path: `${lock}/c-`, data: Buffer.of(), fromDepth: 1 }) as const,
+    );
+    await new Promise((done) =>
+      member.propose(encodeCommand({ kind: 'tree-transaction', identities: [], owner, ops }), done),
+    );
+    assert.equal(readStat((await client.exists('/exists', false)) as JuteReader).numChildren, 1);
+    assert.equal(await client.create('/created'), ZK_ERROR.nodeExists);
+    await client.exists('/watched', true);
+    await client.ask({ op: OP.getChildren, path: '/read', watch: false });
+    await client.ask({ op: OP.closeSession });
+    const empty = member.stateMachine.coordination.childlessContainersAndTtlNodes();
+    assert.deepEqual(empty.map(({ path }) => path).sort(), ['/read', '/watched']);
+  });
 
   it('refuse who names a certificate and has none', async () => {
     const auth = { op: OP.auth, scheme: 'x509', credentials: Buffer.alloc(0) } as const;

@@ -108,10 +108,19 @@ describe('import zookeeper', () => {
     assert.deepEqual([report.sessionsEnded, report.ephemeralsDeleted], [1, 1]);
     const overAt = (nowMs: number): string[] =>
       report.stateMachine.coordination
-        .findExpiredNodes(nowMs, { from: 0, limit: 9 })
+        .findExpiredNodes(nowMs, { from: 0, limit: 9, emptySince: Infinity })
         .nodes.map((one) => one.path)
         .sort();
     assert.deepEqual([overAt(5_000), overAt(5_001)], [['/container'], ['/container', '/ttl']]);
+  });
+
+  it("deletes the ephemeral znodes of servers 128 and 255 that started soon after their host's boot", async () => {
+    for (const session of ['ff0000a1b2c30001', '800000a1b2c30001']) {
+      const znodes = [ROOT, { path: '/lock', owner: session }, { path: '/ttl', owner: 'ff0000a1b2c30002' }];
+      const report = await imported({ 'snapshot.0': snapshotOf(znodes, session), 'log.1': logOf(1, []) });
+      assert.deepEqual([report.ephemeralsDeleted, report.ttlNodes], [1, 1]);
+      assert.deepEqual(report.tree.children('/'), ['ttl', 'zookeeper']);
+    }
   });
 
   it('keeps a value of 3 MB, and names the setting that it needs', async () => {

@@ -54,7 +54,6 @@ describe('config import', () => {
         maxSessionTimeoutMs: 86_400_000,
         maxRequestBytes: 4 << 20,
         words: ['ruok', 'srvr'],
-        listClientAddresses: true,
       },
     });
     masterSchema.parse(config);
@@ -64,7 +63,7 @@ describe('config import', () => {
     );
     assert.deepEqual(
       notes.map(({ key }) => key),
-      ['insecure', 'auth', 'maxSessionTimeout', '4lw.commands.whitelist'],
+      ['insecure', 'auth', 'maxSessionTimeout', '4lw.commands.whitelist', 'zookeeper.listClientAddresses'],
     );
   });
 
@@ -101,19 +100,22 @@ describe('config import', () => {
     });
   });
 
-  it('lists client addresses in /zookeeper/config only where ZooKeeper did', () => {
+  it('lists no client addresses in /zookeeper/config, and says so where ZooKeeper did', () => {
     for (const [text, listed] of [
       ['clientPort=2181', false],
       ['clientPort=2181\nserver.1=a:1:2\nserver.2=b:1:2', false],
       ['server.1=a:1:2;2181', false],
       ['server.1=a:1:2;2181\nstandaloneEnabled=false', true],
       ['server.1=a:1:2;2181\nserver.2=b:1:2;2181', true],
-    ] as const)
+    ] as const) {
+      const { config, notes } = translated(text, 1);
+      assert.equal((config['zookeeper'] as Record<string, unknown>)['listClientAddresses'], undefined, text);
       assert.equal(
-        (translated(text, 1).config['zookeeper'] as Record<string, unknown>)['listClientAddresses'],
+        notes.some(({ key }) => key === 'zookeeper.listClientAddresses'),
         listed,
         text,
       );
+    }
   });
 
   it('names the key or flag that is at fault', () => {
@@ -331,10 +333,29 @@ describe('the protections of an imported zoo.cfg', () => {
       'sessionRequireClientSASLAuth=true',
       'zookeeper.sessionRequireClientSASLAuth=TRUE',
       'enforce.auth.enabled=true',
-      'requireClientAuthScheme=sasl',
     ])
       assert.deepEqual(imported(`clientPort=2181\n${line}`).auth, { mode: 'enforce' }, line);
     assert.equal(imported('clientPort=2181\nenforce.auth.enabled=false').auth, undefined);
+  });
+
+  it('do not include requireClientAuthScheme, which ZooKeeper ignores', () => {
+    for (const config of [
+      imported('clientPort=2181\nrequireClientAuthScheme=sasl'),
+      imported('clientPort=2181', { jvmFlags: '-Dzookeeper.requireClientAuthScheme=sasl' }),
+    ])
+      assert.deepEqual(config, imported('clientPort=2181'));
+    const { dropped } = translated('clientPort=2181\nrequireClientAuthScheme=sasl', null);
+    assert.match(dropped[0]!.why, /ZooKeeper ignores/);
+  });
+
+  it('keep the master from starting if it is not certain that ZooKeeper required a login', () => {
+    for (const key of ['sessionRequireClientSASLAuth', 'enforce.auth.enabled']) {
+      const unresolved = (text: string, jvmFlags = ''): unknown =>
+        imported(`clientPort=2181\n${text}`, { jvmFlags }).zookeeper['unresolved'];
+      assert.match(JSON.stringify(unresolved(`zookeeper.${key}=true`)), /may have admitted clients without/);
+      assert.equal(unresolved(`zookeeper.${key}=true`, `-Dzookeeper.${key}=true`), undefined);
+      assert.equal(unresolved(`${key}=true`), undefined);
+    }
   });
 
   it('include those that the scripts beside it give to Java', () => {

@@ -4,7 +4,8 @@ import path from 'node:path';
 import { hostFacts } from '../../../../lib/cluster/metrics/host.js';
 import { masterSchema } from '../../../../lib/programs/node/config/schema.js';
 import { checkMaster } from '../../../../lib/programs/node/run-master.js';
-import { listsClientAddresses, zooKeeperPortsOf } from '../../../../lib/programs/node/zookeeper-ports.js';
+import { masterLimits } from '../../../../lib/programs/node/master-limits.js';
+import { zooKeeperPortsOf } from '../../../../lib/programs/node/zookeeper-ports.js';
 import { masterClaims } from '../../../../lib/programs/setup/firewall/claims.js';
 import { authority, certificate } from '../../../support/certificates.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
@@ -79,16 +80,12 @@ describe("a master's ZooKeeper ports", () => {
     );
   });
 
-  it('are listed in /zookeeper/config by default only if there is one kind', () => {
-    const listed = [
-      {},
-      { zookeeper: { listClientAddresses: false } },
-      { tls, listen: both },
-      { tls, listen: both, zookeeper: { listClientAddresses: true } },
-    ];
+  it('are listed in /zookeeper/config only on request', () => {
     assert.deepEqual(
-      listed.map((more) => listsClientAddresses(parse(more))),
-      [true, false, false, true],
+      [{}, { zookeeper: { listClientAddresses: true } }].map(
+        (more) => masterLimits(parse(more)).serverList.clientAddresses,
+      ),
+      [false, true],
     );
   });
 

@@ -150,7 +150,7 @@ func (x *SchedulerRequest) GetBatch() [][]byte {
 	return nil
 }
 
-// The lock that makes one replica of a scheduler the active one. Once the lock's contender is deleted, each call is
+// The lock that makes one replica of a scheduler the active one. Unless the contender has the lock, each call is
 // refused with LOCK_LOST and has no effect. The caller needs `tree.read` on the contender.
 type Fence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`

@@ -1744,8 +1744,9 @@ type Operation_Check struct {
 	Absent bool `protobuf:"varint,1,opt,name=absent,proto3" json:"absent,omitempty"`
 	// The znode must exist (NO_NODE) and have this `Stat.version` (BAD_VERSION).
 	Version *int32 `protobuf:"zigzag32,2,opt,name=version,proto3,oneof" json:"version,omitempty"`
-	// The znode must exist and have this `Stat.czxid` (FENCED in both cases). With the path and token of a contender
-	// that was GRANTED, this checks that its lock is still held. A contender that still waits passes the check too.
+	// The znode must exist and have this `Stat.czxid` (FENCED in both cases). A contender of Tepui's, Curator's or
+	// kazoo's locks must also have its lock (FENCED). Together, the locks that one transaction checks may have 50,000
+	// children (TOO_LARGE).
 	Czxid         *uint64 `protobuf:"varint,3,opt,name=czxid,proto3,oneof" json:"czxid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2058,15 +2059,16 @@ func (x *Operation_SetAcl) GetAversion() int32 {
 }
 
 // Joins the queue of the lock or election at the path. The contender is an ephemeral sequential child with a name
-// like Curator's. Missing ancestors are created as containers, which become persistent once they get data, an ACL or
-// a persistent child. Each new znode gets its parent's ACL, which must let the caller create, delete and read
-// (NO_AUTH). The result has the contender's path, and its `stat.czxid` is the fencing token. A lock has at most 10,000
-// contenders (TOO_LARGE).
+// that Curator and kazoo understand. Missing ancestors are created as containers, which become persistent once they
+// get data, an ACL or a persistent child, or a ZooKeeper client relies on them. Each new znode gets its parent's ACL,
+// which must let the caller create, delete and read (NO_AUTH). The result has the contender's path, and its
+// `stat.czxid` is the fencing token. A lock has at most 10,000 contenders (TOO_LARGE).
 type Operation_Contend struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What others see of this contender, such as its address.
 	Value []byte `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
-	// Names the contender as Curator's LeaderLatch does, instead of as its InterProcessMutex does.
+	// Whether this is an election. While a master runs 0.5.0, the contender is then named like those of Curator's
+	// LeaderLatch. Otherwise it has no effect.
 	Election      bool `protobuf:"varint,2,opt,name=election,proto3" json:"election,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -31,6 +31,17 @@ describe('AwaitLock', () => {
     assert.deepEqual(streams[2]!.log, ['WAITING', 'GRANTED']);
   });
 
+  it('grants the lock to all readers before the next writer', async () => {
+    const locks = await LockGroup.serving();
+    const contenders = [];
+    for (const name of ['a__lock__', 'b__rlock__', 'c__READ__', 'd__lock__', 'e__rlock__'])
+      contenders.push(await locks.contend(name));
+    const streams = contenders.slice(1).map((one) => locks.awaitLock(one));
+    await locks.settle();
+    await locks.write(remove(contenders[0]!.contender));
+    assert.deepEqual(logs(...streams), ['WAITING GRANTED', 'WAITING GRANTED', 'WAITING', 'WAITING']);
+  });
+
   it('wakes only the next contender at a release, and nobody else when a waiter leaves or joins', async () => {
     const locks = await LockGroup.serving();
     const contenders = [];

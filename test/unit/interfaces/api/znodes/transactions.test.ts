@@ -115,10 +115,10 @@ describe('Znodes.Transact', () => {
       assert.equal(await attempt(client, [operation]), expected, JSON.stringify(operation));
   });
 
-  it('names contenders as Curator does, below containers', async () => {
+  it('names contenders for Curator and kazoo, below containers', async () => {
     const [lock, latch] = await commit(client, [contend('/locks/a'), contend('/locks/a', true)], session.key);
-    assert.match(lock!.path, /^\/locks\/a\/_c_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}-lock-0000000000$/);
-    assert.match(latch!.path, /^\/locks\/a\/_c_.{36}-latch-0000000001$/);
+    assert.match(lock!.path, /^\/locks\/a\/0{10}_c_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}__lock__0{10}$/);
+    assert.match(latch!.path, /^\/locks\/a\/0000000001_c_.{36}__lock__0000000001$/);
     assert.equal(lock!.stat!.ephemeral_owner, session.id);
     await commit(client, [remove(lock!.path), remove(latch!.path)]);
     await cluster.group.until(

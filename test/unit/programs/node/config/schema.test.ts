@@ -53,6 +53,8 @@ describe("a master's configuration", () => {
         maxSessionTimeoutMs: 40_000,
         maxRequestBytes: 1_048_575,
         containerCheckIntervalMs: 5_000,
+        emptyContainerMs: 60_000,
+        listClientAddresses: false,
         ensembleNames: [],
         maxConnections: 0,
         maxConnectionsPerAddress: 60,
