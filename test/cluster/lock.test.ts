@@ -194,10 +194,10 @@ describe('tepui lock on a secure cluster', () => {
       assert.deepEqual(ours, theirs);
     }
 
-    it('ignored signals and limits', async () => {
+    it('ignored and blocked signals, and limits', async () => {
       const show = `grep -hE '^Sig(Ign|Blk)|^Max' /proc/self/status /proc/self/limits`;
       await compare('env', show);
-      await compare(`trap '' HUP QUIT PIPE USR1 RTMIN+3; ulimit -Sn 300; env`, show);
+      await compare(`trap '' HUP QUIT PIPE USR1 RTMIN+3; ulimit -Sn 300; env --block-signal=USR2`, show);
     });
 
     it('descriptors', async () => {
@@ -209,7 +209,10 @@ describe('tepui lock on a secure cluster', () => {
     it('the variables and arguments, byte for byte, and only the two variables of the lock besides', async () => {
       const odd = `a.b=1 'BASH_FUNC_f%%=() { :; }' IFS=x tepui_flags=y $'LATIN=caf\\xe9\\n'`;
       const own = `grep -avE '^TEPUI_LOCK_(TOKEN|CONTENDER)='`;
-      await compare(`set -o pipefail; env -i PATH="$PATH" $(env | grep ^TEPUI_) ${odd}`, `env | ${own} | cat -v`);
+      await compare(
+        `set -o pipefail; env -i PATH="$PATH" $(env | grep ^TEPUI_) ${odd}`,
+        `env | ${own} | cat -v`,
+      );
       await compare('env', `printf '%s|' $'caf\\xe9' '' é | cat -v`);
     });
   });
