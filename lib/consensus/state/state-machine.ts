@@ -39,6 +39,7 @@ import type {
 } from './state-machine-types.js';
 import { divergenceFault } from './operations/alarms.js';
 import type { AlarmView, CheckpointsView } from './operations/types.js';
+import { referencedBytes, releaseSpareMemory, type DiscardMemory } from './store/spare-memory.js';
 import { COMMAND_LEVEL, COMMAND_NUMBERS, UnknownCommandError, readCommand } from './registry.js';
 import type { CommandResult } from './results.js';
 import { ChunkPool } from './record-list.js';
@@ -153,6 +154,19 @@ export class StateMachine implements StateMachineApi {
     const budgetBytes = growthBudgetBytes(state);
     const used = { bytes: state.bytes(), records: state.records() };
     return { ...used, budgetBytes, ...this.changes() };
+  }
+
+  /**
+   * Returns the steps that release the memory of deleted values. Run each step between two commands, and finish one run
+   * before the next. The state does not change.
+   */
+  releaseSpareMemory(discard: DiscardMemory): Iterable<void> {
+    return releaseSpareMemory(this.state.tables, discard);
+  }
+
+  /** Returns the size of the state, plus that of the deleted values which the garbage collector cannot have yet. */
+  referencedBytes(): number {
+    return referencedBytes(this.state.tables);
   }
 
   changes(): UnflushedChanges {

@@ -57,6 +57,7 @@ import { Protection } from './protection.js';
 import type { Secrets } from './secrets.js';
 import { guardAgainstRollback } from './rollback-guard.js';
 import { SoftwareStore } from '../../platform/packages/software/index.js';
+import { keepReturningMemory } from './return-memory.js';
 import { SpaceWatch, absentWithoutSpace } from './space-watch.js';
 import { PackageSecrets, RegistryFollower } from '../../platform/packages/controllers/index.js';
 import { every } from './every.js';
@@ -134,6 +135,7 @@ export class MasterProcess {
     const software: SoftwareStore = new SoftwareStore({ ...context, replica }, config, this.keys.dialing);
     this.stops.push(every(PEERS_INTERVAL_MS, () => peers.remember(replica.status())));
     this.stops.push(this.keys.start(replica));
+    this.stops.push(keepReturningMemory(() => replica.stateMachine));
     const stateLimits = {
       ...DEFAULT_LIMITS,
       pathBytes: LONGEST_PATH_BYTES,

@@ -127,6 +127,13 @@ export class BytesColumn {
     this.setReference(row, 0, 0);
   }
 
+  /** Moves the value out of a page that the slab is draining. Returns the number of bytes that it copied. */
+  relocate(row: number): number {
+    const ref = this.refs.get(row);
+    this.refs.set(row, this.owner.slab.relocate(ref, this.lengths.get(row)));
+    return this.refs.get(row) === ref ? 0 : this.lengths.get(row);
+  }
+
   prefetch(row: number, soon: MemoryPrefetcher): void {
     this.owner.slab.prefetch(this.refs.get(row), this.lengths.get(row), soon);
   }

@@ -276,6 +276,18 @@ export class ColumnTable implements StoredTable, KeyOwner, BytesOwner {
       throw new InvariantError(`${this.name}: row ${row} is not in use`);
   }
 
+  /**
+   * Moves the row's key and byte fields out of the pages that the slab is draining. The record does not change. Returns
+   * an upper bound for the number of bytes that it copied.
+   */
+  relocate(row: number): number {
+    if ((this.flags.get(row) & USED) === 0) return 0;
+    let copied = this.keyLengths.get(row);
+    this.keyRefs.set(row, this.slab.relocate(this.keyRefs.get(row), copied));
+    for (const column of this.byteColumns) copied += column.relocate(row);
+    return copied;
+  }
+
   // Flushing and loading.
 
   get frozen(): number {

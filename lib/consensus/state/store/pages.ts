@@ -1,5 +1,6 @@
 /**
- * Allocates the pages of tables, which are a few KiB each and are never freed. Separate allocations would be scattered
+ * Allocates the pages of tables, which are a few KiB each and are never freed; `spare-memory.ts` returns the physical
+ * memory of empty ones. Separate allocations would be scattered
  * among the short-lived memory of a load or a burst of writes, and would keep malloc from returning that memory to the
  * system. Pages are therefore carved from blocks that are large enough for glibc always to map them separately
  * (M_MMAP_THRESHOLD in mallopt(3) is at most 32 MiB). The untouched part of a block uses no physical memory.

@@ -16,7 +16,7 @@ import type { MemoryPrefetcher } from './prefetch.js';
  *     │ used │ free │ used │ free │ never used ► │
  *
  * A page's free blocks are linked through their first two bytes. A page without used blocks returns to a pool that all
- * size classes share. A value above 32 KiB gets its own array instead of a block.
+ * size classes share. `spare-memory.ts` empties sparse pages, and returns the pool to the system. A value above 32 KiB gets its own array instead of a block.
  *
  * A value is identified by a 32-bit reference: 0 if it is empty, page · 8192 + unit + 1 for a block, or the top bit
  * plus an index for a separate array.
@@ -30,6 +30,14 @@ const LARGEST_UNITS = PAGE_UNITS / 2;
 const LARGE = 0x8000_0000;
 const NONE = -1;
 const FINE_UNITS = 16;
+/** A page is sparse if at most this share of its blocks is used. */
+const SPARSE_SHARE = 0.75;
+/** Compaction must free at least this much. It is more than one partly filled page for each size class. */
+const LEAST_GAIN_BYTES = 8 << 20;
+/** Compaction must also free this share of all pages, since it visits every row of the table. */
+const LEAST_GAIN_SHARE = 1 / 16;
+/** The number of empty pages that stay in memory for the next writes. */
+const SPARE_PAGES = 32;
 
 /**
  * The block sizes of the size classes, in units. Every size up to 16 units has a class, which suits paths and most
@@ -69,6 +77,13 @@ interface Page {
   next: Page | null;
   previous: Page | null;
   listed: boolean;
+  /** True while compaction moves the page's blocks elsewhere. The page gets no new block meanwhile. */
+  draining: boolean;
+}
+
+/** Returns the number of blocks that fit in the page. */
+function blocksIn(page: Page): number {
+  return Math.floor(PAGE_UNITS / CLASS_UNITS[page.sizeClass]!);
 }
 
 /** Allocates, reads and frees byte strings by reference, in the layout that the top of this file describes. */
@@ -83,16 +98,29 @@ export class Slab {
   private readonly pageInts: Int32Array[] = [];
   private readonly pageStarts: number[] = [];
   private readonly pool: Page[] = [];
+  /** Empty pages whose memory has been returned to the system. */
+  private readonly discarded: Page[] = [];
   /** For each size class, the first page that has a free block. */
   private readonly roomy: (Page | null)[] = CLASS_UNITS.map(() => null);
   private readonly large: (Uint8Array | null)[] = [];
   private readonly largeFree: number[] = [];
+  /**
+   * The arrays of released large values. They go to the garbage collector in portions, because returning gigabytes to
+   * the system at once would stall the event loop.
+   */
+  private readonly releasedArrays: Uint8Array[] = [];
+  private releasedArrayBytes = 0;
 
   /** The memory that the slab has allocated, including free blocks. */
   get reservedBytes(): number {
-    let large = 0;
+    let large = this.releasedArrayBytes;
     for (const bytes of this.large) large += bytes === null ? 0 : bytes.length;
-    return this.pages.length * PAGE_BYTES + large;
+    return (this.pages.length - this.discarded.length) * PAGE_BYTES + large;
+  }
+
+  /** The size of the large values that were released, and that `dropReleased` has yet to drop. */
+  get releasedBytes(): number {
+    return this.releasedArrayBytes;
   }
 
   /** Stores a copy of `source[from, to)`, and returns its reference. The reference of an empty value is 0. */
@@ -133,6 +161,8 @@ export class Slab {
   release(ref: number): void {
     if (ref === 0) return;
     if (ref >= LARGE) {
+      this.releasedArrays.push(this.bytesAt(ref));
+      this.releasedArrayBytes += this.bytesAt(ref).length;
       this.large[ref - LARGE] = null;
       this.largeFree.push(ref - LARGE);
       return;
@@ -144,7 +174,61 @@ export class Slab {
     if (page.used < 0)
       throw new InvariantError(`slab page ${page.number}: released more blocks than it gave out`);
     if (page.used === 0) this.retire(page);
-    else if (!page.listed) this.list(page);
+    else if (!page.listed && !page.draining) this.list(page);
+  }
+
+  /**
+   * Chooses sparse pages that hold about `mostBytes` of values in all. Returns false if that would free too little.
+   * Otherwise the caller must pass every reference to `relocate`, which empties those pages.
+   */
+  drainSparsePages(mostBytes: number): boolean {
+    const sparse = this.pages.filter((page) => page.listed && page.used <= SPARSE_SHARE * blocksIn(page));
+    const gain = sparse.reduce((sum, page) => sum + PAGE_BYTES * (1 - page.used / blocksIn(page)), 0);
+    const resident = (this.pages.length - this.discarded.length) * PAGE_BYTES;
+    if (gain < Math.max(LEAST_GAIN_BYTES, LEAST_GAIN_SHARE * resident)) return false;
+    let bytes = 0;
+    for (const page of sparse) {
+      if (bytes >= mostBytes) break;
+      bytes += (PAGE_BYTES * page.used) / blocksIn(page);
+      this.unlist(page);
+      page.draining = true;
+    }
+    return true;
+  }
+
+  /** Moves the value at `ref`, which has `length` bytes, if its page is being drained. Returns its reference. */
+  relocate(ref: number, length: number): number {
+    if (ref === 0 || ref >= LARGE || !this.pages[(ref - 1) >>> PAGE_UNIT_SHIFT]!.draining) return ref;
+    const at = this.offsetOf(ref);
+    const moved = this.store(this.bytesAt(ref), at, at + length);
+    this.release(ref);
+    return moved;
+  }
+
+  /**
+   * Returns the memory of one empty page, whose content the caller may discard until the slab next changes. The range
+   * includes adjacent empty pages, because the kernel's pages straddle their borders. Returns null if only the spare
+   * pages are left.
+   */
+  takeEmptyPage(): Uint8Array | null {
+    if (this.pool.length <= SPARE_PAGES) return null;
+    const page = this.pool.pop()!;
+    this.discarded.push(page);
+    const bytes = this.pageBytes[page.number]!;
+    const at = this.pageStarts[page.number]!;
+    const emptyBytesAt = (step: number): number =>
+      this.pages[page.number + step]?.used === 0 &&
+      this.pageBytes[page.number + step] === bytes &&
+      this.pageStarts[page.number + step] === at + step * PAGE_BYTES
+        ? PAGE_BYTES
+        : 0;
+    return bytes.subarray(at - emptyBytesAt(-1), at + PAGE_BYTES + emptyBytesAt(1));
+  }
+
+  /** Leaves about `bytes` of the released large values to the garbage collector. */
+  dropReleased(bytes: number): void {
+    const target = Math.max(0, this.releasedArrayBytes - bytes);
+    while (this.releasedArrayBytes > target) this.releasedArrayBytes -= this.releasedArrays.pop()!.length;
   }
 
   /**
@@ -216,6 +300,7 @@ export class Slab {
   }
 
   private takeLarge(size: number): number {
+    this.dropReleased(size);
     const index = this.largeFree.pop() ?? this.large.length;
     this.large[index] = new Uint8Array(size);
     return LARGE + index;
@@ -224,7 +309,7 @@ export class Slab {
   private pageWithSpace(sizeClass: number): Page {
     const page = this.roomy[sizeClass];
     if (page) return page;
-    const fresh = this.pool.pop() ?? this.addPage();
+    const fresh = this.pool.pop() ?? this.discarded.pop() ?? this.addPage();
     fresh.sizeClass = sizeClass;
     fresh.fresh = 0;
     fresh.free = NONE;
@@ -249,6 +334,7 @@ export class Slab {
       next: null,
       previous: null,
       listed: false,
+      draining: false,
     };
     this.pages.push(page);
     return page;
@@ -256,6 +342,7 @@ export class Slab {
 
   private retire(page: Page): void {
     if (page.listed) this.unlist(page);
+    page.draining = false;
     this.pool.push(page);
   }
 
