@@ -20,7 +20,8 @@ describe('a Compose project on a cluster with auth', () => {
 
   const apply = (as: string, text: string) => run('apply', as, text);
 
-  function run(verb: string, as: string, text: string) {
+  /** No agent can read the images here, so by default the services do without their volumes. */
+  function run(verb: string, as: string, text: string, extension = '\nx-tepui: {stateful: false}') {
     const access = [
       '--masters',
       cluster.grpc[0]!,
@@ -29,7 +30,7 @@ describe('a Compose project on a cluster with auth', () => {
       '--token',
       as,
     ];
-    const args = [verb, '--detach', '-f', cluster.write('compose.yaml', text), ...access];
+    const args = [verb, '--detach', '-f', cluster.write('compose.yaml', text + extension), ...access];
     return new TepuiProcess(args, { env: { KEY: 'hush', TEPUI_TIMEOUT: '60' } }).whenEnded;
   }
 
@@ -55,6 +56,29 @@ describe('a Compose project on a cluster with auth', () => {
     assert.match((await apply(token, FILE)).stderr, /need the cluster network, which is off. Add `network:/);
     await cluster.kill('m1');
     await cluster.startMasters({ network: NETWORK });
+  });
+
+  it("stores nothing while no agent can say what its images' volumes are", async () => {
+    const { code, stderr } = await run('apply', token, FILE, '');
+    assert.equal(code, 2);
+    assert.match(stderr, /shop\/db: cannot read the image's VOLUME lines: no agent .* apply again/);
+    assert.deepEqual([(await cluster.admin.services.list()).items, await secrets()], [[], []]);
+  });
+
+  it('needs no agent for an unchanged image, unless the service gives up a mount or its replicas', async () => {
+    const admin = cluster.bootstrap.token;
+    const file = (keys: string): string => `name: known\nservices: {db: {${keys}}}`;
+    for (const [before, after, code] of [
+      ['image: app', 'image: app, command: other', 0],
+      ['image: app', 'image: "app:2"', 2],
+      ['image: app, tmpfs: /data', 'image: app', 2],
+      ['image: app, volumes: ["/srv:/data:ro"]', 'image: app', 2],
+      ['image: app, scale: 2', 'image: app', 2],
+    ] as const) {
+      await apply(admin, file(before));
+      assert.equal((await run('apply', admin, file(after), '')).code, code, `${before}; ${after}`);
+    }
+    await cluster.admin.services.remove('known/db');
   });
 
   it('sets no secret if its specs are refused, or an external secret is missing', async () => {

@@ -1,7 +1,7 @@
 /** Has the agents find out which paths the project's images declare with VOLUME. */
 import { TepuiError, isPathWithin } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
-import { writesSharedVolume, type Spec } from '../../../workloads/spec/index.js';
+import { isSoleUser, writesSharedVolume, type Spec } from '../../../workloads/spec/index.js';
 import { imageVolumePrefix, localImageName } from '../../../workloads/spec-files/read/index.js';
 import { volumesService } from '../../../protocol/wire/index.js';
 import { findDestination } from '../build/destination.js';
@@ -35,7 +35,7 @@ export const imageVolumeStep: ComposeStep = (run) => {
   );
 };
 
-/** A service whose image is `unbuilt` or cannot be read keeps the volumes that it has. */
+/** A service whose image is `unbuilt`, or is deployed and cannot be read now, keeps the volumes that it has. */
 export async function findImageVolumes(
   run: StepRun,
   unbuilt: readonly string[] = [],
@@ -52,11 +52,14 @@ export async function findImageVolumes(
     const key = `${image} ${spec.role}`;
     if (!inspections.has(key) && !unbuilt.includes(name)) inspections.set(key, inspect(operator, spec));
     const found = await inspections.get(key);
-    if (found !== undefined && 'failure' in found) await refuseMissingImage(run, spec, found.failure);
-    if (found !== undefined && 'failure' in found)
-      notes.push(
-        `${name}: cannot read the image's VOLUME lines, so no volume is added for them: ${found.failure}. If it has data, mount a named volume for that now, since a running container gets no volume later`,
-      );
+    if (found !== undefined && 'failure' in found) {
+      await refuseMissingImage(run, spec, found.failure);
+      const fault = `${name}: cannot read the image's VOLUME lines: ${found.failure}`;
+      const isRefused = project.needs.imageVolumes.includes(name) && !hasKnownVolumes(run, spec);
+      const remedy = `Without them its data could be lost, so apply again when an agent can read the image. If the image has no VOLUME, or the file mounts each, write \`x-tepui: {stateful: false}\` instead`;
+      if (isRefused && run.performs) throw new TepuiError('USAGE', `${fault}. ${remedy}`);
+      notes.push(isRefused ? `${fault}. ${remedy}` : fault);
+    }
     imageVolumes[name] =
       found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
     if (found !== undefined && 'paths' in found) imageStartSeconds[name] = found.startSeconds;
@@ -70,10 +73,20 @@ export async function findImageVolumes(
   return { answers: { imageVolumes, pathsInContainers, imageStartSeconds }, notes: notes.sort() };
 }
 
-/**
- * A writer stops before its successor pulls, and a new service would later start without its image's volumes. Other failures
- * may pass, or be those of one agent.
- */
+/** Whether the service is deployed with this image as a single instance, and gives up no mount that may cover a VOLUME. */
+function hasKnownVolumes({ project }: StepRun, spec: Spec): boolean {
+  const stored = project.answers.deployed?.get(spec.name);
+  if (stored?.kind !== 'service' || stored.image !== spec.image) return false;
+  const isOfImage = (source: string): boolean =>
+    volumeAt(stored, source)?.startsWith(imageVolumePrefix(spec.name)) === true;
+  const ofImage = stored.mounts.filter(({ source }) => isOfImage(source));
+  const isKept = ({ path }: Spec['mounts'][number]): boolean =>
+    [...ofImage, ...spec.mounts].some((one) => one.path === path);
+  const wasSingle = ofImage.length > 0 || stored.instances === 0 || stored.instances === 1;
+  return wasSingle && stored.mounts.every(isKept) && stored.tmpfs.every((one) => spec.tmpfs.includes(one));
+}
+
+/** A single container stops before its successor pulls. Other failures may pass, or be those of one agent. */
 async function refuseMissingImage(run: StepRun, spec: Spec, failure: string): Promise<void> {
   const { operator, performs, context } = run;
   if (!performs || context.flags.detach === true) return;
@@ -82,8 +95,8 @@ async function refuseMissingImage(run: StepRun, spec: Spec, failure: string): Pr
   const isDenied = DENIED.test(failure) && spec.constraints.length === 0;
   if (!isDenied && !/manifest unknown|name unknown/.test(failure)) return;
   const stored = await findStoredSpec(operator, spec);
-  const stopsWriter = stored?.kind === 'service' && stored.image !== spec.image && writesSharedVolume(stored);
-  if (stored !== undefined && !stopsWriter) return;
+  const stopsFirst = writesSharedVolume(stored ?? spec) || (spec.kind === 'service' && isSoleUser(spec));
+  if (stored !== undefined && (stored.image === spec.image || !stopsFirst)) return;
   throw new TepuiError(
     'BAD_SPEC',
     `${spec.name} has an image that cannot be pulled: ${failure}. ${isDenied ? 'Then apply again' : "Correct the image's name, or push it first"}`,
@@ -127,10 +140,12 @@ async function keptPaths(operator: Operator, spec: Spec): Promise<string[]> {
     .map(({ path }) => path);
 }
 
-async function inspect(operator: Operator, { image, role, user }: Spec): Promise<Inspection> {
+async function inspect(operator: Operator, { image, role, user, constraints }: Spec): Promise<Inspection> {
+  // With constraints, only the agents that meet them need to reach the registry.
+  const mostAgents = constraints.length === 0 ? LIMITS.agents : Infinity;
   let attempt = 0;
   try {
-    for (let call = 0; call < LIMITS.calls; call++) {
+    for (let call = 0; call < LIMITS.calls + attempt; call++) {
       const reply = await operator.invoke(
         volumesService.methods.listImageVolumes,
         { image, role, user, attempt },
@@ -139,7 +154,7 @@ async function inspect(operator: Operator, { image, role, user }: Spec): Promise
       );
       if (!reply.done) continue;
       if (reply.failure === '') return { paths: reply.paths, startSeconds: reply.start_period_seconds };
-      if (!reply.has_more_agents || ++attempt === LIMITS.agents) return { failure: reply.failure };
+      if (!reply.has_more_agents || ++attempt === mostAgents) return { failure: reply.failure };
     }
     return { failure: 'the registry did not answer' };
   } catch (error) {

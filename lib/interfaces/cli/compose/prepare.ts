@@ -1,6 +1,7 @@
 /** Takes a Compose project through its steps. */
 import { composeSpecs, type Answers, type ComposeSpecs } from '../../../workloads/spec-files/read/index.js';
 import type { FirstImport } from '../volumes/first-import.js';
+import type { LocalEdit } from '../volumes/local-edits.js';
 import { deployedStep } from './deployed.js';
 import { hostDataStep } from './host-data.js';
 import { hostPortStep } from './host-ports.js';
@@ -38,6 +39,7 @@ export interface Prepared {
   readonly warnings: readonly string[];
   readonly notes: readonly string[];
   readonly imports: readonly FirstImport[];
+  readonly edits: readonly LocalEdit[];
 }
 
 function answered(project: ComposeSpecs, answers: Answers | undefined): ComposeSpecs {
@@ -51,6 +53,7 @@ export async function prepare(run: StepRun): Promise<Prepared> {
   const warnings: string[] = [];
   const notes: string[] = [];
   const imports: FirstImport[] = [];
+  const edits: LocalEdit[] = [];
   for (const step of STEPS) {
     const found = await step({ ...run, project });
     project = answered(project, found.answers);
@@ -58,6 +61,7 @@ export async function prepare(run: StepRun): Promise<Prepared> {
     warnings.push(...(found.warnings ?? []));
     notes.push(...(found.notes ?? []));
     imports.push(...(found.imports ?? []));
+    edits.push(...(found.edits ?? []));
   }
   return {
     project,
@@ -65,6 +69,7 @@ export async function prepare(run: StepRun): Promise<Prepared> {
     warnings: [...project.warnings, ...warnings],
     notes: [...project.notes, ...notes],
     imports,
+    edits,
   };
 }
 

@@ -4,6 +4,7 @@ import type { Answers, ComposeSpecs } from '../../../workloads/spec-files/read/i
 import type { Context } from '../context.js';
 import type { ApplyFlags } from '../services/apply-flags.js';
 import type { FirstImport } from '../volumes/first-import.js';
+import type { LocalEdit } from '../volumes/local-edits.js';
 
 export interface StepRun {
   readonly context: Context<ApplyFlags>;
@@ -32,6 +33,8 @@ export interface ComposeFindings {
   readonly notes?: readonly string[];
   /** They run once the specs are stored. */
   readonly imports?: readonly FirstImport[];
+  /** They are delivered just before the specs are stored. */
+  readonly edits?: readonly LocalEdit[];
 }
 
 /** Asks the cluster or this host, and changes nothing. It throws if the apply cannot work. */

@@ -10,6 +10,7 @@ import {
 } from '../../../workloads/spec-files/read/index.js';
 import type { Context } from '../context.js';
 import { importFirstContent, type FirstImport } from '../volumes/first-import.js';
+import { findVolumeChanges, type LocalEdit } from '../volumes/local-edits.js';
 import { summarizeTree } from '../volumes/local-tree.js';
 import { checkReachable } from '../volumes/named.js';
 import { findDockerVolumes } from './docker-volumes.js';
@@ -40,6 +41,8 @@ export const importStep: ComposeStep = async (run) => {
   const volumes = await tryListVolumes(operator);
   const importKeys: Record<string, NonNullable<Answers['importKeys']>[string]> = {};
   const imports: FirstImport[] = [];
+  const edits: LocalEdit[] = [];
+  const bindDigests: Record<string, string> = {};
   const notes: string[] = [];
   for (const need of project.needs.volumes) {
     const { name, origin } = need;
@@ -48,10 +51,12 @@ export const importStep: ComposeStep = async (run) => {
       origin.kind === 'bind' && origin.hasFiles
         ? { source: origin.source, label: origin.written }
         : await unlessEmpty(docker?.sources.get(name));
+    const followsEdits = origin.kind === 'bind' && origin.followsEdits;
     if (from !== undefined && (await isUnfilled(operator, volume))) {
-      await checkReadable(run, need, from);
+      const digest = await readDigest(run, need, from, followsEdits);
+      if (followsEdits) bindDigests[name] = digest;
       importKeys[name] = { awaitImport: true };
-      imports.push({ name, ...from, isRetry: volume?.awaitsImport === true });
+      imports.push({ name, ...from, isRetry: volume?.awaitsImport === true, followsEdits });
       continue;
     }
     if (volume?.awaitsImport === true)
@@ -61,7 +66,12 @@ export const importStep: ComposeStep = async (run) => {
         `the volume ${name} still waits for its files. Apply again ${origin.kind === 'bind' ? `where ${origin.written} has them` : 'with --from-docker'}, or run \`tepui volumes import ${name} -f DIRECTORY\`; the directory may be empty`,
       );
     importKeys[name] = volume?.importDigest ? { importDigest: volume.importDigest } : {};
-    if (from !== undefined) notes.push(...(await compareWithSource(run, need, volume!, from)));
+    if (from !== undefined && followsEdits && volume!.importDigest !== '') {
+      const edit = { name, ...from, digest: await readDigest(run, need, from, true) };
+      if (await needsDelivery(run, need, volume!, edit)) edits.push(edit);
+      importKeys[name] = { importDigest: edit.digest };
+      bindDigests[name] = edit.digest;
+    } else if (from !== undefined) notes.push(...(await compareWithSource(run, need, volume!, from)));
     else if (
       volumes?.has(name) === false &&
       docker === undefined &&
@@ -72,7 +82,7 @@ export const importStep: ComposeStep = async (run) => {
         `the volume ${name} is new. Docker's volume ${origin.dockerName} is not taken over without --from-docker`,
       );
   }
-  return { answers: { importKeys }, imports, notes, warnings: docker?.warnings ?? [] };
+  return { answers: { importKeys, bindDigests }, imports, edits, notes, warnings: docker?.warnings ?? [] };
 };
 
 function refuseVolume({ project }: StepRun, { at }: VolumeNeed, text: string): never {
@@ -94,14 +104,52 @@ async function isUnfilled(operator: Operator, volume: NamedVolume | undefined): 
   return copies.some(({ empty }) => empty);
 }
 
-async function checkReadable(run: StepRun, need: VolumeNeed, { source, label }: Source): Promise<void> {
-  await summarizeTree(source).catch((error: Error) =>
+async function readDigest(
+  run: StepRun,
+  need: VolumeNeed,
+  { source, label }: Source,
+  byContent: boolean,
+): Promise<string> {
+  const { digest } = await summarizeTree(source, { byContent }).catch((error: Error) =>
     refuseVolume(
       run,
       need,
       `cannot read ${label}: ${error.message}. Run the first apply as root, while nothing writes there`,
     ),
   );
+  return digest;
+}
+
+/** Whether the volume lacks a local edit. Refuses an edit that would overwrite what a container has written. */
+async function needsDelivery(
+  run: StepRun,
+  need: VolumeNeed,
+  volume: NamedVolume,
+  edit: LocalEdit,
+): Promise<boolean> {
+  if (edit.digest === volume.importDigest) return false;
+  checkReachable(volume);
+  const { name, label } = edit;
+  const choices = `To keep the volume's files, give the bind \`x-tepui: {kind: data}\`. To deploy yours, add \`:ro\` or \`x-tepui: {kind: config}\` to it, and apply with --abandon-volumes`;
+  const changes = await findVolumeChanges(run.operator, volume, edit).catch((error: unknown) => {
+    if (!(error instanceof TepuiError) || error.code !== 'PERMISSION_DENIED') throw error;
+    return refuseVolume(
+      run,
+      need,
+      `${label} has changed, but you may not update the volume ${name}: ${error.message}. ${choices}`,
+    );
+  });
+  if (changes === 'conflict')
+    refuseVolume(
+      run,
+      need,
+      `${label} has changed both here and in the volume ${name}. ${choices}. To merge them, use \`tepui volumes export\` and \`import\``,
+    );
+  return changes !== 'equal';
+}
+
+export function describeEdit({ name, label }: LocalEdit): string {
+  return `volume ${name}: update from ${label}, while its services are stopped`;
 }
 
 /** For a volume that keeps its data. Returns notes. */

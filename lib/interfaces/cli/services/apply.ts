@@ -15,7 +15,8 @@ import { imageVolumeWarnings, mountChangeWarnings } from '../compose/mount-chang
 import { findOrphans } from '../compose/orphans.js';
 import { perform, prepare, withBuiltVolumes, type Prepared } from '../compose/prepare.js';
 import { withUpgradeReasons } from '../compose/upgrade-reasons.js';
-import { describeImport, fillVolumes } from '../compose/volumes.js';
+import { describeEdit, describeImport, fillVolumes } from '../compose/volumes.js';
+import { withDeliveredEdits } from '../volumes/local-edits.js';
 import type { Context } from '../context.js';
 import { DRY_RUN_LINE } from '../dry-run.js';
 import { EXIT } from '../exit.js';
@@ -175,9 +176,13 @@ async function submitFiles(
   if (compose === undefined) return submit(context, operator, loaded, warnings, dryRun);
   const prepared = await prepare({ context, operator, project: compose, performs: !dryRun });
   warn(context, warnings.addGeneral(prepared.warnings));
-  const { notes, imports } = prepared;
+  const { notes, imports, edits } = prepared;
   sayHints(context, notes);
-  const steps = [...prepared.actions.map(({ description }) => description), ...imports.map(describeImport)];
+  const steps = [
+    ...prepared.actions.map(({ description }) => description),
+    ...edits.map(describeEdit),
+    ...imports.map(describeImport),
+  ];
   const { manager = compose.manager, prune = false, strict = false, abandonVolumes } = context.flags;
   const isOwn = manager === compose.manager;
   const { orphans, volumes } = isOwn
@@ -227,7 +232,8 @@ async function submitFiles(
     context,
     later.filter((note) => !notes.includes(note)),
   );
-  const result = await send(project, false);
+  for (const edit of edits) showStep(context, describeEdit(edit));
+  const result = await withDeliveredEdits(context, operator, edits, () => send(project, false));
   warn(context, warnings.addGeneral(mountChangeWarnings(result.changes)));
   warn(context, warnings.addGeneral(imageVolumeWarnings(result.changes)));
   await retryFailedJobs(operator, project.group, result.changes);

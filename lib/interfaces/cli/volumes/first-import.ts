@@ -18,6 +18,8 @@ export interface FirstImport {
   readonly label: string;
   /** An earlier attempt may have been interrupted between its commit and `recordImport`. */
   readonly isRetry: boolean;
+  /** Later edits of the source are to be delivered, so its digest must not depend on times. */
+  readonly followsEdits: boolean;
 }
 
 const MEGABYTE = 2 ** 20;
@@ -25,10 +27,10 @@ const MEGABYTE = 2 ** 20;
 export async function importFirstContent(
   context: Context,
   operator: Operator,
-  { name, source, label, isRetry }: FirstImport,
+  { name, source, label, isRetry, followsEdits }: FirstImport,
 ): Promise<void> {
   const summarize = () =>
-    summarizeTree(source).catch((error: Error) => {
+    summarizeTree(source, { byContent: followsEdits }).catch((error: Error) => {
       throw new TepuiError('USAGE', `cannot read ${label}: ${error.message}`);
     });
   const { bytes, digest } = await summarize();

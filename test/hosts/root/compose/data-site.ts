@@ -13,6 +13,7 @@ import { NetworkSite, until } from '../../../support/network-site.js';
 /** The registry listens on the loopback of the box, so the hosts reach it through this address on their bridge. */
 const RELAY = { host: BRIDGE_ADDRESS, port: 5001 };
 const RELAY_ADDRESS = `${RELAY.host}:${RELAY.port}`;
+const UNAVAILABLE = 'HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n';
 
 export class DataSite extends NetworkSite {
   readonly registry: Registry = new Registry(this.at('registry'));
@@ -24,12 +25,18 @@ export class DataSite extends NetworkSite {
     TEPUI_TIMEOUT: '60',
   };
 
+  /** While it is true, the hosts get 503 from the registry. */
+  isRegistryDown = false;
+
   override async start(): Promise<void> {
     await this.registry.start();
     const registries = JSON.stringify([{ host: RELAY_ADDRESS, insecure: true, ...ACCOUNT }]);
     await this.setUp({ agents: 2, diskMb: 4000, agent: [`containers.registries=${registries}`] });
     net
-      .createServer((client) => pipeline(client, net.connect(5000, '127.0.0.1'), client, () => {}))
+      .createServer((client) => {
+        if (this.isRegistryDown) client.on('error', () => {}).once('data', () => client.end(UNAVAILABLE));
+        else pipeline(client, net.connect(5000, '127.0.0.1'), client, () => {});
+      })
       .listen(RELAY)
       .unref();
     const { token, ca } = this.initialized;

@@ -47,7 +47,7 @@ describe("a Compose project's data", () => {
 
   it('is described by a dry run, which stores nothing', async () => {
     const output = await site.succeed('apply', '--dry-run', '-f', album);
-    assert.match(output, /album\/web: .\/conf at \/etc\/album is configuration/);
+    assert.match(output, /album\/web: .\/conf at \/etc\/album follows your edits/);
     assert.match(output, /volume album\/volumes\/photos: fill from .\/photos/);
     assert.deepEqual(await site.operator.namedVolumes.list(), []);
   });
@@ -136,15 +136,11 @@ describe("a Compose project's data", () => {
   });
 
   it("stays in a container that started without its image's volume, and moves as advised", async () => {
-    const db = { ...idle, image: '${REGISTRY}/late:1', 'x-tepui': { restart: { maxDelay: 2 } } };
+    const db = { ...idle, image: '${REGISTRY}/late:1' };
     const write = (keys: object): string =>
       site.writeProject('late', { services: { db: { ...db, ...keys } } });
-    assert.match(await site.succeed('apply', '--detach', '-f', write({})), /cannot read the image's VOLUME/);
     for (const name of ['late', 'later']) site.registry.push(name, '--config.volume=/www');
-    await until(
-      'it runs',
-      async () => (await site.operator.services.get('late/db')).deployment?.state === 'complete',
-    );
+    await site.succeed('apply', '-f', write({ 'x-tepui': { stateful: false } }));
     await site.inside('late/db', 'echo row > /www/table');
     const output = await site.succeed('apply', '-f', write({}));
     assert.equal(await site.inside('late/db', 'cat /www/table'), 'row');

@@ -22,7 +22,10 @@ describe('published ports under tepui dev, whose two agents share a host', () =>
     fs.mkdirSync(path.dirname(file), { recursive: true });
     fs.writeFileSync(
       file,
-      stringify({ services: { web: { image: '127.0.0.1:1/none', scale: 0, ports: [`${port}:80`] } } }),
+      stringify({
+        'x-tepui': { stateful: false },
+        services: { web: { image: '127.0.0.1:1/none', scale: 0, ports: [`${port}:80`] } },
+      }),
     );
     return file;
   }

@@ -65,7 +65,7 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
       reader: { ...server, user: 'web', volumes_from: ['db:ro'] },
       web: {
         ...server,
-        volumes: ['./site:/srv:ro', '/srv/seed', './app.conf:/etc/app.conf', 'uploads:/uploads'],
+        volumes: ['./site:/srv:ro', '/srv/seed', './app.conf:/etc/app.conf:ro', 'uploads:/uploads'],
         configs: ['motd'],
         'x-tepui': { ...server['x-tepui'], stateful: false },
       },

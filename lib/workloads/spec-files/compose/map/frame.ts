@@ -10,6 +10,8 @@ export interface Answers {
   readonly hasOldMasters?: boolean;
   /** Some master or agent does not know the keys of command level 15. */
   readonly isUpgrading?: boolean;
+  /** Some master or agent does not know the keys of command level 17. */
+  readonly lacksLevel17?: boolean;
   /** The project's stored services and jobs, by their names in the cluster. */
   readonly deployed?: ReadonlyMap<string, ServiceSpec | JobSpec>;
   /** The image of each service with `build`, and of its `borrowers`, by its name in the file. */
@@ -34,6 +36,8 @@ export interface Answers {
   readonly imageStartSeconds?: Readonly<Record<string, number>>;
   /** The names of the volumes in the cluster. */
   readonly existingVolumes?: ReadonlySet<string>;
+  /** The digest of the local files of each volume that follows their edits, by its name in the cluster. */
+  readonly bindDigests?: Readonly<Record<string, string>>;
   /** Keys of each volume's spec, by its name in the cluster. */
   readonly importKeys?: Readonly<
     Record<string, { readonly awaitImport?: true; readonly importDigest?: string }>
@@ -46,10 +50,12 @@ export interface ComposeNeeds {
   readonly secrets: SecretNeed[];
   readonly volumes: VolumeNeed[];
   readonly uploads: UploadNeed[];
+  /** The names in the cluster of the services that get a volume for each VOLUME of their image. */
+  readonly imageVolumes: string[];
 }
 
 export function noNeeds(): ComposeNeeds {
-  return { builds: [], secrets: [], volumes: [], uploads: [] };
+  return { builds: [], secrets: [], volumes: [], uploads: [], imageVolumes: [] };
 }
 
 export interface BuildNeed {
@@ -100,6 +106,7 @@ export interface VolumeNeed {
         readonly written: string;
         readonly hasFiles: boolean;
         readonly isFile: boolean;
+        readonly followsEdits: boolean;
       };
 }
 

@@ -2,6 +2,7 @@
 services:
   tool:
     scale: 0
+    x-tepui: { stateful: false }
     build:
       additional_contexts:
         tools: ../pages/web

@@ -321,9 +321,7 @@ describe("a Compose file's volumes and local files", () => {
     const cases: [unknown, string][] = [
       ['./plain:/media', 'plain'],
       ['./plain:/media:ro', 'bundle/0'],
-      ['./plain:/etc/nginx/conf.d', 'bundle/0'],
-      ['./plain:/docker-entrypoint-initdb.d', 'bundle/0'],
-      ['./plain/a.conf:/app/a.conf', 'bundle/0'],
+      ['./plain/a.conf:/app/a.conf:ro', 'bundle/0'],
       ['./hole:/etc/pihole', 'hole'],
       ['./certs:/etc/letsencrypt', 'certs'],
       ['./acme.json:/acme.json', 'acme-json/acme.json'],
@@ -339,6 +337,56 @@ describe("a Compose file's volumes and local files", () => {
     assert.throws(() => mounting('~/plain:/media'), /is in your home directory/);
     assert.throws(() => mounting(chosen('./plain', '/a', 'date')), /must be {kind: data} or/);
     assert.throws(() => mounting(chosen('/srv', '/a', 'data')), /only for a bind with a relative path/);
+  });
+
+  it('keep a writable file, or a writable directory under etc, in a volume that follows edits', () => {
+    put('plain/a.conf');
+    for (const [bind, source] of [
+      ['./plain:/etc/nginx/conf.d', 'plain'],
+      ['./plain:/docker-entrypoint-initdb.d', 'plain'],
+      ['./plain/a.conf:/app/a.conf', 'plain-a-conf/a.conf'],
+    ]) {
+      const { specs, notes } = mounting(bind);
+      assert.deepEqual(sourcesOf(specs['web']!), [source], bind);
+      assert.match(notes, /follows your edits, and is kept in the volume/);
+    }
+  });
+
+  it("leave another service's read-only bind of the directory above such a file a copy", () => {
+    put('src/users.json');
+    const { specs } = read({
+      services: {
+        web: { image, volumes: ['./src/users.json:/users.json'] },
+        docs: { image, volumes: ['./src:/src:ro'] },
+      },
+    });
+    assert.deepEqual([specs['web']!, specs['docs']!].map(sourcesOf), [
+      ['src-users-json/users.json'],
+      ['bundle/0'],
+    ]);
+  });
+
+  it('change a job, which then runs again, when such a file is edited', () => {
+    put('seed.sql');
+    const seed = { image, volumes: ['./seed.sql:/seed.sql'], 'x-tepui': { kind: 'job' } };
+    const [first, second] = ['1', '2'].map(
+      (digest) =>
+        read({ services: { seed } }, { bindDigests: { 'shop/volumes/seed-sql': digest } }).specs['seed']!.env,
+    );
+    assert.notDeepEqual(first, second);
+  });
+
+  it('keep a deployed copy of a writable file as it is, without failing --strict', () => {
+    put('users.json');
+    const deployed = mounting(chosen('./users.json', '/users.json', 'config')).specs['web']!;
+    for (const deploy of [{}, { mode: 'global' }]) {
+      const { specs, warnings, notes } = read(
+        { services: { web: { image, deploy, volumes: ['./users.json:/users.json'] } } },
+        { deployed: new Map([['shop/web', deployed]]) },
+      );
+      assert.deepEqual([specs['web']!.mounts, warnings], [deployed.mounts, '']);
+      assert.match(notes, /is deployed as a copy of your files/);
+    }
   });
 
   it('share one volume among the binds of a directory and of its parts, unless a part has a volume already', () => {
@@ -429,10 +477,9 @@ describe("a Compose file's volumes and local files", () => {
     assert.deepEqual(sourcesOf(read({ services: { global } }).specs['global']!), ['bundle/0']);
   });
 
-  it('say that writes stay with an instance, that a private file is in the spec, and whose an absolute path is', () => {
+  it('say that a private file is in the spec, and whose an absolute path is', () => {
     put('src/key.pem', 'key', 0o600);
-    const { warnings, notes } = mounting('./src/key.pem:/key.pem', '/srv/media:/media:ro');
-    assert.match(notes, /What a container writes there is lost/);
+    const { warnings } = mounting('./src/key.pem:/key.pem:ro', '/srv/media:/media:ro');
     for (const text of [/src\/key.pem looks private/, /\/srv\/media is a path on the agent's host/])
       assert.match(warnings, text);
   });
@@ -485,14 +532,19 @@ describe("a Compose file's volumes and local files", () => {
     it('make it data if it was read-only, and do not warn of deployed configuration', () => {
       assert.ok('volumes/src' in read({ services: { web } }, deployedWith('./src:/app:ro')).specs);
       const services = { web: { image, volumes: ['./src:/etc/app'] } };
-      assert.equal(read({ services }, deployedWith('./src:/etc/app')).warnings, '');
+      const copied = { ...bind, target: '/etc/app', 'x-tepui': { kind: 'config' } };
+      assert.equal(read({ services }, deployedWith(copied)).warnings, '');
     });
 
-    it('copy it for a service that cannot have a volume', () => {
-      for (const keys of [{ role: '*' }, { update: { strategy: 'blue-green' } }])
-        assert.deepEqual(Object.keys(read({ services: { web: { ...web, 'x-tepui': keys } } }).specs), [
-          'web',
-        ]);
+    it('give a read-only copy to a service that cannot have a volume', () => {
+      for (const keys of [
+        { role: '*' },
+        { update: { strategy: 'blue-green' } },
+        { instances: 'per-agent' },
+      ]) {
+        const { specs } = read({ services: { web: { ...web, 'x-tepui': keys } } });
+        assert.deepEqual([Object.keys(specs), specs['web']!.mounts[0]!.readOnly], [['web'], true]);
+      }
     });
   });
 });

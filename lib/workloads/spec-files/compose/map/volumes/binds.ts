@@ -3,12 +3,20 @@ import { posix } from 'node:path';
 import type { ComposeFrame } from '../frame.js';
 import { OVERRIDES, overridesIn } from '../overrides.js';
 import { describeAgentPath, refuseEngineBind } from './agent-paths.js';
-import { chosenKind, contentOf, writtenSource, type DataBinds, type DataRoot } from './data-binds.js';
-import type { ProjectVolumes } from './project-volumes.js';
+import {
+  chosenKind,
+  contentOf,
+  isDeployedAsCopy,
+  writtenSource,
+  type DataBinds,
+  type DataRoot,
+} from './data-binds.js';
+import { allowsVolumes, type ProjectVolumes } from './project-volumes.js';
 import type { Use } from './use.js';
 
 export type Bind =
-  | { readonly kind: 'agent' | 'local' }
+  | { readonly kind: 'agent' }
+  | { readonly kind: 'local'; readonly readOnly: boolean }
   | { readonly kind: 'volume'; readonly root: DataRoot; readonly subpath: string };
 
 const CHOOSE_DATA = 'give the bind `x-tepui: {kind: data}` in the long syntax';
@@ -65,7 +73,11 @@ export function checkBind(
       );
     const { instances } = use.owner;
     const replicas = typeof instances === 'number' && instances > 1 ? ', whose agent runs all replicas' : '';
-    frame.notes.push(`${subject} is data, and is kept in the volume ${name}${replicas}`);
+    frame.notes.push(
+      root.followsEdits
+        ? `${subject} follows your edits, and is kept in the volume ${name}${replicas}. If no container writes there, add :ro, so that its services can move between hosts`
+        : `${subject} is data, and is kept in the volume ${name}${replicas}`,
+    );
     if (use.owner.service.build?.context === source && chosenKind(use) === undefined)
       frame.notes.push(
         `${subject} is also the build's context, so the volume hides the code of later builds. To deploy your edits, remove the bind or give it \`x-tepui: {kind: config}\``,
@@ -90,16 +102,19 @@ export function checkBind(
       at,
       `${written} is a copy of your local file, and not the one in the volume of ${above.written}. To share that one, ${CHOOSE_DATA}`,
     );
-  const staysCopy = data.staysCopy(use);
-  if (staysCopy)
-    frame.warn(
-      at,
-      `${written} is deployed as a copy of your files, and stays one, so what a container writes there is lost when it is replaced. If it is data, copy the container's new files into ${written}, and write \`{type: bind, source: ${written}, target: ${target}, x-tepui: {kind: data}}\`. Otherwise write that with \`kind: config\``,
-    );
-  const loss =
-    readOnly || staysCopy || chosenKind(use) === 'config'
-      ? ''
-      : `. What a container writes there is lost; to keep it, ${CHOOSE_DATA}`;
-  frame.notes.push(`${subject} is configuration, and follows your edits${loss}`);
-  return { kind: 'local' };
+  const isWritable = !readOnly && chosenKind(use) !== 'config';
+  const staysCopy = isWritable && (data.staysCopy(use) || isDeployedAsCopy(frame, use));
+  if (staysCopy) {
+    const text = `is deployed as a copy of your files, and stays one, so what a container writes there is lost when it is replaced. If it is data, copy the container's new files into ${written}, and write \`{type: bind, source: ${written}, target: ${target}, x-tepui: {kind: data}}\`. Otherwise write that with \`kind: config\``;
+    // Most such binds only lack their `:ro`, so they do not fail --strict.
+    if (data.followsEdits(use) || !allowsVolumes(use.owner)) frame.notes.push(`${subject} ${text}`);
+    else frame.warn(at, `${written} ${text}`);
+  }
+  const refusesWrites = isWritable && !staysCopy && !allowsVolumes(use.owner);
+  frame.notes.push(
+    refusesWrites
+      ? `${subject} is read-only, since this service can have no volume to keep what it writes. If that may be lost, give the bind \`x-tepui: {kind: config}\``
+      : `${subject} is configuration, and follows your edits`,
+  );
+  return { kind: 'local', readOnly: refusesWrites };
 }

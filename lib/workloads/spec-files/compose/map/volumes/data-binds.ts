@@ -1,4 +1,4 @@
-/** Finds the relative binds that hold data, and the volume that each becomes. All others are configuration. */
+/** Finds the relative binds that a container may write to, and the volume that each becomes. All others are copied. */
 import { posix } from 'node:path';
 import { TepuiError, index } from '../../../../../base/primitives/index.js';
 import { BUNDLE_DIRECTORY } from '../../../../spec/index.js';
@@ -16,6 +16,8 @@ export interface DataRoot {
   readonly written: string;
   readonly key: string;
   readonly content: 'missing' | 'empty' | 'directory' | 'file';
+  /** It looks like configuration to all that may write to it, so `apply` carries local edits into the volume. */
+  readonly followsEdits: boolean;
 }
 
 /** What keeps an empty directory in Git. */
@@ -59,7 +61,8 @@ export class DataBinds {
     const own = this.candidates.get(source);
     if (own === undefined || chosenKind(use) === 'config') return undefined;
     const isData = this.dataSources.has(source);
-    if (!isData && (own.content === 'file' || !allowsVolumes(use.owner))) return undefined;
+    if (!isData && own.content === 'file') return undefined;
+    if ((!isData || own.followsEdits) && !allowsVolumes(use.owner)) return undefined;
     let root: DataRoot | undefined;
     for (const path of [source, ...parentsOf(source)]) {
       if (this.dataSources.has(path)) root = this.candidates.get(path);
@@ -72,8 +75,9 @@ export class DataBinds {
   /** Whether a bind that would be data is deployed as a copy of local files. A volume would no longer deliver their edits. */
   staysCopy(use: Use): boolean {
     const candidate = this.candidates.get(use.mount.source!);
-    if (candidate?.content !== 'directory' || chosenKind(use) !== undefined) return false;
-    if (looksLikeData(candidate.source, use.target, 'directory')) return false;
+    if (candidate === undefined || !hasFiles(candidate.content) || chosenKind(use) !== undefined)
+      return false;
+    if (looksLikeData(candidate.source, use.target, candidate.content)) return false;
     const uses = this.exists(candidate) ? [use] : [...this.usesBySource.get(candidate.source)!];
     return uses.some((one) => isDeployedAsCopy(this.frame, one)) && this.holdsData(candidate, use);
   }
@@ -111,14 +115,18 @@ export class DataBinds {
     // Each included file has a ./data of its own.
     const fromProject = posix.relative(this.frame.loaded.directory, source).replaceAll('../', 'up/');
     if (takenNames.has(this.projectVolumes.nameOf(key))) key = asLabel(`${fromProject}-bind`);
-    const candidate = { source, written, key, content };
-    this.candidates.set(source, candidate);
-    const writers = [...this.usesBySource.get(source)!].filter(
-      (use) => this.holdsData(candidate, use) && !this.staysCopy(use),
+    const uses = [...this.usesBySource.get(source)!];
+    const followsEdits = uses.every(
+      (use) => chosenKind(use) === undefined && (use.readOnly || this.looksLikeConfiguration(content, use)),
     );
+    const candidate = { source, written, key, content, followsEdits };
+    this.candidates.set(source, candidate);
+    const writers = uses.filter((use) => this.holdsData(candidate, use) && !this.staysCopy(use));
     if (writers.length === 0) return;
     takenNames.add(this.projectVolumes.nameOf(key));
     this.dataSources.add(source);
+    // The directories above it must go on following edits too.
+    if (followsEdits) return;
     for (const outer of writers.flatMap((use) => this.outerBinds(use)))
       if (!writtenSource(this.frame, outer).startsWith('~')) this.dataSources.add(outer.mount.source!);
   }
@@ -130,12 +138,21 @@ export class DataBinds {
     if (content === 'missing' || content === 'empty' || this.exists(candidate)) return true;
     if (written.startsWith('~')) return false;
     if (looksLikeData(source, use.target, content)) return true;
-    if (content === 'file' || !allowsVolumes(use.owner)) return false;
     // Old masters cannot hold a service back until its volume is filled, so the bind stays a copy during their upgrade.
-    if (this.frame.answers.hasOldMasters === true) return false;
+    return allowsVolumes(use.owner) && this.frame.answers.hasOldMasters !== true;
+  }
+
+  private looksLikeConfiguration(content: DataRoot['content'], use: Use): boolean {
+    const source = use.mount.source!;
+    if (!hasFiles(content) || looksLikeData(source, use.target, content)) return false;
+    if (content === 'file') return true;
     const isRead = [...this.usesBySource.get(source)!].some(({ readOnly }) => readOnly);
-    if (isRead && use.owner.kind === 'job') return true;
-    return !CONFIGURATION_TARGET.test(use.target) || hasState(this.frame.loaded.files, source);
+    if (isRead && use.owner.kind === 'job') return false;
+    return CONFIGURATION_TARGET.test(use.target) && !hasState(this.frame.loaded.files, source);
+  }
+
+  followsEdits({ mount }: Use): boolean {
+    return this.candidates.get(mount.source!)?.followsEdits === true;
   }
 
   exists({ key }: DataRoot): boolean {
@@ -143,7 +160,11 @@ export class DataBinds {
   }
 }
 
-function isDeployedAsCopy({ answers }: ComposeFrame, { owner, target }: Use): boolean {
+function hasFiles(content: DataRoot['content']): content is 'file' | 'directory' {
+  return content === 'file' || content === 'directory';
+}
+
+export function isDeployedAsCopy({ answers }: ComposeFrame, { owner, target }: Use): boolean {
   const mount = answers.deployed?.get(owner.name)?.mounts.find(({ path }) => path === target);
   return mount !== undefined && !mount.readOnly && mount.source.startsWith(`${BUNDLE_DIRECTORY}/`);
 }

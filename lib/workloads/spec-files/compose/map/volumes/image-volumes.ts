@@ -59,6 +59,7 @@ function ownVolumes(
   const obstacle = mayLeaveData
     ? 'absolute paths, and no constraint on node.hostname'
     : findObstacle(workload);
+  if (obstacle === undefined) frame.needs.imageVolumes.push(name);
   return paths.sort().flatMap((target): [string, Use][] => {
     const subject = `${name}: the image's VOLUME ${target}`;
     if (obstacle !== undefined) {

@@ -62,10 +62,15 @@ function mapMounts(
         { ...use, mount: { ...mount, volume: { subpath: bind.subpath } } },
       ]);
     else if (bind?.kind === 'agent') draft.add('mounts', { source, path: target, readOnly }, at);
-    else if (bind?.kind === 'local') local.push({ at, source, target, readOnly, mayBeMissing: true });
+    else if (bind?.kind === 'local')
+      local.push({ at, source, target, readOnly: readOnly || bind.readOnly, mayBeMissing: true });
   }
   volumes.push(...ofImages);
   mountVolumes(frame, workload, volumes);
+  // A job runs again when its spec changes, and so after an edit of its files.
+  const digests = volumes.flatMap(([name]) => frame.answers.bindDigests?.[name] ?? []);
+  if (workload.kind === 'job' && digests.length > 0)
+    draft.put('env', 'TEPUI_FILES_DIGEST', digests.sort().join(' '), [...workload.at, 'volumes']);
   const others = [
     ...(service.tmpfs ?? []).map((one) => one.split(':')[0]!),
     ...uses.flatMap(({ mount, target }) => (mount.type === 'tmpfs' || isShare(frame, mount) ? target : [])),
@@ -100,7 +105,7 @@ function configsWithBorrowed(
 
 function bindVolume(
   projectVolumes: ProjectVolumes,
-  { key, source, written, content }: DataRoot,
+  { key, source, written, content, followsEdits }: DataRoot,
   user: ComposeWorkload,
   { at }: Use,
 ): string {
@@ -108,7 +113,7 @@ function bindVolume(
   const hasFiles = isFile || content === 'directory';
   return projectVolumes.implied(
     projectVolumes.nameOf(key),
-    { kind: 'bind', source, written, hasFiles, isFile },
+    { kind: 'bind', source, written, hasFiles, isFile, followsEdits },
     user,
     at,
   );
