@@ -11,6 +11,7 @@ function specOf(number: number, release: number, instances: number): ServiceInpu
   return {
     name: `web-${number}`,
     command: ['sleep', '1000'],
+    ready: { command: 'true' },
     instances,
     cpus: 0.01,
     mem: 16,

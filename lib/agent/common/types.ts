@@ -214,6 +214,8 @@ export interface AgentTaskStatus {
   readonly reason?: Reason;
   readonly exit?: Exit;
   readonly results?: Pick<mesos.TaskStatus, 'healthy' | 'check_status'>;
+  /** The names of the ports that its port check has found open. */
+  readonly openPorts?: readonly string[];
   /** The task is held at the barrier. */
   readonly prepared?: { readonly launcherKey?: string | undefined };
   /** The task waits for its image. */

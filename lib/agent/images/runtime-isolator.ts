@@ -108,7 +108,7 @@ export class RuntimeIsolator implements Isolator {
   async restart(container: Container, order: SpawnOrder): Promise<SpawnOrder> {
     if (!hasImage(infoOf(container))) return order;
     const bundle = this.options.bundles.pathOf(container);
-    await resetBundle(bundle);
+    await resetBundle(bundle, container.launch.restart?.keep_files === true);
     return { ...order, ...prepareStart(bundle, must(readRecord(bundle), 'the bundle has its record')) };
   }
 

@@ -73,7 +73,8 @@ export class TaskRestarter {
     const policy = launched.restartPolicy;
     if (policy === undefined) return false;
     const isCounted = before?.down === true && isRepeat(ending, before);
-    if (!isCounted && !isCurable(ending, policy, before !== undefined)) return false;
+    const hasRestartsLeft = (before?.count ?? 0) < (policy.maxRestarts ?? Infinity);
+    if (!isCounted && !(hasRestartsLeft && isCurable(ending, policy, before !== undefined))) return false;
     const state = isCounted ? before : this.failed(task, policy, ending);
     const overdueMs = Math.max(0, this.options.clock.wallMs() - state.sinceMs) - state.waitMs;
     const mayBeReplaced = policy.stateful && !this.seen.has(task) && overdueMs > ABANDONED_MS;

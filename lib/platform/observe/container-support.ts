@@ -35,13 +35,15 @@ export async function containerSupport(
     const faults = await Promise.all(asked.map(({ agentId }) => ask(agentId, probe)));
     return faults.includes('') ? '' : (faults[0] ?? '');
   };
+  const allKnow = (level: number, protocol: number): boolean =>
+    stateMachine.cluster.members().every(({ commandLevel }) => commandLevel >= level) &&
+    known.every(({ spec }) => (agentInfoExtension.decode(spec).protocol ?? 0) >= protocol);
   return {
     cluster_network: networkSettings(stateMachine) !== null,
     // A master that has yet to report its level must not cost a project the keys that it has.
     knows_level_14: stateMachine.cluster.members().every(({ commandLevel }) => commandLevel >= 14),
-    knows_level_15:
-      stateMachine.cluster.members().every(({ commandLevel }) => commandLevel >= 15) &&
-      known.every(({ spec }) => (agentInfoExtension.decode(spec).protocol ?? 0) >= 4),
+    knows_level_15: allKnow(15, 4),
+    knows_level_17: allKnow(17, 6),
     image_fault: await faultOfAll(IMAGE_PROBE),
     ...(init === true && { init_fault: await faultOfAll(INIT_PROBE) }),
   };

@@ -207,6 +207,8 @@ export {
   LEVEL_OF_SOFTWARE,
   PROTOCOL_OF_WORKING_DIRS,
   PROTOCOL_OF_DRILLS,
+  PROTOCOL_OF_PORT_CHECKS,
+  PROTOCOL_OF_RESTART_OPTIONS,
 } from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';
 export { systemMetrics } from './mesos/system-metrics.js';

@@ -10,7 +10,7 @@ export function rebalanceObstacle(spec: ServiceSpec): string | null {
   if (!hasReplicas(spec))
     return 'instances that are stateful, are per-agent or have volumes stay on their agents';
   if (isSoleUser(spec))
-    return 'its only instance has a network share or a device, and would have to stop first';
+    return 'its only instance has a network share, a device or `update.stopFirst`, and would have to stop first';
   if (spec.networkOf !== undefined) return `its instances stay with an instance of ${spec.networkOf}`;
   if (spec.packing === 'binpack')
     return '`packing: binpack` keeps its instances together; remove that key first';

@@ -67,6 +67,12 @@ const update = z.strictObject({
     .default(SHARES.maxSurge)
     .describe('The share of `instances` that may run in addition, rounded up. `1` is 100%.'),
   maxSurgeCount: countOrAuto.describe('In place of `maxSurge`: how many instances may run in addition.'),
+  stopFirst: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Whether a service's only instance ends before its successor starts, in a `rolling` update and in a drain.",
+    ),
   canaries: count.min(1).default(1).describe('How many instances a canary deployment starts first.'),
   autoPromote: z.boolean().default(false).describe('Promotes as soon as the new instances are ready.'),
   autoRollback: z
@@ -106,6 +112,17 @@ const restart = z.strictObject({
     .default(true)
     .describe(
       'With `false`, an instance that exits with 0 has finished. It runs again after a restart or an update.',
+    ),
+  maxRestarts: count
+    .optional()
+    .describe(
+      'After this many restarts, an instance whose process exits stays down until the service is restarted or updated. Default: no limit.',
+    ),
+  keepFiles: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Whether a container's changes to its image's files survive a restart in place. An instance that keeps failing then stays on its agent.",
     ),
 });
 

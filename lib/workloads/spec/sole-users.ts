@@ -1,4 +1,4 @@
-/** The rules for a single instance that writes to a network share or has a device. Replicas are meant to run side by side. */
+/** The rules for a single instance that writes to a network share, has a device, or has `update.stopFirst`. Replicas are meant to run side by side. */
 import type { ContainerSpec } from './container.js';
 import { DEFAULT_LOST_AFTER, type JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
@@ -37,7 +37,8 @@ function isSingle({ instances, autoscale }: ServiceSpec): boolean {
 
 /** Whether the service's instance must end before its successor starts. */
 export function isSoleUser(spec: ServiceSpec): boolean {
-  return isSingle(spec) && spec.update.strategy === 'rolling' && exclusiveSources(spec).length > 0;
+  const { strategy, stopFirst } = spec.update;
+  return isSingle(spec) && strategy === 'rolling' && (stopFirst || exclusiveSources(spec).length > 0);
 }
 
 /** An unreachable writer may still reach its share. It is replaced only if its spec asks for that. */

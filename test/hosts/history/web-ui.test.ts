@@ -115,7 +115,12 @@ describe('the web UI on the morning after', () => {
   });
 
   it('opens a young history at an hour, and marks maintenance but no election on a project', async () => {
-    await apply(cluster.operator, { ...WEB, name: 'shop/site', ports: [{ name: 'http', lb: {} }] });
+    await apply(cluster.operator, {
+      ...WEB,
+      name: 'shop/site',
+      ready: { command: 'true' },
+      ports: [{ name: 'http', lb: {} }],
+    });
     await cluster.operator.invoke(routesService.methods.setMaintenance, { service: 'shop/site', on: true });
     await tab.go('projects/shop/history');
     await tab.page.waitForURL(/range=1h/);

@@ -66,6 +66,7 @@ export class Task {
   failed = false;
   private readonly ports: TaskPorts;
   private readonly policy: RestartPolicy | null;
+  private readonly portCheck: api.TaskLaunchPortCheck | undefined;
   private timers: TimerHandle[] = [];
   private results: Results = {};
   private restarts: RestartReport | null = null;
@@ -83,6 +84,7 @@ export class Task {
       (task.command?.environment?.variables ?? []).map((one) => [one.name, one.value]),
     );
     this.program = parseProgram(task.command?.value);
+    this.portCheck = readTaskLaunch(launch.frameworkId, task).port_check;
     this.release = release;
     this.launchedMs = ports.time.nowMs;
     this.policy = agent.plan.old === true ? null : restartPolicyOf(readTaskLaunch(launch.frameworkId, task));
@@ -292,7 +294,7 @@ export class Task {
   ): void {
     const next = (hurryMs: number): void => {
       const passed = process.answers(this.ports.time.nowMs);
-      if (!passed || this.program.flapMs < Infinity)
+      if (!passed || (this.program.flapMs < Infinity && this.portCheck === undefined))
         this.after(Math.min(hurryMs, interval_seconds! * 1000), () =>
           next(passed ? Infinity : hurryMs * 1.5),
         );
@@ -325,6 +327,10 @@ export class Task {
     };
     const status = withStatusDetails(this.frameworkId, plain, {
       unkept_volumes: [],
+      ...(this.portCheck &&
+        this.results.check_status?.tcp?.succeeded === true && {
+          open_ports: { names: this.portCheck.ports.map(({ name }) => name) },
+        }),
       ...(this.restarts && { restarts: restartsMessage(this.restarts) }),
       ...(prepared && { prepared }),
     });

@@ -5,7 +5,7 @@ import { taskProcess } from '../../../lib/agent/tasks/processes/names.js';
 import type { ProcessOutcome } from '../../../lib/agent/tasks/supervisor/port.js';
 import { restartWaitMs } from '../../../lib/agent/tasks/restarts.js';
 import { ORCHESTRATOR_ID, type FrameworkId } from '../../../lib/base/primitives/index.js';
-import { emptyLaunch, withTaskLaunch } from '../../../lib/protocol/wire/index.js';
+import { emptyLaunch, withTaskLaunch, type RestartPolicy } from '../../../lib/protocol/wire/index.js';
 import { AgentHarness } from '../../support/agent/agent-harness.js';
 import { launch } from '../../support/agent/launches.js';
 import { eventually } from '../../support/eventually.js';
@@ -55,7 +55,7 @@ describe('an agent with a task of a service', () => {
   });
   afterEach(() => rig.close());
 
-  async function running(id: string, restart: Partial<typeof POLICY> = {}): Promise<LaunchOrder> {
+  async function running(id: string, restart: Partial<RestartPolicy> = {}): Promise<LaunchOrder> {
     const launched = launch(rig.master, id, { restart });
     await eventually(() => rig.master.lastOf(launched.task), LIMIT_MS);
     return launched;
@@ -69,6 +69,16 @@ describe('an agent with a task of a service', () => {
     kind: 'exited',
     exit: { exitCode: 1, atMs },
     killed: false,
+  });
+
+  it('lets the task end when its process has used up its restarts', async () => {
+    const launched = await running('t', { maxRestarts: 1 });
+    rig.supervisor.end(taskProcess(launched.task), crash(Date.now()));
+    await started(launched, 2);
+    rig.supervisor.end(taskProcess(launched.task), crash(Date.now() + 1));
+    await eventually(() => rig.master.hasEnded(launched.task), LIMIT_MS);
+    const { state, restarts } = rig.master.lastOf(launched.task)!;
+    assert.deepEqual([state, restarts?.count, startsOf(launched)], ['FAILED', 1, 2]);
   });
 
   it('counts an end once, though the supervisor tells each new connection of it', async () => {

@@ -80,6 +80,7 @@ function withDetails(status: wire.mesos.TaskStatus, update: StatusUpdate): wire.
     ...(restarts && {
       restarts: restartsMessage({ ...restarts, message: withWarning(restarts.message, update) }),
     }),
+    ...(update.openPorts && { open_ports: { names: update.openPorts } }),
     ...(update.pullSteps !== undefined && { pull_steps: update.pullSteps }),
     ...(update.architectureWarning !== undefined && { architecture_warning: update.architectureWarning }),
     ...(imageDigest !== undefined && { image_digest: imageDigest }),

@@ -85,13 +85,18 @@ export function keepInMemory(bundle: string, memory: string): void {
 }
 
 export function makeLayers(bundle: string, rootfs: string, dockerFiles?: DockerFiles): void {
-  makeDirectories(bundle, dockerFiles);
+  makeDirectories(bundle);
+  makeWritableLayer(bundle, dockerFiles);
   fs.symlinkSync(rootfs, path.join(bundle, 'lower'));
 }
 
-function makeDirectories(bundle: string, dockerFiles: DockerFiles | undefined): void {
-  for (const name of ['upper', 'work', 'rootfs', 'binds', 'state'])
+function makeDirectories(bundle: string): void {
+  for (const name of ['work', 'rootfs', 'binds', 'state'])
     fs.mkdirSync(path.join(bundle, name), { recursive: true, mode: 0o700 });
+}
+
+function makeWritableLayer(bundle: string, dockerFiles: DockerFiles | undefined): void {
+  fs.mkdirSync(path.join(bundle, 'upper'), { recursive: true, mode: 0o700 });
   // This becomes the container's root directory.
   openToAll(path.join(bundle, 'upper'));
   if (dockerFiles !== undefined) addDockerFiles(path.join(bundle, 'upper'), dockerFiles);
@@ -111,11 +116,14 @@ export async function removeBundle(bundle: string): Promise<void> {
   await removeTree(bundle);
 }
 
-/** Makes way for another start, with the same network and an empty writable layer. May be repeated. */
-export async function resetBundle(bundle: string): Promise<void> {
+/** Makes way for another start with the same network. It empties the writable layer unless `keepsFiles`. May be repeated. */
+export async function resetBundle(bundle: string, keepsFiles: boolean): Promise<void> {
   await deleteContainer(bundle);
-  for (const name of ['pid', 'upper', 'work', 'binds']) await removeTree(path.join(bundle, name));
-  makeDirectories(bundle, readRecord(bundle)?.dockerFiles);
+  for (const name of ['pid', 'work', 'binds']) await removeTree(path.join(bundle, name));
+  makeDirectories(bundle);
+  if (keepsFiles) return;
+  await removeTree(path.join(bundle, 'upper'));
+  makeWritableLayer(bundle, readRecord(bundle)?.dockerFiles);
 }
 
 async function deleteContainer(bundle: string): Promise<void> {

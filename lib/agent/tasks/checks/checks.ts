@@ -5,6 +5,7 @@ import {
   describeCheck,
   mesosCodecs,
   readTaskLaunch,
+  type api,
   type mesos,
 } from '../../../protocol/wire/index.js';
 import type { AgentTask, TaskLedger } from '../ledger.js';
@@ -12,6 +13,7 @@ import type { AgentTaskStatus, TaskToRun } from '../../common/types.js';
 import { Checker } from './checker.js';
 import { FailedChecks } from './failures.js';
 import { withImageCheck, type ImageHealthcheck } from './image-check.js';
+import { findOpenPorts, passesPortCheck } from './port-check.js';
 import type { CheckTarget } from './probes.js';
 import {
   emptyStatus,
@@ -33,6 +35,8 @@ export interface ChecksOptions {
 
 /** While so many updates of a task are not committed, results are not reported. The next one says what holds then. */
 const BACKLOG = 8;
+/** A port that opens this long after the port check has passed is opened on demand, so no update is to wait for it. */
+const LATE_PORT_MS = 60_000;
 
 interface Checked {
   readonly checkers: Pick<Checker<unknown>, 'start' | 'stop' | 'suspend' | 'resume'>[];
@@ -43,6 +47,8 @@ interface Checked {
   readonly failed: FailedChecks;
   /** As last reported. */
   results: NonNullable<AgentTaskStatus['results']>;
+  /** As last reported. Absent while no port is open. */
+  openPorts?: readonly string[];
   /** Set when the task is killed for it. */
   fatal: string | null;
 }
@@ -80,7 +86,9 @@ export class Checks {
       fatal: null,
     };
     const scheme = launch.https_check ? 'https' : 'http';
-    if (check !== undefined) checked.checkers.push(this.checker(task, checked, check, scheme));
+    if (check !== undefined && launch.port_check !== undefined)
+      checked.checkers.push(this.portChecker(task, checked, check, launch.port_check));
+    else if (check !== undefined) checked.checkers.push(this.checker(task, checked, check, scheme));
     const source = launch.image_check && (launch.image_check.own_command ? 'command' : 'image');
     if (health !== undefined && source !== undefined)
       checked.checkers.push(this.imageChecker(task, checked, health, source));
@@ -95,7 +103,7 @@ export class Checks {
   annotate(task: AgentTask, status: AgentTaskStatus): AgentTaskStatus {
     const checked = this.checked.get(task);
     if (checked === undefined) return status;
-    if (status.state === 'RUNNING') return { ...status, results: checked.results };
+    if (status.state === 'RUNNING') return { ...status, ...reportOf(checked) };
     if (checked.fatal === null) return status;
     return { ...status, message: `${checked.fatal}. ${status.message}`, results: { healthy: false } };
   }
@@ -153,6 +161,34 @@ export class Checks {
     const isAwaited = ({ status }: TaskCheckResult): boolean =>
       checked.hurried && checkPassed(status) !== true;
     return new Checker(this.options.timers, check, probe, onResult, isAwaited);
+  }
+
+  private portChecker(
+    task: AgentTask,
+    checked: Checked,
+    periods: mesos.CheckInfo,
+    check: api.TaskLaunchPortCheck,
+  ): Checker<readonly string[]> {
+    const { clock, timers } = this.options;
+    let endMs = Infinity;
+    const probe = (signal: AbortSignal): Promise<readonly string[]> => {
+      const known = checked.openPorts ?? [];
+      return this.probe(task, (target) => findOpenPorts(check, known, target, signal)).catch(() => known);
+    };
+    const onResult = (open: readonly string[]): void => {
+      if (task.record.pending.length >= BACKLOG) return;
+      const succeeded = passesPortCheck(check, open);
+      if (open.length > (checked.openPorts?.length ?? 0)) {
+        checked.openPorts = open;
+        const change = { check_status: { type: 'TCP', tcp: { succeeded } } } as const;
+        const message = `It listens on ${open.length} of its ${check.ports.length} routed ports`;
+        this.report(task, checked, change, 'TASK_CHECK_STATUS_UPDATED', message);
+      }
+      if (succeeded) endMs = Math.min(endMs, clock.monotonicMs() + LATE_PORT_MS);
+      if (open.length === check.ports.length || clock.monotonicMs() >= endMs) checker.stop();
+    };
+    const checker = new Checker(timers, periods, probe, onResult, (open) => !passesPortCheck(check, open));
+    return checker;
   }
 
   private imageChecker(
@@ -236,12 +272,10 @@ export class Checks {
   ): void {
     if (task.record.pending.length >= BACKLOG) return;
     checked.results = { ...checked.results, ...change };
-    this.ledger.update(task, {
-      state: 'RUNNING',
-      source: 'EXECUTOR',
-      reason,
-      message,
-      results: checked.results,
-    });
+    this.ledger.update(task, { state: 'RUNNING', source: 'EXECUTOR', reason, message, ...reportOf(checked) });
   }
+}
+
+function reportOf({ results, openPorts }: Checked): Pick<AgentTaskStatus, 'results' | 'openPorts'> {
+  return { results, ...(openPorts && { openPorts }) };
 }

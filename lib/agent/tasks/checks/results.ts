@@ -100,7 +100,7 @@ function* hostsOf(target: CheckTarget, protocol: string = 'IPv4'): Generator<str
   if (given !== undefined && given !== first) yield given;
 }
 
-async function acceptsTcp(
+export async function acceptsTcp(
   target: CheckTarget,
   { port, protocol }: TcpCheck,
   signal: AbortSignal,

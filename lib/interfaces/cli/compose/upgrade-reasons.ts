@@ -70,6 +70,14 @@ const REASONS: readonly Reason[] = [
   ),
   onceIgnored('tty', 'tty'),
   onceIgnored('stdin_open', 'stdinOpen'),
+  {
+    applies: (before, after) =>
+      before.kind === 'service' &&
+      after.kind === 'service' &&
+      !before.restart.keepFiles &&
+      after.restart.keepFiles,
+    text: 'keepFiles, maxRestarts and stopFirst make containers restart and update as under Docker, and restart nothing now',
+  },
 ];
 
 export function withUpgradeReasons(

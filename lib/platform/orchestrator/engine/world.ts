@@ -24,6 +24,8 @@ export interface TaskFacts {
   readonly checkPassed: boolean | null;
   /** The status that an HTTP readiness check got. */
   readonly checkStatus: number | null;
+  /** The names of the ports that its port check has found open. */
+  readonly openPorts?: readonly string[];
   /** Its address in a container network; null in the host's network. */
   readonly address: string | null;
   readonly exit: { readonly code: number } | { readonly signal: number } | null;

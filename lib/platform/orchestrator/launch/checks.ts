@@ -1,4 +1,4 @@
-import type { mesos } from '../../../protocol/wire/index.js';
+import type { api, mesos } from '../../../protocol/wire/index.js';
 import type { ContainerSpec, HealthCheck, ReadinessCheck, Spec } from '../../../workloads/spec/index.js';
 
 const NEVER = 2 ** 31 - 1;
@@ -21,6 +21,21 @@ export function checksOf(
     ...(health && { health_check: healthCheckOf(health, portOf) }),
     ...(ready && { check: readinessCheckOf(ready, portOf) }),
   };
+}
+
+/** By the names of ports. One of `ports`, and all of `required`, must accept a connection. */
+export interface PortCheck {
+  readonly ports: readonly string[];
+  readonly required: readonly string[];
+}
+
+export function portCheckOf({ ports, required }: PortCheck, portOf: PortOf): api.TaskLaunchPortCheck {
+  return { ports: ports.map((name) => ({ name, port: portOf(name), required: required.includes(name) })) };
+}
+
+/** The `check` of a task with a port check. It gives that check its periods. */
+export function tcpCheckOf({ ports }: PortCheck, portOf: PortOf): mesos.CheckInfo {
+  return readinessCheckOf({ type: 'tcp', port: ports[0], delay: 0, interval: 1, timeout: 2 }, portOf);
 }
 
 /** For the main container. What is left out here, its agent takes from the image. */

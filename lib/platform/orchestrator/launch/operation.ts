@@ -18,7 +18,7 @@ import {
   type LookupEndpoint,
   type Spec,
 } from '../../../workloads/spec/index.js';
-import { checksOf, commandOf, imageCheckOf } from './checks.js';
+import { checksOf, commandOf, imageCheckOf, tcpCheckOf } from './checks.js';
 import { networkContainer, pinned, podContainer, taskContainer, withUlimits } from './container.js';
 import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './demand.js';
 import { publishedPorts, reachablePorts } from './network.js';
@@ -134,6 +134,7 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
       ...(container && { container }),
       ...(i === 0 && { discovery: discoveryOf(spec, ports) }),
       ...checksOf(one, portOf),
+      ...(i === 0 && identity.portCheck && { check: tcpCheckOf(identity.portCheck, portOf) }),
       ...(imageCheck && { health_check: imageCheck }),
       ...limitsOf(one),
       grant: toLaunchGrant(identity.allowed),

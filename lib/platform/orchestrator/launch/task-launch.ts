@@ -17,6 +17,7 @@ import {
   PROTOCOL_OF_NETWORK_OPTIONS,
   PROTOCOL_OF_NEW_PRIVILEGES,
   PROTOCOL_OF_RESTARTS,
+  PROTOCOL_OF_RESTART_OPTIONS,
   PROTOCOL_OF_TUNING,
   PROTOCOL_OF_REWRITES,
   PROTOCOL_OF_ROOT_IN_IMAGES,
@@ -31,7 +32,7 @@ import {
   type api,
 } from '../../../protocol/wire/index.js';
 import type { PlacementGrant, Want } from '../engine/core.js';
-import { healthCheckOf, type PortOf } from './checks.js';
+import { healthCheckOf, portCheckOf, type PortCheck, type PortOf } from './checks.js';
 import { usesHost } from './host-access.js';
 import { sharesAndDevices } from './shares.js';
 import { isInClusterNetwork, networkLaunch } from './network.js';
@@ -53,6 +54,8 @@ export interface TaskLaunchFacts {
   /** The id of the instance whose network namespace it joins. */
   readonly networkOf?: string | undefined;
   readonly isDrill?: boolean;
+  /** For the main container. Needs `PROTOCOL_OF_PORT_CHECKS`. */
+  readonly portCheck?: PortCheck | undefined;
   /** What whoever wrote the spec may launch. */
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
@@ -78,6 +81,7 @@ export function taskLaunch(
     copySets = [],
     held,
     isDrill,
+    portCheck,
     launcherPort,
     networkOf,
     directPorts = [],
@@ -100,6 +104,7 @@ export function taskLaunch(
     ...(isDrill && { drill: true }),
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
+    ...(isMain && portCheck && { port_check: portCheckOf(portCheck, portOf) }),
     https_check: container.ready?.type === 'https',
     ...(imageCheck && { image_check: { own_command: imageCheck.command !== undefined } }),
     ...tuningLaunch(container),
@@ -174,6 +179,10 @@ export function podLaunch(
 
 /** An older agent would start the command in the wrong directory, refuse its container, or could not rewrite its files. */
 export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request'], 'needs'> {
+  if (spec.kind === 'service' && (spec.restart.keepFiles || spec.restart.maxRestarts !== undefined)) {
+    const key = spec.restart.keepFiles ? 'restart.keepFiles' : 'restart.maxRestarts';
+    return { needs: { protocol: PROTOCOL_OF_RESTART_OPTIONS, key } };
+  }
   const tuned = TUNING_KEYS.find((name) => containersOf(spec).some((one) => one[name] !== undefined));
   if (tuned !== undefined) return { needs: { protocol: PROTOCOL_OF_TUNING, key: tuned } };
   if (softwareNamedBy(spec).length > 0)
@@ -214,13 +223,15 @@ function launchOwner({ kind, name }: Spec): Pick<api.TaskLaunch, 'service' | 'jo
 }
 
 function restartPolicy(spec: ServiceSpec, isMain: boolean): api.TaskLaunchRestart {
-  const { delay, factor, maxDelay } = spec.restart;
+  const { delay, factor, maxDelay, keepFiles, maxRestarts } = spec.restart;
   return {
     delay_ms: delay * 1000,
     factor,
     max_delay_ms: maxDelay * 1000,
     may_finish: !isMain || !spec.restart.afterSuccess,
     stateful: spec.stateful || writesSharedVolume(spec) || writtenShares(spec).length > 0,
+    ...(keepFiles && { keep_files: true }),
+    ...(isMain && maxRestarts !== undefined && { max_restarts: maxRestarts }),
   };
 }
 

@@ -3,6 +3,7 @@ import { takesTasks } from '../engine/world.js';
 import type { Failed } from './observe.js';
 import type { Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
+import { keepsItsTask } from './restart-limits.js';
 import { withVerdict } from './verdicts.js';
 
 /** Its program never got to run, for a reason of the cluster's. */
@@ -45,14 +46,16 @@ export function withFailures(
 
 /** The agent may be what is broken. So first attempts that were there together count once, if they can go elsewhere. */
 function timesBlamed(
-  { world, nowMs }: Pass,
+  pass: Pass,
   { spec }: DesiredService,
   { blamedMs }: ServiceStatusRecord,
-  { instance, failure, times, lostWithHost }: Failed,
+  { instance, failure, times, member, lostWithHost }: Failed,
 ): number {
+  const { world, nowMs } = pass;
   if (NOT_ITS_FAULT.has(failure.state) || lostWithHost === true) return 0;
   const { agentId, launchedMs, retried, lastUpMs = 0 } = instance;
-  if (lastUpMs >= STARTED_MS) return times;
+  const staysOnAgent = failure.final === true || (member !== null && keepsItsTask(pass, instance));
+  if (lastUpMs >= STARTED_MS || staysOnAgent) return times;
   const canMove =
     !spec.stateful &&
     spec.sharedVolumes.length === 0 &&
@@ -70,7 +73,8 @@ export function tooManyFailures(
   failures: number,
 ): string | null {
   const { maxFailures } = spec.update;
-  if (maxFailures === 0 || failures < maxFailures) return null;
+  const isFinal = failures > 0 && status.lastFailure?.final === true;
+  if (maxFailures === 0 || (failures < maxFailures && !isFinal)) return null;
   const last = status.lastFailure?.message ?? '';
   return `${failures} new instance${failures === 1 ? '' : 's'} failed, the last with: ${last}`;
 }

@@ -23,8 +23,9 @@ import { stopOtherBuilds } from './other-builds.js';
 import { Pass, isActive } from './pass.js';
 import { agentsFor, stepPerAgent } from './per-agent.js';
 import { withPins } from './pins.js';
+import { listeningOf, noteClosedPorts } from './port-check.js';
 import { stepRebalancing } from './rebalance.js';
-import type { DesiredService, ServiceStatusRecord } from './records.js';
+import { isOf, type DesiredService, type ServiceStatusRecord } from './records.js';
 import { stepReplicas } from './replicas.js';
 import { holdingOf } from '../volumes/core/reservations.js';
 import { Retries, retriesAfter } from './retries.js';
@@ -78,6 +79,7 @@ function runPass(pass: Pass): EngineStep {
     pass,
     retriesAfter(pass, spec, failed),
     before?.deployment.version !== desired.version || inputs.isRepair,
+    !isOf(before?.deployment, desired),
   );
   const pinned = withPins(
     pass,
@@ -106,8 +108,11 @@ function runPass(pass: Pass): EngineStep {
   else releaseUnused(pass, 0);
   const { deliveries, signalled } = stepSignals(rollout);
   const awaitsBalancer = holdKills(pass);
+  noteClosedPorts(rollout);
+  const advanced = keepingReleases(pass.records, advance(rollout, awaitsBalancer));
   const status = {
-    ...keepingReleases(pass.records, advance(rollout, awaitsBalancer)),
+    ...advanced,
+    listening: listeningOf(pass, advanced),
     signalled,
     rebalancing: stepRebalancing(rollout),
     standbys: chooseStandbys(pass, desired, begun),

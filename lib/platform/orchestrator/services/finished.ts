@@ -1,15 +1,14 @@
 // Instances that have done their work: with `restart.afterSuccess: false`, exit status 0 leaves their place empty.
 import type { ServiceMember, Pass } from './pass.js';
 import type { DesiredService, ServiceStatusRecord } from './records.js';
+import { restartKeysOf } from './restart-limits.js';
 import { withVerdict } from './verdicts.js';
 
 /** A server that exits with 0 because it was asked to stop has not finished. */
-export function hasFinished({ records }: Pass, { instance, phase, culprit }: ServiceMember): boolean {
+export function hasFinished(pass: Pass, { instance, phase, culprit }: ServiceMember): boolean {
   if (phase !== 'ended' || culprit?.state !== 'TASK_FINISHED') return false;
   if (culprit.killRequested || instance.killAtMs !== undefined) return false;
-  const desired = records.desired();
-  const version = desired?.hash === instance.hash ? desired : records.version(instance.version);
-  return version?.spec.restart.afterSuccess === false;
+  return restartKeysOf(pass, instance)?.afterSuccess === false;
 }
 
 /** Counts the instances that this step has found finished, and takes all finished ones off the service's number. */

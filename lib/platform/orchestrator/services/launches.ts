@@ -16,6 +16,7 @@ import {
   marathonVariables,
 } from '../../../workloads/spec/index.js';
 import { takeHostName } from './host-names.js';
+import { portCheckFor } from './port-check.js';
 import { flatName, type Instance, type VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { locateNetwork } from './shared-network.js';
@@ -96,13 +97,15 @@ export function launchInstance(
   const ports = reachablePorts(spec, grant.agent, identity.self?.ports ?? hostPortsOf(spec, grant.ports));
   const digests = inputs.digests(launched);
   const exclusive = exclusiveSources(spec);
+  const portCheck = portCheckFor(rollout, launched, grant.agent);
   const instance: Instance = {
     id,
     taskIds: taskIdsOf(spec, id),
     checks: containersOf(spec).map(({ health, ready }, i) => ({
       health: health !== undefined || (i === 0 && spec.imageCheck !== undefined),
-      ready: ready?.statuses ?? ready !== undefined,
+      ready: ready?.statuses ?? (ready !== undefined || (i === 0 && portCheck !== undefined)),
     })),
+    ...(portCheck && { portCheck }),
     agentId: grant.agent.id,
     host: grant.agent.hostname,
     ports: spec.ports.map(({ name, protocol }) => ({ name, port: ports[name]!, protocol })),
@@ -133,6 +136,7 @@ export function launchInstance(
         allowed,
         mayGainPrivileges,
         pins,
+        portCheck,
         lookups: inputs.lookups(launched),
       }),
     ],

@@ -3,6 +3,7 @@ import { endedWithHost, isGone, type TaskFacts } from '../engine/world.js';
 import type { ServiceMember, Pass } from './pass.js';
 import type { LastInstanceFailure, Instance } from './records.js';
 import { hasFinished } from './finished.js';
+import { isOutOfRestarts } from './restart-limits.js';
 
 /** An instance that was ready for this long had started well, so its next failure is not part of a crash loop. */
 export const SETTLED_MS = 60_000;
@@ -81,6 +82,8 @@ function ended(pass: Pass, member: ServiceMember): Failed | null {
   if (culprit.killRequested && culprit.state === 'TASK_KILLED' && culprit.healthy !== false) return null;
   const { id: taskId, agentId, state, message, stateMs } = culprit;
   const timeMs = Math.min(stateMs, pass.nowMs);
+  const isFinal =
+    culprit.exit !== null && isOutOfRestarts(pass, instance, (culprit.restarts?.count ?? 0) + 1);
   return {
     instance: { ...instance, ...streakAfter(pass, instance, 1) },
     failure: {
@@ -90,6 +93,7 @@ function ended(pass: Pass, member: ServiceMember): Failed | null {
       state,
       message,
       exitStatus: ownExitStatus(culprit),
+      ...(isFinal && { final: true }),
       timeMs,
     },
     times: 1,
@@ -120,6 +124,8 @@ function restarted(pass: Pass, member: ServiceMember): Failed | null {
     state: 'TASK_FAILED',
     message: task.restarts!.message,
     exitStatus: task.restarts!.exitStatus ?? null,
+    // The task was launched before the spec got its limit.
+    ...(isOutOfRestarts(pass, instance, tasks[0]?.restarts?.count ?? 0) && { final: true }),
     timeMs: Math.min(task.stateMs, pass.nowMs),
   };
   return { instance: member.instance, failure, times, member };

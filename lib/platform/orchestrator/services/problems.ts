@@ -36,7 +36,8 @@ export function serviceProblems(world: World, evidence: ProblemEvidence): Diagno
   const inState = (state: string): Instances => staying.filter((one) => one.state === state);
   const urgent = [
     failedDeployment(evidence),
-    crashes(evidence, staying),
+    exited(evidence),
+    crashes({ ...evidence, retries: evidence.retries.filter(({ final }) => !final) }, staying),
     // Once they are replaced, they are no problem of this service.
     ready < desired ? unreachable(world, evidence, inState('unreachable')) : [],
     unknown(world, inState('unknown')),
@@ -149,6 +150,21 @@ function deploymentRemedy({
     return again('Check that the agents can download its image and its files.');
   if (waiting.length > 0) return again('Provide what the instances wait for, or change the spec.');
   return again('Correct the cause, in the spec or in the cluster.');
+}
+
+function exited({ spec, status, retries }: ProblemEvidence): DiagnosedProblem[] {
+  const count = retries.filter(({ final }) => final).length;
+  if (count === 0) return [];
+  const { last_failure: failure } = status;
+  const advice = 'Read the output of the last failure, and correct its cause.';
+  return [
+    problem(
+      'exited',
+      `${counted(count, 'has exited, and has', 'have exited, and have')} no restarts left: ${failure?.message ?? ''}`,
+      [optionGiven({ kind: 'cause-removed', advice }, { kind: 'restart-service', service: spec.name })],
+      logsCommand(spec, failure?.task_id),
+    ),
+  ];
 }
 
 function crashes({ spec, status, retries }: ProblemEvidence, staying: Instances): DiagnosedProblem[] {

@@ -3,6 +3,7 @@ import type { Desired, SpecGrant } from '../engine/core.js';
 import { ownerOf, partKey, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobIdentity } from '../jobs/records.js';
+import type { PortCheck } from '../launch/checks.js';
 import type { Share } from '../volumes/core/share.js';
 import type { AssignedPorts, LookupEndpoint, ServiceSpec } from '../../../workloads/spec/index.js';
 import { type ClaimOrder, type api } from '../../../protocol/wire/index.js';
@@ -68,6 +69,8 @@ export interface Instance {
   readonly taskIds: readonly string[];
   /** For each task: which checks it has, and the HTTP statuses that mean ready if they are not the usual ones. */
   readonly checks: readonly { readonly health: boolean; readonly ready: boolean | readonly number[] }[];
+  /** The names of the ports of the readiness check that its main task got for lack of its own. See `port-check.ts`. */
+  readonly portCheck?: PortCheck | undefined;
   readonly agentId: string;
   readonly host: string;
   readonly ports: readonly { readonly name: string; readonly port: number; readonly protocol: string }[];
@@ -171,6 +174,8 @@ export interface Retry {
   readonly lastUpMs: number;
   readonly sinceMs: number;
   readonly delayMs: number;
+  /** The instance has used up `restart.maxRestarts`, so its place stays vacant. */
+  readonly final?: true;
   /** The sizes of the shared volumes that it wrote to. When one changes, the delay is over. */
   readonly limits?: readonly { readonly from: string; readonly limitMb: number }[];
 }
@@ -286,6 +291,8 @@ export interface LastInstanceFailure {
   readonly message: string;
   /** See `InstanceFailure.exit_status`. Absent from records that an earlier release wrote. */
   readonly exitStatus?: number | null;
+  /** The instance has used up `restart.maxRestarts`. */
+  readonly final?: true;
   readonly timeMs: number;
 }
 
@@ -305,6 +312,8 @@ export interface ServiceStatusRecord {
   readonly releasedBelow?: number;
   /** By hash: the builds that its instances run. See `pins.ts`. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
+  /** The routed ports on which the instances of a deployed version listen. See `port-check.ts`. */
+  readonly listening?: { readonly hash: string; readonly ports: readonly string[] } | undefined;
   /** The ids of the agents that fetch its images beforehand. See `standbys.ts`. */
   readonly standbys?: readonly string[] | undefined;
   /** How often instances have failed since the current hash was applied. */

@@ -12,7 +12,7 @@ import type { Instance, VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { placesForWriters } from './shared-volumes.js';
 import { isOnStoppingHost, leaveStoppingHosts } from './host-shutdown.js';
-import { evictSoleUser, placesForSoleUser } from './sole-users.js';
+import { evictSoleUser, lacksAgentForSuccessor, placesForSoleUser } from './sole-users.js';
 
 /** An instance on a draining agent waits this long for its replacement to be placed. Then the disruption budget applies. */
 export const PLACEMENT_MS = 3_000;
@@ -78,7 +78,7 @@ function evict(rollout: Rollout, active: readonly ServiceMember[], serving: numb
     drained.some(({ instance }) => pass.hasLasted(instance.evictedMs ?? pass.nowMs, PLACEMENT_MS));
   // One that only makes way never uses the budget.
   const leaving = overdue ? drained.filter(({ instance }) => instance.evictedMs !== undefined) : evicted;
-  rollout.stopWithin(leaving, serving - count + (overdue ? rollout.drainBudget : 0));
+  rollout.stopWithin(leaving, serving - (count - retries.givenUp) + (overdue ? rollout.drainBudget : 0));
   leaveStoppingHosts(rollout, evicted, pass.wants.length > 0 ? PLACEMENT_MS : SHUTDOWN_WAIT_MS);
 }
 
@@ -114,6 +114,7 @@ function surplus(rollout: Rollout, members: readonly ServiceMember[], keep: numb
 /** Stops old instances as far as the healthy minimum allows. */
 function retire(rollout: Rollout, old: readonly ServiceMember[], current: readonly ServiceMember[]): void {
   const { status, count, spec } = rollout;
+  if (old.length > 0 && lacksAgentForSuccessor(rollout)) return;
   // The writer of a shared volume stops before its successor starts.
   const stopsFirst = writesSharedVolume(spec) || isSoleUser(spec);
   const minHealthy = Math.min(rollout.minHealthy, stopsFirst ? Math.max(0, count - 1) : count);

@@ -5,6 +5,7 @@ import { sharedVolume } from '../volumes/stored.js';
 import type { Failed } from './observe.js';
 import type { Pass } from './pass.js';
 import type { Instance, Retry, ServiceStatusRecord } from './records.js';
+import { keepsItsTask } from './restart-limits.js';
 
 /** From this many failures in a row on, an instance that can run elsewhere is no longer restarted in place. */
 const MOVE_AFTER = 3;
@@ -22,22 +23,28 @@ export class Retries {
   private readonly unclaimed: Map<string, Retry[]> = new Map();
   private readonly claimed: Set<Retry> = new Set();
 
-  /** A new version begins without the earlier retries. */
-  constructor(pass: Pass, fresh: readonly Retry[], isNewVersion: boolean) {
+  /** A new version begins without the earlier retries. Any new deployment must fill all places, so it drops the final ones. */
+  constructor(pass: Pass, fresh: readonly Retry[], isNewVersion: boolean, isNewDeployment: boolean) {
     this.pass = pass;
     this.isNewVersion = isNewVersion;
     this.all = [...pass.records.retries(), ...fresh];
     for (const retry of fresh) pass.write({ key: pass.records.keyOf('retry', retry.id), value: retry });
     if (isNewVersion) endAgentsBackOffs(pass);
     for (const retry of isNewVersion ? fresh : this.all) {
+      if (retry.final && isNewDeployment && !fresh.includes(retry)) continue;
       const key = `${retry.hash} ${retry.place}`;
       if (this.unclaimed.get(key)?.push(retry) === undefined) this.unclaimed.set(key, [retry]);
     }
   }
 
-  /** Whether a vacant place is that of a failed instance. */
+  /** Whether a vacant place is that of a failed instance that is to be started again. */
   get arePending(): boolean {
-    return this.claimed.size > 0;
+    return this.claimed.size > this.givenUp;
+  }
+
+  /** How many places stay vacant, because their instances have used up their restarts. */
+  get givenUp(): number {
+    return [...this.claimed].filter(({ final }) => final).length;
   }
 
   /**
@@ -55,9 +62,9 @@ export class Retries {
     const retries = this.unclaimed.get(`${hash} ${place}`)?.splice(0, vacant) ?? [];
     for (const retry of retries) this.claimed.add(retry);
     const due = retries.filter(
-      ({ sinceMs, delayMs, limits = [] }) =>
+      ({ sinceMs, delayMs, limits = [], final }) =>
         limits.some(({ from, limitMb }) => sharedVolume(this.pass.world, from)?.limitMb !== limitMb) ||
-        this.pass.hasAged(sinceMs, delayMs),
+        (!final && this.pass.hasAged(sinceMs, delayMs)),
     );
     const heirs = streaks
       .slice(0, vacant - retries.length)
@@ -78,7 +85,7 @@ export class Retries {
       if (!this.claimed.has(retry) && (fresh.has(retry) || !pass.isFull))
         pass.write({ key: pass.records.keyOf('retry', retry.id), value: null });
     }
-    const waiting = [...this.claimed].filter(({ delayMs }) => delayMs > 0);
+    const waiting = [...this.claimed].filter(({ delayMs, final }) => delayMs > 0 && !final);
     if (waiting.length === 0) return null;
     const next = waiting.reduce((a, b) => (b.sinceMs + b.delayMs < a.sinceMs + a.delayMs ? b : a));
     const failures = waiting.reduce((most, { streak }) => Math.max(most, streak), 0);
@@ -100,12 +107,13 @@ export class Retries {
 
 /** The retries for instances that have ended. It also stops those that keep failing in place, so that they move. */
 export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Failed[]): Retry[] {
-  return failed.flatMap(({ instance, member }) => {
+  return failed.flatMap(({ instance, member, failure: { final } }) => {
     const { id, hash, ordinal, agentId, streak = 1, lastUpMs = 0 } = instance;
     const place = ordinal ?? (spec.instances === 'per-agent' ? agentId : null);
     if (member !== null) {
       const limit = place === null ? MOVE_AFTER : RENEW_AFTER;
-      if (streak < limit || member.phase !== 'starting' || pass.isFull) return [];
+      const needsNewTask = streak >= limit && member.phase === 'starting' && !keepsItsTask(pass, instance);
+      if (!(needsNewTask || final) || pass.isFull) return [];
       pass.stop(member, 0);
     }
     const limits = instance.shares?.flatMap(({ from, writes, limitMb }) =>
@@ -119,6 +127,7 @@ export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Fai
       lastUpMs,
       sinceMs: pass.nowMs,
       delayMs: delayMsAfter(streak, spec),
+      ...(final && { final }),
       ...(limits && { limits }),
     };
   });

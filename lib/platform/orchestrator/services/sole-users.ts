@@ -1,4 +1,4 @@
-// A service's only instance that writes to a network share, or has a device, ends before its successor starts.
+// A service's only instance that writes to a network share, has a device or has `update.stopFirst` ends before its successor starts.
 import { take } from '../../../base/resources/index.js';
 import { exclusiveSources, isSoleUser, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { resourcesOf } from '../engine/amounts.js';
@@ -21,7 +21,8 @@ export function placesForSoleUser({ pass, spec: desired }: Rollout, spec: Servic
   // An earlier version that fills in may have had another number of instances.
   if (!isSoleUser({ ...spec, instances: desired.instances, autoscale: desired.autoscale })) return Infinity;
   const isTaken = pass.members.some(
-    ({ instance }) => instance.exclusive !== undefined && instance.replacedMs === undefined,
+    ({ instance }) =>
+      (spec.update.stopFirst || instance.exclusive !== undefined) && instance.replacedMs === undefined,
   );
   return isTaken || pass.wants.length > 0 || awaitsDeleted(pass, spec) ? 0 : 1;
 }
@@ -30,6 +31,7 @@ export function placesForSoleUser({ pass, spec: desired }: Rollout, spec: Servic
 function awaitsDeleted(pass: Pass, spec: ServiceSpec): boolean {
   const { world } = pass;
   const sources = exclusiveSources(spec);
+  if (sources.length === 0) return false;
   const leavers = world
     .owners()
     .filter(
@@ -43,6 +45,18 @@ function awaitsDeleted(pass: Pass, spec: ServiceSpec): boolean {
   pass.watches.push(...leavers);
   pass.notes.push(
     `waiting for ${nameSome(leavers.map((one) => splitOwner(one).name))} to leave a network share or a device`,
+  );
+  return true;
+}
+
+/** Whether `update.stopFirst` would stop the only instance for a version that no agent can run. Notes that, if so. */
+export function lacksAgentForSuccessor({ pass, spec, desired, count }: Rollout): boolean {
+  if (count === 0 || !spec.update.stopFirst || !isSoleUser(spec)) return false;
+  const isSuitable = suitabilityTest(desired);
+  if (pass.world.agents().some((agent) => takesTasks(agent) && isSuitable(agent))) return false;
+  pass.watches.push('agents');
+  pass.notes.push(
+    "its only instance keeps running, since no active agent has the new version's resources, constraints and access to the host",
   );
   return true;
 }

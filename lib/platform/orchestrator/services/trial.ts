@@ -27,7 +27,10 @@ export function markSteady(
   const mayPassAtOnce = spec.imageCheck !== undefined && spec.imageCheck.command === undefined;
   const trialMs = ({ instance }: ServiceMember): number => {
     const { hash, checks, recoveredMs, streak = 0, lastUpMs = 0 } = instance;
-    const isChecked = checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);
+    // An open port says too little about a program to shorten its trial.
+    const isChecked =
+      instance.portCheck === undefined &&
+      checks.some(({ health, ready }) => (health && !mayPassAtOnce) || ready !== false);
     const kind = isChecked ? 'checked' : 'unchecked';
     const isCurrent = hash === deployment.hash;
     // An agent that returns has its tasks in their last known state until it has reported what became of them.

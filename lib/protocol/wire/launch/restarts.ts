@@ -15,6 +15,7 @@ export interface RestartPolicy {
   readonly maxDelayMs: number;
   readonly mayFinish: boolean;
   readonly stateful: boolean;
+  readonly maxRestarts?: number;
 }
 
 /**
@@ -31,7 +32,8 @@ export interface RestartReport {
 export function restartPolicyOf({ restart }: api.TaskLaunch): RestartPolicy | null {
   if (restart === undefined) return null;
   const { delay_ms: delayMs, factor, max_delay_ms: maxDelayMs, may_finish: mayFinish, stateful } = restart;
-  return { delayMs, factor, maxDelayMs, mayFinish, stateful };
+  const limit = restart.max_restarts !== undefined && { maxRestarts: restart.max_restarts };
+  return { delayMs, factor, maxDelayMs, mayFinish, stateful, ...limit };
 }
 
 export function restartReportOf({ restarts }: api.StatusDetails): RestartReport | null {

@@ -205,4 +205,7 @@ export const LATER_KEYS: readonly LaterKey[] = [
     { kind, path: ['ports', '*', 'lb', 'stripAuthorization'], level: 16 },
     { kind, path: ['ports', '*', 'lb', 'routes', '*', 'stripAuthorization'], level: 16 },
   ]),
+  { kind: 'service', path: ['update', 'stopFirst'], default: false, level: 17 },
+  { kind: 'service', path: ['restart', 'maxRestarts'], level: 17 },
+  { kind: 'service', path: ['restart', 'keepFiles'], default: false, level: 17 },
 ];

@@ -28,7 +28,7 @@ describe('what commands say about routes', () => {
   function apply(name: string, lb: object, instances = 0): Promise<string> {
     const ports = [{ name: 'http', lb: { hosts: [`${name}.test`], ...lb } }];
     return cli(
-      `apply -f ${file('spec.json', JSON.stringify({ name, command: 'sleep 600', cpus: 0.01, instances, ports }))}`,
+      `apply -f ${file('spec.json', JSON.stringify({ name, command: 'sleep 600', ready: { command: 'true' }, cpus: 0.01, instances, ports }))}`,
     );
   }
   const setSecret = (value: string) => cli(`secrets set staff --file ${file('staff', value)}`);

@@ -51,7 +51,13 @@ describe('history on one host', () => {
   }
 
   it('is installed as one pod, and gets earlier output too', async () => {
-    await site.apply({ name: 'quiet', command: COUNTER, ports: [{ name: 'http', lb: {} }], role: 'shop' });
+    await site.apply({
+      name: 'quiet',
+      command: COUNTER,
+      ready: { command: 'true' },
+      ports: [{ name: 'http', lb: {} }],
+      role: 'shop',
+    });
     await site.tepui('install', 'history', '--set', 'logsDisk=50', '--set', 'metricsDisk=50');
     assert.equal((await site.instances('history/store')).length, 1);
     await assertQuietIsWhole();

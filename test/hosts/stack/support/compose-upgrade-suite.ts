@@ -155,13 +155,14 @@ describe(`a Compose project that release ${OLD_VERSION} deployed`, () => {
       assert.deepEqual((await operator.jobs.list()).items, []);
     });
   } else {
-    it('has no difference afterwards, and the next apply starts no task', async () => {
+    it("gets Docker's restarts at the next apply, which starts no task", async () => {
       const taskIds = async (): Promise<string[]> =>
         (await operator.tasks()).items.map(({ id }) => id).sort();
       const before = await taskIds();
-      assert.equal(await run(['diff']), '');
+      assert.match(await run(['diff'], 1), /\+ restart.keepFiles: true/);
       await run(['apply']);
       assert.deepEqual([await containers(), await taskIds()], [deployed, before]);
+      assert.equal(await run(['diff']), '');
     });
 
     it('has no service left after delete', async () => {

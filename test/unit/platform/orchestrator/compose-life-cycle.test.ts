@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { shownServiceState } from '../../../../lib/workloads/display/index.js';
 import { restartWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
 import { planStart, planStop } from '../../../../lib/platform/orchestrator/api/stop-start.js';
+import { AGENT_PROTOCOL } from '../../../../lib/protocol/wire/index.js';
 import { loadProjectText } from '../../../../lib/workloads/spec-files/compose/load/index.js';
 import type { ServiceInput } from '../../../../lib/workloads/spec/index.js';
 import { composeSpecs } from '../../../../lib/workloads/spec-files/read/index.js';
@@ -14,7 +15,7 @@ describe('the services of a Compose project', () => {
   let cluster: ModelCluster;
   beforeEach(() => {
     cluster = new ModelCluster(1, 2);
-    for (const id of ['a0', 'a1']) cluster.changeAgent(id, { protocol: 3 });
+    for (const id of ['a0', 'a1']) cluster.changeAgent(id, { protocol: AGENT_PROTOCOL });
   });
 
   /** By name: the keys besides `image`. */
@@ -57,6 +58,120 @@ describe('the services of a Compose project', () => {
       assert.equal(launched('work').length, isFinal ? 1 : 2);
       assert.equal(shownServiceState(cluster.service('p/work')), isFinal ? 'finished' : 'healthy');
     });
+
+  const WEB = 'ports: ["8080:80"]';
+
+  /** The end of a task whose process has failed after this many restarts in place. */
+  async function exit(name: string, restarts = 0): Promise<void> {
+    const task = live(name)[0]!;
+    cluster.update(task, {
+      exit: { code: 1 },
+      reason: 'REASON_COMMAND_EXECUTOR_FAILED',
+      ...(restarts > 0 && { restarts: { count: restarts, down: false, message: 'It ended' } }),
+    });
+    cluster.end(task, 'TASK_FAILED');
+    await cluster.run(600_000);
+  }
+
+  for (const [policy, limit] of [
+    ['restart: "no"', 0],
+    ['deploy: {restart_policy: {condition: none}}', 0],
+    ['restart: on-failure:2', 2],
+    ['deploy: {restart_policy: {max_attempts: 1}}', 1],
+  ] as const)
+    it(`stay down after their last failure with ${policy}, until somebody restarts them`, async () => {
+      await up({ web: `${WEB}, ${policy}` });
+      await cluster.run(120_000);
+      assert.equal(live('web')[0]!.info.launch?.restart?.max_restarts, limit);
+      await exit('web', limit);
+      cluster.failOver();
+      await up({ web: `${WEB}, ${policy}` });
+      const { problems, backoff_until_ms: backoffMs } = cluster.service('p/web');
+      assert.deepEqual([launched('web').length, shownServiceState(cluster.service('p/web'))], [1, 'down']);
+      assert.deepEqual([problems.map(({ kind }) => kind), backoffMs], [['exited'], 0]);
+      await restart('web');
+      assert.equal(live('web').length, 1);
+    });
+
+  it('fail their deployment at the first failure with restart: "no"', async () => {
+    await up({ web: `${WEB}, restart: "no", environment: {FAULT: sick}` });
+    await exit('web');
+    assert.match(cluster.service('p/web').deployment!.message, /^1 new instance failed/);
+    assert.equal(launched('web').length, 1);
+  });
+
+  it('start again despite restart: "no" if the container never started, or was lost with its host', async () => {
+    await up({ web: `${WEB}, restart: "no"` });
+    for (const reason of ['REASON_CONTAINER_LAUNCH_FAILED', 'REASON_AGENT_RESTARTED'] as const) {
+      cluster.update(live('web')[0]!, { reason });
+      cluster.end(live('web')[0]!, 'TASK_FAILED');
+      await cluster.run(20_000);
+      assert.equal(live('web').length, 1, reason);
+    }
+  });
+
+  it('leave a draining agent although another replica has failed for good', async () => {
+    await up({ web: `${WEB}, restart: "no", scale: 2` });
+    await cluster.run(120_000);
+    await exit('web');
+    const { agentId } = live('web')[0]!.facts;
+    cluster.changeAgent(agentId, { mode: 'draining' });
+    await cluster.run(60_000);
+    assert.deepEqual(
+      live('web').map(({ facts }) => facts.agentId === agentId),
+      [false],
+    );
+  });
+
+  it('keep their container through a crash loop, which fails their deployment', async () => {
+    await up({ app: SICK });
+    const task = live('app')[0]!;
+    for (let count = 1; count <= 6; count++) {
+      cluster.update(task, { restarts: { count, down: true, message: 'It ended' } });
+      await cluster.run(5_000);
+    }
+    assert.deepEqual([live('app'), task.info.launch?.restart?.keep_files], [[task], true]);
+    assert.equal(cluster.service('p/app').state, 'failed');
+  });
+
+  for (const [keys, most] of [
+    ['restart: always', 1],
+    [WEB, 1],
+    ['deploy: {update_config: {order: start-first}}', 2],
+  ] as const)
+    it(`have at most ${most} at once in an update and a drain with ${keys}`, async () => {
+      let seen = 0;
+      cluster.observers.push(() => (seen = Math.max(seen, live('app').length)));
+      for (const version of [1, 2]) await up({ app: `${keys}, environment: {V: "${version}"}` });
+      cluster.changeAgent(live('app')[0]!.facts.agentId, { mode: 'draining' });
+      await cluster.run(60_000);
+      assert.deepEqual([seen, launched('app').length, live('app').length], [most, 3, 1]);
+    });
+
+  it('keep running through an update that no agent can run', async () => {
+    await up({ app: '' });
+    const before = live('app');
+    await up({ app: 'deploy: {placement: {constraints: ["node.hostname == absent"]}}' });
+    assert.match(cluster.service('p/app').waiting[0]!.reason, /no active agent has/);
+    await cluster.healthy('p/app');
+    assert.deepEqual(live('app'), before);
+  });
+
+  it('start again when they are scaled after their last failure', async () => {
+    await up({ web: `${WEB}, restart: "no"` });
+    await cluster.run(120_000);
+    await exit('web');
+    await up({ web: `${WEB}, restart: "no", scale: 2` });
+    assert.equal(live('web').length, 2);
+  });
+
+  it('stop if their agent restarts them beyond a limit that is newer than their task', async () => {
+    await up({ web: WEB });
+    await up({ web: `${WEB}, restart: "no"` });
+    cluster.update(live('web')[0]!, { restarts: { count: 1, down: false, message: 'It ended' } });
+    await cluster.run(600_000);
+    assert.deepEqual([launched('web').length, live('web').length], [1, 0]);
+  });
 
   it('finish one replica at a time, and run again after a restart', async () => {
     await up({ work: 'scale: 2' });

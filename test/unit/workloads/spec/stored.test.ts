@@ -124,6 +124,7 @@ describe('later keys', () => {
       maxSurge: 7,
       minHealthyCount: 'auto',
       maxSurgeCount: 'auto',
+      stopFirst: false,
       watchFor: 60,
       autoResume: false,
     };

@@ -48,7 +48,7 @@ function mapConstraint(frame: ComposeFrame, { draft }: ComposeWorkload, text: st
     );
 }
 
-/** Without `update_config`, the spec's defaults hold: a new instance starts before an old one stops. */
+/** Without `update_config`, the spec's defaults hold for replicas: a new one starts before an old one stops. */
 function mapUpdate(frame: ComposeFrame, { service, at: serviceAt, instances, draft }: ComposeWorkload): void {
   const at = [...serviceAt, 'deploy', 'update_config'];
   // Two instances on one host would want the same ports.

@@ -1,5 +1,8 @@
 /** Makes a service end, wait, roll back and name itself as a container of Compose does. It reads what the other passes have drafted. */
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
+import { restartOf } from './lifecycle.js';
+import { choosesUpdateOrder } from './overrides.js';
+import { isNeverRestarted } from './workloads.js';
 
 const USUAL_DEADLINE_SECONDS = 600;
 
@@ -22,6 +25,19 @@ export function mapDockerWays(frame: ComposeFrame, workload: ComposeWorkload): v
   const hasOwnChecks = 'health' in workload.overrides || 'ready' in workload.overrides;
   if (draft.get('network') === 'cluster' && !hasOwnChecks) draft.set('earlyTraffic', true, at);
   draft.set('keepHostname', true, at);
+  const stored = frame.answers.deployed?.get(workload.name);
+  // During an upgrade, a service keeps these keys if it has them, and does not gain them.
+  if (frame.answers.lacksLevel17 !== true || (stored?.kind === 'service' && stored.restart.keepFiles))
+    mapRestartsAndOrder(workload);
+}
+
+function mapRestartsAndOrder(workload: ComposeWorkload): void {
+  const { service, at, instances, overrides, draft } = workload;
+  const { attempts, at: restartAt } = restartOf(workload);
+  draft.put('restart', 'keepFiles', true, at);
+  draft.put('restart', 'maxRestarts', isNeverRestarted(service) ? 0 : attempts || undefined, restartAt);
+  const mayOverlap = service.deploy?.update_config?.order === 'start-first' || choosesUpdateOrder(overrides);
+  if (!mayOverlap && instances !== 'per-agent') draft.put('update', 'stopFirst', true, at);
 }
 
 function writesData({ draft }: ComposeWorkload): boolean {

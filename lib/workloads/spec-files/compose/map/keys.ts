@@ -73,7 +73,7 @@ const SERVICE: readonly Row[] = [
     'honoured',
     'The option `no-new-privileges` becomes `noNewPrivileges`, and `label:disable` and `apparmor:unconfined` are always in effect. Other options are ignored, with a warning',
   ],
-  ['restart', 'honoured', "Decides whether exit status 0 is final, and sets a job's `retries`"],
+  ['restart', 'honoured', "Becomes `restart.afterSuccess` and `restart.maxRestarts`, or a job's `retries`"],
   ['scale', 'honoured', "Becomes `instances`, or a job's `count`"],
   ['depends_on.*.condition', 'honoured', 'Becomes `dependsOn` and `dependsOnStart`'],
   [
@@ -248,7 +248,7 @@ const DEPLOY: readonly Row[] = [
   [
     'restart_policy.condition restart_policy.delay restart_policy.max_attempts',
     'honoured',
-    'Works like `restart`. `max_attempts` gives a warning unless the service becomes a job',
+    'Works like `restart`',
   ],
   [
     'restart_policy.window',

@@ -1,6 +1,5 @@
 /** How many run, what follows their end, and how their health is checked. */
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
-import { isNeverRestarted } from './workloads.js';
 
 /** For `on-failure` without a number, where Docker tries for ever and `apply` would never end. */
 const USUAL_RETRIES = 20;
@@ -21,11 +20,11 @@ export function mapLifecycle(frame: ComposeFrame, workload: ComposeWorkload): vo
       'must be replicated, global or replicated-job. A job cannot run on every agent: write replicated-job and `replicas`',
     );
   if (workload.kind === 'job') mapJob(frame, workload);
-  else mapService(frame, workload);
+  else mapService(workload);
 }
 
 /** `deploy.restart_policy` wins over `restart`. */
-function restartOf({ service: { restart = '', deploy }, at }: ComposeWorkload) {
+export function restartOf({ service: { restart = '', deploy }, at }: ComposeWorkload) {
   const policy = deploy?.restart_policy;
   if (policy === undefined) {
     const attempts = Number(RESTART.exec(restart)?.[1] ?? 0);
@@ -35,21 +34,11 @@ function restartOf({ service: { restart = '', deploy }, at }: ComposeWorkload) {
   return { condition, attempts, delay, at: [...at, 'deploy', 'restart_policy'] };
 }
 
-function mapService(frame: ComposeFrame, workload: ComposeWorkload): void {
-  const { service, instances, overrides, draft } = workload;
-  const { attempts, delay, at } = restartOf(workload);
+function mapService(workload: ComposeWorkload): void {
+  const { instances, draft } = workload;
+  const { delay, at } = restartOf(workload);
   draft.set('instances', instances, workload.at);
   draft.put('restart', 'delay', delay, [...at, 'delay']);
-  if (isNeverRestarted(service) && overrides['kind'] === undefined)
-    frame.warn(
-      at,
-      'this is restarted after a failure. If it must not be, write x-tepui: {kind: job}; otherwise remove this line',
-    );
-  else if (attempts > 0)
-    frame.warn(
-      at,
-      `a service is restarted without end, with a back-off, and not only ${attempts} times. Remove the number`,
-    );
   mapHealthcheck(workload);
 }
 

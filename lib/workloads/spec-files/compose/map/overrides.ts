@@ -130,3 +130,8 @@ export function overrideOrigin(
   if (has(overridesIn(service), key)) return [...at, OVERRIDES, ...key];
   return has(overridesIn(frame.project), key) ? [OVERRIDES, ...key] : undefined;
 }
+
+/** Whether `x-tepui` says how many instances run during an update. */
+export function choosesUpdateOrder({ update }: ComposeWorkload['overrides']): boolean {
+  return isRecord(update) && Object.keys(update).some((key) => /^(?:strategy|minHealthy|maxSurge)/.test(key));
+}

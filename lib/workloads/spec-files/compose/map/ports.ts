@@ -1,10 +1,10 @@
 /** `ports` and `expose`. A TCP port is published through the load balancer, and what that cannot carry as a host port. */
 import { createHash } from 'node:crypto';
-import { isRecord, type KeyPath } from '../../../../base/documents/index.js';
+import type { KeyPath } from '../../../../base/documents/index.js';
 import { MOST_PORTS, type PortSpec } from '../../../spec/index.js';
 import type { ComposePort } from '../load/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
-import { overrideValue } from './overrides.js';
+import { choosesUpdateOrder, overrideValue } from './overrides.js';
 
 /** For ports without a published number. It is below the agents' ports, and those of outgoing connections. */
 const SPARE = { first: 20_000, count: 10_000 };
@@ -63,10 +63,7 @@ export function mapPorts(frame: ComposeFrame): void {
 
 /** A new instance cannot have a host port until the old one has given it up. */
 export function stopFirst({ service, instances, overrides, draft }: ComposeWorkload, at: KeyPath): void {
-  const own = isRecord(overrides['update']) ? Object.keys(overrides['update']) : [];
-  const isChosen =
-    service.deploy?.update_config !== undefined ||
-    own.some((key) => /^(?:strategy|minHealthy|maxSurge)/.test(key));
+  const isChosen = service.deploy?.update_config !== undefined || choosesUpdateOrder(overrides);
   if (
     isChosen ||
     instances === 'per-agent' ||

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { AGENT_PROTOCOL } from '../../../../lib/protocol/wire/index.js';
+import type { ServiceInput } from '../../../../lib/workloads/spec/index.js';
+import { ModelCluster, type ModelTask } from './support/model-cluster.js';
+
+const routed = (name: string) => ({ name, lb: { hosts: [`${name}.test`] } });
+const WEB = { name: 'web', command: 'serve', ports: ['admin', routed('http'), routed('api')] };
+
+describe('a service with a routed port and no check', () => {
+  let cluster: ModelCluster;
+
+  function setProtocol(protocol: number): void {
+    cluster.changeAgent('a0', { protocol });
+  }
+
+  beforeEach(() => {
+    cluster = new ModelCluster(1, 1);
+    setProtocol(AGENT_PROTOCOL);
+  });
+
+  async function deploy(keys: Partial<ServiceInput> = {}): Promise<ModelTask> {
+    cluster.apply({ ...WEB, ...keys });
+    await cluster.healthy('web');
+    return cluster.live().at(-1)!;
+  }
+
+  const checkedPorts = ({ info }: ModelTask): string[] | undefined =>
+    info.launch?.port_check?.ports.map(({ name, required }) => `${name}${required ? '!' : ''}`);
+
+  it('keeps its working instance through an update that never listens, and says why', async () => {
+    const working = await deploy();
+    await deploy({ env: { FAULT: 'sick' } });
+    assert.deepEqual(cluster.live(), [working]);
+    assert.match(cluster.service('web').deployment!.rollback_reason, /does not listen on port http or api/);
+  });
+
+  it('must go on listening on the ports on which all instances of its working version listen', async () => {
+    assert.deepEqual(checkedPorts(await deploy({ instances: 2 })), ['http', 'api']);
+    cluster.update(cluster.live()[0]!, { openPorts: ['http', 'api'] });
+    cluster.update(cluster.live()[1]!, { openPorts: ['api'] });
+    await cluster.run(1_000);
+    cluster.failOver();
+    assert.deepEqual(checkedPorts(await deploy({ env: { V: '2' } })), ['http', 'api!']);
+  });
+
+  it('still has the trial of a program without a check', async () => {
+    const { facts } = await deploy();
+    assert.ok(cluster.time.wallMs() - facts.launchedMs >= 5_000);
+  });
+
+  it('is left to its own check if it has one', async () => {
+    for (const key of ['ready', 'health'])
+      assert.equal(checkedPorts(await deploy({ [key]: { command: 'true' } })), undefined);
+  });
+
+  it('is checked after a crash, unless its version was deployed without the check', async () => {
+    const replacement = async (): Promise<ModelTask> => {
+      cluster.end(cluster.live()[0]!, 'TASK_FAILED');
+      await cluster.run(20_000);
+      return cluster.live()[0]!;
+    };
+    setProtocol(5);
+    assert.equal(checkedPorts(await deploy()), undefined);
+    setProtocol(AGENT_PROTOCOL);
+    assert.equal(checkedPorts(await replacement()), undefined);
+    cluster.update(await deploy({ env: { V: '2' } }), { openPorts: ['http'] });
+    await cluster.run(1_000);
+    assert.deepEqual(checkedPorts(await replacement()), ['http', 'api']);
+  });
+});
