@@ -45,13 +45,15 @@ function openPortsOf({ tasks, instance }: ServiceMember): readonly string[] | un
 /** The status keeps these ports, because an update may stop the old instances before it starts a new one. */
 export function listeningOf(
   { members }: Pass,
-  { stable, listening }: ServiceStatusRecord,
+  { stable, listening, deployment }: ServiceStatusRecord,
 ): ServiceStatusRecord['listening'] {
+  // What is asked of a new version must not grow as the old instances leave.
+  if (stable?.hash !== deployment.hash) return listening;
   const [first, ...others] = members
-    .filter((one) => one.passing && one.instance.hash === stable?.hash)
+    .filter((one) => one.passing && one.instance.hash === stable.hash)
     .map(openPortsOf)
     .filter((ports) => ports !== undefined);
-  if (stable === null || first === undefined) return listening;
+  if (first === undefined) return listening;
   return { hash: stable.hash, ports: first.filter((name) => others.every((one) => one.includes(name))) };
 }
 

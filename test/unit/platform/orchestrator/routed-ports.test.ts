@@ -36,8 +36,8 @@ describe('a service with a routed port and no check', () => {
 
   it('must go on listening on the ports on which all instances of its working version listen', async () => {
     assert.deepEqual(checkedPorts(await deploy({ instances: 2 })), ['http', 'api']);
-    cluster.update(cluster.live()[0]!, { openPorts: ['http', 'api'] });
-    cluster.update(cluster.live()[1]!, { openPorts: ['api'] });
+    for (const [i, { id }] of cluster.service('web').instances.entries())
+      cluster.update(cluster.tasks.get(id)!, { openPorts: i === 0 ? ['http', 'api'] : ['api'] });
     await cluster.run(1_000);
     cluster.failOver();
     assert.deepEqual(checkedPorts(await deploy({ env: { V: '2' } })), ['http', 'api!']);
