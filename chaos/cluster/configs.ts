@@ -104,7 +104,7 @@ function withTimeouts(config: object, { agentTimeoutMs, maxSessionTimeoutMs }: C
 export function forOldRelease(config: object): object {
   const { mesos: _mesos, http: _http, ...kept } = config as Record<string, unknown>;
   if (!('resources' in kept)) return kept;
-  const { listen: _listen, resources, ...agent } = kept;
+  const { listen: _listen, localUsers: _users, rejoinAfterRemoval: _rejoin, resources, ...agent } = kept;
   const { ports: _ports, ...scalars } = resources as Record<string, unknown>;
   return { ...agent, resources: scalars };
 }

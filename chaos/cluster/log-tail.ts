@@ -19,7 +19,7 @@ export class ProcessLogTail {
   }
 
   /**
-   * Returns the distinct messages of the warnings and errors, except the warning about `auth` that every start logs.
+   * Returns the distinct messages of the warnings and errors, except the warning about `auth` that older releases log at every start.
    */
   warningsAndErrors(): string[] {
     return [...new Set(this.lines().flatMap((line) => warningOrErrorIn(line) ?? []))];

@@ -30,3 +30,4 @@ export {
   type RulesOrigin,
 } from './network/firewall/host-rules.js';
 export { SS_FLAGS, isSshServer, parseSockets, type Socket } from './network/firewall/listeners.js';
+export type { AgentAccess } from './control/api/access.js';

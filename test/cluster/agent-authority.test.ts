@@ -20,7 +20,7 @@ describe('A real master whose agents have an authority of their own', function (
   const ofMasters = authority('masters');
   const ofAgents = authority('agents');
   const ofNextAgents = authority('next-agents');
-  const m1 = certificate('m1', ['127.0.0.1'], ofMasters, 'masters');
+  const m1 = certificate('m1', ['127.0.0.1', 'tepui://master/m1'], ofMasters, 'masters');
   const a1 = certificate('a1', [], ofAgents, 'agents');
   const processes: TepuiProcess[] = [];
   let grpc: string;

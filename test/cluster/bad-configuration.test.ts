@@ -51,16 +51,25 @@ describe('a bad configuration of a process', function () {
     assert.match(stderr, /warning: unknown variable TEPUI_MASTRES/);
   });
 
-  it('opens public listeners without TLS if insecure is set, with a warning', async () => {
+  it('opens public listeners without TLS if insecure and --open-listeners are set, with a warning', async () => {
     const listen = { grpc: '0.0.0.0:0', peer: '127.0.0.1:0', zookeeper: 'off', http: 'off' };
     const config = { ...MASTER, dataDir: path.join(directory.path, 'open'), listen, insecure: true };
-    const master = new TepuiProcess(['master', '--config', write(stringify(config))]);
+    const master = new TepuiProcess([
+      'master',
+      '--config',
+      write(stringify(config)),
+      '--open-listeners',
+      'grpc,http',
+    ]);
     try {
       await eventually(() => existsSync(path.join(config.dataDir, 'identity.json')), 30_000, master.stderr);
     } finally {
       await master.end();
     }
-    assert.match(master.stderr, /warning: insecure: anyone who reaches 0\.0\.0\.0:0 controls the cluster/);
+    assert.match(
+      master.stderr,
+      /warning: openListeners: anyone who reaches 0\.0\.0\.0:0 needs no credentials/,
+    );
   });
 
   it('ends a master of which only a part could start, with the reason in its log', async () => {

@@ -27,6 +27,8 @@ describe(PAGE, function () {
   let hosts: Hosts;
   /** Lines that the page exports in its client's shell. */
   const exported: string[] = [];
+  /** What `tepui tokens bootstrap` printed, for the page's placeholders. */
+  const bootstrap = { token: '', hash: '' };
 
   before(async () => {
     hosts = await Hosts.prepare(directory.path);
@@ -49,8 +51,12 @@ describe(PAGE, function () {
     const line = hosts.translate(command.line, host);
     const service = /^tepui (master|agent) (.*)$/.exec(line);
     if (service !== null) startService(host, service[1]!, service[2]!.split(' '));
-    else if (line.startsWith('export ')) exported.push(line);
-    else await perhapsTwice(host, line, command);
+    else if (line.startsWith('export ')) exported.push(line.replace('ADMIN_TOKEN', bootstrap.token));
+    else if (line === 'tepui tokens bootstrap') {
+      const printed = await shell([line]);
+      bootstrap.token = /tepui_\w+/.exec(printed)![0];
+      bootstrap.hash = /\w+:sha256:\w+/.exec(printed)![0];
+    } else await perhapsTwice(host, line, command);
   }
 
   function startService(host: string, kind: string, args: readonly string[]): void {
@@ -92,7 +98,11 @@ describe(PAGE, function () {
       // The page shows one file for all hosts, with N for the host's number.
       for (const n of ['1', '2', '3']) {
         const [host, file] = where.replace('N', n).split(':');
-        hosts.write(host!, file!, hosts.translate(text.replaceAll('N', n), host!));
+        hosts.write(
+          host!,
+          file!,
+          hosts.translate(text.replaceAll('N', n), host!).replace('HASH', bootstrap.hash),
+        );
       }
     } else {
       for (const command of commandsOf({ language, where, text })) await perform(where, command);
@@ -161,16 +171,18 @@ describe(PAGE, function () {
     }
   }
 
-  it('lets clients in without a certificate, and none without TLS', async () => {
+  it('lets clients in with a token, and none without it or without TLS', async () => {
     const channel = new GrpcChannel(address(5060), {
       credentials: channelCredentials(onlyAuthority(), false),
     });
-    const { members } = await channel.call(
-      operatorService.methods.status,
-      { member: '' },
-      { deadlineMs: 10_000 },
+    const anonymous = channel.call(operatorService.methods.status, { member: '' }, { deadlineMs: 10_000 });
+    await assert.rejects(
+      anonymous.finally(() => channel.close()),
+      { code: 'UNAUTHENTICATED' },
     );
-    channel.close();
+    const tls = { ca: String(file('client', 'ca.pem')) };
+    const admin = new Operator({ addresses: [address(5060)], tls, token: bootstrap.token });
+    const { members } = await admin.status().finally(() => admin.close());
     assert.deepEqual(members.map(({ id }) => id).sort(), ['m1', 'm2', 'm3']);
     const blind = new Operator({ addresses: [address(5060)] });
     const { clusterId, unanswered } = await blind.status(3000);

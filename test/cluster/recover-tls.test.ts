@@ -27,7 +27,7 @@ describe('tepui recover, of one of three masters with TLS', function () {
   it('is refused while the other two serve, and says whom it could not ask', async () => {
     const ca = authority('an authority');
     const own = certificate('masters', ['127.0.0.1'], ca, 'an authority');
-    const tls = { ca: file('ca.pem'), cert: file('cert.pem'), key: file('key.pem') };
+    const tls = { ca: file('ca.pem'), cert: file('cert.pem'), key: file('key.pem'), allowUnnamed: true };
     writeFileSync(tls.ca, ca.cert);
     writeFileSync(tls.cert, own.cert);
     writeFileSync(tls.key, own.key);

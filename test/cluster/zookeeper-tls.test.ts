@@ -45,7 +45,7 @@ describe('A real master with TLS, and who its ZooKeeper clients are', function (
   before(async () => {
     port = await freePort(4);
     [grpc, http, peerPort] = [port + 1, port + 2, port + 3];
-    const own = certificate('m1', ['127.0.0.1'], ours, 'ours');
+    const own = certificate('m1', ['127.0.0.1', 'tepui://master/m1'], ours, 'ours');
     const peer = `127.0.0.1:${peerPort}`;
     const sha1 = createHash('sha1').update(SUPER).digest('base64');
     const config = {
@@ -121,7 +121,7 @@ describe('A real master with TLS, and who its ZooKeeper clients are', function (
       });
     const listeners = [port, grpc, http];
     assert.deepEqual(await Promise.all(listeners.map(shown)), ['m1', 'm1', 'm1']);
-    const { cert, key } = certificate('renewed', ['127.0.0.1'], ours, 'ours');
+    const { cert, key } = certificate('renewed', ['127.0.0.1', 'tepui://master/m1'], ours, 'ours');
     write('m1.pem', cert);
     write('m1.key', key);
     const renewed = async (): Promise<boolean> =>

@@ -56,20 +56,21 @@ export class Hosts {
     return place;
   }
 
-  /** An authority, a certificate for each host, and for `client` only the authority's own. */
+  /** An authority, the certificates of each host's master and agent, and for `client` only the authority's own. */
   giveCertificates(): void {
     const own = authority('tepui test authority');
     this.write('client', '/etc/tepui/ca.pem', own.cert.toString());
     for (const n of [1, 2, 3]) {
-      const { cert, key } = certificate(
-        `host${n}`,
-        [this.listener(n, 5060).host],
-        own,
-        'tepui test authority',
-      );
       this.write(`host${n}`, '/etc/tepui/ca.pem', own.cert.toString());
-      this.write(`host${n}`, '/etc/tepui/host.pem', cert.toString());
-      this.write(`host${n}`, '/etc/tepui/host.key', key.toString());
+      const names = {
+        master: [this.listener(n, 5060).host, `tepui://master/m${n}`],
+        agent: [`tepui://agent/a${n}`],
+      };
+      for (const role of ['master', 'agent'] as const) {
+        const { cert, key } = certificate(`host${n}`, names[role], own, 'tepui test authority');
+        this.write(`host${n}`, `/etc/tepui/${role}.pem`, cert.toString());
+        this.write(`host${n}`, `/etc/tepui/${role}.key`, key.toString());
+      }
     }
   }
 }

@@ -1,7 +1,14 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type Server as TlsServer, type TLSSocket } from 'node:tls';
 import type { AclIdentity } from '../../consensus/state/index.js';
-import { detectTls, gateHandshakes, serverContext, type TlsMaterial } from '../../protocol/net/index.js';
+import {
+  detectTls,
+  gateHandshakes,
+  serveIfAdmitted,
+  serverContext,
+  type ConnectionCheck,
+  type TlsMaterial,
+} from '../../protocol/net/index.js';
 import { certificateIdentities, pinnedCertificates } from './certificates.js';
 import { remoteOf, type Refusals } from './refusals.js';
 
@@ -18,6 +25,8 @@ export interface ClientPortOptions {
   readonly tls?: TlsMaterial | null;
   /** Whether a port with `tls` also serves clients without TLS, like ZooKeeper's `client.portUnification`. */
   readonly alsoPlain?: boolean;
+  /** Decides which connections are served. Absent: all. */
+  readonly check?: ConnectionCheck | undefined;
 }
 
 /** What all ports of a listener share. */
@@ -47,9 +56,9 @@ export class ClientPort {
     this.port = options.port;
     this.pinned = pinnedCertificates(options.tls?.ca ?? '');
     this.secure = options.tls ? this.makeTlsServer(options.tls) : null;
-    this.server = createServer({ noDelay: true, pauseOnConnect: this.isTlsOnly }, (socket) =>
-      this.connected(socket),
-    );
+    this.server = createServer({ noDelay: true, pauseOnConnect: this.isTlsOnly }, (socket) => {
+      if (owner.admit(socket)) serveIfAdmitted(socket, options.check, () => this.connected(socket));
+    });
   }
 
   get isTlsOnly(): boolean {
@@ -78,7 +87,6 @@ export class ClientPort {
 
   private connected(socket: Socket): void {
     const { secure, owner } = this;
-    if (!owner.admit(socket)) return;
     if (secure === null) return owner.accept(socket, []);
     if (this.isTlsOnly) return void secure.emit('connection', socket);
     detectTls(socket, owner.greetingMs, (isTls) =>

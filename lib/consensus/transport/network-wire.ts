@@ -16,10 +16,10 @@ import {
   type Outbound,
 } from '../../protocol/wire/index.js';
 import { AcceptedStream, DialledStream } from './member-stream.js';
-import { PeerPort } from './peer-port.js';
+import { PeerPort, type PeerPortAccess } from './peer-port.js';
 import type { OutgoingStream, PeerChannel, PeerListener, PeerWire, ProbeResult } from './wire.js';
 
-export interface NetworkWireOptions {
+export interface NetworkWireOptions extends PeerPortAccess {
   readonly host: string;
   /** The port to listen on. 0 picks a free port, which `NetworkWire.port` then returns. */
   readonly port: number;
@@ -81,14 +81,18 @@ export class NetworkWire implements PeerWire {
       },
     });
     this.options.addServices?.(this.server);
-    this.listener = new PeerPort(this.options.tls, {
-      stream: (socket) => {
-        this.streams.add(socket);
-        socket.once('close', () => this.streams.delete(socket));
-        listener.stream(new AcceptedStream(socket));
+    this.listener = new PeerPort(
+      this.options.tls,
+      {
+        stream: (socket) => {
+          this.streams.add(socket);
+          socket.once('close', () => this.streams.delete(socket));
+          listener.stream(new AcceptedStream(socket));
+        },
+        http2: this.server.injector(),
       },
-      http2: this.server.injector(),
-    });
+      this.options,
+    );
     this.boundPort = await this.listener.listen(this.options.host, this.options.port);
   }
 

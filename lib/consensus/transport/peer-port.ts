@@ -5,7 +5,9 @@ import {
   identityOf,
   listenError,
   ConnectionSlots,
+  serveIfAdmitted,
   serverContext,
+  type ConnectionCheck,
   type TlsMaterial,
 } from '../../protocol/net/index.js';
 
@@ -38,18 +40,28 @@ export interface PeerPortHandlers {
   readonly http2: (socket: Socket) => void;
 }
 
+/** Who may connect to the peer port. */
+export interface PeerPortAccess {
+  /** Whether a certificate of the CA that has no identity counts as a master's. */
+  readonly allowUnnamed?: boolean | undefined;
+  /** Decides which connections are served. Absent: all. */
+  readonly check?: ConnectionCheck | undefined;
+}
+
 /**
  * Listens on the peer port, which serves two protocols: streams of frames, on plain sockets for speed, and gRPC over
- * HTTP/2. A connection's first bytes decide between them. With TLS, every caller needs a certificate from the cluster's
- * CA.
+ * HTTP/2. A connection's first bytes decide between them. With TLS, every caller needs a master's certificate from the
+ * cluster's CA.
  */
 export class PeerPort {
   private readonly handlers: PeerPortHandlers;
   private readonly tls: TlsMaterial | null;
+  private readonly access: PeerPortAccess;
   private readonly places: ConnectionSlots = new ConnectionSlots(MAX_PEER_CONNECTIONS);
   private server: Server | null = null;
 
-  constructor(tls: TlsMaterial | null, takers: PeerPortHandlers) {
+  constructor(tls: TlsMaterial | null, takers: PeerPortHandlers, access: PeerPortAccess) {
+    this.access = access;
     this.tls = tls;
     this.handlers = takers;
   }
@@ -98,7 +110,8 @@ export class PeerPort {
       },
       (socket) => {
         // The CA also signs certificates for agents and clients, which must not use this port.
-        if ((identityOf(socket.getPeerCertificate())?.kind ?? 'master') === 'master') dispatch(socket);
+        const identity = identityOf(socket.getPeerCertificate());
+        if (identity === null ? this.access.allowUnnamed : identity.kind === 'master') dispatch(socket);
         else socket.destroy();
       },
     );
@@ -114,6 +127,10 @@ export class PeerPort {
       const head = socket.read(PREFACE.length) as Buffer | null;
       if (head === null) return;
       socket.off('readable', read);
+      // The check comes after the first bytes, so that it costs nothing for a probe, which sends none.
+      serveIfAdmitted(socket, this.access.check, () => pass(head));
+    };
+    const pass = (head: Buffer): void => {
       socket.setTimeout(0);
       socket.removeAllListeners('timeout');
       this.places.markTrusted(socket);

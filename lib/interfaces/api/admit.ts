@@ -31,7 +31,7 @@ function admitter(
   action: Action,
 ): Admit {
   return async (caller) => {
-    const { peer, certificate, strict = false } = caller;
+    const { peer, certificate, strict = false, isGrpc = false } = caller;
     const credentials = { authorization: caller.metadata('authorization'), certificate, peer };
     const admission = await authority.admit({
       credentials,
@@ -39,6 +39,7 @@ function admitter(
       route: path,
       stream: shape !== 'unary',
       strict,
+      isGrpc,
       traceparent: caller.metadata('traceparent'),
     });
     caller.access = admission.access;

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { resolveLocalUsers } from '../../agent/control/local-users/index.js';
 import type { Operator, Spec, SpecChange, SpecWarning } from '../../client/index.js';
 import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
@@ -18,6 +19,7 @@ export interface DevOptions {
   readonly fresh: boolean;
   readonly limits?: boolean;
   readonly secure?: boolean;
+  readonly localUsers?: readonly string[];
   /** Services and jobs to apply once the cluster serves. */
   readonly apply?: DevSpecs;
 }
@@ -74,6 +76,8 @@ export interface DevPlan {
   readonly firstTaskPort?: number;
   /** Whether the agents enforce limits. */
   readonly limits?: boolean;
+  /** Further Unix users who may use a cluster without `security`. */
+  readonly localUsers?: readonly string[];
 }
 
 export const HOST = '127.0.0.1';
@@ -98,8 +102,16 @@ function range(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
 }
 
-/** Throws USAGE when the offset moves a port beyond the last one there is. */
-export function makePlan({ dir, masters, agents, portOffset, limits = false }: DevOptions): DevPlan {
+/** Throws USAGE when the offset moves a port beyond the last one there is, and CONFIG for an unknown user. */
+export function makePlan({
+  dir,
+  masters,
+  agents,
+  portOffset,
+  limits = false,
+  localUsers = [],
+}: DevOptions): DevPlan {
+  resolveLocalUsers(localUsers);
   const space = LAST_PORT - (PEER + STEP * (masters - 1));
   if (portOffset > space) {
     throw new TepuiError(
@@ -126,6 +138,7 @@ export function makePlan({ dir, masters, agents, portOffset, limits = false }: D
     sampleDirectory: path.join(dir, 'sample'),
     firstTaskPort: firstTaskPort(portOffset),
     limits,
+    localUsers,
   };
 }
 
@@ -191,7 +204,7 @@ export function tlsFiles(directory: string): TlsFiles {
 export function configFiles(plan: DevPlan): Map<string, unknown> {
   const members = Object.fromEntries(plan.masters.map(({ id, peer }) => [id, peer]));
   const files = new Map<string, unknown>();
-  const { security } = plan;
+  const { security, localUsers = [] } = plan;
   const tls = (directory: string) => ({ managed: true, ...tlsFiles(literalPath(directory)) });
   for (const { id, directory, grpc, peer, zookeeper, http, dns } of plan.masters) {
     const listen = { grpc, peer, zookeeper, http: http ?? OFF, ...(dns === undefined ? {} : { dns }) };
@@ -203,6 +216,7 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       members,
       zookeeper: LOCAL,
       mesos,
+      ...(localUsers.length > 0 && { localUsers }),
       ...(plan.network && { network: plan.network }),
       ...(security && { tls: tls(directory), auth: { bootstrapToken: security.bootstrapToken } }),
     });
@@ -220,7 +234,8 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       masters,
       hostname: agentHostname(i),
       listen: { ...listen, copies: `${HOST}:0` },
-      ...(security === undefined ? { http: { open: true } } : { tls: tls(directory) }),
+      ...(security === undefined ? { localUsers } : { tls: tls(directory) }),
+      rejoinAfterRemoval: true,
       resources,
       ...limits,
       ...(plan.network && { network: { openFirewall: true } }),

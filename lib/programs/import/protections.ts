@@ -42,7 +42,7 @@ const ACCEPTS_TLS_12 = 'Tepui also accepts TLS 1.2, unless the master runs with 
 const NO_PROVIDERS =
   'Tepui runs no custom provider, so its checks are not made. Use `auth` and policies instead.';
 const OPEN_PEER_PORT =
-  'Every certificate of `tls.ca` opens the peer port, from any host. Set `tls` with a CA that signs only the masters, and give other CAs as `zookeeper.clientCa` and `tls.agentCa`.';
+  'Masters identify each other by certificates, not by host names or logins. Set `tls`, and give each master a certificate with the subject alternative name URI:tepui://master/ID.';
 
 /** Each key exists under `ssl.` and `ssl.quorum.`. */
 const TLS_RULES: readonly Rule[] = [
@@ -83,18 +83,12 @@ const RULES: readonly Rule[] = [
   ['audit.enable', isTrue, 'Tepui does not audit writes to znodes.'],
 ];
 
-const CLIENT_CERTIFICATES =
-  'The ZooKeeper port requires a certificate, but without `auth` any user of this host can read and write all znodes through the gRPC and HTTP ports. Set `auth`, and give each client a policy as `cert:CN`.';
-
 const LOGIN_SWITCHES = ['sessionRequireClientSASLAuth', 'enforce.auth.enabled'];
 const UNCERTAIN_LOGIN =
-  'ZooKeeper reads this name only as a JVM flag, and may have admitted clients without a login. If `ps -ww -o args= PID` does not show the flag, remove `auth` and `zookeeper.requireLogin`.';
+  'ZooKeeper reads this name only as a JVM flag, and may have admitted clients without a login. If `ps -ww -o args= PID` does not show the flag, remove `auth` and `zookeeper.requireLogin`, and name the client ports in `openListeners`.';
 
 /** Throws CONFIG. */
-export function findProtections(
-  entries: ReadonlyMap<string, string>,
-  { servesTls, servesPlain }: { readonly servesTls: boolean; readonly servesPlain: boolean },
-): Protections {
+export function findProtections(entries: ReadonlyMap<string, string>, servesTls: boolean): Protections {
   const holds = (key: string, applies: Applies): boolean =>
     [entries.get(key), entries.get(PROPERTY_PREFIX + key)].some(
       (value) => value !== undefined && applies(value),
@@ -138,10 +132,6 @@ export function findProtections(
       holds('admin.enableServer', isFalse) || isOn('admin.needClientAuth') || isOn('admin.forceHttps'),
     hasPlainDigest: !DIGEST_RULES.some(([key, applies]) => holds(key, applies)),
     unresolved: {
-      ...(servesTls &&
-        !servesPlain &&
-        clientAuth === 'need' &&
-        !needsLogin && { 'ssl.clientAuth': CLIENT_CERTIFICATES }),
       ...(needsLogin && !isCertain && { [PROPERTY_PREFIX + LOGIN_SWITCHES.find(isOn)!]: UNCERTAIN_LOGIN }),
       ...Object.fromEntries(
         rules.filter(([key, applies]) => holds(key, applies)).map(([key, , advice]) => [key, advice]),

@@ -74,7 +74,7 @@ export function translateZooConfig(
   const clients = clientListeners(keys, own);
   const portUnification = unifiesPort(keys, clients);
   const servesTls = clients.secure !== null || portUnification;
-  const protections = findProtections(entries, { servesTls, servesPlain: clients.plain !== null });
+  const protections = findProtections(entries, servesTls);
   Object.assign(keys.unresolved, protections.unresolved);
   if (surroundings.unread?.length)
     keys.unresolved['SERVER_JVMFLAGS'] =
@@ -82,7 +82,8 @@ export function translateZooConfig(
   const voters = servers.filter(({ votes }) => votes);
   // `listen.zookeeper` changes to TLS when the operator sets `tls`, so it suits only a server that had no protection.
   const isProtected = servesTls || protections.needsLogin || protections.protectsPeers;
-  const { exposed, ...network } = addresses(keys, own, voters, listenersOf(keys, clients, isProtected));
+  const ports = listenersOf(keys, clients, isProtected);
+  const { exposed, ...network } = addresses(keys, own, voters, ports);
   const { auth, insecure, http } = securitySettings(keys, protections, clients, exposed);
   const tls = servesTls ? translateClientTls(keys, protections.clientAuth, surroundings) : null;
   const zookeeper = {
@@ -103,7 +104,13 @@ export function translateZooConfig(
     keys.notes.push({ key, why });
   }
   const listen = { ...network.listen, http };
-  const config = { id: `m${own?.id ?? 1}`, dataDir, ...network, listen, insecure, auth, zookeeper };
+  // ZooKeeper served whoever reached its ports.
+  const open = [
+    ...(auth === undefined && (clients.plain ?? clients.secure) !== null ? Object.keys(ports) : []),
+    ...(insecure && own !== null ? ['peer'] : []),
+  ];
+  const access = { insecure, openListeners: open.length > 0 ? open : undefined, auth };
+  const config = { id: `m${own?.id ?? 1}`, dataDir, ...network, listen, ...access, zookeeper };
   const observers = servers
     .filter(({ votes }) => !votes)
     .map(({ id }) => ({ key: `server.${id}`, why: `an observer: ${whyDropped('peerType')}` }));
@@ -214,7 +221,7 @@ function securitySettings(
     'auth',
     needsLogin
       ? 'set, since ZooKeeper required a login; add `auth.bootstrapToken`, and apply a policy for the clients before you start them'
-      : 'until you set it, any user of this host can read all znodes through the gRPC port, whatever their ACLs',
+      : "until you set it, the ports in `openListeners` serve whoever reaches them, as in ZooKeeper, and the other ports only root and the master's user",
   );
   if (needsLogin)
     note(

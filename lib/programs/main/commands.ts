@@ -47,6 +47,7 @@ interface MasterFlags extends ProcessFlags {
   readonly advertiseZookeeper?: string;
   readonly advertiseHttp?: string;
   readonly insecure?: boolean | string;
+  readonly openListeners?: string;
   readonly join?: string;
   readonly onlyWaitForDisks?: boolean;
   readonly masters?: string;
@@ -71,6 +72,7 @@ interface DevFlags {
   readonly fresh?: boolean;
   readonly limits?: boolean;
   readonly secure?: boolean;
+  readonly localUsers?: string;
   readonly apply?: string;
   readonly var?: readonly string[];
   readonly varFile?: readonly string[];
@@ -126,6 +128,10 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
   addVariableFlags(dev)
     .option('--limits', 'hold tasks to their CPUs, memory and disk; all but disk need Linux and root')
     .option('--secure', 'serve TLS and require tokens, as a cluster of `tepui init` does')
+    .option(
+      '--local-users <users>',
+      'further Unix users who may use the cluster, separated by commas, or * for all',
+    )
     .option('--respawn', 'restart processes that exit')
     .option('--fresh', 'first delete the data of an earlier cluster in the directory')
     .option('--json', 'print one line of JSON with addresses and pids once the cluster is ready')
@@ -144,6 +150,7 @@ function addDev(program: Command, run: (action: () => Promise<number>) => Promis
             fresh: flags.fresh === true,
             limits: flags.limits === true,
             secure: flags.secure === true,
+            localUsers: flags.localUsers?.split(',').map((user) => user.trim()) ?? [],
             ...(flags.apply === undefined ? {} : await specsIn(flags.apply, flags, io)),
           },
           io,
@@ -305,6 +312,7 @@ function masterOverrides(flags: MasterFlags): Overrides {
       http: advertiseHttp,
     },
     insecure,
+    openListeners: flags.openListeners,
     join: { token: join, masters },
   };
 }

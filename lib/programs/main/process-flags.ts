@@ -53,6 +53,11 @@ export const MASTER_FLAGS: typeof SHARED_FLAGS = [
     'TEPUI_INSECURE',
     'allow listeners without TLS on addresses other than loopback',
   ],
+  [
+    '--open-listeners <names>',
+    'TEPUI_OPEN_LISTENERS',
+    'the listeners that serve everybody without credentials, such as grpc,zookeeper',
+  ],
 ];
 
 export const AGENT_FLAGS: typeof SHARED_FLAGS = [

@@ -49,7 +49,7 @@ export function checkExposure(listen: readonly string[], tls: boolean, insecure:
       `${exposed.join(', ')} can be reached from outside without TLS: set tls, or insecure: true`,
     );
   }
-  return exposed.map((address) => `insecure: anyone who reaches ${address} controls the cluster`);
+  return exposed.map((address) => `insecure: the traffic to ${address} is not encrypted`);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs';
 import { hostname, availableParallelism } from 'node:os';
 import {
   UsageEstimator,
@@ -5,12 +6,15 @@ import {
   lifelineFd,
   HostRules,
   runAgentProcess,
+  type AgentAccess,
   type AgentOptions,
 } from '../../agent/index.js';
+import { LocalUserGate, resolveLocalUsers } from '../../agent/control/local-users/index.js';
 import { protectWithoutChildren } from '../../agent/control/settings/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import { release } from '../../interfaces/cli/index.js';
 import { upstreamsOf } from '../../workloads/dns/index.js';
+import type { Logger } from '../../base/primitives/index.js';
 import { add } from '../../base/resources/index.js';
 import { loadTls } from '../../protocol/net/index.js';
 import { domainInfoOf } from './config/domain.js';
@@ -35,6 +39,7 @@ export function checkAgent(config: AgentConfig): void {
   if (config.tls !== undefined) loadTls(config.tls);
   checkDisks(config.disks ?? []);
   loadEstimator(config.modules);
+  resolveLocalUsers(config.localUsers ?? []);
   if (config.listen.dns !== undefined) upstreamsOf(config.listen.dns, config.dns.forwarders);
 }
 
@@ -92,10 +97,7 @@ export async function runAgent(config: AgentConfig): Promise<void> {
           http: {
             listen: config.listen.http,
             tls: config.tls,
-            access: {
-              ...config.http,
-              loopback: config.listen.http === undefined || isLoopback(config.listen.http),
-            },
+            access: httpAccessOf(config, logger),
           },
         }),
     tls: config.tls ?? null,
@@ -116,6 +118,15 @@ export async function runAgent(config: AgentConfig): Promise<void> {
   renewal.start();
   notifyReady();
   await takeCpuPrecedence(logger);
+}
+
+function httpAccessOf({ listen, http, localUsers, dataDir }: AgentConfig, logger: Logger): AgentAccess {
+  const access = { ...http, loopback: listen.http === undefined || isLoopback(listen.http) };
+  if (localUsers === undefined || !access.loopback) return access;
+  const uids = resolveLocalUsers(localUsers);
+  if (uids === null) return { ...access, open: true };
+  const isOwnAgent = async (directory: string): Promise<boolean> => directory === realpathSync(dataDir);
+  return { ...access, check: new LocalUserGate({ uids, isOwnAgent, logger }).check };
 }
 
 function estimatorOf({ oversubscription }: AgentConfig): AgentOptions['estimator'] {

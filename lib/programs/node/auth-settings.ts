@@ -7,8 +7,11 @@ import { loadAuthModules } from './modules.js';
 
 const MAX_CREDENTIALS_BYTES = 16 << 20;
 
-export const NO_AUTH_WARNING: string =
-  '`auth` is not set, so whoever reaches this master can run any command on every agent; see docs/guides/secure-a-cluster.md';
+/** Returns on which listeners a certificate without an identity is an agent's. Only the gRPC listener trusts `tls.agentCa`. */
+export function unnamedAgentsOf({ tls }: Pick<MasterConfig, 'tls'>): AuthSettings['unnamedAgents'] {
+  if (tls?.agentCa !== undefined) return 'grpc';
+  return tls?.allowUnnamed === true ? 'all' : undefined;
+}
 
 /** Reads the files that `auth` names. Throws CONFIG. */
 export function authSettingsOf({ auth, modules, tls }: MasterConfig): AuthSettings {
@@ -17,6 +20,7 @@ export function authSettingsOf({ auth, modules, tls }: MasterConfig): AuthSettin
     ...auth,
     ...loadAuthModules(modules),
     ownsCa: tls?.managed === true && tls.agentCa === undefined,
+    unnamedAgents: unnamedAgentsOf({ tls }),
     passwords: auth.credentialsFile === undefined ? undefined : readPasswords(auth.credentialsFile),
   };
 }

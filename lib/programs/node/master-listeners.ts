@@ -20,6 +20,8 @@ import type { BackupSource } from '../../consensus/replica/index.js';
 import type { DataDirectory } from '../../consensus/storage/index.js';
 import { notingSaves } from './backups/record.js';
 import { isLoopback, parseAddress } from './addresses.js';
+import { unnamedAgentsOf } from './auth-settings.js';
+import type { LocalUserChecks } from './open-listeners.js';
 import type { Listen } from './config/listeners.js';
 import { wordsOf } from './config/zookeeper.js';
 import { DirectorySize } from './directory-size.js';
@@ -31,6 +33,7 @@ import { every } from './every.js';
 
 export interface ListenerSource extends ServiceSource {
   readonly listen: Listen;
+  readonly checks: LocalUserChecks;
   readonly secrets: Secrets;
   readonly disk: DataDirectory;
   readonly backupSource: BackupSource;
@@ -45,6 +48,7 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
     host,
     port,
     tls: source.secrets.grpcTls?.material ?? null,
+    check: source.checks.grpc,
     replica,
     authority: master.authority,
     changes: master.operator.changes,
@@ -67,7 +71,12 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
       registries: new RegistryServers(source.protection.registries, source.orchestrator.view),
     }),
     backlogged: () => agents.yieldToConnections(),
-    agents: agentHandlers(agents, source.secrets.tls === null ? null : new AgentCertificateGate(replica)),
+    agents: agentHandlers(
+      agents,
+      source.secrets.tls === null
+        ? null
+        : new AgentCertificateGate(replica, unnamedAgentsOf(source.config) !== undefined),
+    ),
     statusRelay: (ownStatus) => source.observer.statusRelay(ownStatus),
     more: generatedServices(source),
     backups: notingSaves(source.backupSource, source.config.dataDir),
@@ -139,6 +148,7 @@ export function makeHttpListener(
     agentMetrics: (agentId, withTasks) => source.observer.agentMetrics(agentId, withTasks),
     jsonp: source.config.http.jsonp,
     access: { ...source.config.http, loopback: isLoopback(listen) },
+    check: source.checks.http,
     tls,
     logger,
   });

@@ -29,6 +29,7 @@ import { MasterShutdown, RebootTurns } from '../../platform/reboots/index.js';
 import { resticEnded } from '../../workloads/restic/index.js';
 import { DEFAULT_LIMITS, LONGEST_PATH_BYTES, type Refusal } from '../../consensus/state/index.js';
 import { NetworkTransport, type TransportHandlers } from '../../consensus/transport/index.js';
+import type { ConnectionCheck } from '../../protocol/net/index.js';
 import { peerSoftwareService } from '../../protocol/wire/index.js';
 import { ENCRYPTION_GATE, NetworkFeed } from '../../platform/network/index.js';
 import { authSettingsOf } from './auth-settings.js';
@@ -50,6 +51,7 @@ import { MasterKeys } from './master-keys.js';
 import { masterLimits } from './master-limits.js';
 import { loadMasterModules } from './modules.js';
 import { networkLoop, reachLoop } from './network.js';
+import { localUserChecks } from './open-listeners.js';
 import { makeOrchestrator } from './orchestrator.js';
 import { masterObserver } from './monitoring.js';
 import { writePid } from './process-directory.js';
@@ -76,7 +78,7 @@ import {
   makeMember,
   openMasterDirectory,
 } from './master-member.js';
-import { describeHungWrite, type Replica } from '../../consensus/replica/index.js';
+import { describeHungWrite, type RaftReplica, type Replica } from '../../consensus/replica/index.js';
 
 const SPACE_INTERVAL_MS = 5_000;
 const CERTIFICATES_INTERVAL_MS = 5_000;
@@ -122,7 +124,8 @@ export class MasterProcess {
     await space.check();
     this.stops.push(every(SPACE_INTERVAL_MS, () => this.checkSpace(space)));
     const peers = new KnownPeers(config, logger);
-    const replica = makeMember({
+    const checks = localUserChecks(config, () => replica.stateMachine, logger);
+    const replica: RaftReplica = makeMember({
       config,
       listen,
       logger,
@@ -130,7 +133,7 @@ export class MasterProcess {
       members: peers.founders(disk.isFormed),
       contacts: peers.contacts(),
       timings: this.timings,
-      transport: (handlers) => (this.transport = this.makeTransport(handlers, () => software)),
+      transport: (handlers) => (this.transport = this.makeTransport(handlers, checks.peer, () => software)),
     });
     const software: SoftwareStore = new SoftwareStore({ ...context, replica }, config, this.keys.dialing);
     this.stops.push(every(PEERS_INTERVAL_MS, () => peers.remember(replica.status())));
@@ -247,6 +250,7 @@ export class MasterProcess {
     const source: ListenerSource = {
       config,
       listen,
+      checks,
       secrets: this.secrets,
       logger,
       disk,
@@ -296,7 +300,7 @@ export class MasterProcess {
     this.stops.push(history.start(), stores.start());
     await listener.start();
     this.stops.push(() => listener.stop());
-    const zookeeperPorts = zooKeeperPortsOf(config, this.secrets);
+    const zookeeperPorts = zooKeeperPortsOf(config, this.secrets, checks);
     const zookeeper = makeZooKeeperListener(source, zookeeperPorts);
     if (zookeeper !== null) {
       await zookeeper.start();
@@ -359,10 +363,16 @@ export class MasterProcess {
     this.logger.info({}, 'master stopped');
   }
 
-  private makeTransport(handlers: TransportHandlers, software: () => SoftwareStore): NetworkTransport {
+  private makeTransport(
+    handlers: TransportHandlers,
+    check: ConnectionCheck | undefined,
+    software: () => SoftwareStore,
+  ): NetworkTransport {
     return new NetworkTransport({
       ...parseAddress(this.listen.peer),
       tls: this.secrets.tls?.material ?? null,
+      allowUnnamed: this.config.tls?.allowUnnamed,
+      check,
       handlers,
       addServices: (server) => {
         this.keys.serve(server);

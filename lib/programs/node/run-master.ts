@@ -1,9 +1,9 @@
 import { lifelineFd, protectWithoutChildren, watchLifeline } from '../../agent/control/settings/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
-import { NO_AUTH_WARNING, authSettingsOf, authWarnings } from './auth-settings.js';
+import { authSettingsOf, authWarnings } from './auth-settings.js';
 import { checkApart, checkExposure, isLoopback, parseAddress } from './addresses.js';
 import { listenOf } from './config/listeners.js';
-import { OFF, OPTIONAL_LISTENERS, type MasterConfig } from './config/schema.js';
+import { LISTENERS, OFF, OPTIONAL_LISTENERS, type MasterConfig } from './config/schema.js';
 import { plainPortWarnings } from './zookeeper-ports.js';
 import { checkImportResolved } from './config/zookeeper.js';
 import { keepDescriptors } from './descriptors.js';
@@ -12,19 +12,19 @@ import { die, dieOnUncaught } from './fatal.js';
 import { fileLogger } from './logging.js';
 import { issueMasterCertificate } from './master-certificate.js';
 import { loadMasterModules } from './modules.js';
+import { checkOpenListeners } from './open-listeners.js';
 import { checkPortsFree } from './ports.js';
 import { openProcessDirectory } from './process-directory.js';
 import { takeCpuPrecedence } from './precedence.js';
 import { readinessNotifier } from './service-manager.js';
 import { checkKerberos } from '../../cluster/zookeeper/index.js';
-import { readSecrets, type Secrets } from './secrets.js';
+import { checkOwnCertificate, readSecrets, type Secrets } from './secrets.js';
 import { MasterProcess } from './master-process.js';
 
 /**
  * The data directory is not encrypted. It holds the tasks' environments, and all nodes of the tree whatever their ACL.
  */
 const PRIVATE = 0o700;
-const LISTENERS = ['grpc', 'peer', ...OPTIONAL_LISTENERS] as const;
 /** The listeners that have TLS if `tls` is set, and otherwise need `insecure` to leave loopback. */
 const FOLLOW_TLS = ['grpc', 'peer', 'zookeeper', 'http'] as const;
 
@@ -39,11 +39,13 @@ export function checkMaster(config: MasterConfig): {
   checkImportResolved(config.zookeeper);
   const warnings = checkExposure(listeners, config.tls !== undefined, config.insecure);
   warnings.push(...authWarnings(config, !listeners.every(isLoopback)));
-  warnings.push(...plainPortWarnings(config));
+  warnings.push(...plainPortWarnings(config), ...checkOpenListeners(config));
   loadMasterModules(config.modules);
   authSettingsOf(config);
   if (config.zookeeper.kerberos !== undefined) checkKerberos(config.zookeeper.kerberos);
-  return { warnings, secrets: readSecrets(config) };
+  const secrets = readSecrets(config);
+  checkOwnCertificate(config, secrets);
+  return { warnings, secrets };
 }
 
 /** Runs a master as the business of this process, until a signal or the end of the lifeline. */
@@ -64,7 +66,6 @@ export async function runMaster(config: MasterConfig): Promise<void> {
   dieOnUncaught(logger);
   protectWithoutChildren();
   const notifyReady = readinessNotifier(logger);
-  if (config.auth === undefined) warnings.push(NO_AUTH_WARNING);
   for (const warning of warnings) {
     process.stderr.write(`tepui: warning: ${warning}\n`);
     logger.warn({}, warning);

@@ -1,5 +1,7 @@
+import { X509Certificate } from 'node:crypto';
+import { TepuiError } from '../../base/primitives/index.js';
 import type { SaslUsers } from '../../cluster/coordination/index.js';
-import { loadTls, type ServerTlsFiles } from '../../protocol/net/index.js';
+import { identityOf, identityUri, loadTls, type ServerTlsFiles } from '../../protocol/net/index.js';
 import type { LoadedTls } from './certificates.js';
 import type { MasterConfig } from './config/schema.js';
 import { saslUsersOf } from './config/zookeeper.js';
@@ -32,6 +34,21 @@ export function readSecrets({ tls, zookeeper }: MasterConfig): Secrets {
       cert === undefined || key === undefined ? zookeeperTls : load({ cert, key, ca: clientCa, settings }),
     saslUsers: saslUsersOf(zookeeper),
   };
+}
+
+/** Throws TLS if the other masters would refuse this master's certificate at their peer ports. */
+export function checkOwnCertificate({ id, tls }: MasterConfig, secrets: Secrets): void {
+  if (secrets.tls === null) return;
+  const { subjectAltName = '' } = new X509Certificate(secrets.tls.material.cert);
+  const identity = identityOf({ subjectaltname: subjectAltName });
+  if (identity === null ? tls?.allowUnnamed : identity.kind === 'master') return;
+  const remedy = `issue it with the subject alternative name URI:${identityUri({ kind: 'master', name: id })}`;
+  throw new TepuiError(
+    'TLS',
+    identity === null
+      ? `tls.cert names no master: ${remedy}, and each agent's with URI:tepui://agent/ID. If tls.ca signs for no client, you can set tls.allowUnnamed: true instead`
+      : `tls.cert is for ${identity.kind} ${identity.name}: ${remedy}`,
+  );
 }
 
 function load(files: ServerTlsFiles): LoadedTls {

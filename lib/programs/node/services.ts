@@ -36,6 +36,7 @@ import {
 } from '../../protocol/wire/index.js';
 import { AgentCertificateGate, type KeyRing } from '../../cluster/pki/index.js';
 import type { RebootTurns } from '../../platform/reboots/index.js';
+import { unnamedAgentsOf } from './auth-settings.js';
 import type { MasterConfig } from './config/schema.js';
 import { keysServiceOf } from './keys-service.js';
 import type { Protection } from './protection.js';
@@ -65,7 +66,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
   const withAgents = { ...source.orchestrator, relay: source.agents.relay };
   const jobs = jobsHandlers(withAgents);
   const services = orchestratorHandlers(withAgents);
-  const gate = new AgentCertificateGate(replica);
+  const gate = new AgentCertificateGate(replica, unnamedAgentsOf(source.config) !== undefined);
   return [
     serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
     serve(schedulersService, schedulersHandlers(replica, SYSTEM.random)),

@@ -4,7 +4,8 @@ import type { ClientPortOptions } from '../../cluster/zookeeper/index.js';
 import { isLoopback, parseAddress } from './addresses.js';
 import type { LoadedTls } from './certificates.js';
 import { listenOf } from './config/listeners.js';
-import type { MasterConfig } from './config/schema.js';
+import type { ListenerName, MasterConfig } from './config/schema.js';
+import type { LocalUserChecks } from './open-listeners.js';
 import type { Secrets } from './secrets.js';
 
 export interface ConfiguredPort extends ClientPortOptions {
@@ -12,15 +13,24 @@ export interface ConfiguredPort extends ClientPortOptions {
   readonly loaded: LoadedTls | null;
 }
 
-export function zooKeeperPortsOf(config: MasterConfig, secrets: Secrets): ConfiguredPort[] {
+export function zooKeeperPortsOf(
+  config: MasterConfig,
+  secrets: Secrets,
+  checks: LocalUserChecks,
+): ConfiguredPort[] {
   const listen = listenOf(config);
-  const port = (address: string | null, loaded: LoadedTls | null, alsoPlain = false): ConfiguredPort[] =>
-    address === null ? [] : [{ ...parseAddress(address), tls: loaded?.material ?? null, alsoPlain, loaded }];
+  const port = (name: ListenerName, loaded: LoadedTls | null, alsoPlain = false): ConfiguredPort[] => {
+    const address = listen[name];
+    const tls = loaded?.material ?? null;
+    return address === null
+      ? []
+      : [{ ...parseAddress(address), tls, alsoPlain, loaded, check: checks[name] }];
+  };
   // `conf` shows the first port of each kind, so those that stand for `clientPort` and `secureClientPort` come first.
   return [
-    ...port(listen.zookeeperPlain, config.zookeeper.portUnification ? secrets.zookeeperOwnTls : null, true),
-    ...port(listen.zookeeperTls, secrets.zookeeperOwnTls),
-    ...port(listen.zookeeper, secrets.zookeeperTls),
+    ...port('zookeeperPlain', config.zookeeper.portUnification ? secrets.zookeeperOwnTls : null, true),
+    ...port('zookeeperTls', secrets.zookeeperOwnTls),
+    ...port('zookeeper', secrets.zookeeperTls),
   ];
 }
 

@@ -33,8 +33,8 @@ export function agentServerNames(name: string): string[] {
 const IDENTITY = /(?:^|, )URI:tepui:\/\/(master|agent|client)\/([^,\s]+)(?=, |$)/;
 
 /**
- * Returns the identity in a certificate. Returns null if there is no certificate or it has no identity, which is
- * allowed for certificates from an operator's own CA.
+ * Returns the identity in a certificate. Returns null if there is no certificate or it has no identity, as a client's
+ * certificate from an operator's own CA need not have.
  */
 export function identityOf(
   certificate: Pick<PeerCertificate, 'subjectaltname'> | null | undefined,

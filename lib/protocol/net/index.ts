@@ -21,6 +21,7 @@ export {
   type TlsFiles,
   type TlsMaterial,
 } from './tls.js';
+export { serveIfAdmitted, type ConnectionCheck } from './connection-check.js';
 export { gateHandshakes } from './handshake-gate.js';
 export {
   CLUSTER_CA_PREFIX,

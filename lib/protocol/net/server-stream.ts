@@ -25,6 +25,8 @@ export interface Caller {
    * refusals.
    */
   readonly strict?: boolean;
+  /** Whether the call came over gRPC, and not as JSON over HTTP. */
+  readonly isGrpc?: boolean;
   /** Returns whether the client has stopped waiting for the response. */
   readonly isGone?: () => boolean;
   /** Returns the value of the request's metadata (header) with this name, or null if there is none. */
@@ -44,6 +46,7 @@ export function callerOf(call: GrpcStream | ServerUnaryCall<Buffer, Buffer>): Ca
     peer: call.getPeer(),
     certificate: call.getAuthContext().sslPeerCertificate ?? null,
     access: FULL_ACCESS,
+    isGrpc: true,
     isGone: () => call.cancelled,
     metadata(name) {
       const value = call.metadata.get(name)[0];

@@ -27,6 +27,7 @@ import {
   type CallShape,
 } from '../wire/index.js';
 import { watchAcceptBacklog } from './accept-backlog.js';
+import { checkCalls, type ConnectionCheck } from './connection-check.js';
 import { gateHandshakes } from './handshake-gate.js';
 import { batchWrites } from './batched-writes.js';
 import { skipPingsDuring } from './own-heartbeats.js';
@@ -81,6 +82,8 @@ export interface GrpcServerOptions {
    * that flood it.
    */
   readonly paced?: boolean;
+  /** Decides which connections are served. Absent: all. */
+  readonly check?: ConnectionCheck | undefined;
 }
 
 const identity = (bytes: Buffer): Buffer => bytes;
@@ -159,6 +162,7 @@ export class GrpcServer {
     ownHeartbeats,
     manyClients,
     paced,
+    check,
   }: GrpcServerOptions) {
     const options: ServerOptions = {
       'grpc.max_receive_message_length': messageLimitBytes * HARD_LIMIT_FACTOR,
@@ -185,6 +189,7 @@ export class GrpcServer {
           .on('connection', watchAcceptBacklog(manyClients.backlogged));
       if (ownHeartbeats !== undefined) skipPingsDuring(listener, ownHeartbeats);
       if (paced === true) this.pacers.push(paceCalls(listener));
+      if (check !== undefined) checkCalls(listener, check);
     });
     this.credentials = credentials;
   }

@@ -54,7 +54,7 @@ function ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnect
   });
 }
 
-function lsofAddress(address = '', port = 0): string {
+export function lsofAddress(address: string = '', port: number = 0): string {
   const plain = address.replace(/^::ffff:(?=\d+\.)/, '');
   return plain.includes(':') ? `[${plain}]:${port}` : `${plain}:${port}`;
 }

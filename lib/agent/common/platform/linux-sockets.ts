@@ -10,19 +10,30 @@ export interface LocalSocket {
   readonly uid: number;
 }
 
+/** A JVM connects to an IPv4 address with an IPv6 socket. A kernel without IPv6 has no second table. */
+const TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
+
+/** Reads the lines for `clientSocket` outside the event loop. Resolves with null if the system has no such tables. */
+export async function readSocketTables(): Promise<string[] | null> {
+  const tables = await Promise.all(
+    TABLES.map((file) => fs.promises.readFile(file, 'latin1').catch(() => '')),
+  );
+  return tables[0] === '' ? null : tables.join('').split('\n');
+}
+
 /** The client's socket of a connection that this process accepted; undefined if it is closed or not on this host. */
-export function clientSocket(connection: AcceptedConnection): LocalSocket | undefined {
+export function clientSocket(
+  connection: AcceptedConnection,
+  lines: readonly string[] = TABLES.flatMap(readTable),
+): LocalSocket | undefined {
   const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = connection;
   const client = `:${portText(remotePort)} `;
-  // A JVM connects to an IPv4 address with an IPv6 socket.
-  for (const table of ['/proc/net/tcp', '/proc/net/tcp6']) {
-    for (const line of readTable(table)) {
-      if (!line.includes(client)) continue;
-      // proc_net(5): sl, local_address, rem_address, st, queues, timer, retransmits, uid, timeout, inode.
-      const [, from = '', to = '', , , , , uid, , inode = '0'] = line.trim().split(/\s+/);
-      const matches = isEnd(from, remoteAddress, remotePort) && isEnd(to, localAddress, localPort);
-      if (matches && inode !== '0') return { inode, uid: Number(uid) };
-    }
+  for (const line of lines) {
+    if (!line.includes(client)) continue;
+    // proc_net(5): sl, local_address, rem_address, st, queues, timer, retransmits, uid, timeout, inode.
+    const [, from = '', to = '', , , , , uid, , inode = '0'] = line.trim().split(/\s+/);
+    const matches = isEnd(from, remoteAddress, remotePort) && isEnd(to, localAddress, localPort);
+    if (matches && inode !== '0') return { inode, uid: Number(uid) };
   }
   return undefined;
 }
@@ -50,7 +61,6 @@ function linkTarget(link: string): string | undefined {
   }
 }
 
-/** A kernel without IPv6 has no second table. */
 function readTable(file: string): string[] {
   try {
     return fs.readFileSync(file, 'latin1').split('\n');

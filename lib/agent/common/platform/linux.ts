@@ -4,7 +4,7 @@ import { markIn } from './rlimits.js';
 import type { AcceptedConnection, Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
-interface ProcessStat extends Kinship {
+export interface ProcessStat extends Kinship {
   readonly zombie: boolean;
   readonly session: number;
   /** Clock ticks since boot. */
@@ -27,7 +27,7 @@ export function linuxPlatform(): Platform {
 }
 
 /** proc_pid_stat(5). The second field is the program's name and may hold blanks and brackets. */
-function readStat(pid: number): ProcessStat | undefined {
+export function readStat(pid: number): ProcessStat | undefined {
   const text = readProc(`/proc/${pid}/stat`);
   if (text === undefined) return undefined;
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');

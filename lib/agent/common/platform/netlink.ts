@@ -16,7 +16,7 @@ const CLONE_NEWNET = 0x40000000;
 const SIOCGIFINDEX = 0x8933;
 const [F_SETFL, F_SETOWN, O_ASYNC] = [4, 8, 0o20000];
 const HEADER_BYTES = 16;
-const DUMP_REQUEST = 0x301;
+const [REQUEST, DUMP_REQUEST] = [0x1, 0x301];
 const [ERROR, DONE] = [2, 3];
 const received = Buffer.allocUnsafeSlow(32_768);
 
@@ -89,13 +89,7 @@ export function watchMessages(
 export function dump<T>(protocol: number, request: NetlinkMessage, parse: (body: Buffer) => T): T[] {
   const fd = openDatagramSocket(AF_NETLINK, protocol);
   try {
-    const header = Uint32Array.of(
-      HEADER_BYTES + request.body.length,
-      request.type | (DUMP_REQUEST << 16),
-      0,
-      0,
-    );
-    fs.writeSync(fd, Buffer.concat([Buffer.from(header.buffer), request.body]));
+    send(fd, request, DUMP_REQUEST);
     const found: T[] = [];
     for (const { type, body } of queuedMessages(fd)) {
       if (type !== DONE && type !== ERROR) found.push(parse(body));
@@ -105,6 +99,23 @@ export function dump<T>(protocol: number, request: NetlinkMessage, parse: (body:
   } finally {
     fs.closeSync(fd);
   }
+}
+
+/** Returns the body of the kernel's one reply, which is valid until the next call, or undefined for an error. */
+export function ask(protocol: number, request: NetlinkMessage): Buffer | undefined {
+  const fd = openDatagramSocket(AF_NETLINK, protocol);
+  try {
+    send(fd, request, REQUEST);
+    const [reply] = queuedMessages(fd);
+    return reply?.type === request.type ? reply.body : undefined;
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+function send(fd: number, { type, body }: NetlinkMessage, flags: number): void {
+  const header = Uint32Array.of(HEADER_BYTES + body.length, type | (flags << 16), 0, 0);
+  fs.writeSync(fd, Buffer.concat([Buffer.from(header.buffer), body]));
 }
 
 /** In the namespace of the socket. Throws ENODEV. */

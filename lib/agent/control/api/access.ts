@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import path from 'node:path';
 import { ACTIONS, type Action } from '../../../protocol/auth/index.js';
 import { TepuiError, type Logger } from '../../../base/primitives/index.js';
-import { accessRefusal, type HttpAccess } from '../../../protocol/net/index.js';
+import { accessRefusal, type ConnectionCheck, type HttpAccess } from '../../../protocol/net/index.js';
 import { Semaphore } from '../../../base/tools/index.js';
 import type { AgentAccessQuestion, AgentAnswer, TaskOrExecutor } from '../../../protocol/wire/index.js';
 import type { CallContext } from '../calls/context.js';
@@ -13,7 +13,10 @@ import type { Questions } from '../../common/questions.js';
 import type { AdvertisedNames } from './advertised.js';
 import { HttpRefusal } from './exchange.js';
 
-export type AgentAccess = Omit<HttpAccess, 'members'>;
+export interface AgentAccess extends Omit<HttpAccess, 'members'> {
+  /** Opens a loopback listener to the connections that it admits, as `open` does to all. */
+  readonly check?: ConnectionCheck | undefined;
+}
 
 interface Client {
   readonly request: IncomingMessage;
@@ -22,7 +25,7 @@ interface Client {
 
 const CLOSED =
   'This agent serves only its executors and its status over HTTP, since it has no authentication. Use `tepui logs`, ' +
-  "`files`, `exec` and `top`, which go through the masters, or set `http.open: true` in the agent's configuration.";
+  "`files`, `exec` and `top`, which go through the masters, or set `localUsers` or `http.open: true` in the agent's configuration.";
 
 const LIMITS = {
   /** Questions at the master. Other requests wait for their turn, so that a flood locks nobody out. */
@@ -36,7 +39,7 @@ const LISTINGS: ReadonlySet<Action> = new Set<Action>(['task.read', 'framework.r
 
 /** Decides who may use the agent's HTTP listener: by `http.open`, or through the masters once they have `auth`. */
 export class Gate {
-  private readonly rules: HttpAccess | undefined;
+  private readonly rules: (AgentAccess & HttpAccess) | undefined;
   private readonly questions: Questions;
   private readonly file: string;
   private readonly logger: Logger;
@@ -78,7 +81,7 @@ export class Gate {
   ): Promise<CallContext> {
     if (ACTIONS[action].grant === 'public') return calls;
     const { headers, method = '', url = '', socket } = client.request;
-    const closed = this.refusalWithoutAuth(client.request, action);
+    const closed = await this.refusalWithoutAuth(client.request, action);
     if (this.mode === '') {
       if (closed !== null) throw new HttpRefusal(403, closed);
       return calls;
@@ -112,16 +115,23 @@ export class Gate {
     return { ...calls, sees: (one) => keys.has(keyOf(one)) };
   }
 
-  /** Unlike a master, an agent does not trust loopback: it may be root, and every task can reach it there. */
-  private refusalWithoutAuth({ headers }: IncomingMessage, action: Action): string | null {
+  /** By default an agent does not trust loopback: it may be root, and every task can reach it there. */
+  private async refusalWithoutAuth(
+    { headers, socket }: IncomingMessage,
+    action: Action,
+  ): Promise<string | null> {
+    const { rules } = this;
     // Each call behind `agent.call` has an action of its own.
-    if (action === 'metrics.read' || action === 'agent.call') return null;
-    return this.rules?.open === true ? accessRefusal(headers, this.rules) : CLOSED;
+    if (action === 'agent.call') return null;
+    if (rules === undefined) return action === 'metrics.read' ? null : CLOSED;
+    const refusal = accessRefusal(headers, { ...rules, open: true });
+    if (action === 'metrics.read' || rules.open) return refusal;
+    return rules.check === undefined ? CLOSED : (refusal ?? rules.check(socket));
   }
 
   /** What needs no token must not be open to every page in a browser on this host. */
   refuseWebPages({ headers }: IncomingMessage, action: Action): void {
-    if (this.rules === undefined || action === 'metrics.read' || action === 'agent.call') return;
+    if (this.rules === undefined || action === 'agent.call') return;
     const refusal = accessRefusal(headers, { ...this.rules, open: true });
     if (refusal !== null) throw new HttpRefusal(403, refusal);
   }

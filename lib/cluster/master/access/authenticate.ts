@@ -16,7 +16,7 @@ import { identityOf } from '../../../protocol/net/index.js';
 import type { MasterContext } from '../context.js';
 import { OidcVerifier } from './oidc.js';
 import type { TokenFreshness, TokenVerifier } from './token-verifier.js';
-import type { AuthSettings, CallerIdentity } from './types.js';
+import type { AuthSettings, CallRequest, CallerIdentity } from './types.js';
 
 const SYSTEM_PRINCIPAL: Principal = { name: 'system:master', kind: 'system', groups: [] };
 
@@ -45,7 +45,7 @@ export class Authenticators {
    * Returns the caller's identity. Rejects with UNAUTHENTICATED if the credentials are invalid, or with another code if
    * they cannot be verified at the moment.
    */
-  async identify(credentials: Credentials, freshness: TokenFreshness): Promise<CallerIdentity> {
+  async identify({ credentials, isGrpc }: CallRequest, freshness: TokenFreshness): Promise<CallerIdentity> {
     const { authorization, certificate } = credentials;
     if (authorization !== null && this.isSystem(authorization)) {
       return { principal: SYSTEM_PRINCIPAL, policies: ['admin'], expiresMs: null };
@@ -53,7 +53,7 @@ export class Authenticators {
     const found = this.settings.authenticator && (await this.askModule(credentials));
     if (found !== undefined) return found;
     if (authorization === null)
-      return certificate === null ? this.anonymous : certificateIdentity(certificate, this.settings);
+      return certificate === null ? this.anonymous : certificateIdentity(certificate, this.settings, isGrpc);
     const presented = parseAuthorization(authorization);
     if (presented.scheme === 'basic') return this.basic(presented.user, presented.password, freshness);
     const { token } = presented;
@@ -108,7 +108,11 @@ export class Authenticators {
  * the name in a certificate. So every name except those of the cluster's own client certificates gets a prefix (such as
  * `cert:`), and cannot impersonate the principal of a token.
  */
-export function certificateIdentity(certificate: PeerCertificate, { ownsCa }: AuthSettings): CallerIdentity {
+export function certificateIdentity(
+  certificate: PeerCertificate,
+  { ownsCa, unnamedAgents }: AuthSettings,
+  isGrpc: boolean = false,
+): CallerIdentity {
   const { subject, valid_to } = certificate;
   const { kind, name: own } = identityOf(certificate) ?? {};
   const name =
@@ -122,9 +126,10 @@ export function certificateIdentity(certificate: PeerCertificate, { ownsCa }: Au
   // them without closing their streams.
   const expiresMs = kind === 'agent' ? null : Date.parse(valid_to);
   const clientPolicies = ownsCa === true && name.startsWith(HOST_PRINCIPAL_PREFIX) ? ['admin'] : [];
+  const isAgent = kind !== undefined || unnamedAgents === 'all' || (unnamedAgents === 'grpc' && isGrpc);
   return {
     principal: { name, kind: 'certificate', groups },
-    policies: kind === 'client' ? clientPolicies : ['agent'],
+    policies: kind === 'client' ? clientPolicies : isAgent ? ['agent'] : [],
     expiresMs,
   };
 }

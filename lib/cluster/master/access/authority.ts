@@ -127,7 +127,7 @@ export class Authority implements AccessSource {
       return this.admitAs(anonymous, request);
     let identity = anonymous;
     try {
-      const found = await this.authenticators.identify(request.credentials, freshnessOf(request));
+      const found = await this.authenticators.identify(request, freshnessOf(request));
       const lapse = new CallerAccess(this, found, callOf(found, request), 'enforced').credentialError();
       if (lapse !== null) throw lapse;
       identity = found;

@@ -35,6 +35,8 @@ export interface AuthSettings {
    * this master accepts.
    */
   readonly ownsCa?: boolean;
+  /** On which listeners a certificate without an identity is an agent's. Absent: on none. */
+  readonly unnamedAgents?: 'grpc' | 'all' | undefined;
   readonly oidc?: OidcSettings | undefined;
   readonly authenticator?: Authenticator | undefined;
   readonly authorizer?: Authorizer | undefined;
@@ -53,6 +55,8 @@ export interface CallRequest {
    * configured.
    */
   readonly strict?: boolean;
+  /** Whether the call came to the gRPC listener, which alone trusts `tls.agentCa`. */
+  readonly isGrpc?: boolean;
   /** The W3C Trace Context header `traceparent`. */
   readonly traceparent?: string | null;
 }

@@ -18,20 +18,29 @@ export interface AgentPass {
 /** Decides which certificates may connect as an agent, and ends an agent's streams when its certificate is revoked. */
 export class AgentCertificateGate {
   private readonly replica: Replica;
+  private readonly allowUnnamed: boolean;
   private readonly checks = new Map<string, Set<() => void>>();
   private stopListening: (() => void) | null = null;
 
-  constructor(replica: Replica) {
+  /** `allowUnnamed` says whether a certificate without an identity counts as an agent's. */
+  constructor(replica: Replica, allowUnnamed: boolean) {
+    this.allowUnnamed = allowUnnamed;
     this.replica = replica;
   }
 
   /**
    * Admits an agent's connection, and calls `onRevoked` if its certificate is revoked later. Throws UNAUTHENTICATED if
-   * the certificate is already revoked, or belongs to a master or client.
+   * the certificate is already revoked, or is not an agent's.
    */
   admit(certificate: PeerCertificate, onRevoked: (error: TepuiError) => void): AgentPass {
     const identity = identityOf(certificate);
-    if (identity === null) return { name: null, release: () => undefined };
+    if (identity === null) {
+      if (this.allowUnnamed) return { name: null, release: () => undefined };
+      throw new TepuiError(
+        'UNAUTHENTICATED',
+        'the certificate names no agent: issue it with the subject alternative name URI:tepui://agent/ID, or from `tls.agentCa`',
+      );
+    }
     const { kind, name } = identity;
     if (kind !== 'agent')
       throw new TepuiError('UNAUTHENTICATED', `the certificate of ${kind} ${name} is not an agent's`);

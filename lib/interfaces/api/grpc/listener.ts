@@ -8,6 +8,7 @@ import {
   GrpcServer,
   renewCredentials,
   serverCredentials,
+  type ConnectionCheck,
   type Handlers,
   type TlsMaterial,
 } from '../../../protocol/net/index.js';
@@ -38,6 +39,7 @@ export interface GrpcListenerOptions {
   readonly host: string;
   readonly port: number;
   readonly tls: TlsMaterial | null;
+  readonly check?: ConnectionCheck | undefined;
   readonly replica: Replica;
   /** Without it, every caller may do everything. */
   readonly authority?: Authority;
@@ -95,6 +97,7 @@ export class GrpcListener {
       silenceMs: SILENCE_MS,
       ownHeartbeats: agentService.methods.connect.path,
       paced: options.authority?.mode === 'enforce',
+      check: options.check,
       manyClients: { accepted: () => replica.giveWay(), backlogged: () => options.backlogged?.() },
     });
     options.authority?.addHooks({

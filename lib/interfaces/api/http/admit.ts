@@ -14,7 +14,10 @@ export async function admitRequest(
   authority: Authority | undefined,
 ): Promise<boolean> {
   const { headers } = exchange;
-  let why = route.access === 'guarded' ? accessRefusal(headers, rules) : null;
+  let why =
+    route.access === 'public'
+      ? null
+      : accessRefusal(headers, route.access === 'guarded' ? rules : { ...rules, open: true });
   if (why !== null && authority !== undefined && authority.mode !== 'off') {
     // Credentials open what was closed, so they must be valid in the mode `log` too. A browser adds passwords and
     // certificates to the requests of any page, but never a bearer token.

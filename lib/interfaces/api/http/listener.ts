@@ -9,6 +9,7 @@ import {
   paceRequests,
   requestPath,
   serverContext,
+  type ConnectionCheck,
   type HttpAccess,
   type Routing,
   type TlsMaterial,
@@ -31,6 +32,8 @@ export interface HttpListenerOptions extends HttpSource {
   /** Null: without TLS. */
   readonly tls: TlsMaterial | null;
   readonly access: Omit<HttpAccess, 'members'>;
+  /** Decides which connections may use the routes whose `access` is `local` or `guarded`. Absent: all. */
+  readonly check?: ConnectionCheck | undefined;
   readonly logger: Logger;
   readonly limits?: Partial<HttpLimits>;
 }
@@ -123,7 +126,7 @@ export class HttpListener {
     const [rest = ''] = routing.kind === 'found' ? routing.captures : [];
     const exchange = new HttpExchange(request, response, rest, this.context);
     const preflight = allowMemberPage(request, response, this.access);
-    const { client, serve } = preflight ? PREFLIGHT : this.choose(routing);
+    const { client, serve } = preflight ? PREFLIGHT : this.choose(routing, socket);
     const run = async (): Promise<void> => {
       if (!socket.destroyed) await serve(exchange, this.options);
     };
@@ -138,12 +141,16 @@ export class HttpListener {
   }
 
   /** The route's handler behind its access check, or a handler that refuses the request. */
-  private choose(routing: Routing<HttpRoute>): Handler {
+  private choose(routing: Routing<HttpRoute>, socket: Socket): Handler {
     if (routing.kind === 'unknown-path') return refusal(404, 'there is no such page');
     if (routing.kind === 'wrong-method')
       return refusal(405, `only ${routing.allowed.join(' and ')}`, { allow: routing.allowed.join(', ') });
     const { route } = routing;
     const serve: Handler['serve'] = async (exchange, source) => {
+      const isChecked = route.access === 'local' || route.access === 'guarded';
+      const verdict = isChecked ? (this.options.check?.(socket) ?? null) : null;
+      const why = verdict instanceof Promise ? await verdict : verdict;
+      if (why !== null) return exchange.sendText(403, why);
       if (await admitRequest(exchange, route, this.access, source.authority))
         await route.serve(exchange, source);
     };

@@ -32,8 +32,13 @@ export interface HttpRoute extends Required<RoutePattern> {
   readonly path: string;
   /** Checked before `serve`, which checks the targets. `api.call` stands for the action of the gRPC method. */
   readonly action: Action | 'api.call';
-  /** `guarded` is for routes that change the cluster or show specs, logs or files. See `accessRefusal`. */
-  readonly access: 'public' | 'guarded';
+  /**
+   * - `public`: served to every request.
+   * - `status`: metrics and the like, which are closed to foreign web pages.
+   * - `local`: also closed to the users of this host that the listener's `check` refuses.
+   * - `guarded`: changes the cluster or shows specs, logs or files, so it is also closed beyond loopback. See `accessRefusal`.
+   */
+  readonly access: 'public' | 'status' | 'local' | 'guarded';
   /**
    * - `visitor`: requests take turns in the event loop, and the connection may time out or be displaced.
    * - `framework`: requests are served at once, and the connection stays open until the client closes it.

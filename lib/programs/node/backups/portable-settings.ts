@@ -14,7 +14,7 @@ export interface PortableSettings {
 
 /** `tepui init` chooses these anew. The state has the settings of the cluster network. */
 const CHOSEN_BY_INIT =
-  /^(id|dataDir|keysDir|listen|advertise|members|membersOnly|join|insecure|network|tls\.(cert|key|ca|managed)|auth\.bootstrapToken)$/;
+  /^(id|dataDir|keysDir|listen|advertise|members|membersOnly|join|insecure|openListeners|localUsers|network|tls\.(cert|key|ca|managed|allowUnnamed)|auth\.bootstrapToken)$/;
 const TIED_TO_HOST =
   /^(modules|backup|domain|memoryBudgetMb|tls\.agentCa|auth\.credentialsFile|zookeeper\.(clientCa|cert|key|portUnification|superUsers)|zookeeper\.kerberos|zookeeper\.saslUsers\..+\.file)$/;
 

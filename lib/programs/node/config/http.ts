@@ -19,7 +19,7 @@ const access = {
     .boolean()
     .default(false)
     .describe(
-      'Serve the endpoints that change the cluster or show task data without authentication. On a master this is needed only if `listen.http` is not a loopback address.',
+      'Serve the endpoints that change the cluster or show task data without authentication. That opens them to everyone who reaches `listen.http`.',
     ),
   allowedHosts: z
     .array(hostName)

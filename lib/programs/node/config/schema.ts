@@ -103,6 +103,8 @@ export interface MasterConfig {
   readonly join?: { readonly token: string; readonly masters: readonly string[] } | undefined;
   readonly tls?: MasterTlsConfig | undefined;
   readonly insecure: boolean;
+  readonly openListeners: readonly ListenerName[];
+  readonly localUsers: readonly string[];
   readonly auth?: AuthConfig | undefined;
   readonly audit: AuditConfig;
   readonly software: SoftwareConfig;
@@ -148,6 +150,7 @@ export interface AgentConfig {
   readonly diskPressure: DiskPressureSettings;
   readonly eviction: EvictionSettings;
   readonly systemReserved: SystemReserved;
+  readonly localUsers?: readonly string[] | undefined;
   readonly rejoinAfterRemoval: boolean;
   readonly shutdownTimeoutMs: number;
   readonly startTimeoutMs: number;
@@ -174,6 +177,10 @@ const id = z
 export const OFF = 'off';
 /** The listeners that a master can do without. */
 export const OPTIONAL_LISTENERS = ['zookeeper', 'zookeeperPlain', 'zookeeperTls', 'http'] as const;
+export const LISTENERS = ['grpc', 'peer', 'zookeeper', 'zookeeperPlain', 'zookeeperTls', 'http'] as const;
+export type ListenerName = (typeof LISTENERS)[number];
+
+const localUsers = z.array(z.string().min(1)).max(1_000);
 
 const dataDir = localPath.describe('The data directory. It also holds the log file, `log.jsonl`.');
 const logLevel = z
@@ -261,10 +268,21 @@ const masterKeys = z.strictObject({
     .boolean()
     .default(false)
     .describe('Allow listeners without TLS on addresses other than loopback.'),
+  openListeners: z
+    .array(z.enum(LISTENERS))
+    .default([])
+    .describe(
+      'The keys of `listen` that serve whoever reaches them while `auth` is not set; for `peer`, while `tls` is not set. Any other such listener must be on loopback.',
+    ),
+  localUsers: localUsers
+    .default([])
+    .describe(
+      'Further Unix users of this host, by name or uid, who may do everything through loopback listeners unless `auth` is enforced. `*` means all.',
+    ),
   auth: authSchema
     .optional()
     .describe(
-      'Turns authentication and authorization on. Without it, whoever reaches a listener may do everything.',
+      'Turns authentication and authorization on. Without it, a master serves only root, its own user, `localUsers` and its tasks, on loopback.',
     ),
   software: softwareSchema
     .prefault({})
@@ -495,6 +513,11 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .prefault({})
     .describe(
       'What the agent leaves to the system, a master and itself. An amount in `resources` overrides it.',
+    ),
+  localUsers: localUsers
+    .optional()
+    .describe(
+      "Without `auth`, serves a loopback listener's whole API to root, the agent's own user, its tasks and these Unix users. Default: to nobody.",
     ),
   rejoinAfterRemoval: z
     .boolean()

@@ -9,6 +9,7 @@ export interface AgentTlsConfig extends TlsFiles {
 export interface MasterTlsConfig extends AgentTlsConfig {
   /** A file with the authority of agents' certificates, if that is not `ca`. */
   readonly agentCa?: string | undefined;
+  readonly allowUnnamed?: boolean | undefined;
   readonly lifetimeMs?: number | undefined;
   readonly names?: readonly string[] | undefined;
 }
@@ -33,7 +34,13 @@ export const masterTlsSchema: z.ZodType<MasterTlsConfig> = files.extend({
   agentCa: localPath
     .optional()
     .describe(
-      "The certificate authority (PEM) for agents' certificates. Default: `tls.ca`, whose certificates are also accepted on the peer port.",
+      "A certificate authority (PEM) that signs only agents' certificates, which then need no `tepui://` name. Default: `tls.ca`.",
+    ),
+  allowUnnamed: z
+    .boolean()
+    .optional()
+    .describe(
+      'Lets a certificate of `tls.ca` that has no `tepui://` name act as any master or agent. Set it only if that CA signs for no client.',
     ),
   lifetimeMs: z
     .number()

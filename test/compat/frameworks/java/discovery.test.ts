@@ -37,7 +37,7 @@ describe('the Java driver and a ZooKeeper port with TLS', () => {
   before(async () => {
     directory = tempDirectory();
     const ca = authority('ca');
-    const { cert, key } = certificate('m1', ['127.0.0.1'], ca, 'ca');
+    const { cert, key } = certificate('m1', ['127.0.0.1', 'tepui://master/m1'], ca, 'ca');
     const tls = { cert: file('m1.pem', cert), key: file('m1.key', key), ca: file('ca.pem', ca.cert) };
     const port = await freePort(4);
     const at = (n: number) => `127.0.0.1:${port + n}`;

@@ -29,7 +29,7 @@ describe('the doctor, in a cluster with real faults, finds', () => {
     const slow = await slowPath(5270 + offset(), 150);
     [proxy, http] = [slow.server, at(5050, 0)];
     const shared = {
-      tls,
+      tls: { ...tls, allowUnnamed: true },
       membersOnly: true,
       memoryBudgetMb: 64,
       timing: { electionMs: 1500, agentTimeoutMs: 5000 },

@@ -204,7 +204,7 @@ describe('the clients of a real ZooKeeper with TLS and logins, after a move', ()
 
   it('have the same rights on both ports, beside masters with a CA of their own: JKS, the default clientAuth', async () => {
     const ca = await start('jks', [], [ours, pinned]);
-    const own = certificate('m1', ['127.0.0.1'], masters, 'masters');
+    const own = certificate('m1', ['127.0.0.1', 'tepui://master/m1'], masters, 'masters');
     const tls = {
       cert: site.write('m1.pem', own.cert),
       key: site.write('m1.key', own.key),

@@ -142,7 +142,7 @@ export class Ensemble {
     const config = parse(readFileSync(out, 'utf8')) as MasterYaml;
     assert.deepEqual(Object.keys(config.zookeeper['unresolved'] as object), ['sslQuorum']);
     delete config.zookeeper['unresolved'];
-    const { cert, key } = certificate(`m${id}`, ['127.0.0.1'], mastersCa, 'masters');
+    const { cert, key } = certificate(`m${id}`, ['127.0.0.1', `tepui://master/m${id}`], mastersCa, 'masters');
     config['tls'] = {
       cert: this.write(id, 'master.pem', cert),
       key: this.write(id, 'master.key', key),

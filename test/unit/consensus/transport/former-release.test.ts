@@ -11,7 +11,7 @@ import { systemClock, systemTimers, until } from '../../../support/system-ports.
 const ours = authority('ours');
 
 function material(name: string): TlsMaterial {
-  return { ...certificate(name, ['127.0.0.1'], ours, 'ours'), ca: ours.cert };
+  return { ...certificate(name, ['127.0.0.1', `tepui://master/${name}`], ours, 'ours'), ca: ours.cert };
 }
 
 async function unused(): Promise<never> {

@@ -23,7 +23,7 @@ const ours = authority('ours');
 const theirs = authority('theirs');
 
 function material(name: string, by: typeof ours, byName: string): TlsMaterial {
-  return { ...certificate(name, ['127.0.0.1'], by, byName), ca: ours.cert };
+  return { ...certificate(name, ['127.0.0.1', `tepui://master/${name}`], by, byName), ca: ours.cert };
 }
 
 describe('the peer listener', () => {

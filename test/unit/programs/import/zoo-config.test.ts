@@ -49,6 +49,7 @@ describe('config import', () => {
       advertise: { zookeeper: 'zk2:2182', peer: 'zk2:2888' },
       members: { m1: 'zk1:2888', m2: 'zk2:2888', m3: '[fd00::3]:2888' },
       insecure: true,
+      openListeners: ['zookeeper', 'peer'],
       zookeeper: {
         minSessionTimeoutMs: 4_000,
         maxSessionTimeoutMs: 86_400_000,
@@ -179,7 +180,7 @@ describe('the protections of an imported zoo.cfg', () => {
   beforeEach(() => {
     directory = tempDirectory();
     const ca = authority('ca');
-    const { cert, key } = certificate('m1', ['127.0.0.1'], ca, 'ca');
+    const { cert, key } = certificate('m1', ['127.0.0.1', 'tepui://master/m1'], ca, 'ca');
     tls = { cert: save('m1.pem', cert), key: save('m1.key', key), ca: save('ca.pem', ca.cert) };
     save('store.pem', Buffer.concat([key, cert]));
   });
@@ -430,7 +431,6 @@ describe('the protections of an imported zoo.cfg', () => {
   });
 
   for (const [key, value, rest = OPTIONAL] of [
-    ['ssl.clientAuth', 'need', SECURE],
     ['ssl.crl', 'true'],
     ['ssl.crl', 'true', 'clientPort=2181\nclient.portUnification=true'],
     ['zookeeper.ssl.ocsp', 'true'],

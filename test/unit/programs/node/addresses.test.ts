@@ -71,8 +71,8 @@ describe('a listener that other hosts can reach', () => {
 
   it('is warned of, each one by its address, when the operator says that it is meant', () => {
     assert.deepEqual(checkExposure([...LISTEN, '10.0.0.1:5060'], false, true), [
-      'insecure: anyone who reaches 0.0.0.0:5070 controls the cluster',
-      'insecure: anyone who reaches 10.0.0.1:5060 controls the cluster',
+      'insecure: the traffic to 0.0.0.0:5070 is not encrypted',
+      'insecure: the traffic to 10.0.0.1:5060 is not encrypted',
     ]);
   });
 

@@ -155,7 +155,7 @@ const BAD: readonly BadConfig[] = [
   {
     what: 'an address of another machine',
     kind: 'master',
-    change: { listen: { grpc: '192.0.2.1:5060' }, insecure: true },
+    change: { listen: { grpc: '192.0.2.1:5060' }, insecure: true, openListeners: ['grpc'] },
     says: /cannot listen at 192\.0\.2\.1:5060: EADDRNOTAVAIL/,
   },
 ];

@@ -18,20 +18,20 @@ describe("a master's ZooKeeper ports", () => {
   };
   const ca = authority('ca');
   const files = (name: string) => {
-    const { cert, key } = certificate(name, [], ca, 'ca');
+    const { cert, key } = certificate(name, [`tepui://master/${name}`], ca, 'ca');
     return { cert: save(`${name}.pem`, cert), key: save(`${name}.key`, key) };
   };
   const tls = { ...files('m1'), ca: save('ca.pem', ca.cert) };
   const own = files('old');
   const both = { zookeeperPlain: '10.0.0.1:2182', zookeeperTls: '10.0.0.1:2281' };
-  const parse = (more: object) => masterSchema.parse({ id: 'm1', dataDir: '/data', ...more });
+  const parse = (more: object) => masterSchema.parse({ id: 'm1', dataDir: '/data', auth: {}, ...more });
 
   after(() => directory.remove());
 
   /** Each port with the file of its certificate. */
   function ports(more: object): unknown[] {
     const config = parse(more);
-    return zooKeeperPortsOf(config, checkMaster(config).secrets).map((one) => [
+    return zooKeeperPortsOf(config, checkMaster(config).secrets, {}).map((one) => [
       one.port,
       one.loaded?.files.cert,
     ]);

@@ -122,7 +122,7 @@ describe('the credentials that a master takes', () => {
 
   it("include client certificates of the cluster's CA, over HTTP and gRPC, and of no other CA", async () => {
     const carol = cluster.certificateOf('carol');
-    assert.equal(await who({ certificate: carol }), 'cert:carol [agent,bound]');
+    assert.equal(await who({ certificate: carol }), 'cert:carol [bound]');
     assert.equal(
       await who({ certificate: certificate('carol', [], authority('other-ca'), 'other-ca') }),
       401,

@@ -47,7 +47,6 @@ describe('a running cluster without auth', () => {
 
   it('turns it on one master at a time, through the mode that only logs, and loses no task', async () => {
     const anonymous = cluster.operator(undefined);
-    assert.match(cluster.stderr('m1'), /warning: `auth` is not set/);
     await assert.rejects(cluster.token('early', ['admin']), { code: 'UNSUPPORTED' });
     scheduler = new TeamFramework({ ...cluster.connection(undefined), name: 'web', roles: ['web'] });
     const id = await scheduler.framework.start();

@@ -34,7 +34,7 @@ export const LEGACY_ROUTES: readonly HttpRoute[] = [
   { ...GET, path: '/flags', action: 'config.read', serve: jsonPage(pages.flags) },
   {
     ...GET,
-    access: 'public',
+    access: 'status',
     path: '/metrics/snapshot',
     action: 'metrics.read',
     serve: jsonPage(pages.metrics),

@@ -3,7 +3,7 @@ import type { HttpRoute } from '../route.js';
 import { serveAbdication, serveInfo, serveLeader, servePing } from './system.js';
 
 const READ = ['GET', 'HEAD'];
-const PAGE = { match: 'exact', methods: READ, access: 'public', client: 'visitor' } as const;
+const PAGE = { match: 'exact', methods: READ, access: 'status', client: 'visitor' } as const;
 const API = { match: 'prefix', access: 'guarded', client: 'visitor' } as const;
 
 /** The adapter and the schemas are loaded by the first request. */
@@ -11,7 +11,7 @@ const serve: HttpRoute['serve'] = async (exchange, source) =>
   (await import('./serve.js')).serveMarathon(exchange, source);
 
 export const MARATHON_ROUTES: readonly HttpRoute[] = [
-  { ...PAGE, path: '/ping', action: 'health.read', serve: servePing },
+  { ...PAGE, access: 'public', path: '/ping', action: 'health.read', serve: servePing },
   { ...PAGE, path: '/v2/info', action: 'cluster.read', serve: serveInfo },
   { ...PAGE, path: '/v2/leader', action: 'cluster.read', serve: serveLeader },
   {

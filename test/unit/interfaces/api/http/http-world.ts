@@ -64,7 +64,7 @@ export class HttpWorld {
   /** Asks for one page so many times in one packet; resolves with all that is answered. */
   async askAtOnce(path: string, times: number): Promise<string> {
     const socket = connect(this.port, '127.0.0.1');
-    const request = (more: string): string => `GET ${path} HTTP/1.1\r\nhost: a\r\n${more}\r\n`;
+    const request = (more: string): string => `GET ${path} HTTP/1.1\r\nhost: localhost\r\n${more}\r\n`;
     socket.write(request('').repeat(times - 1) + request('connection: close\r\n'));
     let text = '';
     for await (const chunk of socket) text += String(chunk);

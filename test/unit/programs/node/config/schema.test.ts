@@ -35,6 +35,8 @@ describe("a master's configuration", () => {
         allow: [],
       },
       insecure: false,
+      openListeners: [],
+      localUsers: [],
       software: { maxMb: 8192, maxMbPerPrincipal: 2048, minFreeMb: 1024, keepUnusedMs: 7_200_000 },
       audit: { maxChanges: 10_000, maxRefusals: 1_000 },
       limits: {

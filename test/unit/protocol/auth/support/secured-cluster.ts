@@ -133,8 +133,10 @@ export class SecuredCluster extends LoopbackCluster {
     return file;
   }
 
-  certificateOf(name: string): Identity {
-    return certificate(name, ['127.0.0.1'], this.ca, 'test-ca');
+  /** Without a `role`, it is a client's. */
+  certificateOf(name: string, role?: Role): Identity {
+    const names = role === undefined ? [] : [`tepui://${role}/${name}`];
+    return certificate(name, ['127.0.0.1', ...names], this.ca, 'test-ca');
   }
 
   connection(token: ConnectionOptions['token'], addresses = this.grpc): ConnectionOptions {
@@ -212,7 +214,7 @@ export class SecuredCluster extends LoopbackCluster {
 
   private async relaunch(role: Role, id: string, config: object, env = {}): Promise<TepuiProcess> {
     await this.end(id);
-    const { cert, key } = this.certificateOf(id);
+    const { cert, key } = this.certificateOf(id, role);
     const tls = {
       cert: this.write(`${id}.pem`, cert),
       key: this.write(`${id}.key`, key),
