@@ -118,6 +118,8 @@ api:
 services:
   - name: proxy
     instances: per-agent
+    # For ports below 1024, the floating address and `lb.clientAddress`.
+    user: "${{ params.user | default: 'root' }}"
     cpus: 0.1
     mem: ${{ params.mem }}
     limits: { cpus: unlimited, mem: '${{ params.mem | times: 4 }}' }

@@ -23,6 +23,13 @@ describe("a task's user", () => {
     assert.match(problem('4294968296', {})!, /is not a valid user/);
   });
 
+  it("is the agent's own for the package lb, if the agent cannot become root", () => {
+    const unprivileged = { ...host, switchesUsers: false };
+    assert.equal(identityFor(unprivileged, 'root', { isBalancer: true }), undefined);
+    assert.notEqual(identityFor(unprivileged, 'root', {}), undefined);
+    assert.notEqual(identityFor(host, 'root', { isBalancer: true }), undefined);
+  });
+
   it('must be spelt as its host does, unless root was granted', () => {
     assert.equal(problem('ANN', limited('ANN')), 'user ANN is called ann on this host; use that name');
     assert.equal(problem('ANN', {}), undefined);

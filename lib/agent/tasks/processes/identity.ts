@@ -8,7 +8,7 @@ import type { TaskToRun, Unrunnable } from '../../common/types.js';
 type Users = Pick<Platform, 'userIds' | 'switchesUsers'>;
 
 /** A task or an executor. */
-export type IdentitySubject = Pick<TaskToRun, 'frameworkUser' | 'authorized'>;
+export type IdentitySubject = Pick<TaskToRun, 'frameworkUser' | 'authorized' | 'isBalancer'>;
 
 const NO_ROOT = 'and whoever launched it may not run tasks as root';
 
@@ -31,6 +31,8 @@ export function identityFor(
   const name = commandUser ?? (platform.switchesUsers ? subject.frameworkUser : undefined);
   if (name === undefined)
     return withoutRoot && platform.switchesUsers ? { problem: `it names no user, ${NO_ROOT}` } : undefined;
+  // The package `lb` names root for its low ports. It is still of use on an agent that cannot become root.
+  if (subject.isBalancer === true && name === 'root' && !platform.switchesUsers) return undefined;
   const fault = userFault(name);
   if (fault !== null) return { problem: fault };
   const user = platform.userIds(name);
