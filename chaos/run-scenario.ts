@@ -130,7 +130,12 @@ function prepareLocal(
 ): { start: PreparedRun; namespaces: NamespaceKind[] } {
   const { seconds, masters, agents } = given;
   const program = programOptionsOf(given, flags);
-  const counts = { masters, agents, replicas: program.replicas ?? 1 };
+  const counts = {
+    masters,
+    agents,
+    replicas: program.replicas ?? 1,
+    hasProgram: program.command !== undefined,
+  };
   const replayed = flags.events === undefined ? null : readPlan(flags.events, counts);
   const scenario =
     replayed === null

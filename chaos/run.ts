@@ -116,7 +116,10 @@ interface Parts {
 async function underLoad(options: ChaosRunOptions, parts: Parts): Promise<RunOutcome | null> {
   const { plan, dir, signal, progress, workloads } = options;
   const { cluster, history, load } = parts;
-  const make: MakeFault = (planned, taken) => makeFault(planned, cluster, taken, load, history);
+  const make: MakeFault = async (planned, taken) => {
+    if (planned.afterMs === null) await load.framework?.requireProgress();
+    return makeFault(planned, cluster, taken, load, history);
+  };
   const nemesis = new Nemesis(plan, make, cluster, history, progress);
   await load.start(options.oldRelease === undefined ? workloads : workloads.filter(servedByOldRelease));
   const fromNs = history.now();

@@ -3,6 +3,7 @@ import { evidenceOf } from '../history/evidence.js';
 import type { HistoryEvent } from '../history/history.js';
 import { faultsOf } from '../history/windows.js';
 import { abandonedFrameworks } from './abandoned-frameworks.js';
+import { countReconnections } from './reconnections.js';
 
 /** Checks the user's program: no replica exits with an error, and `--check` and `--expect-progress` are satisfied. */
 export function checkProgram(events: readonly HistoryEvent[]): string[] {
@@ -13,10 +14,11 @@ export function checkProgram(events: readonly HistoryEvent[]): string[] {
     const subject = program.replicas.length > 1 ? `replica ${replica} of the program` : 'the program';
     return withOutput(`${subject} exited with ${how}`, output);
   });
+  const lastFault = faultsOf(events).at(-1);
   const stalls =
     program.expectProgress && settled?.progressed === false
       ? [
-          `the program made no progress: in ${settled.limitSeconds} s after the last fault, it launched no task` +
+          `the program made no progress: in ${settled.limitSeconds} s after the last fault${lastFault === undefined ? '' : ` (${lastFault.kind})`}, it launched no task` +
             `${evidenceOf(events, 'task').length > 0 ? '' : ', wrote no persistent znode'} and did not finish`,
         ]
       : [];
@@ -82,12 +84,17 @@ export function untestedProperties(events: readonly HistoryEvent[]): string[] {
       : [
           `that your program survives ${missed.join(', ')}, which had no effect. It may need more work to do.`,
         ]),
+    ...(faults.length > 0 && countReconnections(events) === 0
+      ? [
+          'that your program works after a reconnection, since no running replica reconnected. The fault kill-leader causes one.',
+        ]
+      : []),
     ...(program.check === null
       ? ['that your program did its work correctly, for example each item once. Add --check COMMAND.']
       : []),
     ...(program.expectProgress
       ? []
-      : ['that your program still works after the last fault. Add --expect-progress.']),
+      : ['that your program still works after each fault. Add --expect-progress.']),
   ];
 }
 

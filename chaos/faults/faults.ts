@@ -22,7 +22,7 @@ import { ExpireSessions, IsolateReplicas, KillReplica, PauseReplica } from './re
 import { SlowDisk } from './slow-disk.js';
 import { SlowLinks } from './slow-links.js';
 import { KillSupervisorOrExecutor } from './task-processes.js';
-import { byRole, victimCandidates } from './targets.js';
+import { PROGRAM_MASTER, byRole, targetOf, victimCandidates } from './targets.js';
 import { RollingUpgrade } from './upgrade.js';
 
 const LEADER_LIMIT_MS = 30_000;
@@ -40,19 +40,24 @@ export async function makeFault(
 ): Promise<Fault> {
   const { number, kind, draw, durationMs } = planned;
   const { masters, agents, replicas } = cluster;
-  const counts = { masters: masters.length, agents: agents.length, replicas: replicas.length };
+  const program = load.framework;
+  const hasProgram = program?.isUsersOwn === true;
+  const counts = { masters: masters.length, agents: agents.length, replicas: replicas.length, hasProgram };
   const candidates = (ids: readonly string[]) => victimCandidates(planned, counts, ids, taken);
   const one = async () => {
     // An overlapping fault must be able to strike during an election, so it does not wait for a leader.
     const first = taken.length > 0 ? cluster.lastLeader : await cluster.awaitLeader(LEADER_LIMIT_MS);
-    return candidates(byRole(masters, first))[0]!;
+    const used = targetOf(planned, counts) === PROGRAM_MASTER ? await program!.masterInUse() : undefined;
+    return candidates(byRole(masters, used ?? first))[0]!;
   };
   const leader = async () => {
+    // A client of a follower keeps its connection when the leader fails, so the program's master is made the leader first.
+    const used = hasProgram && taken.length === 0 ? await program.masterInUse() : undefined;
+    if (used !== undefined) await cluster.makeLeader(used);
     const id = await cluster.awaitLeader(LEADER_LIMIT_MS);
     return taken.includes(id) ? candidates(byRole(masters, id))[0]! : id;
   };
   const agent = () => candidates(agents)[0]!;
-  const program = load.framework;
   const replica = async () => {
     const [name] = candidates(byRole(replicas, await program!.activeReplica()));
     return program!.replicas.find((each) => each.name === name)!;
@@ -125,6 +130,7 @@ export async function makeFault(
     case 'grow':
       return new Grow(cluster, { interrupt: null });
     case 'grow-kill':
+      await leader();
       return new Grow(cluster, { interrupt: 'leader' });
     case 'shrink-leader':
       return new Shrink(cluster, await leader());

@@ -93,6 +93,19 @@ export class ReplicaProxies {
     return this.connectionsOf(replicas, PROTOCOLS).filter(({ isSubscribed }) => isSubscribed);
   }
 
+  /**
+   * Returns the masters on which these replicas have a subscription or a session, those with a subscription first. If there
+   * are none, it returns the masters of all open connections.
+   */
+  mastersOf(replicas: readonly string[]): string[] {
+    const all = this.connectionsOf(replicas, PROTOCOLS);
+    const withSession = all.filter(
+      ({ sessions, znodeSessionKeys }) => sessions.size + znodeSessionKeys.size > 0,
+    );
+    const used = [...this.subscriptionsOf(replicas), ...withSession];
+    return [...new Set((used.length > 0 ? used : all).map(({ master }) => master))];
+  }
+
   /** Returns the ids of the sessions that these replicas have used on their open connections. */
   sessionsOf(replicas: readonly string[], protocols: readonly ClientProtocol[]): string[] {
     return [...new Set(this.connectionsOf(replicas, protocols).flatMap(({ sessions }) => [...sessions]))];

@@ -5,7 +5,11 @@ export interface TargetCounts {
   readonly masters: number;
   readonly agents: number;
   readonly replicas: number;
+  /** Whether the run has the user's own program, whose master is then the target `program`. */
+  readonly hasProgram?: boolean;
 }
+
+export const PROGRAM_MASTER = 'program';
 
 const ON_ANY_MASTER: readonly FaultKind[] = [
   'kill-one',
@@ -47,18 +51,26 @@ const ON_A_REPLICA: readonly FaultKind[] = [
  * Returns the targets that a fault of this kind can have. A target is a role, so it means the same in every run, whichever
  * master wins the elections. A replica can also be named. The list is empty if the kind alone says what the fault hits.
  */
-export function possibleTargets(kind: FaultKind, { masters, agents, replicas }: TargetCounts): string[] {
+export function possibleTargets(
+  kind: FaultKind,
+  { masters, agents, replicas, hasProgram }: TargetCounts,
+): string[] {
   const numbered = (role: string, count: number) =>
     Array.from({ length: count }, (_, i) => `${role}-${i + 1}`);
-  if (ON_ANY_MASTER.includes(kind)) return ['leader', ...numbered('follower', masters - 1)];
+  if (ON_ANY_MASTER.includes(kind))
+    return ['leader', ...numbered('follower', masters - 1), ...(hasProgram === true ? [PROGRAM_MASTER] : [])];
   if (ON_AN_AGENT.includes(kind)) return numbered('agent', agents);
   const names = Array.from({ length: replicas }, (_, i) => `r${i + 1}`);
   return ON_A_REPLICA.includes(kind) ? ['active', ...numbered('standby', replicas - 1), ...names] : [];
 }
 
-/** Returns the fault's own target, or else the one that its draw selects. A drawn plan always hits the active replica. */
+/**
+ * Returns the fault's own target, or else the one that its draw selects. A drawn plan always hits the active replica, and
+ * the master that the user's program uses.
+ */
 export function targetOf({ kind, draw, target }: PlannedFault, counts: TargetCounts): string | undefined {
   const targets = possibleTargets(kind, counts);
+  if (target === undefined && targets.includes(PROGRAM_MASTER)) return PROGRAM_MASTER;
   return target ?? targets[ON_A_REPLICA.includes(kind) ? 0 : draw % targets.length];
 }
 
@@ -68,8 +80,8 @@ export function byRole(ids: readonly string[], first: string | undefined): strin
 }
 
 /**
- * Returns the candidates for a fault's victim, best first. `ids` are in the order of `possibleTargets`. The fault's target
- * comes first, unless an overlapping fault has `taken` it.
+ * Returns the candidates for a fault's victim, best first. `ids` are in the order of `possibleTargets`, or begin with
+ * the program's master if that is the target. The fault's target comes first, unless an overlapping fault has `taken` it.
  */
 export function victimCandidates(
   planned: PlannedFault,
@@ -79,7 +91,7 @@ export function victimCandidates(
 ): string[] {
   const target = targetOf(planned, counts) ?? '';
   const targets = ids.includes(target) ? ids : possibleTargets(planned.kind, counts);
-  const position = Math.max(0, targets.indexOf(target));
+  const position = target === PROGRAM_MASTER ? 0 : Math.max(0, targets.indexOf(target));
   const rotated = [...ids.slice(position), ...ids.slice(0, position)];
   const free = rotated.filter((id) => !taken.includes(id));
   // All ids are taken in a cluster with a single agent, for example.

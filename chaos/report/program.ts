@@ -1,3 +1,4 @@
+import { countReconnections } from '../checkers/reconnections.js';
 import { evidenceOf } from '../history/evidence.js';
 import type { HistoryEvent } from '../history/history.js';
 import { faultsOf } from '../history/windows.js';
@@ -12,6 +13,8 @@ export interface ProgramReport {
   readonly state: ProgramState | null;
   /** The tasks that the masters launched for the program. */
   readonly launchedTasks: number;
+  /** How often a running replica reconnected after a fault. */
+  readonly reconnections: number;
   /** This field and the next count only what the timeline has. `omitted` is the number of events that it lacks. */
   readonly writes: number;
   readonly unknownCalls: number;
@@ -86,6 +89,7 @@ export function programReport(events: readonly HistoryEvent[]): ProgramReport | 
     replicas: program.replicas,
     state: evidenceOf(events, 'program-settled')[0]?.state ?? null,
     launchedTasks: runs.length,
+    reconnections: countReconnections(events),
     writes: calls.filter(({ call, outcome }) => call.kind === 'write' && outcome.kind === 'done').length,
     unknownCalls: calls.filter(({ outcome }) => outcome.kind === 'unknown').length,
     omitted: own.reduce((sum, { event }) => sum + (event.kind === 'omitted' ? event.count : 0), 0),
@@ -98,11 +102,11 @@ export function programReport(events: readonly HistoryEvent[]): ProgramReport | 
 }
 
 export function describeProgram(report: ProgramReport): string {
-  const { launchedTasks, writes, unknownCalls, repeatedCommands, omitted } = report;
+  const { launchedTasks, reconnections, writes, unknownCalls, repeatedCommands, omitted } = report;
   const count = (n: number, noun: string) => `${n} ${noun}${n === 1 ? '' : 's'}`;
   return (
     `Program: ${count(launchedTasks, 'task')} launched, ${omitted > 0 ? 'at least ' : ''}${count(writes, 'write')}, ` +
-    `${count(unknownCalls, 'call')} with an unknown outcome, ${count(repeatedCommands.length, 'command')} run more than once.`
+    `${count(reconnections, 'reconnection')}, ${count(unknownCalls, 'call')} with an unknown outcome, ${count(repeatedCommands.length, 'command')} run more than once.`
   );
 }
 

@@ -57,6 +57,28 @@ else for (;; await setTimeout(100)) await tree.create('/' + crypto.randomUUID())
 await setTimeout(600_000);
 `;
 
+/** A framework that starts on a follower, and launches short tasks. With `stall`, a reconnection ends that until its next start. */
+const RECONNECTING = `
+import { existsSync } from 'node:fs';
+import { Framework, Operator, taskInfo } from '${SDK}';
+const all = process.env.TEPUI_MASTERS.split(',');
+const operator = new Operator({ addresses: all });
+const next = Number((await operator.status()).leader.slice(1));
+operator.close();
+const addresses = [...all.slice(next), ...all.slice(0, next)];
+let subscriptions = 0;
+const offers = async ([offer]) => {
+  const isStalled = subscriptions > 1 && process.argv[2] === 'stall';
+  const task = taskInfo(offer, { id: crypto.randomUUID(), command: 'true', cpus: 0.1, memMb: 32 });
+  const isLast = existsSync(process.env.TEPUI_CHAOS_STOP);
+  await framework.accept([offer.id.value], isStalled ? [] : [task], { refuse_seconds: 0.5 }).catch(() => {});
+  if (isLast && !isStalled) process.exit(0);
+};
+const handlers = { subscribed: () => void subscriptions++, offers, update() {} };
+const framework = new Framework({ addresses, name: 'again', id: 'again', failoverTimeoutMs: 600_000, handlers });
+await framework.start();
+`;
+
 /** Its task runs as `nobody`, if the test runs as root. */
 const UNPRIVILEGED = `
 import { Scheduler, connectionFromEnv } from '${SDK}';
@@ -79,7 +101,8 @@ describe('tepui chaos run --workload', function () {
   ): Promise<Ending> {
     const scenario = path.join(directory.path, 'scenario.yaml');
     writeFileSync(scenario, `agents: 1\n${keys}`);
-    const args = ['chaos', 'run', scenario, '--seed', '1', '--workload', command, '--json', ...flags];
+    const seed = flags.includes('--events') ? [] : ['--seed', '1'];
+    const args = ['chaos', 'run', scenario, ...seed, '--workload', command, '--json', ...flags];
     return new TepuiProcess(args, { env: { TMPDIR: directory.path } }).whenEnded;
   }
 
@@ -153,6 +176,42 @@ describe('tepui chaos run --workload', function () {
       path.basename(one),
     );
     assert.deepEqual([files.includes('history.jsonl'), files.includes('reserve')], [true, false]);
+  });
+
+  async function runReconnecting(mode: 'work' | 'stall', faults: string): Promise<ChaosReport> {
+    const file = (name: string): string => path.join(directory.path, name);
+    writeFileSync(file('program.mjs'), RECONNECTING);
+    writeFileSync(file('events.yaml'), `faults: [${faults}]`);
+    const { stdout, stderr } = await run(
+      shellLine([process.execPath, file('program.mjs'), mode]),
+      `settleSeconds: ${mode === 'stall' ? 4 : 30}\nworkloads: [framework]\nfaults: [kill-all]\n`,
+      '--expect-progress',
+      '--events',
+      file('events.yaml'),
+    );
+    assert.notEqual(stdout, '', stderr);
+    return JSON.parse(stdout) as ChaosReport;
+  }
+
+  it('fails a framework that stalls after a reconnection, although it began on a follower', async () => {
+    const { violations } = await runReconnecting('stall', '{ fault: kill-leader }');
+    assert.match(violations.join(), /^the program made no progress/);
+  });
+
+  it('fails a framework that has stalled before a fault that would restart it', async () => {
+    const { violations, faults } = await runReconnecting(
+      'stall',
+      '{ fault: kill-all }, { fault: kill-framework }',
+    );
+    assert.match(violations.join(), /^the program made no progress.*last fault \(kill-all\)/);
+    assert.equal(faults.length, 1);
+  });
+
+  it('passes a framework that goes on, and counts a reconnection for each fault of its master', async () => {
+    const faults = '{ fault: kill-one }, { fault: kill-framework }, { fault: kill-leader }';
+    const { verdict, violations, failures, program } = await runReconnecting('work', faults);
+    assert.deepEqual([verdict, ...violations, ...failures], ['passed']);
+    assert.ok(program!.reconnections >= 2, `${program!.reconnections} reconnections`);
   });
 
   it('hits the replica that owns the ephemeral znode, and not the standby that wrote last', async () => {

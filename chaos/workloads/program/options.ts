@@ -14,7 +14,7 @@ export interface ProgramOptions {
   readonly check?: string | undefined;
   /** The time limit of `check`. Default: 60. */
   readonly checkSeconds?: number | undefined;
-  /** Whether the program must launch, write or finish after the last fault. */
+  /** Whether the program must launch, write or finish after each fault. */
   readonly expectProgress?: boolean | undefined;
   /** How long the program may take to settle after the last fault. Default: 60. */
   readonly settleSeconds?: number | undefined;

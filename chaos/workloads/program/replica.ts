@@ -13,6 +13,8 @@ export class ProgramReplica {
   readonly name: string;
   /** When the replica's latest process started, in the history's time. */
   startedNs = 0;
+  /** When its command last exited with 0, or -1. */
+  finishedNs = -1;
   private readonly history: Pick<History, 'now'>;
   private readonly command: ShellCommand;
   private readonly onCrash: CrashListener;
@@ -96,7 +98,8 @@ export class ProgramReplica {
     this.lifecycle.add({ kind: 'exited', how, killed });
     if (killed) return;
     this.process = null;
-    if (how !== '0') this.onCrash(how, ended.lastLines);
-    else if (this.restarts) this.restart = setTimeout(() => this.launch(), RESTART_MS);
+    if (how !== '0') return this.onCrash(how, ended.lastLines);
+    this.finishedNs = this.history.now();
+    if (this.restarts) this.restart = setTimeout(() => this.launch(), RESTART_MS);
   }
 }

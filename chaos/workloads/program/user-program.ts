@@ -5,9 +5,11 @@ import { shellLine } from '../../../lib/base/primitives/index.js';
 import { surroundings } from '../../../lib/programs/dev/launch.js';
 import { MESOS_ZK_PATH } from '../../../lib/programs/dev/plan.js';
 import type { Cluster } from '../../cluster/cluster.js';
+import { CONFIRM_LIMIT_MS } from '../../faults/fault.js';
 import type { ReplicaEndpoints } from '../../faults/replica-proxies.js';
 import { ReplicaSessions } from '../../faults/sessions.js';
 import type { History } from '../../history/history.js';
+import { faultsOf } from '../../history/windows.js';
 import { CallRecorder, type ReplicaAction } from './call-recorder.js';
 import type { ProgramState } from './evidence.js';
 import { FrameworkObserver } from './framework-observer.js';
@@ -39,6 +41,8 @@ export class UserProgram {
   private readonly scratch: string;
   /** The file that tells the program that the last fault is over. */
   private readonly stopFile: string;
+  /** How often `masterInUse` has been asked. */
+  private masterTurns = 0;
 
   constructor(options: ProgramOptions, cluster: Cluster, history: History) {
     const sample = [process.execPath, TEPUI, 'sample', '--state', path.join(cluster.dir, 'framework.json')];
@@ -63,6 +67,11 @@ export class UserProgram {
   /** Is aborted when a replica exits with an error. That is a violation, so the run needs no further faults. */
   get crashed(): AbortSignal {
     return this.crash.signal;
+  }
+
+  /** False for the sample framework. */
+  get isUsersOwn(): boolean {
+    return this.options.command !== undefined;
   }
 
   /** Starts the replicas, and resolves when one has subscribed, written to the tree or crashed. */
@@ -114,6 +123,47 @@ export class UserProgram {
   }
 
   /**
+   * Resolves with a master that the active replica uses, or with undefined if it does not connect soon. If it uses several,
+   * they take turns, beginning with that of its subscription.
+   */
+  async masterInUse(): Promise<string | undefined> {
+    const { cluster, frameworks } = this;
+    const { replicaProxies: proxies, replicas } = cluster;
+    const isConnected = () =>
+      frameworks.ids.size > 0 ? proxies.hasSubscription(replicas) : proxies.connectionCount(replicas) > 0;
+    await cluster
+      .waitFor('the program is connected', CONFIRM_LIMIT_MS, () => isConnected() || null)
+      .catch(() => undefined);
+    const active = await this.activeReplica();
+    const masters = proxies.mastersOf(active === undefined ? replicas : [active]);
+    return masters[this.masterTurns++ % masters.length];
+  }
+
+  /**
+   * With `--expect-progress`, waits until the program has made progress since the latest fault, and rejects if it makes
+   * none. The next fault could restart the program or hand its work to a standby, which would hide a stall.
+   */
+  async requireProgress(): Promise<void> {
+    const { expectProgress, settleSeconds = DEFAULT_SETTLE_SECONDS } = this.options;
+    const latest = expectProgress === true ? faultsOf(this.history.events).at(-1) : undefined;
+    if (latest === undefined) return;
+    const hasProgressed = () =>
+      this.lastWorkNs() > latest.endNs || this.replicas.every(({ finishedNs }) => finishedNs > latest.endNs);
+    await this.cluster
+      .waitFor(
+        'the program makes progress',
+        settleSeconds * 1000,
+        () => this.crashed.aborted || hasProgressed() || null,
+      )
+      .catch(() => {
+        throw new Error(
+          `it and all later faults were left out, since the program did no work for ${settleSeconds} s after ${latest.kind}. ` +
+            'If it has not stalled, give it work until the last fault, or raise --settle-seconds.',
+        );
+      });
+  }
+
+  /**
    * Waits for the program to settle after the last fault, runs the check, and stops the program. Resolves with the
    * reasons why the run is inconclusive. `defaultLimitMs` applies only if no option says what to wait for.
    */
@@ -151,10 +201,7 @@ export class UserProgram {
     writeFileSync(this.stopFile, '');
     for (const replica of this.replicas) replica.stopRestarting();
     const isFinished = () => this.replicas.every(({ pid }) => pid === null);
-    // The writes of a program that launches tasks show no progress, since a stuck scheduler may still renew its lease.
-    const lastWorkNs = () =>
-      frameworks.lastLaunchNs >= 0 ? frameworks.lastLaunchNs : (calls.lastPersistentWrite?.atNs ?? -1);
-    const hasProgressed = () => isFinished() || lastWorkNs() > lastFaultNs;
+    const hasProgressed = () => isFinished() || this.lastWorkNs() > lastFaultNs;
     const lastActivityNs = () => Math.max(frameworks.lastChangeNs, calls.lastWrite?.atNs ?? -1);
     let quiet = { sinceMs: startMs, activityNs: lastActivityNs() };
     const currentState = (): ProgramState => {
@@ -184,6 +231,12 @@ export class UserProgram {
       .waitFor('the program has settled', leftMs, () => this.crashed.aborted || isReady() || null)
       .catch(() => undefined);
     return { state: currentState(), progressed: hasProgressed(), problems };
+  }
+
+  /** The writes of a program that launches tasks show no progress, since a stuck scheduler may still renew its lease. */
+  private lastWorkNs(): number {
+    const { frameworks, calls } = this;
+    return frameworks.lastLaunchNs >= 0 ? frameworks.lastLaunchNs : (calls.lastPersistentWrite?.atNs ?? -1);
   }
 
   private async runCheck(command: string): Promise<void> {

@@ -66,7 +66,7 @@ export const addChaos: AddCommands = (program, _run, { io, finish }) => {
     .option('--replicas <n>', 'with --workload: run this many copies of the command (default: 1)')
     .option('--check <command>', 'a shell command that must succeed once your program has settled')
     .option('--check-seconds <duration>', 'the time limit of --check (default: 60)')
-    .option('--expect-progress', 'your program must launch, write or finish after the last fault')
+    .option('--expect-progress', 'your program must launch, write or finish after each fault')
     .option(
       '--settle-seconds <duration>',
       'how long your program may work after the last fault (default: 60)',

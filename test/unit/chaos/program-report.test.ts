@@ -87,8 +87,43 @@ describe("the report on a user's program", () => {
     );
     assert.equal(
       describeWork(whole),
-      'Program: 2 tasks launched, 0 writes, 1 call with an unknown outcome, 1 command run more than once.',
+      'Program: 2 tasks launched, 0 writes, 0 reconnections, 1 call with an unknown outcome, 1 command run more than once.',
     );
+  });
+
+  const started = { kind: 'started', pid: 1 } as const;
+  const subscribed = { kind: 'subscribed' } as const;
+  const link = { master: 'm1', protocol: 'grpc' };
+  const [connected, disconnected] = [
+    { kind: 'connected', ...link },
+    { kind: 'disconnected', ...link },
+  ] as const;
+  /** The events follow a first connection, and happen during one fault. */
+  const afterFault = (first: ReplicaEvent, ...later: ReplicaEvent[]) =>
+    report(
+      replica(1, started),
+      replica(2, first),
+      ...fault('kill-leader', 100, 300),
+      ...later.map((event, i) => replica(110 + i, event)),
+    );
+
+  it('counts a new subscription of a running framework as a reconnection, but not one after a restart', () => {
+    const count = (...later: ReplicaEvent[]) => afterFault(subscribed, ...later).program!.reconnections;
+    assert.deepEqual(
+      [count(subscribed), count(started, subscribed), count(disconnected, connected)],
+      [1, 0, 0],
+    );
+  });
+
+  it('counts the replaced connections of another program once for each fault', () => {
+    const count = (...later: ReplicaEvent[]) => afterFault(connected, ...later).program!.reconnections;
+    assert.deepEqual([count(connected), count(disconnected, started, connected)], [0, 0]);
+    assert.equal(count(disconnected, connected, disconnected, connected), 1);
+  });
+
+  it('says so if no fault made the program reconnect', () => {
+    assert.match(afterFault(subscribed).notShown.join(), /works after a reconnection/);
+    assert.doesNotMatch(afterFault(subscribed, subscribed).notShown.join(), /reconnection/);
   });
 
   it('does not count a command as repeated if its first task never ran', () => {

@@ -28,6 +28,14 @@ describe('the target of a fault', () => {
     assert.deepEqual([victim('r1'), victim('r2')], ['r1', 'r2']);
   });
 
+  it("is the master of the user's program, unless the plan names another", () => {
+    const counts = { ...COUNTS, hasProgram: true };
+    assert.equal(targetOf(planned('kill-one', 4), counts), 'program');
+    assert.equal(targetOf(planned('kill-one', 4, 'follower-2'), counts), 'follower-2');
+    assert.equal(targetOf(planned('kill-agent', 1), counts), 'agent-2');
+    assert.equal(victimCandidates(planned('kill-one', 4), counts, byRole(MASTERS, 'm3'), [])[0], 'm3');
+  });
+
   it('gives way to the next role if an overlapping fault has taken it', () => {
     assert.deepEqual(victimCandidates(planned('kill-one', 2), COUNTS, MASTERS, ['m3']), ['m1', 'm2']);
     assert.deepEqual(victimCandidates(planned('kill-agent', 0), COUNTS, ['a1'], ['a1']), ['a1']);
