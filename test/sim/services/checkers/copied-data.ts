@@ -1,5 +1,6 @@
+import { parsePosition } from '../../../../lib/agent/data/copies/store/snapshots.js';
 import { DEFAULT_MAX_LOSS } from '../../../../lib/workloads/spec/index.js';
-import type { VolumeUse } from '../../../../lib/protocol/wire/index.js';
+import { readTaskLaunch, type VolumeUse } from '../../../../lib/protocol/wire/index.js';
 import type { HostState } from '../host-state.js';
 import type { Observer } from '../events.js';
 import type { Process, Task } from '../task.js';
@@ -50,11 +51,14 @@ export class CopiedData extends Checker implements Observer {
         this.excuse('a host has only some of the volumes', 'copies/newest');
       return held === meant.length;
     });
-    const contents = [
-      ...masters.storage.contents.values(),
-      ...holders.flatMap(({ name }) => [...this.cluster.agent(name).disk.contents.values()]),
-    ];
-    for (const { title, content: latest } of meant) {
+    for (const { title, content: latest, task } of meant) {
+      const sources = holders.filter((host) => host !== task.agent || !this.isSuperseded(task, holders));
+      if (sources.length < holders.length)
+        this.excuse('an earlier failover left the newest writes in the trash', 'copies/newest');
+      const contents = [
+        ...masters.storage.contents.values(),
+        ...sources.flatMap(({ name }) => [...this.cluster.agent(name).disk.contents.values()]),
+      ];
       // Writes that the users have already gone on without are not owed to them again.
       const owed = [...this.states.keys()].filter(
         (one) => latest.startsWith(one) && contents.some((held) => held.startsWith(one)),
@@ -91,6 +95,16 @@ export class CopiedData extends Checker implements Observer {
   /** The time of the last write to the volume that the host has. 0 if it has none. */
   heldMs(title: string, { name }: HostState): number {
     return this.newestMs(title, this.cluster.agent(name).disk.contents.values());
+  }
+
+  /** Whether another host has a snapshot from a later primary than the task's. That snapshot could hold new writes. */
+  private isSuperseded({ frameworkId, launch, agent }: Task, hosts: readonly HostState[]): boolean {
+    return readTaskLaunch(frameworkId, launch.task).copy_sets.some(({ id, epoch }) =>
+      hosts.some((host) => {
+        const last = this.cluster.agent(host.name).copies?.sets.get(id)?.receiver.last;
+        return host !== agent && last !== undefined && parsePosition(last.snapshot).epoch > epoch;
+      }),
+    );
   }
 
   private newestMs(title: string, contents: Iterable<string>): number {
