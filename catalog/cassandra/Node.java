@@ -97,8 +97,8 @@ public final class Node {
         exchange.sendResponseHeaders(405, -1);
         return;
       }
-      Process nodetool = new ProcessBuilder("sh", "tool.sh", "org.apache.cassandra.tools.NodeTool",
-          "-p", System.getenv("PORT_JMX"), "repair", "--full", "--partitioner-range")
+      Process nodetool = new ProcessBuilder(
+          "sh", "nodetool.sh", "repair", "--full", "--partitioner-range")
           .redirectErrorStream(true).start();
       byte[] output = nodetool.getInputStream().readAllBytes();
       exchange.sendResponseHeaders(nodetool.onExit().join().exitValue() == 0 ? 200 : 500, 0);

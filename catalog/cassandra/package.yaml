@@ -1,8 +1,7 @@
 name: cassandra
-version: 1.0.0
+version: 1.1.0
 description: An Apache Cassandra ring, with scheduled repairs
-unauthenticated: true
-binds: { jmx: 127.0.0.1 }
+unauthenticated: [cql, storage, admin]
 
 parameters:
   version: { default: 5.0.9, pattern: '5\.0\.\d+', description: The version of Cassandra. }
@@ -21,6 +20,7 @@ parameters:
     description: When all nodes are repaired, in UTC. Leave it empty to repair only by hand.
 
 java: { min: 17, max: 17 }
+generatedSecrets: { jmx: token }
 software:
   cassandra:
     maven: ['org.apache.cassandra:cassandra-all:${{ params.version }}']
@@ -34,8 +34,11 @@ services:
     env:
       HEAP_MB: ${{ params.heap }}
       RING_DELAY_MS: '${{ params.ringDelay | times: 1000 }}'
+    secrets: { JMX_PASSWORD: 'packages/${{ name }}/jmx' }
     command: exec sh start.sh
     files:
+      - { path: jmx.password, content: "cassandra ${{ 'JMX_PASSWORD' | secret }}" }
+      - { path: nodetool.sh, from: nodetool.sh, template: false }
       - { path: start.sh, from: start.sh, template: false }
       - { path: tool.sh, from: tool.sh, template: false }
       - { path: Node.java, from: Node.java, template: false }
@@ -76,8 +79,7 @@ commands:
   nodetool:
     description: Runs nodetool with your arguments on the first ready node
     steps:
-      - exec: node
-        command: exec sh tool.sh org.apache.cassandra.tools.NodeTool -p "$PORT_JMX" -pp "$@"
+      - { exec: node, command: 'exec sh nodetool.sh -pp "$@"' }
   repair:
     description: Repairs one node after another
     steps:

@@ -7,4 +7,5 @@ exec "$JAVA" @jvm.options "$@" -Dlog.level=INFO -Dlogback.configurationFile=logb
   -Dcassandra-foreground=yes "-Dcassandra.config=file://$PWD/cassandra.yaml" \
   "-Dcassandra.storagedir=$(readlink -f data)" \
   "-Dcassandra.jmx.local.port=$PORT_JMX" "-Dcassandra.ring_delay_ms=$RING_DELAY_MS" \
+  -Dcom.sun.management.jmxremote.authenticate=true -Dcom.sun.management.jmxremote.password.file=jmx.password \
   -cp 'cassandra/*' Node.java

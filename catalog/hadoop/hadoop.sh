@@ -1,5 +1,5 @@
 #!/bin/sh
-# hadoop.sh daemon | tool CLASS [ARGUMENTS] | jar CLASS [ARGUMENTS]
+# hadoop.sh daemon NETWORK | tool CLASS [ARGUMENTS] | jar CLASS [ARGUMENTS]
 set -eu
 action=$1
 shift
@@ -12,7 +12,23 @@ hadoop() {
   # A small JVM starts sooner, and needs less memory, with the simplest compiler and collector.
   if [ "$HEAP_MB" -le 512 ]; then set -- -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "$@"; fi
   exec "$JAVA" "-Xmx${HEAP_MB}m" -XX:+ExitOnOutOfMemoryError --add-opens=java.base/java.lang=ALL-UNNAMED \
-    "-Dlog.level=$level" -cp "$PWD/conf:$PWD/hadoop/*" "$@"
+    "-Dlog.level=$level" @own.options -cp "$PWD/conf:$PWD/hadoop/*" "$@"
+}
+
+# For the site files. In the cluster network, a task has a new address at each start.
+describe_task() {
+  address=$TEPUI_HOST_IP
+  if [ "$1" = cluster ]; then address=$(hostname -i); fi
+  echo "-Down.address=$address" >own.options
+  env | sed -n 's/^PORT_/-Dport./p' >>own.options
+}
+
+# A NodeManager tells others the name of its address. In the cluster network, only its own task knows that name.
+hide_hostname() {
+  echo "$address $address $(hostname)" >hosts
+  echo '127.0.0.1 localhost' >>hosts
+  for server in "$NAMENODE" "$RM_CLIENT"; do getent hosts "${server%:*}" | sed "s/ .*/ ${server%:*}/" >>hosts; done
+  echo -Djdk.net.hosts.file=hosts >>own.options
 }
 
 # For the shuffle service, and for the application masters of the command `jar`, which inherit the variable.
@@ -21,13 +37,14 @@ bind_to_agent() {
   "$JAVA_HOME/bin/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC "$exports" -d bind BindAddress.java
   printf '%s\n' 'Premain-Class: BindAddress' 'Boot-Class-Path: bind.jar' 'Can-Retransform-Classes: true' >bind.mf
   "$JAVA_HOME/bin/jar" --create --file bind.jar --manifest bind.mf -C bind .
-  printf '"%s"\n' "$exports" "-javaagent:$PWD/bind.jar=$TEPUI_HOST_IP" >bind.options
+  printf '"%s"\n' "$exports" "-javaagent:$PWD/bind.jar=$address" >bind.options
   export HADOOP_BIND_OPTIONS="@$PWD/bind.options"
 }
 
 daemon() {
   level=INFO
   sh logged.sh start $$
+  describe_task "$1"
   # The jar of HDFS lacks its web pages, but the daemons insist on their directories.
   mkdir -p conf/webapps/hdfs conf/webapps/secondary conf/webapps/datanode conf/webapps/static
   for site in hdfs-site yarn-site mapred-site capacity-scheduler; do ln -sf core-site.xml "conf/$site.xml"; done
@@ -49,6 +66,7 @@ daemon() {
       hadoop org.apache.hadoop.yarn.server.resourcemanager.ResourceManager
       ;;
     nodemanager)
+      if [ "$1" = cluster ]; then hide_hostname; fi
       bind_to_agent
       hadoop "$HADOOP_BIND_OPTIONS" org.apache.hadoop.yarn.server.nodemanager.NodeManager
       ;;
@@ -56,7 +74,7 @@ daemon() {
 }
 
 case $action in
-  daemon) daemon ;;
+  daemon) daemon "$1" ;;
   tool)
     class=org.apache.hadoop.$1
     shift

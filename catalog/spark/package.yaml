@@ -1,7 +1,7 @@
 name: spark
-version: 1.0.0
+version: 1.1.0
 description: The dispatcher and history server of Apache Spark 3.5
-unauthenticated: true
+unauthenticated: [http]
 
 parameters:
   masters:
@@ -19,8 +19,12 @@ parameters:
     }
   history: { type: boolean, default: true, description: Whether jobs log their events for a history server. }
   eventLogs:
-    default: /var/tmp/spark-events
-    description: Where the event logs go. With several hosts, a shared directory or an hdfs:// URL.
+    default: ''
+    description: 'Where the event logs go. With several hosts, a shared directory or an hdfs:// URL. Default: /var/tmp/tepui-NAME-events.'
+  openSubmit:
+    type: boolean
+    default: false
+    description: Whether whoever reaches the port `submit` may run jobs without the password, as a plain spark-submit needs.
   libraries:
     type: list
     default: ''
@@ -36,6 +40,7 @@ parameters:
 
 java: { min: 8, max: 17 }
 zookeeper: true
+generatedSecrets: { password: token }
 software:
   spark:
     pip: [pyspark==3.5.10]
@@ -68,22 +73,29 @@ services:
     cpus: 0.25
     # Beside the heap, there is room for the JVM itself and for one client.
     mem: '${{ params.heap | plus: 448 }}'
-    env: &env
-      SPARK_DAEMON_MEMORY: ${{ params.heap }}m
-      SPARK_DAEMON_JAVA_OPTS: -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError
-      SPARK_DAEMON_CLASSPATH: spark/tepui-driver.jar
+    env:
+      HEAP_MB: ${{ params.heap }}
+      OPEN_SUBMIT: ${% if params.openSubmit %}yes${% endif %}
+      # The user that drivers ask for. Spark would name this task's own, which a job's token may not use.
+      SPARK_USER: "${{ params.user | default: 'nobody' }}"
     secrets: { when: zookeeper.secure, TEPUI_TOKEN: '${{ params.tokenSecret }}' }
+    secretFiles: { password: 'packages/${{ name }}/password' }
     command: >-
       exec sh dispatcher.sh --name package-${{ name }}
       --master mesos://${% if params.masters == '' %}zk://${{ zookeeper.servers }}/mesos${% else %}${{ params.masters }}${% endif %}
     files:
       - { path: dispatcher.sh, from: dispatcher.sh, template: false }
+      - { path: Dispatcher.java, from: Dispatcher.java, template: false }
+      - { path: Login.java, from: Login.java, template: false }
       - { path: logged.sh, from: logged.sh, template: false }
       - { path: submit.sh, from: submit.sh, template: false }
       - { path: dispatcher.properties, from: dispatcher.properties.liquid }
       - { path: client/spark-defaults.conf, from: submit.properties.liquid }
       - { path: client/log4j2.properties, from: client-log4j2.properties, template: false }
-      - { path: client/java-opts, content: '-Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC' }
+      - {
+          path: client/java-opts,
+          content: '-Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -javaagent:login.jar',
+        }
     ports: [submit, http]
     stateful: true
     ready: { command: sh logged.sh has 'Registered as framework ID' 'Started REST server', interval: 3s }
@@ -93,16 +105,22 @@ services:
     software: [spark]
     cpus: 0.25
     mem: '${{ params.heap | plus: 256 }}'
-    env: *env
+    env:
+      SPARK_DAEMON_MEMORY: ${{ params.heap }}m
+      SPARK_DAEMON_JAVA_OPTS: -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError
+      SPARK_DAEMON_CLASSPATH: spark/tepui-driver.jar
+    # Drivers run as another user. They may add logs to the directory, which gives the logs this task's group.
     command: >-
-      ${% assign first = params.eventLogs | slice: 0 %}${% if first == '/' %}mkdir -p ${{ params.eventLogs }} && ${% endif %}
+      ${% assign logs = name | prepend: '/var/tmp/tepui-' | append: '-events' %}${% assign logs = params.eventLogs | default: logs %}
+      ${% assign first = logs | slice: 0 %}${% if first == '/' %}mkdir -p -m 3773 ${{ logs }} && ${% endif %}
       exec spark/pyspark/bin/spark-class org.apache.spark.deploy.history.HistoryServer
       --properties-file history.properties
     files:
       - path: history.properties
         content: |
           spark.history.ui.port={{ ports.http }}
-          spark.history.fs.logDirectory=${{ params.eventLogs }}
+          ${% assign logs = name | prepend: '/var/tmp/tepui-' | append: '-events' -%}
+          spark.history.fs.logDirectory=${{ params.eventLogs | default: logs }}
     ports: [http]
     stateful: true
     ready: { path: /api/v1/version, interval: 3s, timeout: 30s }

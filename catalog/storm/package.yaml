@@ -1,7 +1,6 @@
 name: storm
-version: 1.0.0
+version: 1.1.0
 description: Apache Storm's Nimbus and supervisors, on Tepui's ZooKeeper port
-unauthenticated: true
 
 parameters:
   supervisors: { type: integer, default: 1, min: 1, description: The number of supervisors. }
@@ -25,6 +24,7 @@ parameters:
 
 java: { min: 17 }
 zookeeper: true
+generatedSecrets: { password: token }
 software:
   storm:
     maven:
@@ -37,9 +37,11 @@ x-files: &files
   - { path: storm.sh, from: storm.sh, template: false }
   - { path: logged.sh, from: logged.sh, template: false }
   - { path: BindAddress.java, from: BindAddress.java, template: false }
+  - { path: DigestTransport.java, from: DigestTransport.java, template: false }
   - { path: address, content: '{{ ip }}' }
   - { path: log4j2/worker.xml, from: log4j2.xml, template: false }
   - { path: conf/storm.yaml, from: storm.yaml.liquid }
+  - { path: storm.jaas, from: storm.jaas.liquid }
 
 services:
   - name: nimbus
@@ -49,6 +51,7 @@ services:
     env: { HEAP_MB: '${{ params.heap }}', NIMBUS: self }
     command: exec sh storm.sh nimbus
     files: *files
+    secrets: { PASSWORD: 'packages/${{ name }}/password' }
     ports: [thrift]
     volumes:
       - { path: data, size: '${{ params.disk }}' }
@@ -65,6 +68,7 @@ services:
       NIMBUS: "${{ 'nimbus' | endpoints: 'thrift' }}"
     command: exec sh storm.sh supervisor
     files: *files
+    secrets: { PASSWORD: 'packages/${{ name }}/password' }
     ports:
       - thrift
       - "${{ 'slot1 slot2 slot3 slot4 slot5 slot6 slot7 slot8' | split: ' ' | slice: 0, params.slots }}"

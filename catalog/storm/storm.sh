@@ -4,11 +4,18 @@ set -eu
 action=$1
 shift
 
+tools=$(dirname "$(readlink -f "$(command -v "$JAVA")")")
+
 # Workers inherit the variable.
 option() { export JDK_JAVA_OPTIONS="${JDK_JAVA_OPTIONS:-} \"$1\""; }
 
-# For the ZooKeeper port of a secure cluster.
+# For Storm's own ports, and for the ZooKeeper port of a secure cluster.
 log_in() {
+  # Commands and workers have conf on their class path too.
+  "$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp 'storm/*' -d conf DigestTransport.java
+  # The path is absolute, since workers run in other directories.
+  key=java.security.auth.login.config
+  grep -q "^$key:" conf/storm.yaml || echo "$key: '$PWD/storm.jaas'" >>conf/storm.yaml
   if [ -e zookeeper.jaas ]; then
     # If java.security.auth.login.config named the file, Storm would expect Kerberos principals for its ACLs.
     echo "login.config.url.1=file:$PWD/zookeeper.jaas" >zookeeper.security
@@ -23,7 +30,6 @@ log_in() {
 }
 
 bind_to_agent() {
-  tools=$(dirname "$(readlink -f "$(command -v "$JAVA")")")
   "$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -d bind BindAddress.java
   echo 'Premain-Class: BindAddress' >bind.mf
   "$tools/jar" --create --file bind.jar --manifest bind.mf -C bind .

@@ -15,12 +15,13 @@ export function openPortsOf(
   installation: string,
   services: readonly Service[],
 ): OpenPort[] {
-  if (!unauthenticated) return [];
+  if (unauthenticated === false) return [];
   return services
     .filter(({ manager }) => manager === managerOf(installation))
     .flatMap(({ name: service, spec, instances }) =>
       spec!.ports.map(({ name: port }) => {
-        const addresses = instances.flatMap(({ ip, ports }) => {
+        const addresses = instances.flatMap(({ ip, ports, clusterNetwork }) => {
+          if (clusterNetwork === true) return [];
           const host = Object.hasOwn(binds, port) ? binds[port]! : ip;
           return ports
             .filter(({ name }) => name === port)
@@ -29,5 +30,6 @@ export function openPortsOf(
         return { service, port, addresses };
       }),
     )
-    .filter(({ addresses }) => addresses.length > 0);
+    .filter(({ addresses }) => addresses.length > 0)
+    .filter(({ port }) => unauthenticated === true || unauthenticated.includes(port));
 }

@@ -30,7 +30,8 @@ export const headSchema = z.strictObject({
   name,
   version: z.string(),
   description: z.string(),
-  unauthenticated: z.boolean().default(false),
+  /** For all ports, or the names of some. */
+  unauthenticated: z.union([z.boolean(), z.array(z.string())]).default(false),
   binds: z.record(z.string(), z.string()).default({}),
   parameters: z.record(z.string().regex(/^[a-z]\w*$/i, 'must be letters and digits'), parameter).default({}),
 });

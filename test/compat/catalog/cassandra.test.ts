@@ -39,6 +39,12 @@ describe('cassandra with two nodes', () => {
     assert.deepEqual(rows, ['20']);
   });
 
+  it('refuses JMX without the password', async () => {
+    const { id } = (await cluster.instances('cassandra/node'))[0]!;
+    const nodetool = 'sh tool.sh org.apache.cassandra.tools.NodeTool -p "$PORT_JMX" version 2>&1 || true';
+    assert.match(await cluster.tepui('exec', id, '--', 'sh', '-c', nodetool), /Credentials required/);
+  });
+
   it('brings a killed node back with its host id and data after the leader is killed', async () => {
     const before = await hostIds();
     await cluster.killLeaderAndInstance('cassandra/node', 1);

@@ -44,10 +44,30 @@ describe('spark on a secure cluster', function () {
 
   it('installs, and starts a job in cluster mode', async () => {
     await shellOn(cluster)(blocksOf('../catalog/spark/README.md', 'sh', 'On a secure cluster')[0]!);
-    const output = await cluster.install('spark', 'user=nobody', 'maxCores=1', `eventLogs=${file('events')}`);
+    const output = await cluster.install('spark', 'maxCores=1', `eventLogs=${file('events')}`);
     assert.match(output, /^master +mesos:\/\/127\.0\.0\.1:\d+$/m);
     submission = await submit();
     await appears('map-0');
+  });
+
+  it('takes no request on the submission port without the password', async () => {
+    const base = (await cluster.endpoints('spark'))['master']!.replace('mesos:', 'http:');
+    for (const headers of [{}, { authorization: `Basic ${btoa('spark:')}` }] as Record<string, string>[])
+      for (const action of ['create', `kill/${submission}`]) {
+        const { status } = await fetch(`${base}/v1/submissions/${action}`, {
+          method: 'POST',
+          headers,
+          body: '{}',
+        });
+        assert.equal(status, 401, action);
+      }
+  });
+
+  it('authenticates the connections within a job', async () => {
+    assert.match(
+      await cluster.tepui('logs', submission, '--stderr'),
+      /SecurityManager: authentication enabled/,
+    );
   });
 
   it('brings the dispatcher back with its address and submission after the leader is killed', async () => {

@@ -44,7 +44,7 @@ export const RELEASE_0_4: Release = {
   build: ['bin/build.js'],
 };
 
-const RELEASE_0_5: Release = {
+export const RELEASE_0_5: Release = {
   commit: '4de986a00',
   variable: 'TEPUI_RELEASE_0_5',
   build: ['bin/build.js'],

@@ -30,6 +30,7 @@ public final class SumTopology {
     builder.setSpout("numbers", new Numbers());
     builder.setBolt("sum", new Sum(args[0])).globalGrouping("numbers");
     Config config = new Config();
+    config.setNumWorkers(2);
     // An idle spout would otherwise be asked a thousand times a second.
     config.put(Config.TOPOLOGY_SLEEP_SPOUT_WAIT_STRATEGY_TIME_MS, 100);
     StormSubmitter.submitTopology("sum", config, builder.createTopology());

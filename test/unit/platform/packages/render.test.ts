@@ -102,6 +102,47 @@ describe('a package', () => {
     assert.throws(() => render('postgres', { archiveKeep: '7' }), /archiveKeep must be hours or days/);
   });
 
+  it('hadoop has no port on the hosts, and admits only its own services and its clients', () => {
+    const own = ['namenode', 'datanode', 'secondary', 'resourcemanager', 'nodemanager'].map(
+      (one) => `one/${one}`,
+    );
+    const admitted = (settings: Record<string, string>) =>
+      render('hadoop', settings).map((spec) => {
+        assert.equal(spec.network, 'cluster');
+        assert.ok(spec.ports.every(({ hostPort }) => hostPort === undefined));
+        return spec.kind === 'service' ? spec.allowFrom?.services : undefined;
+      });
+    assert.deepEqual(
+      admitted({}),
+      own.map(() => own),
+    );
+    assert.deepEqual(admitted({ yarn: 'false', clients: 'a/b,job:c' })[0], [
+      ...own.slice(0, 3),
+      'a/b',
+      'job:c',
+    ]);
+    assert.ok(render('hadoop', { network: 'host' }).every(({ network }) => network === 'host'));
+  });
+
+  it('storm, spark and cassandra guard the ports that take code with a generated secret', () => {
+    const settings = {
+      storm: [/thrift.transport: DigestTransport/, /netty.authentication: true/, /packages\/one\/password/],
+      spark: [/spark.authenticate=true/, /packages\/one\/password/, /^(?!.*"OPEN_SUBMIT":)/],
+      cassandra: [/jmxremote.authenticate=true/, /packages\/one\/jmx/],
+    };
+    for (const [name, patterns] of Object.entries(settings))
+      for (const pattern of patterns)
+        assert.ok(pattern.test(JSON.stringify(render(name)[0])), `${name} ${pattern}`);
+  });
+
+  it('of the catalogue names root only if it is lb, whose ports need that', () => {
+    const asRoot = packages
+      .catalogNames()
+      .filter((name) => render(name, REQUIRED[name]).some(({ user }) => user === 'root'));
+    assert.deepEqual(asRoot, ['lb']);
+    assert.equal(render('lb', { user: 'proxy' })[0]!.user, 'proxy');
+  });
+
   it('lb passes each of its groups to the load balancer, quoted', () => {
     assert.match(
       String(render('lb', { groups: 'external,*' })[0]!.command),
@@ -116,12 +157,14 @@ describe('a package', () => {
       const ports = specs.flatMap((spec) => spec.ports.map((port) => port.name));
       const { unauthenticated, binds } = packages.loadPackage(name);
       assert.equal(
-        unauthenticated,
-        ports.length > 0 && !['history', 'registry', 'ray', 'dask', 'postgres'].includes(name),
+        unauthenticated !== false,
+        ports.length > 0 && !['storm', 'history', 'registry', 'ray', 'dask', 'postgres'].includes(name),
         name,
       );
       assert.deepEqual(
-        Object.keys(binds).filter((port) => !ports.includes(port)),
+        [...Object.keys(binds), ...(Array.isArray(unauthenticated) ? unauthenticated : [])].filter(
+          (port) => !ports.includes(port),
+        ),
         [],
         name,
       );
@@ -131,7 +174,7 @@ describe('a package', () => {
       )
         .split(/^## /m)
         .find((text) => text.toLowerCase().startsWith(`${name}\n`));
-      if (!unauthenticated) continue;
+      if (unauthenticated === false) continue;
       assert.ok(section?.includes(`catalog/${name}/README.md#access`), name);
       const notes = readFileSync(
         new URL(`../../../../../catalog/${name}/README.md`, import.meta.url),

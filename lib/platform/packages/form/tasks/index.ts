@@ -57,7 +57,7 @@ function describe(found: Package): api.CatalogPackage {
     default_value: /\$\{[{%]/.test(one.default ?? '') ? '' : (one.default ?? ''),
     values: one.values ?? [],
   }));
-  return { name, version, description, unauthenticated, parameters };
+  return { name, version, description, unauthenticated: unauthenticated !== false, parameters };
 }
 
 function archivesOf({ software }: PackageNeeds, pairs: readonly string[]): PackageInstallation['archives'] {
