@@ -1,4 +1,5 @@
 import { userInfo } from 'node:os';
+import { DEFAULT_USER_LABEL } from '../protocol/auth/index.js';
 import type { TepuiError } from '../base/primitives/index.js';
 import type {
   EventFailure,
@@ -22,8 +23,9 @@ export interface FrameworkOptions extends ConnectionOptions {
   /** The roles for which the framework gets offers. Default: `['*']`. */
   readonly roles?: readonly string[];
   /**
-   * The account under which a task runs if the task names no user and its agent runs as root. Default: the user of this
-   * process.
+   * The account under which a task runs if the task names no user and its agent runs as root. `nobody` stands for the
+   * team's own user, unless the caller may run tasks as root. Default: the user of this process if a policy allows that
+   * account, and otherwise the team's own user.
    */
   readonly user?: string;
   /**
@@ -176,6 +178,10 @@ const CAPABILITIES = ['MULTI_ROLE', 'PARTITION_AWARE', 'TASK_KILLING_STATE'] as 
 export const DEFAULT_FAILOVER_TIMEOUT_MS = 60_000;
 
 export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
+  const labels =
+    options.user === undefined
+      ? { labels: [...(options.labels?.labels ?? []), { key: DEFAULT_USER_LABEL }] }
+      : options.labels;
   return {
     user: options.user ?? ownUser(),
     name: options.name,
@@ -192,7 +198,7 @@ export function frameworkInfo(options: FrameworkOptions): FrameworkInfo {
     ...(options.principal === undefined ? {} : { principal: options.principal }),
     ...(options.hostname === undefined ? {} : { hostname: options.hostname }),
     ...(options.webuiUrl === undefined ? {} : { webui_url: options.webuiUrl }),
-    ...(options.labels === undefined ? {} : { labels: options.labels }),
+    ...(labels === undefined ? {} : { labels }),
   };
 }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
 import { freePort, leaseOffset, type PortLease } from '../../chaos/cluster/ports.js';
@@ -45,6 +45,8 @@ export class LoopbackCluster {
   /** Without `dir`, the cluster has a temporary directory, which `stop` deletes. */
   constructor(dir?: string) {
     this.dir = dir ?? tempDirectory().path;
+    // The users of packages must reach their sandboxes.
+    if (existsSync(this.dir)) chmodSync(this.dir, 0o711);
     this.ownsDir = dir === undefined;
   }
 

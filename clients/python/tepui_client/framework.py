@@ -139,6 +139,9 @@ class Framework:
             checkpoint=True,
             capabilities=[{"type": one} for one in _CAPABILITIES],
         )
+        if not user and not (info and info.user):
+            # The masters then use the team's own user, unless a policy allows this process's account.
+            whole.labels.labels.add(key="tepui.default_user")
         whole.MergeFrom(info or mesos.FrameworkInfo())
         lock = fence._as_fence(release_on_disconnect) if fence else None
         self._masters = Masters(Connection(connection), call_timeout)

@@ -4,6 +4,7 @@ import { glooIsolator } from '../gangs/gloo.js';
 import type { AgentDrills } from '../data/drills/drills.js';
 import type { AgentLeases } from '../data/leases/leases.js';
 import { VolumeFiller } from '../data/volumes/filler.js';
+import { VolumeOwnership } from '../data/volumes/ownership.js';
 import { VOLUME_SETTINGS } from '../data/volumes/settings.js';
 import type { Evictor } from '../tasks/eviction/evictor.js';
 import { AccessIsolator } from '../tasks/isolation/access.js';
@@ -58,8 +59,17 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     images.image,
     data.copiedVolumes,
     data.volumeUsers,
-    data.volumeIsolator,
     data.pods,
+    new VolumeOwnership({
+      platform,
+      writtenBy: (one) => [
+        ...data.writableVolumes(one).map((use) => use.directory),
+        ...data.pods.volumesOf(one).flatMap((use) => (use.readOnly ? [] : use.directory)),
+      ],
+      sharedInPod: (one) => data.pods.volumesOf(one).map((use) => use.directory),
+      containers: () => data.volumeUsers.all(),
+    }),
+    data.volumeIsolator,
     new VolumeFiller({
       volumesOf: data.writableVolumes,
       podExecutorOf: data.podExecutorOf,

@@ -1,4 +1,4 @@
-import type { Access } from '../../protocol/auth/index.js';
+import type { Access, UidRange } from '../../protocol/auth/index.js';
 import type {
   AgentId,
   Clock,
@@ -31,6 +31,8 @@ export interface MasterContext {
   /** This master's fault domain. */
   readonly domain?: mesos.DomainInfo | undefined;
   readonly launchHook?: LaunchHook | undefined;
+  /** Default: `DEFAULT_UIDS`. */
+  readonly uids?: UidRange | undefined;
   readonly probes?: MasterProbes | undefined;
   /** Throws a TepuiError if these volumes must not be destroyed now. */
   readonly checkDestroy?: ((volumes: Resources) => void) | undefined;

@@ -107,6 +107,7 @@ class LocalMaster implements Master {
       logger,
       domain: options.domain,
       launchHook: options.launchHook,
+      uids: options.uids,
       probes: options.probes,
       checkDestroy: options.checkDestroy,
       checkReserve: options.checkReserve,

@@ -76,3 +76,4 @@ export { checkMayRestoreOwnFiles, type OwnFiles } from './rights/own-files.js';
 export { checkMayReplaceFiles } from './rights/reach.js';
 export { checkDump, type DumpVerdict } from './rights/dumps.js';
 export { launchedRights } from './rights/task-targets.js';
+export { findSharedUsers, type SharedUser } from './rights/shared-users.js';

@@ -172,6 +172,7 @@ export class MasterProcess {
       agentGate: ENCRYPTION_GATE,
       ...loadMasterModules(config.modules),
       domain: domainInfoOf(config.domain),
+      uids: config.uids,
     });
     const protection = new Protection({ ...context, replica }, config, master.authority, this.keys.ring);
     const network = new NetworkFeed(replica);

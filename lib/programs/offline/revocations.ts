@@ -1,6 +1,11 @@
 // A restore takes the cluster back in time, but a credential that was revoked must stay revoked.
 import { equalBytes } from '../../base/primitives/index.js';
-import { POLICY_NAMESPACE, TOKEN_NAMESPACE, keepRevokedTokens } from '../../cluster/master/access/index.js';
+import {
+  POLICY_NAMESPACE,
+  TOKEN_NAMESPACE,
+  keepRevokedTokens,
+  keepUids,
+} from '../../cluster/master/access/index.js';
 import { keepAgentKeys, keepRevokedJoinTokens, hasJoinCredentials } from '../../cluster/pki/index.js';
 import type { StateMachine, RecordWrite } from '../../consensus/state/index.js';
 
@@ -38,7 +43,7 @@ export function revocationsFor(
   const agents = keepAgentKeys(restored, later);
   const hasCredentials = restored.store.list(TOKEN_NAMESPACE).length > 0 || hasJoinCredentials(restored);
   return {
-    writes: [...tokens.writes, ...joinTokens.writes, ...agents.writes],
+    writes: [...tokens.writes, ...joinTokens.writes, ...agents.writes, ...keepUids(restored, later)],
     json: {
       complete: complete || !hasCredentials,
       tokens: tokens.revoked,

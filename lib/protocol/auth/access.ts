@@ -28,6 +28,8 @@ export interface Access {
    * null if policies are not enforced, or if an authorizer module also decides.
    */
   launchRules(): readonly AuthorizationRule[] | null;
+  /** Returns the owner whose uid the caller's tasks in these roles get. Undefined if policies are not enforced. */
+  uidOwnerIn(role: string | readonly string[]): string | undefined;
   /**
    * Throws if the caller may not do the action: UNAUTHENTICATED if the caller has no valid credentials, and otherwise
    * PERMISSION_DENIED. It throws only when policies are enforced, except that the mode `log` also enforces writes of
@@ -51,6 +53,7 @@ export const FULL_ACCESS: Access = {
   allows: () => true,
   allowsAll: () => true,
   launchRules: () => null,
+  uidOwnerIn: () => undefined,
   check: () => {},
   onEnd: () => () => {},
 };

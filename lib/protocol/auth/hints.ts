@@ -1,6 +1,8 @@
 import type { Action } from './actions.js';
+import { SELF } from './patterns.js';
 import type { Permissions } from './rules.js';
 import type { Target } from './target.js';
+import { NOBODY } from './uid-owners.js';
 
 /**
  * Returns a hint to append to a permission error: either that a rule with `rootInImages` would allow the call, or why
@@ -18,4 +20,17 @@ export function rootInImagesHint(permissions: Permissions, action: Action, targe
   return action === 'task.launch'
     ? '`rootInImages` covers only containers with an image, and no privileges, host paths or URIs of local files'
     : '`rootInImages` covers only tasks that were launched under it';
+}
+
+/** Returns a hint for a caller who was refused only because of the task's Unix user, and otherwise null. */
+export function hostUserHint(permissions: Permissions, action: Action, target: Target): string | null {
+  if (action !== 'task.launch' && action !== 'task.exec') return null;
+  if (target.user === undefined || target.imageOnly === true || permissions.allows(action, target))
+    return null;
+  const own = { ...target, user: NOBODY, uidOwner: SELF };
+  if (!permissions.allows(action, own)) return null;
+  const remedy = 'a rule must list that user in `users`';
+  return action === 'task.exec' || target.uidOwner !== undefined
+    ? remedy
+    : `${remedy}. Or name the user \`nobody\`, which stands for your team's own user`;
 }

@@ -17,7 +17,7 @@ export type {
   Credentials,
 } from './module-types.js';
 export { Permissions, RULE_KEYS, mixesImagesAndHost, type AuthorizationRule } from './rules.js';
-export { rootInImagesHint } from './hints.js';
+export { hostUserHint, rootInImagesHint } from './hints.js';
 export { describeTarget, type Target } from './target.js';
 export { TOKEN_DIGEST, matchesHash, hashSecret, newToken, tokenIdOf } from './tokens.js';
 export {
@@ -25,9 +25,9 @@ export {
   checkPrincipalName,
   describeFault,
   policyFault,
-  rootInImagesLevelFault,
+  policyLevelFault,
 } from './validate.js';
-export { matchesPattern } from './patterns.js';
+export { SELF, matchesPattern } from './patterns.js';
 export { MESOS_ACL_KINDS, importMesosAcls, type MesosAcls, type MesosEntity } from './mesos-acls.js';
 export {
   UNRESTRICTED,
@@ -60,3 +60,13 @@ export {
   schedulerPathOf,
   schedulersPathOf,
 } from './scheduler-paths.js';
+export {
+  DEFAULT_UIDS,
+  DEFAULT_USER_LABEL,
+  LEVEL_OF_UID_OWNERS,
+  NOBODY,
+  installationOwner,
+  takesOwnerUid,
+  teamBehind,
+  type UidRange,
+} from './uid-owners.js';

@@ -8,6 +8,8 @@ export interface Policy {
   /** The principals that have this policy. A token that names the policy has it too. */
   readonly principals?: readonly string[];
   readonly groups?: readonly string[];
+  /** The callers that have this policy share this team's Unix user. Absent or empty if the policy names no team. */
+  readonly team?: string | undefined;
   readonly rules: readonly AuthorizationRule[];
 }
 
@@ -37,12 +39,12 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
   },
   {
     name: 'operator',
-    description: 'Run the cluster from day to day, but no code as root or with privileges.',
+    description: "Run the cluster from day to day, but run code only as the caller's own Unix user.",
     rules: [{ actions: ['operator'] }],
   },
   {
     name: 'framework',
-    description: 'Run frameworks in any role, as any user but root, and see only their tasks.',
+    description: "Run frameworks in any role, as the caller's own Unix user, and see only their tasks.",
     rules: [
       { actions: ['framework'], owners: [SELF] },
       { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read', 'role.read'] },

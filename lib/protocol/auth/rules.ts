@@ -9,6 +9,7 @@ import {
 import { DEFAULT_ROLE, SELF, isException, isListed, matchesPattern } from './patterns.js';
 import { SCHEDULERS_PATH, isBelowSchedulers, schedulersPathOf } from './scheduler-paths.js';
 import type { Target, TargetKind } from './target.js';
+import { NOBODY, teamBehind } from './uid-owners.js';
 import { countsAsRoot, parseUid } from './unix-users.js';
 
 /**
@@ -19,7 +20,10 @@ export interface AuthorizationRule {
   /** Names of actions, patterns such as `task.*`, or the sets `read-only`, `operator` and `framework`. */
   readonly actions: readonly string[];
   readonly roles?: readonly string[];
-  /** The Unix users that the rule covers. If the list is absent, code may run as every user except root. */
+  /**
+   * The accounts of the hosts that the rule covers, and other owners of uids, such as `team:shop`. The rule also covers
+   * the caller's own user, unless the list excepts `nobody`. If the list is absent, code may run only as that user.
+   */
   readonly users?: readonly string[];
   readonly frameworks?: readonly string[];
   readonly owners?: readonly string[];
@@ -139,16 +143,26 @@ export function actionsOf(rule: AuthorizationRule): Action[] {
   return named.filter((action) => targetKindsOf(action).some((kind) => selecting.includes(kind)));
 }
 
+interface TeamRules {
+  readonly team?: string | undefined;
+  readonly rules: readonly AuthorizationRule[];
+}
+
 /** The rules of one principal, indexed by action. */
 export class Permissions {
   /** Whether a policy allows reading any znode, not counting the principal's own schedulers. */
   readonly readsTree: boolean;
   private readonly rules: Map<Action, AuthorizationRule[]> = new Map();
   private readonly self: string;
+  /** The principal's teams, each with the rules of the policy that names it. */
+  private readonly teams: readonly { readonly uidOwner: string; readonly permissions: Permissions }[];
 
   /** `self` is the principal's name, or an empty string for an anonymous caller. */
-  constructor(rules: readonly AuthorizationRule[], self: string) {
+  constructor(rules: readonly AuthorizationRule[], self: string, policies: readonly TeamRules[] = []) {
     this.self = self;
+    this.teams = policies.flatMap((one) =>
+      one.team ? { uidOwner: `team:${one.team}`, permissions: new Permissions(one.rules, self) } : [],
+    );
     for (const rule of rules) for (const action of actionsOf(rule)) this.add(action, rule);
     this.readsTree = this.rules.has('tree.read');
     if (this.rules.has('framework.call')) {
@@ -174,6 +188,14 @@ export class Permissions {
     // An empty list is a framework without roles. Allow its owner, and callers with a matching rule that does not
     // restrict roles.
     return (this.self !== '' && target.owner === this.self) || covered(undefined);
+  }
+
+  /** A member of several teams launches for the first team whose own policy allows launching in these roles. */
+  uidOwnerIn(role: string | readonly string[]): string {
+    const { teams } = this;
+    const target = { role, user: NOBODY, uidOwner: SELF };
+    const team = teams.find(({ permissions }) => permissions.allows('task.launch', target)) ?? teams[0];
+    return team?.uidOwner ?? `principal:${this.self}`;
   }
 
   /** Returns the principal's rules, reduced to the actions that can put code into a service's tasks. */
@@ -202,17 +224,36 @@ export class Permissions {
       rule.rootInImages === true && target.imageOnly === true && target.privileged !== true;
     if (RUNS_CODE.includes(action) && !allowsAnyUser) {
       if (rule.privileged !== true && target.privileged === true) return false;
-      if ((rule.users?.length ?? 0) === 0 && countsAsRoot(target.user ?? '')) return false;
+      if ((rule.users?.length ?? 0) === 0 && !this.needsNoAccount(target)) return false;
     }
     return targetKindsOf(action).every((kind) => {
       if (kind === 'user' && allowsAnyUser) return true;
       const list = rule[RULE_KEYS[kind]];
       if (list === undefined || list.length === 0 || (list.includes('*') && !list.some(isException)))
         return true;
+      if (kind === 'user' && target.uidOwner !== undefined) return this.listsOwner(list, target.uidOwner);
       const value = kind === 'role' ? role : target[kind];
       if (value === undefined || (kind === 'user' && mayBeExcepted(list, value))) return false;
       return isListed(list, (item) => this.fits(item, kind, value, target));
     });
+  }
+
+  /** Returns whether the target runs as the principal's own user, or as `nobody` inside an image. */
+  private needsNoAccount({ user, uidOwner, inImage }: Target): boolean {
+    return uidOwner === undefined ? user === NOBODY && inImage === true : this.isOwn(uidOwner);
+  }
+
+  private isOwn(uidOwner: string): boolean {
+    const team = teamBehind(uidOwner);
+    return (
+      team === SELF || team === `principal:${this.self}` || this.teams.some((one) => one.uidOwner === team)
+    );
+  }
+
+  private listsOwner(users: readonly string[], uidOwner: string): boolean {
+    if (this.isOwn(uidOwner)) return isListed([NOBODY, ...users], (item) => matchesPattern(item, NOBODY));
+    // A pattern for accounts, such as `team*`, must not match `team:shop`.
+    return isListed(users, (item) => (item === '*' || item.includes(':')) && matchesPattern(item, uidOwner));
   }
 
   /** A rule for the whole tree does not reach into other principals' schedulers, or let anyone tamper with their parent. */

@@ -1,3 +1,5 @@
+import { SELF } from './patterns.js';
+
 /**
  * The object to which an action applies. Set every field that the action's row in `ACTIONS` names, because a rule that
  * restricts a field does not match a target without that field. The empty target `{}` is therefore allowed only by
@@ -8,6 +10,13 @@ export interface Target {
   readonly role?: string | readonly string[];
   /** The Unix user. An empty string lets the agent or the image choose the user, and counts as root. */
   readonly user?: string;
+  /**
+   * Present if the task runs under the uid of a team, principal or installation, such as `team:shop`. `user` is then
+   * `nobody`. For a launch, it is `$self`.
+   */
+  readonly uidOwner?: string | undefined;
+  /** Whether the task runs in an image. For a launch, it must also be `imageOnly`. */
+  readonly inImage?: boolean | undefined;
   /** The framework's name. An item of a rule's `frameworks` can match either this name or `frameworkId`. */
   readonly framework?: string;
   readonly frameworkId?: string;
@@ -51,6 +60,8 @@ export function describeTarget(target: Target): string {
   const parts = SHOWN.flatMap((key) => {
     const value = target[key];
     if (value === undefined) return [];
+    if (key === 'user' && target.uidOwner !== undefined && target.uidOwner !== SELF)
+      return [`user ${JSON.stringify(target.uidOwner.slice(0, MAX_SHOWN_LENGTH))}`];
     if (key === 'user' && value === '') return ['no user named, which counts as root'];
     return [`${key} ${JSON.stringify(value.toString().slice(0, MAX_SHOWN_LENGTH))}`];
   });

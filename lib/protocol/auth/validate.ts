@@ -10,6 +10,7 @@ import {
   restrictedKinds,
   type AuthorizationRule,
 } from './rules.js';
+import { LEVEL_OF_UID_OWNERS } from './uid-owners.js';
 
 const POLICY_NAME = /^[A-Za-z0-9][\w.@-]{0,99}$/;
 /**
@@ -34,6 +35,8 @@ export function policyFault(policy: Policy): PolicyFault | null {
   if (BUILT_IN_POLICIES.some((one) => one.name === name)) {
     return fault(['name'], `${name} is a built-in policy; choose another name`);
   }
+  if (policy.team && !POLICY_NAME.test(policy.team))
+    return fault(['team'], 'must be 1 to 100 letters, digits and ._@-');
   if (description.length > LONGEST_TEXT)
     return fault(['description'], `has more than ${LONGEST_TEXT} characters`);
   if (rules.length === 0 || rules.length > MOST_RULES)
@@ -49,16 +52,19 @@ export function policyFault(policy: Policy): PolicyFault | null {
 export const LEVEL_OF_ROOT_IN_IMAGES = 14;
 
 /**
- * Returns the error for storing these policies while a master is below `LEVEL_OF_ROOT_IN_IMAGES`, or null if none of
- * them uses `rootInImages`.
+ * Returns the command level that all masters need for these policies, with the error for storing them earlier. Returns
+ * null if every master knows their keys.
  */
-export function rootInImagesLevelFault(policies: readonly Policy[]): TepuiError | null {
-  const policy = policies.find(({ rules }) => rules.some((rule) => rule.rootInImages === true));
+export function policyLevelFault(policies: readonly Policy[]): { level: number; error: TepuiError } | null {
+  const ofTeam = policies.find(({ team }) => team);
+  const policy = ofTeam ?? policies.find(({ rules }) => rules.some((rule) => rule.rootInImages === true));
   if (policy === undefined) return null;
-  return new TepuiError(
+  const [key, level] = ofTeam ? ['team', LEVEL_OF_UID_OWNERS] : ['rootInImages', LEVEL_OF_ROOT_IN_IMAGES];
+  const error = new TepuiError(
     'UNSUPPORTED',
-    `policy ${JSON.stringify(policy.name.slice(0, 100))}: rootInImages needs command level ${LEVEL_OF_ROOT_IN_IMAGES} on every master; upgrade the masters, or remove the key`,
+    `policy ${JSON.stringify(policy.name.slice(0, 100))}: ${key} needs command level ${level} on every master; upgrade the masters, or remove the key`,
   );
+  return { level, error };
 }
 
 /** Formats a problem with its path, such as `rules.0.roles.1: must …`. */

@@ -209,6 +209,7 @@ export {
   PROTOCOL_OF_DRILLS,
   PROTOCOL_OF_PORT_CHECKS,
   PROTOCOL_OF_RESTART_OPTIONS,
+  PROTOCOL_OF_UID_OWNERS,
 } from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';
 export { systemMetrics } from './mesos/system-metrics.js';

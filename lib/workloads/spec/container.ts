@@ -113,7 +113,9 @@ export const processFields = {
     ),
   user: line
     .optional()
-    .describe("A Unix user of the agent's host. Default: the image's user, or the agent's."),
+    .describe(
+      "A Unix user of the agent's host. Default: the image's user, or the agent's. For a team or a package without an image, the default and `nobody` stand for its own user.",
+    ),
   workingDir: line
     .optional()
     .describe(

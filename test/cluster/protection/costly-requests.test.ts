@@ -62,7 +62,7 @@ describe('a leader with the default timeouts', function () {
     before(async () => {
       await cluster.put({ name: 'a', rules: [{ actions: ['operator'], roles: ['a'] }] });
       const token = await cluster.token('a', ['a']);
-      dryRun = (part, specs = specsOf(3, { user: 'daemon', ...part })) =>
+      dryRun = (part, specs = specsOf(3, { user: 'nobody', ...part })) =>
         cluster
           .operator(token, { addresses: [cluster.grpc[Number(leaderTerm.leader!.slice(1)) - 1]!] })
           .invoke(apply, { specs, dry_run: true }, TIMEOUT_MS, TIMEOUT_MS);
@@ -79,7 +79,7 @@ describe('a leader with the default timeouts', function () {
           const hosts = Array.from({ length: 100 }, (_, h) => `${'x.'.repeat(122)}s${s}p${p}h${h}`);
           return { name: `p${p}`, lb: { hosts } };
         });
-        return { json: JSON.stringify({ name: `s${s}`, role: 'a', user: 'daemon', command: 'true', ports }) };
+        return { json: JSON.stringify({ name: `s${s}`, role: 'a', user: 'nobody', command: 'true', ports }) };
       });
       assert.equal((await dryRun({}, specs)).changes.length, 16);
       assert.deepEqual(await currentLeaderTerm(), leaderTerm);

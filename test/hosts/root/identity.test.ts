@@ -95,7 +95,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
     await cluster.startMasters();
     await cluster.startAgent();
     const actions = ['framework', 'task.exec', 'service.*', 'job.*'];
-    const users = { ann: [], bob: ['bin'], cid: ['daemon'] };
+    const users = { ann: ['*', '-root'], bob: ['bin'], cid: ['daemon'] };
     for (const [name, own] of Object.entries(users))
       await cluster.put({
         name,
@@ -121,7 +121,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
 
   describe('a framework without the right to root', () => {
     it('is refused by the master for a user that is root or no user at all', async () => {
-      for (const user of ['root', '0', '00', '+0', ''])
+      for (const user of ['root', '0', '00', '+0'])
         await assert.rejects(launch(ofAnn, idle(user)), { code: 'PERMISSION_DENIED' }, user);
       for (const user of ['4294967296', '8589934592', '4294967295', '-1', '--help', 'bin:0', ' 1', 'a\nb'])
         await assert.rejects(launch(ofAnn, idle(user)), { code: 'INVALID_ARGUMENT' }, user);
@@ -268,7 +268,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
       await cluster.put({
         name: 'jobs',
         principals: ['ann'],
-        rules: [{ actions: ['job.*', 'task.launch'] }],
+        rules: [{ actions: ['job.*', 'task.launch'], users: ['*', '-root'] }],
       });
       const job = { name: 'cron', command: 'id', schedule: 'R1//P1D', retries: 0, runAsUser: 'toor' };
       assert.equal(await post('/v1/scheduler/iso8601', job), 204);

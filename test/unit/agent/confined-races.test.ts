@@ -138,9 +138,14 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     openToAll: () => confined.openToAll(tree),
     closeToOthers: () => confined.closeToOthers(tree),
     admit: () => confined.admit(tree, [2]),
+    dismiss: () => confined.dismiss(tree, 2),
+    // `chown` fails on an entry that vanishes.
+    giveFiles: () =>
+      confined.giveFiles(tree, process.getuid!(), OWNER, new AbortController().signal).catch(() => {}),
   };
   const rounds: Partial<Record<string, number>> = {
     measureTrees: 20,
+    giveFiles: 20,
     entriesOf: 200,
     TreeReader: 50,
     TreeMirror: 50,

@@ -30,6 +30,13 @@ export function admit(root: string, uids: readonly number[]): boolean {
   ]);
 }
 
+/** Undoes `admit` for this user. */
+export function dismiss(root: string, uid: number): void {
+  const entries = readAcl(root, fs.statSync(root).mode) ?? [];
+  const kept = entries.filter(({ tag, id }) => tag !== TAG.USER || id !== uid);
+  if (kept.length < entries.length) writeAcl(root, kept);
+}
+
 /** Shuts out others, and the owning group unless it may write. Users that the list names keep their access. */
 export function closeToOthers(root: string): void {
   const { mode } = fs.statSync(root);

@@ -1,4 +1,4 @@
-export { admit, closeToOthers } from './acl.js';
+export { admit, closeToOthers, dismiss } from './acl.js';
 export {
   addEntry,
   continueFile,
@@ -16,7 +16,7 @@ export { measureTrees } from './measure.js';
 export { enterOwnMountNamespace, mountFrom, mountInto, mountOverName, mountWithoutLinks } from './mount.js';
 export { entriesOf, openConfined, readAt, type OpenFile, type Sandbox } from './read.js';
 export { removeEntries, removeTree } from './remove.js';
-export { giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';
+export { giveFiles, giveRoot, makeRoot, moveEntries, moveRoot, openToAll } from './roots.js';
 export type { Extent, TreeEntry, Xattrs } from './tree.js';
 export { TreeMirror } from './tree-mirror.js';
 export { TreeReader } from './tree-reader.js';

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { DISK_WORK, runTool } from '../../../base/tools/index.js';
 import { Directory, hasCode, isRoot, within } from './directory.js';
 
 // The top directory of a tree. Its parent is the agent's, so its own path can be trusted.
@@ -27,6 +28,22 @@ function makeParent(directory: string): void {
 /** Changes the owner of the directory and of nothing in it. An agent without root keeps it. */
 export function giveRoot(root: string, { uid, gid }: Partial<FileOwner>): void {
   if (uid !== undefined && gid !== undefined && isRoot()) fs.chownSync(root, uid, gid);
+}
+
+/**
+ * Gives all files of the user `former` in the tree to `owner`. GNU chown follows no link, and changes a directory after its
+ * content, so the top directory shows whether an interrupted call has finished.
+ */
+export async function giveFiles(
+  root: string,
+  former: number,
+  { uid, gid }: FileOwner,
+  signal: AbortSignal,
+): Promise<void> {
+  await runTool('chown', ['-hR', `--from=+${former}`, `+${uid}:+${gid}`, '--', root], {
+    ...DISK_WORK,
+    signal,
+  });
 }
 
 /** Lets every user of the host list and enter it. */

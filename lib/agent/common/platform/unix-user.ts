@@ -23,17 +23,21 @@ export function unixUser(user: string): UnixUser | undefined {
 function lookUp(user: string): UnixUser | undefined {
   if (user === '' || user.startsWith('-')) return undefined;
   // name:password:uid:gid:…:home:shell. macOS has more fields in the middle.
-  const entry = process.platform === 'darwin' ? run('id', '-P', user) : run('getent', 'passwd', user);
+  const entry =
+    process.platform === 'darwin'
+      ? runAccountTool('id', '-P', user)
+      : runAccountTool('getent', 'passwd', user);
   const [name, , uid, gid, ...rest] = entry?.split(':') ?? [];
   const home = rest.at(-2);
   if (name === undefined || home === undefined) return undefined;
-  const groups = (run('id', '-G', name) ?? gid!).split(' ').map(Number);
+  const groups = (runAccountTool('id', '-G', name) ?? gid!).split(' ').map(Number);
   return { name, uid: Number(uid), gid: Number(gid), groups, home };
 }
 
-function run(program: string, ...args: string[]): string | undefined {
+/** Returns the program's output, or undefined if it fails. */
+export function runAccountTool(program: string, ...args: string[]): string | undefined {
   try {
-    const env = { PATH: `/usr/bin:/bin:${process.env['PATH']}` };
+    const env = { PATH: `/usr/bin:/bin:/usr/sbin:/sbin:${process.env['PATH']}` };
     return runToolSync(program, args, { env, cleanEnv: true, timeoutMs: LOOKUP_LIMIT_MS }).trim();
   } catch {
     return undefined;

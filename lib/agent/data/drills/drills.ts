@@ -4,6 +4,7 @@ import type { Clock, Logger, TimerHandle, Timers } from '../../../base/primitive
 import { hasImage, type api } from '../../../protocol/wire/index.js';
 import type { SpaceSettings } from '../backups/staging/space.js';
 import { makeRoot, removeTree } from '../../common/confined/index.js';
+import { USER_RECORDS } from '../../common/platform/owner-users.js';
 import type { Limitation, SpawnOrder } from '../../tasks/supervisor/port.js';
 import { requestOf } from '../../tasks/isolation/demand.js';
 import type { Container, Isolator } from '../../tasks/isolation/types.js';
@@ -110,7 +111,12 @@ export class AgentDrills implements Isolator {
     if (inImage) return mounted;
     return enclosedOrder(mounted, {
       hidden: [...disks, path.join(directory.root, 'volumes'), directory.root],
-      kept: [container.sandbox, secretsOf(container) ?? []].flat(),
+      // A team's user must find its own name, and cannot write to those records.
+      kept: [
+        container.sandbox,
+        secretsOf(container) ?? [],
+        order.uid && fs.existsSync(USER_RECORDS) ? USER_RECORDS : [],
+      ].flat(),
     });
   }
 

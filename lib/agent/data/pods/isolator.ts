@@ -72,6 +72,17 @@ export class PodIsolator implements Isolator {
     });
   }
 
+  /** The persistent volumes that a task of a pod gets from its executor. */
+  volumesOf(container: Container): { directory: string; readOnly: boolean }[] {
+    const pod = this.options.podOf(container);
+    const executor = pod && this.options.executorOf(pod);
+    if (pod === undefined || executor === undefined) return [];
+    return pod.volumes.flatMap(({ path: at, readOnly }) => {
+      const directory = this.options.volumeAt(executor, at);
+      return directory === undefined ? [] : { directory, readOnly };
+    });
+  }
+
   /** The real paths of the directories that a task of a pod was given links to. No link in a sandbox has a say in them. */
   linkedDirectoriesOf(container: Container): string[] {
     const pod = this.options.podOf(container);

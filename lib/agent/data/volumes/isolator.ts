@@ -7,6 +7,7 @@ import type { Container, Isolator } from '../../tasks/isolation/types.js';
 import { isSamePath } from '../../common/names.js';
 import type { AttachedVolume } from '../../common/types.js';
 import { findGate } from './gates.js';
+import { checkNotOfOtherTeam, isOfTeam } from './ownership.js';
 import type { VolumeStore } from './store.js';
 
 /** The directory of each volume, by `container_path`. */
@@ -117,12 +118,15 @@ export class VolumeIsolator implements Isolator {
     // The first user of a shared volume may be one that fills nothing.
     const isShared = use.keepsOwner === true;
     const directory = this.store.open(volume, isShared || mounts.length > 0);
+    checkNotOfOtherTeam(container, directory, (owner ?? fs.statSync(container.sandbox)).uid);
     // As in Mesos: only the directory itself changes hands, and not while another container shares it.
     // A shared volume keeps the owner that a task has set, and that of its files.
     const isFree = isShared
       ? fs.statSync(directory).uid === 0 && this.store.isEmpty(volume)
       : !this.inUse(directory);
-    if (!use.readOnly && isFree) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
+    // A pod's executor leaves a team's volume alone, so that each of its tasks can be checked.
+    const isKept = container.executor?.type === 'DEFAULT' && isOfTeam(container, directory);
+    if (!use.readOnly && isFree && !isKept) giveRoot(directory, owner ?? fs.statSync(container.sandbox));
     // The task that a link was made for may have finished while the agent was down.
     if (!this.of(container).has(containerPath)) removeLink(container.sandbox, containerPath);
     if (!addEntry(container.sandbox, containerPath, mounted ? 'directory' : { linkTo: directory }))

@@ -58,6 +58,10 @@ export class VolumeDirectoryUsers implements Isolator {
     return this.add({ directory, mode: 'read', onWriter });
   }
 
+  all(): Container[] {
+    return [...this.containers.keys()];
+  }
+
   writersOf(directory: string): Container[] {
     return [...this.containers]
       .filter(([, uses]) => uses.some((use) => use.directory === directory && use.mode === 'write'))

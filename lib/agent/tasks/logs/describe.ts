@@ -65,6 +65,7 @@ function targetsOf({ role, frameworkId, launchedBy, authorized }: TaskToRun | Ex
     frameworkId,
     ...launchedBy,
     ...(authorized && { user: authorized.user }),
+    ...(authorized?.uidOwner !== undefined && { uidOwner: authorized.uidOwner }),
     ...(authorized?.privileged && { privileged: true }),
     ...(authorized?.imageOnly && { imageOnly: true }),
   };

@@ -2,6 +2,7 @@
 import { UNRESTRICTED, toLaunchGrant, userFault, parseUid } from '../../../protocol/auth/index.js';
 import type { AuthorizedLaunch } from '../../../protocol/wire/index.js';
 import type { Platform } from '../../common/platform/index.js';
+import { isOwnerName, ownerUser } from '../../common/platform/owner-users.js';
 import type { UnixUser } from '../../common/platform/types.js';
 import type { TaskToRun, Unrunnable } from '../../common/types.js';
 
@@ -26,6 +27,10 @@ export function identityFor(
   subject: IdentitySubject,
 ): UnixUser | Unrunnable | undefined {
   const authorized = authorizationOf(subject);
+  if (authorized.uid !== undefined) {
+    const own = platform.switchesUsers ? ownerUser(authorized.uid, authorized.uidOwner ?? '') : undefined;
+    return typeof own === 'string' ? { problem: own } : own;
+  }
   const withoutRoot = !authorized.grant.root && authorized.imageOnly !== true;
   // As in Mesos: what a framework did not ask to run as root does not, only because its agent does.
   const name = commandUser ?? (platform.switchesUsers ? subject.frameworkUser : undefined);
@@ -47,6 +52,10 @@ export function identityFor(
     return { problem: `it was authorized for user ${authorized.user}, not ${name}; launch it again` };
   if (isRoot(user))
     return { problem: `user ${name} has ${user.uid === 0 ? 'uid' : 'group'} 0 on this host, ${NO_ROOT}` };
+  if (isOwnerName(user.name))
+    return {
+      problem: `user ${name} belongs to a team or package; name \`nobody\` to run as your own team's user`,
+    };
   // Policies compare names, and a directory service may know an account under several spellings.
   if (uid === null && name !== user.name)
     return { problem: `user ${name} is called ${user.name} on this host; use that name` };

@@ -185,9 +185,11 @@ export class Authority implements AccessSource {
     let found = this.permissions.get(key);
     if (found === undefined) {
       if (this.permissions.size >= CACHED_PERMISSIONS) this.permissions.clear();
+      const policies = this.policiesOf(identity);
       found = new Permissions(
-        this.policiesOf(identity).flatMap(({ rules }) => rules),
+        policies.flatMap(({ rules }) => rules),
         name,
+        policies,
       );
       this.permissions.set(key, found);
     }

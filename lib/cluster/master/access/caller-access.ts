@@ -3,6 +3,7 @@ import {
   ACTIONS,
   ADMIN_LAUNCH,
   describeTarget,
+  hostUserHint,
   isAdminOnly,
   rootInImagesHint,
   type Access,
@@ -78,6 +79,10 @@ export class CallerAccess implements Access {
   launchRules(): readonly AuthorizationRule[] | null {
     if (this.strictness !== 'enforced' || this.source.authorize !== null) return null;
     return this.currentPermissions()?.launchRules() ?? [];
+  }
+
+  uidOwnerIn(role: string | readonly string[]): string | undefined {
+    return this.strictness === 'enforced' ? this.currentPermissions()?.uidOwnerIn(role) : undefined;
   }
 
   check(action: Action, target?: Target): void {
@@ -178,7 +183,9 @@ export class CallerAccess implements Access {
     const hint =
       target && isAdminOnly(action, target)
         ? 'only admins may change or enter the history stores'
-        : permissions && target && rootInImagesHint(permissions, action, target);
+        : permissions &&
+          target &&
+          (rootInImagesHint(permissions, action, target) ?? hostUserHint(permissions, action, target));
     const message = `${this.principal.name} has no policy that allows ${action}${on}`;
     return (
       this.credentialError() ?? new TepuiError('PERMISSION_DENIED', hint ? `${message}; ${hint}` : message)

@@ -27,3 +27,4 @@ export { keepRevokedTokens } from './restored-tokens.js';
 export { checkAgentClient } from './agent-clients.js';
 export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';
 export { callOf } from './caller-access.js';
+export { keepUids } from './uids.js';

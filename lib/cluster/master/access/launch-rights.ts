@@ -15,7 +15,7 @@ export interface ProcessInfo {
   readonly executor?: ProcessInfo;
 }
 
-export type ProcessRights = Pick<AuthorizedLaunch, 'user' | 'privileged' | 'imageOnly'>;
+export type ProcessRights = Pick<AuthorizedLaunch, 'user' | 'uidOwner' | 'privileged' | 'imageOnly'>;
 
 export function rightsOf(process: ProcessInfo, frameworkUser: string): ProcessRights {
   return { user: userOf(process, frameworkUser), privileged: isPrivileged(process) };
@@ -29,6 +29,10 @@ export function staysInImage(process: ProcessInfo): boolean {
   const { command, container } = startedProcess(process);
   const readsHost = (command?.uris ?? []).some(({ value }) => isHostFileUri(value));
   return hasImage(container) && !isPrivileged(process) && !readsHost;
+}
+
+export function runsInImage(process: ProcessInfo): boolean {
+  return hasImage(startedProcess(process).container);
 }
 
 /** Returns the process that the agent actually starts. For a task with a custom executor, that is the executor. */

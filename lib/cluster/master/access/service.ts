@@ -2,7 +2,7 @@ import {
   BUILT_IN_POLICIES,
   DEPLOY_POLICY,
   LEVEL_OF_ROOT_IN_IMAGES,
-  rootInImagesLevelFault,
+  policyLevelFault,
   type Access,
   type Action,
   type Policy,
@@ -67,8 +67,8 @@ export function authHandlers(authority: Authority, replica: Replica, clock: Cloc
     putPolicies: async ({ policies }, { access }) => {
       checkWrite(access, 'policy.write', policies.map(({ name }) => name).join(' '));
       const index = await updateRecords(replica, (stateMachine) => {
-        const fault = rootInImagesLevelFault(policies);
-        if (fault !== null) requireLevel(replica, LEVEL_OF_ROOT_IN_IMAGES, fault.message);
+        const fault = policyLevelFault(policies);
+        if (fault !== null) requireLevel(replica, fault.level, fault.error.message);
         return putPolicies(stateMachine, policies);
       });
       return { index };

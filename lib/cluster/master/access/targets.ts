@@ -3,14 +3,9 @@ import { countsAsRoot, type Access, type Action, type Target } from '../../../pr
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../../base/primitives/index.js';
 import { currentState, type Replica } from '../../../consensus/replica/index.js';
 import type { ExecutorView, FrameworkView, StateMachine, TaskView } from '../../../consensus/state/index.js';
-import {
-  IMAGE_ONLY_LAUNCH,
-  decodeTaskSpec,
-  findAuthorizedLaunch,
-  mesosCodecs,
-} from '../../../protocol/wire/index.js';
+import { decodeTaskSpec, findAuthorizedLaunch, mesosCodecs } from '../../../protocol/wire/index.js';
 import { checkInRoles } from './framework-roles.js';
-import { rightsOf, type ProcessRights } from './launch-rights.js';
+import { rightsOf, runsInImage, type ProcessInfo, type ProcessRights } from './launch-rights.js';
 
 /**
  * Returns the policy target for a framework. Its roles include those that the framework has left but in which it still
@@ -47,20 +42,22 @@ export function taskTarget(stateMachine: StateMachine, task: TaskView): Target {
     stateMachine,
     task,
     task.taskId,
+    () => decodeTaskSpec(task.spec) ?? {},
     (frameworkUser) =>
       findAuthorizedLaunch(task.spec) ?? rightsOf(decodeTaskSpec(task.spec) ?? {}, frameworkUser),
   );
 }
 
 export function executorTarget(stateMachine: StateMachine, executor: ExecutorView): Target {
-  return processTarget(stateMachine, executor, executor.executorId, (frameworkUser) => ({
-    ...rightsOf(
-      executor.spec.length === 0 ? {} : mesosCodecs.executorInfo.decode(executor.spec),
-      frameworkUser,
-    ),
+  const info = (): ProcessInfo =>
+    executor.spec.length === 0 ? {} : mesosCodecs.executorInfo.decode(executor.spec);
+  return processTarget(stateMachine, executor, executor.executorId, info, (frameworkUser) => {
+    const rights = rightsOf(info(), frameworkUser);
     // The default executor of a pod runs as the agent's user, regardless of the framework's user.
-    ...(isPod(executor) ? { user: '' } : findAuthorizedLaunch(executor.spec)?.imageOnly && IMAGE_ONLY_LAUNCH),
-  }));
+    if (isPod(executor)) return { ...rights, user: '' };
+    const launch = findAuthorizedLaunch(executor.spec);
+    return launch?.imageOnly || launch?.uidOwner !== undefined ? launch : rights;
+  });
 }
 
 function isPod({ spec }: ExecutorView): boolean {
@@ -149,6 +146,7 @@ function processTarget(
   stateMachine: StateMachine,
   { frameworkId, role }: TaskView | ExecutorView,
   id: string,
+  info: () => ProcessInfo,
   read: (frameworkUser: string) => ProcessRights,
 ): Target {
   const framework = stateMachine.frameworks.get(frameworkId);
@@ -162,6 +160,12 @@ function processTarget(
     owner: framework?.principal ?? '',
     get user() {
       return rights().user;
+    },
+    get uidOwner() {
+      return rights().uidOwner;
+    },
+    get inImage() {
+      return runsInImage(info());
     },
     get privileged() {
       return rights().privileged;

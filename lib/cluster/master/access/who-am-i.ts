@@ -48,7 +48,7 @@ function targetOf(
   stateMachine: StateMachine,
   { roles, framework_id, task_id, image_only, ...kinds }: api.AccessTarget,
 ): Target {
-  const rest = { ...kinds, imageOnly: image_only };
+  const rest = { ...kinds, imageOnly: image_only, inImage: image_only };
   if (framework_id === undefined) return roles.length === 0 ? rest : { ...rest, role: roles };
   const frameworkId = framework_id as FrameworkId;
   if (task_id !== '') {

@@ -14,6 +14,7 @@ import { randomBytes16, type MasterContext } from '../context.js';
 import { authorizeStep } from './authorize.js';
 import type { SchedulerCallJob } from './job.js';
 import { convertOperationOf } from './operations.js';
+import { uidForLaunch } from './owner-uids.js';
 import type { AcceptStep } from './step.js';
 import { groupTasksOf } from './task-groups.js';
 import { acceptTaskOf } from './task-specs.js';
@@ -48,6 +49,7 @@ export function validateStep(
       step,
       operation,
       format,
+      (owner, agentId) => uidForLaunch(context, owner, agentId),
     );
     if (allowed.type === 'convert' && step.kind === 'operation' && step.operation.type === 'DESTROY')
       context.checkDestroy?.(allowed.consumed);

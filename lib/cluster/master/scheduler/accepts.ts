@@ -37,8 +37,9 @@ import type { PendingAccepts } from './launches-under-way.js';
 import { UNJUDGED, type LeaderCalls } from './leader-calls.js';
 import type { FrameworkNotice } from './notices.js';
 import type { HttpCallSession } from './own-session.js';
+import { AgentTooOld, UidMissing, assignUid } from './owner-uids.js';
 import type { AcceptStep } from './step.js';
-import { accepted, refusedBy, type CallAnswer, type CallAnswerCallback } from './replies.js';
+import { accepted, refused, refusedBy, type CallAnswer, type CallAnswerCallback } from './replies.js';
 
 export interface AcceptsHost {
   readonly context: MasterContext;
@@ -47,6 +48,9 @@ export interface AcceptsHost {
   readonly session: HttpCallSession;
   readonly notify: (frameworkId: FrameworkId, notice: FrameworkNotice) => void;
 }
+
+/** How long a framework gets no offers from an agent that is too old for its tasks. */
+const OLD_AGENT_REFUSE_SECONDS = 10;
 
 type AcceptCall = CallOf<'ACCEPT'>['accept'];
 
@@ -85,8 +89,55 @@ export class Accepts {
         'an ACCEPT with a transaction needs a task or another operation',
       );
     if (steps.length === 0) this.decline(job, call);
-    else if (job.stamp === null) this.acceptEach(job, call, steps);
-    else this.acceptWhole(job, checkedStamp(job.stamp), call, steps);
+    else this.acceptSteps(job, call, steps);
+  }
+
+  private acceptSteps(job: SchedulerCallJob, call: AcceptCall, steps: readonly AcceptStep[]): void {
+    try {
+      if (job.stamp === null) this.acceptEach(job, call, steps);
+      else this.acceptWhole(job, checkedStamp(job.stamp), call, steps);
+    } catch (error) {
+      if (error instanceof UidMissing) this.acceptWithNewUid(job, call, steps, error.owner);
+      else if (error instanceof AgentTooOld) this.dropForOldAgent(job, call, steps, error.message);
+      else throw error;
+    }
+  }
+
+  /** Handles an owner's first launch. Later calls about its tasks wait while the uid is being committed. */
+  private acceptWithNewUid(
+    job: SchedulerCallJob,
+    call: AcceptCall,
+    steps: readonly AcceptStep[],
+    owner: string,
+  ): void {
+    const taskIds = steps.flatMap(taskInfosOf).map(({ task_id }) => task_id.value as TaskId);
+    const end = this.host.launches.begin(job.frameworkId, taskIds);
+    void assignUid(this.host.context, owner)
+      .then(() => this.acceptSteps(job, call, steps))
+      .catch((error: unknown) => job.answered(refusedBy(error)))
+      .finally(end);
+  }
+
+  /** Treats the offers as invalid, so that during an upgrade the framework tries again with another agent, or later. */
+  private dropForOldAgent(
+    job: SchedulerCallJob,
+    call: AcceptCall,
+    steps: readonly AcceptStep[],
+    why: string,
+  ): void {
+    const { frameworkId } = job;
+    const { replica, clock, logger } = this.host.context;
+    logger.warn({ frameworkId, why }, 'a launch was dropped');
+    const answered = (): void => {
+      const refusal = refused('INVALID_OFFER', why);
+      const notices =
+        job.stamp === null
+          ? droppedNotices(replica.stateMachine, frameworkId, steps, refusal, clock.wallMs())
+          : null;
+      for (const notice of notices ?? []) this.host.notify(frameworkId, notice);
+      job.answered(notices === null ? refusal : accepted(0));
+    };
+    this.decline({ ...job, answered }, { ...call, filters: { refuse_seconds: OLD_AGENT_REFUSE_SECONDS } });
   }
 
   decline({ frameworkId, stream, answered }: SchedulerCallJob, call: mesos.CallDecline): void {

@@ -1,13 +1,17 @@
 // Authorizes the calls of schedulers. The master that received a call checks it, before it forwards anything to the
 // leader.
 import {
+  DEFAULT_USER_LABEL,
+  NOBODY,
+  SELF,
   checkLaunch,
   intersectGrants,
   grantAllows,
+  takesOwnerUid,
   userFault,
   type Access,
 } from '../../../protocol/auth/index.js';
-import { TepuiError, type FrameworkId } from '../../../base/primitives/index.js';
+import { TepuiError, type AgentId, type FrameworkId } from '../../../base/primitives/index.js';
 import type {
   AcceptOperation,
   AcceptTask,
@@ -18,6 +22,8 @@ import type {
 import {
   IMAGE_ONLY_LAUNCH,
   PROTOCOL_OF_ROOT_IN_IMAGES,
+  PROTOCOL_OF_UID_OWNERS,
+  mesosCodecs,
   secretNamesOf,
   withAuthorizedLaunch,
   type AuthorizedLaunch,
@@ -27,8 +33,9 @@ import {
 } from '../../../protocol/wire/index.js';
 import { checkConversion, checkNamedPrincipal, type ConversionKind } from '../access/conversions.js';
 import { checkInRoles } from '../access/framework-roles.js';
-import { rightsOf, staysInImage } from '../access/launch-rights.js';
+import { rightsOf, runsInImage, staysInImage } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
+import { frameworkInfoOf } from '../mesos/index.js';
 import type { AcceptStep } from './step.js';
 
 /** Returns whether the caller may act for every framework, so that a framework's owner does not affect any check. */
@@ -92,7 +99,28 @@ export function checkFacts(stateMachine: StateMachine, access: Access, facts: Fr
   checkNamedPrincipal(access, before.principal);
   // Changing the user needs the right to launch as the new user, because launched tasks that have not reached their
   // agent yet would start as that user.
-  if (before.user !== user) access.check('task.launch', { role: target.role, user });
+  if (before.user === user) return;
+  const info = facts.spec.length === 0 ? null : mesosCodecs.frameworkInfo.decode(facts.spec);
+  const named = namedUser(access, { roles: target.role, user }, info);
+  const uidOwner = takesOwnerUid(named, false) ? SELF : undefined;
+  checkLaunch(access, {
+    role: target.role,
+    user: named,
+    uidOwner,
+    privileged: false,
+    imageOnly: false,
+    secrets: [],
+  });
+}
+
+/** Returns the user of a framework's tasks. A client library's default counts only if the caller may use it. */
+function namedUser(
+  access: Access,
+  { roles, user }: Pick<FrameworkFacts, 'roles' | 'user'>,
+  info: mesos.FrameworkInfo | null,
+): string {
+  const isDefault = info?.labels?.labels?.some(({ key }) => key === DEFAULT_USER_LABEL) === true;
+  return isDefault && !access.allows('task.launch', { role: roles, user }) ? NOBODY : user;
 }
 
 /**
@@ -105,6 +133,7 @@ export function authorizeStep(
   step: AcceptStep,
   operation: AcceptOperation,
   format: LaunchFormat,
+  uidOf: (owner: string, agentId: AgentId) => number,
 ): AcceptOperation {
   // If the framework is unknown, `checkOwnFramework` has already refused the call, unless the caller may act for all
   // frameworks.
@@ -115,9 +144,12 @@ export function authorizeStep(
     step.kind === 'task'
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
-  const tasks = operation.tasks.map((task, i) =>
-    recordLaunch(task, authorizeTask(access, framework, infos[i]!), step.kind !== 'task', format),
-  );
+  const tasks = operation.tasks.map((task, i) => {
+    const launch = authorizeTask(access, framework, infos[i]!);
+    const { uidOwner } = launch;
+    const complete = uidOwner === undefined ? launch : { ...launch, uid: uidOf(uidOwner, task.agentId) };
+    return recordLaunch(task, complete, step.kind !== 'task', format);
+  });
   return { type: operation.type, tasks };
 }
 
@@ -128,14 +160,15 @@ function recordLaunch(
   format: LaunchFormat,
 ): AcceptTask {
   const spec = withAuthorizedLaunch(task.spec, launch, format);
-  if (launch.imageOnly !== true) return { ...task, spec };
+  if (launch.imageOnly !== true && launch.uid === undefined) return { ...task, spec };
   // Record the rights in the executor's spec too. A task can only join an executor with an identical spec, so it cannot
-  // join one that was launched with more rights.
+  // join one that was launched with more rights, or under another uid.
   const executor =
     task.executor === null || inPod
       ? task.executor
       : { ...task.executor, spec: withAuthorizedLaunch(task.executor.spec, launch) };
-  return { ...task, spec, executor, protocol: PROTOCOL_OF_ROOT_IN_IMAGES };
+  const protocol = launch.uid === undefined ? PROTOCOL_OF_ROOT_IN_IMAGES : PROTOCOL_OF_UID_OWNERS;
+  return { ...task, spec, executor, protocol };
 }
 
 /**
@@ -147,24 +180,30 @@ function authorizeTask(
   framework: FrameworkView | null,
   task: Delegated<mesos.TaskInfo>,
 ): AuthorizedLaunch {
-  const { user, privileged } = rightsOf(task, framework?.user ?? '');
+  const frameworkUser = framework === null ? '' : namedUser(access, framework, frameworkInfoOf(framework));
+  const { user, privileged } = rightsOf(task, frameworkUser);
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `user: ${fault}`);
   const imageOnly = staysInImage(task);
-  const own = checkLaunch(access, {
+  const takesUid = takesOwnerUid(user, runsInImage(task));
+  const rights = {
     role: framework?.roles ?? [],
     user,
+    uidOwner: takesUid ? SELF : undefined,
     privileged,
     imageOnly,
     secrets: secretNamesOf(task),
-  });
+  };
+  const own = checkLaunch(access, rights);
   // Only the built-in framework launches on behalf of others, and passes their rights in `task.grant`. For any other
   // framework, the caller's own rights apply.
   const grant = task.grant === undefined ? own : intersectGrants(own, task.grant);
-  if (!grantAllows(grant, { user, privileged, imageOnly }))
+  const uidOwner = takesUid ? grant.uidOwner : undefined;
+  if (!grantAllows(grant, { user, uidOwner, privileged, imageOnly }))
     throw new TepuiError(
       'PERMISSION_DENIED',
       'the principal that applied the spec may not run tasks as this user or with privileges',
     );
+  if (uidOwner !== undefined) return { user: NOBODY, uidOwner, privileged, grant };
   return grant.imageUsers?.includes(user) === true ? IMAGE_ONLY_LAUNCH : { user, privileged, grant };
 }

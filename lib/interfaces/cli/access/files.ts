@@ -31,6 +31,7 @@ const POLICY = z.strictObject({
   description: z.string().optional(),
   principals: z.array(z.string()).optional(),
   groups: z.array(z.string()).optional(),
+  team: z.string().min(1).optional(),
   rules: z.array(
     z.strictObject({
       actions: z.array(z.string()),
@@ -103,7 +104,9 @@ export function policiesYaml(policies: readonly Policy[]): string {
 
 function given(fields: object): object {
   return Object.fromEntries(
-    Object.entries(fields).filter(([, value]) => value === true || (value as string).length > 0),
+    Object.entries(fields).filter(
+      ([, value]) => value === true || (value !== undefined && (value as string).length > 0),
+    ),
   );
 }
 

@@ -2,11 +2,10 @@ import type { Command } from 'commander';
 import {
   ACTIONS,
   ACTION_NAMES,
-  LEVEL_OF_ROOT_IN_IMAGES,
   RULE_KEYS,
   importMesosAcls,
   mixesImagesAndHost,
-  rootInImagesLevelFault,
+  policyLevelFault,
   targetKindsOf,
   type Policy,
 } from '../../../protocol/auth/index.js';
@@ -86,7 +85,7 @@ async function showPolicy(context: Context, name: string): Promise<void> {
 async function applyFile(context: Context<ApplyFlags>): Promise<void> {
   const policies = (await import('./files.js')).readPolicies(context.flags.file);
   const { index } = await withOperator(context, async (operator) => {
-    await checkRootInImagesKnown(operator, policies);
+    await checkKeysKnown(operator, policies);
     return operator.invoke(putPolicies, { policies });
   });
   for (const { name } of policies.filter(({ rules }) => mixesImagesAndHost(rules)))
@@ -97,13 +96,12 @@ async function applyFile(context: Context<ApplyFlags>): Promise<void> {
   context.print({ index, names }, () => names.map((name) => `applied policy ${name}\n`).join(''));
 }
 
-/** A master of 0.2.0 would store the policy without the key, and report success. */
-async function checkRootInImagesKnown(operator: Operator, policies: readonly Policy[]): Promise<void> {
-  const fault = rootInImagesLevelFault(policies);
+/** An older master would store the policy without a key that it does not know, and report success. */
+async function checkKeysKnown(operator: Operator, policies: readonly Policy[]): Promise<void> {
+  const fault = policyLevelFault(policies);
   if (fault === null) return;
   const { members } = await operator.status();
-  if (members.some(({ commandLevel }) => commandLevel > 0 && commandLevel < LEVEL_OF_ROOT_IN_IMAGES))
-    throw fault;
+  if (members.some(({ commandLevel }) => commandLevel > 0 && commandLevel < fault.level)) throw fault.error;
 }
 
 async function removePolicy(context: Context, name: string): Promise<void> {

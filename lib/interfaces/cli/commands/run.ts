@@ -102,7 +102,7 @@ export function addRun(program: Command, run: CommandRunner): void {
     .addOption(new Option('--retry <count>', 'the former name of --retries').hideHelp().conflicts('retries'))
     .option(
       '--user <name>',
-      "the user to run as on agents that run as root (default: your user, or the image's)",
+      "the user to run as on agents that run as root (default: the image's, your user if a policy allows it, or your team's)",
     );
   const others = command.options
     .map((one) => one.attributeName())
@@ -152,7 +152,12 @@ async function runGang(context: Context<RunFlags>, spec: CommandRunSpec): Promis
     import('../gangs/job-spec.js'),
     import('../gangs/runner.js'),
   ]);
-  const runner = new GangRunner(context, gangJob(spec, flags), spec.output !== 'none');
+  const runner = new GangRunner(
+    context,
+    gangJob(spec, flags),
+    spec.output !== 'none',
+    flags.user === undefined,
+  );
   await context.findCluster('masters');
   if (flags.upload === undefined) return runner.run();
   const { withUpload } = await import('../upload/upload.js');

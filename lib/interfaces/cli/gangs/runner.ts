@@ -22,9 +22,12 @@ export class GangRunner {
   private readonly job: JobInput;
   private readonly showsOutput: boolean;
   private readonly leave: AbortController = new AbortController();
+  /** Whether the job's user is that of this process, which gives way to the team's user if no policy allows it. */
+  private readonly hasDefaultUser: boolean;
   private isInterrupted = false;
 
-  constructor(context: Context, job: JobInput, showsOutput: boolean) {
+  constructor(context: Context, job: JobInput, showsOutput: boolean, hasDefaultUser = false) {
+    this.hasDefaultUser = hasDefaultUser;
     this.context = context;
     this.name = job.name;
     this.job = job;
@@ -67,6 +70,8 @@ export class GangRunner {
     } catch (cause) {
       if (!(cause instanceof TepuiError) || cause.certainty === 'unknown') throw cause;
       this.leavesJob = false;
+      if (cause.code === 'PERMISSION_DENIED' && this.hasDefaultUser && job.user !== undefined)
+        return this.create({ ...job, user: undefined });
       if (cause.code !== 'BAD_VERSION') throw withFlagNames(cause);
       throw new TepuiError(
         'USAGE',

@@ -91,6 +91,8 @@ export function drillJob(
   return {
     spec,
     grant: service === null ? UNRESTRICTED : drillGrant(world, holder.name, service.name, spec),
+    installation:
+      service === null ? undefined : new ServiceRecords(world, service.name).desired()?.installation,
     version: 1,
     manager: 'drill',
     createdMs: nowMs,

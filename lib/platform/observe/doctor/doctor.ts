@@ -1,7 +1,13 @@
 import { FULL_ACCESS, type Access } from '../../../protocol/auth/index.js';
 import { askSilentAgents, voterAddresses } from '../../../cluster/master/index.js';
 import type { Observation } from '../../notify/index.js';
-import { ServiceRecords, parseVolumeName, readLastRuns, volumesUnder } from '../../orchestrator/index.js';
+import {
+  ServiceRecords,
+  findSharedUsers,
+  parseVolumeName,
+  readLastRuns,
+  volumesUnder,
+} from '../../orchestrator/index.js';
 import { listRestores } from '../../backups/index.js';
 import { isRebuilding } from '../../backups/rebuild/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
@@ -56,6 +62,7 @@ import { volumeParts, type ObservedMaster } from '../source.js';
 import { claimFindings, specFindings } from './specs.js';
 import { survey, type Surveyed } from './survey.js';
 import { loginFindings, tokenFindings } from './tokens.js';
+import { sharedUserFindings } from './users.js';
 import { examineWorkloads } from './workloads.js';
 
 /** The newest events in which loops and flapping are looked for. */
@@ -149,6 +156,12 @@ async function examineFully(
   const conflicts = await source.claimConflicts(access);
   const acmeHosts = await source.acmeHosts(access);
   const lastRuns = await readLastRuns(source.orchestrator, access, clock.wallMs());
+  const sharedUsers = await findSharedUsers(
+    source.orchestrator.world(),
+    replica.stateMachine,
+    access,
+    source.master.authority.mode === 'enforce',
+  );
   const measured = masters.flatMap(({ report }) => report?.volumes ?? []);
   const ofFullVolumes = await fullVolumeFindings(source.orchestrator.world(), measured, access);
   const shortages = masters.flatMap(({ report }) => report?.shortages ?? []);
@@ -205,6 +218,7 @@ async function examineFully(
     ...ofPackages,
     ...receiverFindings(stateMachine),
     ...claimFindings(conflicts),
+    ...sharedUserFindings(sharedUsers),
     ...specFindings(warnings),
     ...distinct(masters.flatMap(({ report }) => report?.findings ?? [])),
   ];

@@ -203,6 +203,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'receiver-failing': never,
   'offer-hoarding': reporter,
   'unacknowledged-updates': never,
+  'shared-user': never,
   'spec-warning': never,
   'claim-conflict': never,
 };

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
+import { LEVEL_OF_UID_OWNERS, UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Desired, SpecGrant, Write } from '../engine/core.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
 import type { EngineAgent, World } from '../engine/world.js';
 import type { DesiredJob } from '../jobs/records.js';
+import { usesOwnerUid } from '../launch/index.js';
 import { checkDumpRights } from '../rights/dumps.js';
 import {
   callerGrant,
@@ -16,7 +17,7 @@ import {
 } from '../rights/grants.js';
 import { checkWritableMounts, lockoutWarning, newlyWritten } from '../rights/mounts.js';
 import { checkNotExposed, volumeExposureWrites } from '../rights/old-versions.js';
-import { isPackageManager } from '../rights/packages.js';
+import { installationOf, isPackageManager } from '../rights/packages.js';
 import { ServiceRecords } from '../services/records.js';
 import { rescaled, versionWrites } from '../services/versions.js';
 import { faultLine, keyed, kindOf, type Problem, type Spec } from '../../../workloads/spec/index.js';
@@ -32,7 +33,13 @@ import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './j
 import { jobWaitFaults } from './job-waits.js';
 import { withKeptPrivileges } from './kept-privileges.js';
 import { withKeptTiming } from './kept-timing.js';
-import { checkKeysKnown, checkRulesKnown, type MastersBelow, type OldBalancerAddresses } from './levels.js';
+import {
+  checkKeysKnown,
+  checkLevel,
+  checkRulesKnown,
+  type MastersBelow,
+  type OldBalancerAddresses,
+} from './levels.js';
 import { lookupFaults, readableAfter } from './lookup-rights.js';
 import { takeoverWarning } from './managers.js';
 import { downgradeWarnings } from './package-downgrade.js';
@@ -248,7 +255,7 @@ function abandonments(
 }
 
 function planSpec(
-  { world, access, nowMs }: ApplyContext,
+  { world, access, nowMs, mastersBelow }: ApplyContext,
   proposal: Proposal & { readonly runForServices: ReadonlySet<string> },
   { spec, keepManager, expectedVersion, expectedChangeId }: Submitted,
   { manager: applier, undoTo }: ApplyInput,
@@ -310,7 +317,25 @@ function planSpec(
   });
   const parents = spec.kind === 'job' ? spec.parents : [];
   const identities = parents.length > 0 && { parents: parentIdentities(proposal, spec, nowMs) };
-  const renewed = before === null ? grant : renewedGrant(access, before.grant, grant);
+  const isKept =
+    before !== null && (keepManager === true || (!isSameVersion && isVolumeEdit(before.spec, spec)));
+  const installation = isKept ? before.installation : installationOf(manager);
+  const wanted = before === null ? grant : renewedGrant(access, before.grant, grant);
+  // An older leader would run the tasks as the shared `nobody`, or as root.
+  const isTooEarly =
+    mastersBelow(LEVEL_OF_UID_OWNERS) !== null &&
+    usesOwnerUid({ spec, grant: isSameVersion ? wanted : grant, installation });
+  if (isTooEarly && !isSameVersion)
+    checkLevel(
+      `${kind} ${name}: a Unix user of its own`,
+      LEVEL_OF_UID_OWNERS,
+      mastersBelow,
+      'name an account in `user`',
+    );
+  const renewed =
+    isTooEarly && before !== null
+      ? { grant: before.grant, installation: before.installation }
+      : { grant: wanted, installation };
   const readable = readableAfter(proposal, spec);
   // Whoever applies the spec that a rollback has restored accepts that rollback.
   const rollback = kind === 'service' ? records.desired()?.rollback : undefined;
@@ -321,7 +346,8 @@ function planSpec(
       accepted === false &&
       !isTakeover &&
       jobs === undefined &&
-      isDeepStrictEqual(before!.grant, renewed) &&
+      isDeepStrictEqual(before!.grant, renewed.grant) &&
+      before!.installation === renewed.installation &&
       isDeepStrictEqual(before!.readable, readable) &&
       parents.every((one) => hasReference(world, before, one));
     return planned(
@@ -335,7 +361,7 @@ function planSpec(
               value: {
                 ...before,
                 manager,
-                grant: renewed,
+                ...renewed,
                 readable,
                 ...accepted,
                 ...identities,
@@ -352,6 +378,7 @@ function planSpec(
       spec,
       grant,
       mayGainPrivileges: true,
+      installation,
       readable,
       version,
       manager,
@@ -371,7 +398,7 @@ function planSpec(
           ...rescaled(records.desired()!, spec, nowMs, isConditional),
           ...(!isConditional && accepted),
           manager,
-          grant: renewed,
+          ...renewed,
           readable,
           ...(jobs && { jobs }),
         },
@@ -381,7 +408,18 @@ function planSpec(
   const hash = hashOf(spec, restart);
   const writes = versionWrites(
     records,
-    { spec, grant, mayGainPrivileges: true, hash, restart, cause: 'apply', manager, jobs, readable },
+    {
+      spec,
+      grant,
+      mayGainPrivileges: true,
+      installation,
+      hash,
+      restart,
+      cause: 'apply',
+      manager,
+      jobs,
+      readable,
+    },
     nowMs,
   );
   return planned(action, version, writes, before !== null && !isStopped && hash !== records.desired()?.hash);

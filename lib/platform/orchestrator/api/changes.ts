@@ -1,8 +1,10 @@
 // The calls that change one service. Each gives the writes for the state as it is.
+import { checkLaunch } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../../workloads/spec/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Write } from '../engine/core.js';
+import { grantedRights } from '../launch/index.js';
 import { callerGrant } from '../rights/grants.js';
 import { newlyWritten } from '../rights/mounts.js';
 import { checkNotExposed, volumeExposureWrites } from '../rights/old-versions.js';
@@ -22,7 +24,7 @@ import { planApply, type ApplyContext } from './apply.js';
 import { hashOf } from './digest.js';
 import { authorizeJobs } from './job-dependencies.js';
 import { checkLevel } from './levels.js';
-import { findService, narrowedGrant, unknownService } from './rights.js';
+import { findService, undoneGrant, unknownService } from './rights.js';
 import { checkNoSharers } from './sharing-faults.js';
 import { secretWarnings } from './warnings.js';
 
@@ -123,6 +125,7 @@ export function restartWrites(situation: ApplyContext, { name }: api.ServiceName
       spec,
       grant,
       mayGainPrivileges: desired.mayGainPrivileges,
+      installation: desired.installation,
       restart,
       hash: hashOf(spec, restart),
       cause: 'restart',
@@ -146,10 +149,13 @@ export function undoWrites(situation: ApplyContext, request: api.UndoServiceRequ
     );
   }
   const next = revertedTo(target, desired);
-  const grant = narrowedGrant(
+  const grant = undoneGrant(
     next.grant,
     callerGrant(situation.world, situation.access, next.spec, [next.spec]),
   );
+  // A version that ran as the agent's user would not work under the caller's own uid.
+  for (const one of grantedRights(target))
+    if (one.user === '' && one.uidOwner === undefined) checkLaunch(situation.access, one);
   checkNotExposed(situation.access, records, target);
   planApply(situation, {
     specs: [{ spec: next.spec }],

@@ -1,8 +1,10 @@
 import {
+  SELF,
   UNRESTRICTED,
   checkLaunch,
   combinedGrant,
   intersectGrants,
+  mayLaunch,
   userFault,
   type Access,
   type LaunchGrant,
@@ -43,14 +45,15 @@ export function checkRun(access: Access, spec: Spec): SpecGrant {
   for (const { secret } of balancerSecrets(spec)) access.check('secret.use', { secret: secretName(secret) });
   const grants = containersOf(spec).map((container) => checkContainer(access, spec, container));
   const grant = combinedGrant(grants);
-  const isFull = grant.root && grant.privileged && grant.imageUsers === undefined;
+  const isFull =
+    grant.root && grant.privileged && grant.imageUsers === undefined && grant.uidOwner === undefined;
   return isFull ? UNRESTRICTED : { ...grant, principal: access.principal.name };
 }
 
 function checkContainer(access: Access, spec: Spec, container: ContainerSpec): LaunchGrant {
   const { kind, name, role } = spec;
-  const rights = containerRights(role, container);
-  const { user, privileged } = rights;
+  const rights = containerRights(role, container, SELF);
+  const { user } = rights;
   const fault = userFault(user);
   if (fault !== null) throw new TepuiError('INVALID_ARGUMENT', `${kind} ${name}: user: ${fault}`);
   if (kindOf(spec) === 'volume') return checkVolume(access, role, rights.secrets);
@@ -59,8 +62,7 @@ function checkContainer(access: Access, spec: Spec, container: ContainerSpec): L
     return checkLaunch(access, rights);
   } catch (cause) {
     const isDenied = cause instanceof TepuiError && cause.code === 'PERMISSION_DENIED';
-    if (!isDenied || hostPath === undefined || access.allows('task.launch', { role, user, privileged }))
-      throw cause;
+    if (!isDenied || hostPath === undefined || mayLaunch(access, [{ ...rights, secrets: [] }])) throw cause;
     const remedy = /^\/etc\/(?:localtime|timezone)$/.test(hostPath) ? 'set the variable TZ' : 'use a volume';
     throw new TepuiError(
       cause.code,
@@ -84,7 +86,14 @@ export function renewedGrant(access: Access, before: SpecGrant, own: SpecGrant):
   return before === UNRESTRICTED || before.principal === access.principal.name ? own : before;
 }
 
-/** For an earlier version that comes back: what both its writer and the caller may launch. */
+/** For an earlier version that comes back. Its code is still its writer's, so it keeps that writer's uid. */
+export function undoneGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
+  const grant = narrowedGrant(before, own);
+  if (grant === UNRESTRICTED || before === UNRESTRICTED || before.uidOwner === undefined) return grant;
+  return { ...grant, uidOwner: before.uidOwner };
+}
+
+/** What both the writer of a spec and the caller may launch. */
 export function narrowedGrant(before: SpecGrant, own: SpecGrant): SpecGrant {
   if (before === UNRESTRICTED) return own;
   if (own === UNRESTRICTED) return before;

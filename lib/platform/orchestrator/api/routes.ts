@@ -5,7 +5,7 @@ import type { Caller } from '../../../protocol/net/index.js';
 import { hasServicePorts } from '../../../workloads/spec/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import type { api } from '../../../protocol/wire/index.js';
-import { usedRights } from '../launch/used-rights.js';
+import { grantedRights } from '../launch/index.js';
 import { launchedRights, plannedRights, serviceTaskTarget } from '../rights/task-targets.js';
 import type { ServiceRecords } from '../services/records.js';
 import { commitWrites } from './commit.js';
@@ -52,9 +52,9 @@ export function checkAccessLogRights(
 
 /** Those of the tasks that the service would start now, and of those that it has. */
 export function accessLogTargets(stateMachine: StateMachine, records: ServiceRecords): Target[] {
-  const { spec, grant } = records.desired()!;
+  const desired = records.desired()!;
   const targets = [
-    ...usedRights(spec).map((use) => plannedRights(use, grant)),
+    ...grantedRights(desired).map((use) => plannedRights(use, desired.grant)),
     ...records
       .instances()
       .flatMap(({ taskIds }) => taskIds.flatMap((id) => launchedRights(stateMachine, id) ?? [])),

@@ -154,6 +154,8 @@ export interface RestrictedGrant extends LaunchGrant {
 export interface DumpAuthor {
   readonly principal: string;
   readonly rules: readonly AuthorizationRule[];
+  /** The author's team in the volume's role, or its principal. Absent if release 0.5.0 or an earlier one stored the rules. */
+  readonly uidOwner?: string | undefined;
 }
 
 /** A service as it was when a writer of the spec was last allowed to read it. */
@@ -168,6 +170,8 @@ export interface Desired<Spec> {
   readonly grant: SpecGrant;
   /** Absent if release 0.2.0 or an earlier one stored the spec: its containers keep no_new_privs, as they were promised. */
   readonly mayGainPrivileges?: true | undefined;
+  /** The name of the package's installation whose uid its tasks get. Absent if release 0.5.0 or an earlier one stored the spec. */
+  readonly installation?: string | undefined;
   /** What its `lookups` may see. */
   readonly readable?: readonly Readable[] | undefined;
   /** 1, 2, 3, … */

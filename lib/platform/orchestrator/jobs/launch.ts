@@ -4,7 +4,7 @@ import { PROTOCOL_OF_DRILLS, type mesos } from '../../../protocol/wire/index.js'
 import type { Desired, PlacementGrant, Want } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { findEndpoints } from '../services/endpoints.js';
-import { launchOperation, requestOf, usedRights, type LaunchIdentity } from '../launch/index.js';
+import { grantedRights, launchOperation, requestOf, uidNeeds, type LaunchIdentity } from '../launch/index.js';
 import type { LookupEndpoint, JobSpec } from '../../../workloads/spec/index.js';
 import { chronosVariables } from '../../../workloads/spec/chronos/index.js';
 import { locateNetwork, type SharedNetwork } from '../services/shared-network.js';
@@ -66,6 +66,7 @@ export class JobLauncher {
       ...requestOf(this.job.spec, runGrant(this.job, run)),
       ...(agentId !== undefined && { agentId }),
       ...(this.job.drill && { needs: { protocol: PROTOCOL_OF_DRILLS, key: 'backup.verify' } }),
+      ...uidNeeds({ ...this.job, grant: runGrant(this.job, run) }),
     };
   }
 
@@ -95,7 +96,10 @@ export class JobLauncher {
       atMs: grant.nowMs,
       launched: false,
       timedOut: false,
-      ...(this.located && { shares: this.located.shares, uses: usedRights(spec) }),
+      ...(this.located && {
+        shares: this.located.shares,
+        uses: grantedRights({ ...this.job, grant: runGrant(this.job, run) }),
+      }),
       // Only a job with a retry left has said that its task may be started again.
       ...(retries < spec.retries ? { priority: spec.priority } : {}),
       ...(this.job.drill && { priority: 0, givesWay: true }),
@@ -140,6 +144,7 @@ export class JobLauncher {
       env,
       allowed: runGrant(job, run),
       mayGainPrivileges: job.mayGainPrivileges,
+      installation: job.installation,
       borrowed: borrowed?.ids,
       shared: located?.shared,
       copySets: located?.copySets,

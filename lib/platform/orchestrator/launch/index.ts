@@ -9,3 +9,4 @@ export { storedGrant } from './stored-grant.js';
 export { containerRights, grantCovers, usedRights } from './used-rights.js';
 export { pinned } from './container.js';
 export { softwareNamedBy } from './software.js';
+export { grantedRights, uidNeeds, uidOwnerOf, usesOwnerUid, type GrantedSpec } from './uid-owner.js';

@@ -24,6 +24,7 @@ import { POD_OVERHEAD, containerDemand, hostPortsOf, portResources } from './dem
 import { publishedPorts, reachablePorts } from './network.js';
 import { podLaunch, taskLaunch, type TaskLaunchFacts } from './task-launch.js';
 import { sharePasswords } from './shares.js';
+import { uidOwnerOf } from './uid-owner.js';
 
 export interface Peer {
   readonly ordinal: number;
@@ -108,6 +109,7 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
   if (identity.launcherPort !== undefined) heldPorts.add(identity.launcherPort);
   const taskIds = taskIdsOf(spec, id);
   const ownLabels = Object.entries(spec.labels).map(([key, value]) => ({ key, value }));
+  const uidOwner = uidOwnerOf({ grant: identity.allowed, installation: identity.installation });
   const tasks = containers.map((one, i): Delegated<mesos.TaskInfo> => {
     const own = add(containerDemand(one), i === 0 ? portResources([...heldPorts]) : []);
     const container = withSecretFiles(
@@ -137,7 +139,7 @@ export function launchOperation(given: Spec, grant: Place, identity: LaunchIdent
       ...(i === 0 && identity.portCheck && { check: tcpCheckOf(identity.portCheck, portOf) }),
       ...(imageCheck && { health_check: imageCheck }),
       ...limitsOf(one),
-      grant: toLaunchGrant(identity.allowed),
+      grant: { ...toLaunchGrant(identity.allowed), ...(uidOwner !== undefined && { uidOwner }) },
     };
   });
   if (!isPod) return { type: 'LAUNCH', launch: { task_infos: tasks } };

@@ -60,6 +60,8 @@ export interface TaskLaunchFacts {
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
   readonly mayGainPrivileges?: true | undefined;
+  /** See `Desired`. */
+  readonly installation?: string | undefined;
 }
 
 interface Setting {

@@ -1,4 +1,10 @@
-import { grantAllows, type LaunchGrant, type LaunchRights } from '../../../protocol/auth/index.js';
+import {
+  grantAllows,
+  takesOwnerUid,
+  teamBehind,
+  type LaunchGrant,
+  type LaunchRights,
+} from '../../../protocol/auth/index.js';
 import { DEFAULT_CAPABILITIES, parseCapability } from '../../../base/primitives/index.js';
 import {
   adminOnlyKey,
@@ -11,16 +17,22 @@ import { isHostFileUri, secretName } from '../../../protocol/wire/index.js';
 import { sharePasswords } from './shares.js';
 
 /** What each container of a spec uses, whatever its grant would allow. A shared volume has no container. */
-export function usedRights(spec: Spec): LaunchRights[] {
-  return kindOf(spec) === 'volume' ? [] : containersOf(spec).map((one) => containerRights(spec.role, one));
+export function usedRights(spec: Spec, uidOwner?: string): LaunchRights[] {
+  return kindOf(spec) === 'volume'
+    ? []
+    : containersOf(spec).map((one) => containerRights(spec.role, one, uidOwner));
 }
 
 /** Whether the grant's author could launch these, as far as a grant tells: it has no list of users or secrets. */
 export function grantCovers(grant: LaunchGrant, uses: readonly LaunchRights[]): boolean {
-  return uses.every((use) => (grant.imageUsers === undefined ? grantAllows(grant, use) : use.imageOnly));
+  return uses.every((use) => {
+    if (use.uidOwner !== undefined && !grant.root && teamBehind(use.uidOwner) !== grant.uidOwner)
+      return false;
+    return grant.imageUsers === undefined ? grantAllows(grant, use) : use.imageOnly;
+  });
 }
 
-export function containerRights(role: string, container: ContainerSpec): LaunchRights {
+export function containerRights(role: string, container: ContainerSpec, uidOwner?: string): LaunchRights {
   const { user = '', image, uris, capabilities, capAdd, mounts, secrets, secretFiles = {} } = container;
   const privileged =
     container.privileged ||
@@ -31,6 +43,7 @@ export function containerRights(role: string, container: ContainerSpec): LaunchR
   return {
     role,
     user,
+    ...(uidOwner !== undefined && takesOwnerUid(user, image !== undefined) && { uidOwner }),
     privileged,
     imageOnly: image !== undefined && !privileged && !uris.some(({ uri }) => isHostFileUri(uri)),
     secrets: [secrets, secretFiles, sharePasswords(container)]

@@ -1,6 +1,5 @@
 // `backup.verify` gets the image, the user and the secrets of a service that someone else may have specified.
 import {
-  Permissions,
   UNRESTRICTED,
   intersectGrants,
   launchGrant,
@@ -12,17 +11,19 @@ import type { JobSpec } from '../../../workloads/spec/index.js';
 import type { SpecGrant } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { usedRights } from '../launch/index.js';
+import { uidOwnerOf, usedRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
+import { authorPermissions } from './dumps.js';
 import { reachFinder } from './reach.js';
 
 /** What the authors of both the command and the service may launch. Asked before each drill, since the service may have changed. */
 export function drillGrant(world: World, holder: string, service: string, job: JobSpec): SpecGrant {
   const ofCommand = new ServiceRecords(world, holder).desired()!.grant;
-  const ofService = new ServiceRecords(world, service).desired()!.grant;
+  const desired = new ServiceRecords(world, service).desired()!;
+  const ofService = desired.grant;
   if (ofCommand === UNRESTRICTED) return ofService;
-  const { rules = [], principal = ofCommand.principal } = ofCommand.dumpAuthor ?? {};
-  const author = new Permissions(rules, principal);
+  const { dumpAuthor = { principal: ofCommand.principal, rules: [] } } = ofCommand;
+  const author = authorPermissions(dumpAuthor);
   const uses = reachFinder(world)({ name: holder, role: job.role }).flatMap((one) =>
     one.owner === ownerOf('service', service) ? one.uses : [],
   );
@@ -31,8 +32,7 @@ export function drillGrant(world: World, holder: string, service: string, job: J
       'BACKUP_FAILED',
       `the author of \`backup.verify\` has fewer rights than the service ${service} uses. Apply the volume again as someone who could launch that service`,
     );
-  return {
-    ...intersectGrants(launchGrant(author, usedRights(job)[0]!), toLaunchGrant(ofService)),
-    principal,
-  };
+  // The restored files belong to the service's user, so the author's own uid does not apply.
+  const { uidOwner: _, ...ofAuthor } = launchGrant(author, usedRights(job, uidOwnerOf(desired))[0]!);
+  return { ...intersectGrants(ofAuthor, toLaunchGrant(ofService)), principal: dumpAuthor.principal };
 }

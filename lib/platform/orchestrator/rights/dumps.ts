@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   Permissions,
+  SELF,
   UNRESTRICTED,
   combinedGrant,
   launchGrant,
@@ -75,14 +76,18 @@ function checkMayExec({ access, given, removed }: Proposal, volume: Spec, host: 
   }
 }
 
-function ownGrant(author: Pick<Access, 'allows'>, uses: readonly LaunchRights[]): LaunchGrant {
+function ownGrant(author: Pick<Access, 'allows' | 'uidOwnerIn'>, uses: readonly LaunchRights[]): LaunchGrant {
   return combinedGrant(uses.map((use) => launchGrant(author, use)));
 }
 
 /** Whether a command in the task has no more rights than if the author with this grant had launched the task. */
-function isWithin({ imageOnly, grant }: TaskRights, { user }: LaunchRights, own: LaunchGrant): boolean {
+function isWithin(
+  { imageOnly, grant }: TaskRights,
+  { user, uidOwner }: LaunchRights,
+  own: LaunchGrant,
+): boolean {
   if (imageOnly === true) return true;
-  if (own.imageUsers?.includes(user) === true) return false;
+  if (uidOwner === undefined && own.imageUsers?.includes(user) === true) return false;
   return own.root || (!grant.root && (own.privileged || !grant.privileged));
 }
 
@@ -96,7 +101,9 @@ export function dumpAuthorOf(
   const verdicts = (): AuthorizationRule[] => {
     const uses = [
       ...reachFinder(world)(spec).flatMap((one) => one.uses),
-      ...appliedWith.filter((one) => mountedHolders(one).includes(spec.name)).flatMap(usedRights),
+      ...appliedWith
+        .filter((one) => mountedHolders(one).includes(spec.name))
+        .flatMap((one) => usedRights(one, SELF)),
     ].filter((one) => mayLaunch(access, [one]));
     const entered = uses
       .filter((one) => access.allows('task.exec', serviceTaskTarget(plannedRights(one, UNRESTRICTED))))
@@ -106,7 +113,20 @@ export function dumpAuthorOf(
       ...rulesAllowing(entered).map((rule) => ({ ...rule, actions: ['task.exec'] })),
     ];
   };
-  return { principal: access.principal.name, rules: access.launchRules() ?? verdicts() };
+  const { name: principal } = access.principal;
+  const uidOwner = access.uidOwnerIn(spec.role) ?? `principal:${principal}`;
+  return { principal, rules: access.launchRules() ?? verdicts(), uidOwner };
+}
+
+/** In the rules that release 0.5.0 or an earlier one stored, a missing `users` stands for every user but root. */
+export function authorPermissions({ principal, rules, uidOwner }: DumpAuthor): Permissions {
+  if (uidOwner !== undefined)
+    return new Permissions(rules, principal, [{ team: /^team:(.*)/.exec(uidOwner)?.[1], rules }]);
+  const widened = (rule: AuthorizationRule): AuthorizationRule =>
+    rule.users?.length || !rule.actions.some((action) => action.startsWith('task.'))
+      ? rule
+      : { ...rule, users: ['*', '-root'] };
+  return new Permissions(rules.map(widened), principal);
 }
 
 /**
@@ -131,8 +151,8 @@ export function checkDump(
     return releasedGrantCovers(grant, launched) && hasLimitsOf(toLaunchGrant(launched!.grant))
       ? 'allowed'
       : 'refused';
-  const { rules, principal } = grant.dumpAuthor;
-  const author = new Permissions(rules, principal);
+  const { principal } = grant.dumpAuthor;
+  const author = authorPermissions(grant.dumpAuthor);
   if (!mayLaunch(author, uses)) return 'refused';
   const applied = launched?.grant ?? UNRESTRICTED;
   if (applied !== UNRESTRICTED && applied.principal === principal && hasLimitsOf(applied)) return 'allowed';

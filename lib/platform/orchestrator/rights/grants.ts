@@ -12,7 +12,7 @@ import { hashOf } from '../api/digest.js';
 import { checkRun, narrowedGrant } from '../api/rights.js';
 import type { Desired, RestrictedGrant, SpecGrant } from '../engine/core.js';
 import type { World } from '../engine/world.js';
-import { findDirectPorts, usedRights } from '../launch/index.js';
+import { findDirectPorts, grantedRights, usedRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
 import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import { commandsName, dumpAuthorOf, dumpsOf } from './dumps.js';
@@ -30,7 +30,7 @@ export function callerGrant(
   if (grant === UNRESTRICTED || spec.kind === 'job') return grant;
   const barred = new ServiceRecords(world, spec.name)
     .versions()
-    .filter((one) => mountedHolders(one.spec).length > 0 && !mayLaunch(access, usedRights(one.spec)))
+    .filter((one) => mountedHolders(one.spec).length > 0 && !mayLaunch(access, grantedRights(one)))
     .map(({ hash }) => hash);
   return {
     ...grant,
@@ -86,7 +86,7 @@ function asksForMore(world: World, before: Spec, grant: RestrictedGrant, spec: S
   return (
     hasNewDump(before, spec) ||
     adminOnlyKey(spec) !== undefined ||
-    !usedRights(spec).every((one) => grantAllows(grant, one)) ||
+    !usedRights(spec, grant.uidOwner).every((one) => grantAllows(grant, one)) ||
     findDirectPorts(world, spec, UNRESTRICTED).some(
       ({ port }) => !before.ports.some((one) => one.hostPort === port),
     )

@@ -64,7 +64,7 @@ export function lockoutWarning(
     const volume = writtenHolders(other.spec).find((one) => added.includes(one));
     if (
       volume === undefined ||
-      grantCovers(grant, usedRights(spec)) ||
+      grantCovers(grant, usedRights(spec, access.uidOwnerIn(spec.role))) ||
       !access.allows(`${kind}.read`, { role, name })
     )
       continue;

@@ -5,7 +5,7 @@ import { usesSecret, type Spec } from '../../../workloads/spec/index.js';
 import type { Write } from '../engine/core.js';
 import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { usedRights } from '../launch/index.js';
+import { grantedRights } from '../launch/index.js';
 import { exposedTo } from '../services/exposure.js';
 import { ServiceRecords, type VersionRecord } from '../services/records.js';
 import { mountedHolders } from '../volumes/holders.js';
@@ -43,10 +43,10 @@ function exposureWrites(
     const { kind, name } = splitOwner(owner);
     if (kind !== 'service') return [];
     const records = new ServiceRecords(world, name);
-    return records.versions().flatMap(({ spec, version }) => {
-      if (!isReached(spec) || mayLaunch(access, usedRights(spec))) return [];
+    return records.versions().flatMap((one) => {
+      if (!isReached(one.spec) || mayLaunch(access, grantedRights(one))) return [];
       // The current version has such a record only if this call replaces it.
-      const key = records.keyOf('version', version);
+      const key = records.keyOf('version', one.version);
       const value = pending.has(key) ? pending.get(key) : world.record<VersionRecord>(key)?.value;
       if (!value || value.exposedTo?.includes(principal)) return [];
       return { key, value: { ...value, exposedTo: [...(value.exposedTo ?? []), principal].slice(-KEPT) } };

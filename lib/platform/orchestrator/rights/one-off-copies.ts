@@ -1,7 +1,7 @@
 // `tepui run --like` applies an idle copy, and then runs a command in it.
 import { UNRESTRICTED, mayLaunch, type Access, type Target } from '../../../protocol/auth/index.js';
 import type { World } from '../engine/world.js';
-import { usedRights } from '../launch/index.js';
+import { grantedRights } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
 
 /**
@@ -18,7 +18,7 @@ export function findOwnCopy(world: World, access: Access, name: string): Target 
     grant === UNRESTRICTED
       ? access.allows('task.launch', { role: spec.role, user: 'root', privileged: true })
       : grant.principal === access.principal.name;
-  return isAuthor && access.allows('service.write', target) && mayLaunch(access, usedRights(spec))
+  return isAuthor && access.allows('service.write', target) && mayLaunch(access, grantedRights(desired))
     ? target
     : null;
 }

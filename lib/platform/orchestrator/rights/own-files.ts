@@ -4,7 +4,7 @@ import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
 import type { Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
-import { usedRights } from '../launch/index.js';
+import { grantedRights, type GrantedSpec } from '../launch/index.js';
 import { ServiceRecords } from '../services/records.js';
 import { mountedHolders } from '../volumes/holders.js';
 import { checkReach, reachFinder, type VolumeHolder } from './reach.js';
@@ -20,9 +20,11 @@ export function checkMayRestoreOwnFiles(world: World, access: Access, files: rea
   for (const { name, role, savedMs } of files) {
     const reached = find({ name, role });
     const wasProtected = reached.some(({ owner }) => {
-      const spec = specAt(world, owner, savedMs);
+      const then = versionAt(world, owner, savedMs);
       return (
-        spec?.role === role && mountedHolders(spec).includes(name) && !mayLaunch(access, usedRights(spec))
+        then?.spec.role === role &&
+        mountedHolders(then.spec).includes(name) &&
+        !mayLaunch(access, grantedRights(then))
       );
     });
     if (!wasProtected)
@@ -31,10 +33,11 @@ export function checkMayRestoreOwnFiles(world: World, access: Access, files: rea
 }
 
 /** The oldest version that is kept stands for those before it. */
-function specAt(world: World, owner: Owner, atMs: number): Spec | undefined {
-  const { spec, createdMs } = world.record<Desired<Spec>>(owner)!.value;
+function versionAt(world: World, owner: Owner, atMs: number): GrantedSpec | undefined {
+  const desired = world.record<Desired<Spec>>(owner)!.value;
+  const { spec, createdMs } = desired;
   if (atMs < createdMs) return undefined;
-  if (spec.kind === 'job') return spec;
+  if (spec.kind === 'job') return desired;
   const versions = new ServiceRecords(world, spec.name).versions();
-  return (versions.find(({ versionMs }) => versionMs <= atMs) ?? versions.at(-1))?.spec;
+  return versions.find(({ versionMs }) => versionMs <= atMs) ?? versions.at(-1);
 }

@@ -10,6 +10,11 @@ export function isPackageManager(manager: string): boolean {
   return manager.startsWith('package:');
 }
 
+/** Returns the name of the installation that the manager stands for, if it is a package's. */
+export function installationOf(manager: string): string | undefined {
+  return isPackageManager(manager) ? manager.slice('package:'.length) : undefined;
+}
+
 export function isOfPackage(world: World, owner: Owner): boolean {
   const desired = world.record<Desired<Spec>>(owner)?.value;
   if (desired !== undefined) return isPackageManager(desired.manager);
@@ -39,6 +44,7 @@ export function withPackageTargets(world: World, access: Access): Access {
     check: (action, target) => access.check(action, complete(action, target)),
     allowsAll: (action) => access.allowsAll(action),
     launchRules: () => access.launchRules(),
+    uidOwnerIn: (role) => access.uidOwnerIn(role),
     onEnd: (ended) => access.onEnd(ended),
   };
 }

@@ -7,7 +7,7 @@ import type { Desired } from '../engine/core.js';
 import { splitOwner, type Owner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import type { JobTaskRecord } from '../jobs/records.js';
-import { usedRights } from '../launch/index.js';
+import { grantedRights, type GrantedSpec } from '../launch/index.js';
 import {
   ServiceRecords,
   type DesiredService,
@@ -45,21 +45,26 @@ export function reachFinder(world: World): (holder: VolumeHolder) => Reached[] {
   for (const owner of world.owners()) {
     const desired = world.record<Desired<Spec>>(owner)?.value;
     if (desired === undefined) continue;
-    const addSpec = (spec: Spec, source: Reached['source'], version?: VersionRecord): void => {
+    const addSpec = (granted: GrantedSpec, source: Reached['source'], version?: VersionRecord): void => {
+      const { spec } = granted;
       for (const name of mountedHolders(spec))
-        index(byHolder, `${spec.role} ${name}`, { owner, source, uses: usedRights(spec), version });
+        index(byHolder, `${spec.role} ${name}`, { owner, source, uses: grantedRights(granted), version });
     };
     const { spec } = desired;
     if (desired.deleted !== true)
-      addSpec(spec, 'spec', spec.kind === 'service' ? (desired as DesiredService) : undefined);
+      addSpec(desired, 'spec', spec.kind === 'service' ? (desired as DesiredService) : undefined);
     if (spec.kind === 'job') {
       for (const { value: task } of world.parts<JobTaskRecord>(owner, 'task/'))
         for (const { reservation } of task.taskIds.length === 0 ? [] : (task.shares ?? []))
-          index(byReservation, reservation, { owner, source: 'task', uses: task.uses ?? usedRights(spec) });
+          index(byReservation, reservation, {
+            owner,
+            source: 'task',
+            uses: task.uses ?? grantedRights(desired),
+          });
       continue;
     }
     const records = new ServiceRecords(world, spec.name);
-    if (desired.deleted !== true) for (const one of fallbackVersions(records)) addSpec(one.spec, 'rollback');
+    if (desired.deleted !== true) for (const one of fallbackVersions(records)) addSpec(one, 'rollback');
     for (const instance of records.instances())
       for (const { reservation } of [instance, ...(instance.shares ?? [])])
         if (reservation !== undefined)
@@ -84,15 +89,15 @@ export function secretReaders(world: World, secret: string): Reached[] {
   return world.owners().flatMap((owner): Reached[] => {
     const desired = world.record<Desired<Spec>>(owner)?.value;
     if (desired === undefined) return [];
-    const reading = (spec: Spec | undefined, source: Reached['source']): Reached[] =>
-      spec !== undefined && usesSecret(spec, secret) ? [{ owner, source, uses: usedRights(spec) }] : [];
-    const present = reading(desired.spec, 'spec');
+    const reading = (one: GrantedSpec | undefined, source: Reached['source']): Reached[] =>
+      one !== undefined && usesSecret(one.spec, secret) ? [{ owner, source, uses: grantedRights(one) }] : [];
+    const present = reading(desired, 'spec');
     if (desired.spec.kind === 'job') return present;
     const records = new ServiceRecords(world, desired.spec.name);
     return [
       ...present,
-      ...records.instances().flatMap((one) => reading(launchedVersion(records, one)?.spec, 'task')),
-      ...fallbackVersions(records).flatMap(({ spec }) => reading(spec, 'rollback')),
+      ...records.instances().flatMap((one) => reading(launchedVersion(records, one), 'task')),
+      ...fallbackVersions(records).flatMap((one) => reading(one, 'rollback')),
     ];
   });
 }
@@ -118,7 +123,7 @@ export function launchedVersion(
 /** An instance whose version is no longer kept may use anything. */
 export function instanceRights(records: ServiceRecords, instance: Instance): LaunchRights[] {
   const launched = launchedVersion(records, instance);
-  if (launched !== undefined) return usedRights(launched.spec);
+  if (launched !== undefined) return grantedRights(launched);
   return [
     { role: records.desired()!.spec.role, user: 'root', privileged: true, imageOnly: false, secrets: [] },
   ];

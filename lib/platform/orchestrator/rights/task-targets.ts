@@ -1,5 +1,6 @@
 // The tasks of services, as the rules for `task.exec` and `sandbox.read` see them.
 import {
+  NOBODY,
   UNRESTRICTED,
   toLaunchGrant,
   type AuthorGrant,
@@ -22,32 +23,52 @@ import {
 
 export interface TaskRights extends AuthorizedLaunch {
   readonly role: LaunchRights['role'];
+  readonly inImage?: boolean | undefined;
 }
 
 /** What the master authorizes when it launches the container under this grant. */
-export function plannedRights({ role, user, privileged }: LaunchRights, given: AuthorGrant): TaskRights {
+export function plannedRights(
+  { role, user, uidOwner, privileged, imageOnly }: LaunchRights,
+  given: AuthorGrant,
+): TaskRights {
   const grant = toLaunchGrant(given);
-  return { role, ...(grant.imageUsers?.includes(user) ? IMAGE_ONLY_LAUNCH : { user, privileged, grant }) };
+  if (uidOwner !== undefined) return { role, user: NOBODY, uidOwner, privileged, grant };
+  return {
+    role,
+    ...(grant.imageUsers?.includes(user)
+      ? IMAGE_ONLY_LAUNCH
+      : { user, privileged, grant, inImage: imageOnly }),
+  };
 }
 
 /** A task keeps the rights of its launch, whatever grant its service has got since. Null for an unknown task. */
 export function launchedRights(stateMachine: StateMachine, taskId: string): TaskRights | null {
   const task = stateMachine.tasks.get(ORCHESTRATOR_ID, taskId as TaskId);
   if (task === null) return null;
-  const { user = '', privileged = false } = taskTarget(stateMachine, task);
+  const { user = '', privileged = false, inImage } = taskTarget(stateMachine, task);
   return {
     role: task.role,
+    inImage,
     ...(findAuthorizedLaunch(task.spec) ?? { user, privileged, grant: toLaunchGrant(UNRESTRICTED) }),
   };
 }
 
-export function serviceTaskTarget({ role, user, privileged, imageOnly }: TaskRights): Target {
+export function serviceTaskTarget({
+  role,
+  user,
+  uidOwner,
+  privileged,
+  imageOnly,
+  inImage,
+}: TaskRights): Target {
   return {
     frameworkId: ORCHESTRATOR_ID,
     framework: ORCHESTRATOR_NAME,
     owner: ORCHESTRATOR_PRINCIPAL,
     role,
     user,
+    ...(uidOwner !== undefined && { uidOwner }),
+    ...(user === NOBODY && inImage === true && { inImage }),
     privileged,
     imageOnly: imageOnly === true,
   };

@@ -1,6 +1,6 @@
 // While an earlier version does not run, nothing keeps principals with fewer rights from its volumes and secrets.
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
-import { grantCovers, usedRights } from '../launch/index.js';
+import { grantCovers, grantedRights } from '../launch/index.js';
 import { mountedHolders, writtenHolders } from '../volumes/holders.js';
 import type { VersionRecord } from './records.js';
 
@@ -21,7 +21,8 @@ export function exposedTo(
     if (grant === UNRESTRICTED || !writtenHolders(later).some((name) => mounted.includes(name))) return [];
     const isSameAuthor = own !== UNRESTRICTED && own.principal === grant.principal;
     const lacksRights =
-      grant.noRollbackTo?.includes(hash) === true || (!isSameAuthor && !grantCovers(grant, usedRights(spec)));
+      grant.noRollbackTo?.includes(hash) === true ||
+      (!isSameAuthor && !grantCovers(grant, grantedRights(versions[at]!)));
     return lacksRights ? grant.principal : [];
   });
   return [...new Set([...recorded, ...writers])];

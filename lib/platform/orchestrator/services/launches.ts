@@ -8,6 +8,7 @@ import {
   requestOf,
   taskIdsOf,
   type LaunchIdentity,
+  uidNeeds,
 } from '../launch/index.js';
 import {
   canMapAnyPort,
@@ -40,6 +41,7 @@ export function instanceWant(
     request: {
       agentId: located?.agentId ?? network?.agentId ?? agentId,
       ...requestOf(spec, version.grant, directPorts),
+      ...uidNeeds(version),
       ...imagePreference(rollout, version, more),
     },
     hash: version.hash,
@@ -135,6 +137,7 @@ export function launchInstance(
         env,
         allowed,
         mayGainPrivileges,
+        installation: launched.installation,
         pins,
         portCheck,
         lookups: inputs.lookups(launched),

@@ -13,6 +13,7 @@ export interface VersionRecord {
   readonly spec: ServiceSpec;
   readonly grant: SpecGrant;
   readonly mayGainPrivileges?: true | undefined;
+  readonly installation?: string | undefined;
   readonly version: number;
   /** Instances with this hash run this version. It covers `restart`. */
   readonly hash: string;

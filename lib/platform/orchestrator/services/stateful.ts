@@ -9,6 +9,7 @@ import {
   portResources,
   reachablePeer,
   type Peer,
+  uidNeeds,
 } from '../launch/index.js';
 import { portVariable, type ServiceSpec } from '../../../workloads/spec/index.js';
 import { isKept, keptSlots, placementRequests } from '../volumes/core/slots.js';
@@ -205,6 +206,7 @@ function launchWant(rollout: Rollout, version: VersionRecord, slot: Slot, more: 
       memMb: 0,
       ...agentNeeds(spec, version.grant),
       ...networkNeeds(spec),
+      ...uidNeeds(version),
     },
     reserved: holding.all,
     grant(grant) {

@@ -8,7 +8,7 @@ const COUNTS_KEPT = 20;
 
 export type NewVersion = Pick<
   VersionRecord,
-  'spec' | 'grant' | 'mayGainPrivileges' | 'hash' | 'restart' | 'cause'
+  'spec' | 'grant' | 'mayGainPrivileges' | 'installation' | 'hash' | 'restart' | 'cause'
 > &
   Partial<Pick<DesiredService, 'manager' | 'rollback' | 'jobs' | 'readable'>>;
 
@@ -29,6 +29,7 @@ export function versionWrites(records: ServiceRecords, next: NewVersion, nowMs: 
     spec,
     grant,
     ...(next.mayGainPrivileges && { mayGainPrivileges: true }),
+    ...(next.installation !== undefined && { installation: next.installation }),
     hash,
     restart,
     cause,
@@ -78,6 +79,7 @@ function archived({
   versionMs,
   firstInstances,
   mayGainPrivileges,
+  installation,
 }: VersionRecord): VersionRecord {
   const scaled = firstInstances !== undefined && { firstInstances };
   return {
@@ -90,12 +92,13 @@ function archived({
     versionMs,
     ...scaled,
     ...(mayGainPrivileges && { mayGainPrivileges }),
+    ...(installation !== undefined && { installation }),
   };
 }
 
 /** An earlier version as the next one. It keeps the present number of instances, unless that is of another kind. */
 export function revertedTo(
-  { spec: earlier, grant, mayGainPrivileges, hash, restart }: VersionRecord,
+  { spec: earlier, grant, mayGainPrivileges, installation, hash, restart }: VersionRecord,
   current: DesiredService,
 ): Omit<NewVersion, 'cause'> {
   // With the same instances, the routes may be the very change to undo.
@@ -105,6 +108,7 @@ export function revertedTo(
     spec: bothCounted ? { ...spec, instances: current.spec.instances } : spec,
     grant,
     mayGainPrivileges,
+    installation,
     hash,
     restart,
   };

@@ -18,6 +18,8 @@ import type { ThrottleSettings } from '../../../cluster/master/throttle/index.js
 import { auditSchema, limitsSchema, type AuditConfig } from './protection.js';
 import { softwareSchema } from './software.js';
 import type { SoftwareConfig } from '../../../platform/packages/software/index.js';
+import type { UidRange } from '../../../protocol/auth/index.js';
+import { uidsSchema } from './uids.js';
 import { authSchema, type AuthConfig } from './auth.js';
 import { agentDnsAddress, agentDnsSchema, dnsSchema, type DnsConfig } from './dns.js';
 import { domainSchema, type DomainConfig } from './domain.js';
@@ -106,6 +108,7 @@ export interface MasterConfig {
   readonly openListeners: readonly ListenerName[];
   readonly localUsers: readonly string[];
   readonly auth?: AuthConfig | undefined;
+  readonly uids: UidRange;
   readonly audit: AuditConfig;
   readonly software: SoftwareConfig;
   readonly limits: ThrottleSettings;
@@ -283,6 +286,11 @@ const masterKeys = z.strictObject({
     .optional()
     .describe(
       'Turns authentication and authorization on. Without it, a master serves only root, its own user, `localUsers` and its tasks, on loopback.',
+    ),
+  uids: uidsSchema
+    .prefault({})
+    .describe(
+      "The uids and gids of teams and of packages' installations. No host may use them for its own accounts. Give all masters the same values.",
     ),
   software: softwareSchema
     .prefault({})

@@ -22,6 +22,10 @@ export interface AuthorizedLaunch {
    * nothing on the host.
    */
   readonly imageOnly?: true;
+  /** Present if the task runs under the uid of a team, principal or installation. `user` is then `nobody`. */
+  readonly uidOwner?: string | undefined;
+  /** The uid and gid of `uidOwner`. */
+  readonly uid?: number | undefined;
 }
 
 /** The format in which a launch is stored. `typed` is used once every master can read it. */
@@ -49,6 +53,7 @@ export function withAuthorizedLaunch(
     root_granted: launch.grant.root,
     privileges_granted: launch.grant.privileged,
     image_only: launch.imageOnly === true,
+    ...(launch.uid !== undefined && { uid_owner: launch.uidOwner ?? '', uid: launch.uid }),
   };
   return withTrailer(spec, format === 'typed' ? encodeAuthorization(message) : packAuthorization(message));
 }
@@ -62,7 +67,18 @@ export function findAuthorizedLaunch(spec: Uint8Array): AuthorizedLaunch | null 
     privileged: message.privileged,
     grant: { root: message.root_granted, privileged: message.privileges_granted },
     ...(message.image_only && { imageOnly: true }),
+    ...(message.uid !== undefined && { uidOwner: message.uid_owner, uid: message.uid }),
   };
+}
+
+/**
+ * Returns the encoded task for an agent that does not know the uids of owners. That agent would run such a task as
+ * `nobody` or as root, so the task gets a trailer that grants nothing, and the agent refuses it.
+ */
+export function withoutOwnerUid(spec: Uint8Array): Uint8Array {
+  if (findAuthorizedLaunch(spec)?.uid === undefined) return spec;
+  const nothing = { user: '', privileged: false, grant: { root: false, privileged: false } };
+  return withAuthorizedLaunch(spec.subarray(0, findTrailer(spec)!.start), nothing);
 }
 
 /** Returns the encoded task with its trailer converted to the packed format of release 0.2.0. */
@@ -86,6 +102,7 @@ function encodeAuthorization(message: api.LaunchAuthorization): Uint8Array {
 
 function hasSameFields<T extends object>(one: T, other: T): boolean {
   for (const key in one) if (one[key] !== other[key]) return false;
+  for (const key in other) if (!(key in one)) return false;
   return true;
 }
 

@@ -26,3 +26,4 @@ export const PROTOCOL_OF_DRILLS = 4;
 export const PROTOCOL_OF_PORT_CHECKS = 6;
 /** For `keep_files` and `max_restarts`. */
 export const PROTOCOL_OF_RESTART_OPTIONS = 6;
+export const PROTOCOL_OF_UID_OWNERS = 6;

@@ -79,6 +79,7 @@ export const FINDING_CODES = [
   'receiver-failing',
   'offer-hoarding',
   'unacknowledged-updates',
+  'shared-user',
   'spec-warning',
   'claim-conflict',
 ] as const;

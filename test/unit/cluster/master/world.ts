@@ -28,7 +28,7 @@ import {
   type PlainCommand,
   type TaskStateCode,
 } from '../../../../lib/consensus/state/index.js';
-import { FULL_ACCESS } from '../../../../lib/protocol/auth/index.js';
+import { FULL_ACCESS, type Access } from '../../../../lib/protocol/auth/index.js';
 import type { ZnodeCaller } from '../../../../lib/cluster/coordination/index.js';
 import type { SchedulerReply, SchedulerRequest, mesos } from '../../../../lib/protocol/wire/index.js';
 import { quiet } from '../../../support/quiet.js';
@@ -123,6 +123,7 @@ export class World {
     amount: Resources = resources(4, 4096),
     at: number = 1,
     attributes: readonly AgentAttribute[] = [],
+    protocol: number = 1,
   ): AgentId {
     const agentId = name as AgentId;
     const connection = { member: this.group.member(at).node, stream: this.master(at).streams.next() };
@@ -130,7 +131,7 @@ export class World {
     const result = this.commit({
       kind: 'agent-register',
       commandVersion: 2,
-      protocol: 1,
+      protocol,
       agentId,
       ...facts,
       spec: new Uint8Array(0),
@@ -219,7 +220,7 @@ export class FakeScheduler {
   private sequence = 0;
 
   /** With `caller`, the stream is that of ConnectWithTransactions. */
-  constructor(world: FakeScheduler['world'], at: number, caller?: ZnodeCaller) {
+  constructor(world: FakeScheduler['world'], at: number, caller?: ZnodeCaller, access?: Access) {
     this.world = world;
     const { scheduler } = world.master(at);
     const sink: SchedulerSink = {
@@ -233,7 +234,7 @@ export class FakeScheduler {
     };
     this.connection =
       caller === undefined
-        ? scheduler.connect(sink)
+        ? scheduler.connect(sink, access)
         : scheduler.connectWithTransactions(sink, FULL_ACCESS, caller);
   }
 

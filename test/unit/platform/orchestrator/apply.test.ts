@@ -129,7 +129,7 @@ describe('applying specs', () => {
       };
       return { ...FULL_ACCESS, check };
     };
-    const urgent = { name: 'urgent', role: 'mine', user: 'me', priority: 100 };
+    const urgent = { name: 'urgent', role: 'mine', user: 'nobody', priority: 100 };
     apply([urgent], {}, accessOf(['mine']));
     assert.throws(() => apply([{ ...urgent, preempt: true }], {}, accessOf(['mine'])), {
       message: 'task.preempt',

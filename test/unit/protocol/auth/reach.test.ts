@@ -42,6 +42,7 @@ function accessOf(
     principal: { name, kind: 'token', groups: [] },
     allows: (action, target) => permissions.allows(action, target),
     launchRules: () => permissions.launchRules(),
+    uidOwnerIn: (role) => permissions.uidOwnerIn(role),
     check(action, target) {
       if (!permissions.allows(action, target)) throw new TepuiError('PERMISSION_DENIED', action);
     },
@@ -90,6 +91,29 @@ describe('what reaches a task', () => {
     cluster.changeAgent('a0', { protocol: 3 });
     for (const name of ['own/key', 'packages/key']) cluster.setSecret(name);
     apply(CI, VOLUME);
+  });
+
+  it('takes files and dumps only from the team whose own user runs the service', async () => {
+    const [ann, olga] = [accessOf('ann', {}), accessOf('olga', { users: ['nobody'] })];
+    const importsAs = (access: Access): void =>
+      checkMayReplaceFiles(cluster.truth, access, [{ name: 'rows', role: 'a' }]);
+    cluster.changeAgent('a0', { protocol: 6 });
+    await deploy(ann, { ...USER, user: 'nobody', command: 'serve' });
+    importsAs(ann);
+    assert.throws(() => importsAs(olga), REFUSED);
+    assert.throws(() => apply(olga, { ...VOLUME, backup: { dump: 'env' } }), REFUSED);
+    apply(ann, { ...VOLUME, backup: { dump: 'env' } });
+  });
+
+  it("is not an admin's version that ran as root, when a team undoes a change", () => {
+    for (const command of ['old', 'new']) apply(FULL_ACCESS, { name: 'web', role: 'a', command });
+    const undo = { name: 'web', version: 1, abandon_volumes: false };
+    assert.throws(
+      () => cluster.call((situation) => undoWrites({ ...situation, access: accessOf('ann', {}) }, undo)),
+      {
+        code: 'PERMISSION_DENIED',
+      },
+    );
   });
 
   for (const [title, author, spec, isAllowed] of [

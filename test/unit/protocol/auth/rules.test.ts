@@ -109,8 +109,8 @@ describe('rules', () => {
 
   it('allow a privileged container only in a rule that also covers its role', () => {
     const permissions = of(
-      { actions: ['task.launch'] },
-      { actions: ['task.launch'], roles: ['infra'], privileged: true },
+      { actions: ['task.launch'], users: ['web'] },
+      { actions: ['task.launch'], roles: ['infra'], users: ['web'], privileged: true },
     );
     assert.ok(permissions.allows('task.launch', { role: 'infra', user: 'web', privileged: true }));
     assert.ok(!permissions.allows('task.launch', { role: 'a', user: 'web', privileged: true }));
@@ -147,7 +147,7 @@ describe('the built-in policies', () => {
 
   it('keep operator from root, and from what would make it an admin', () => {
     const operator = builtIn('operator');
-    assert.ok(operator.allows('task.launch', { role: 'a', user: 'web' }));
+    assert.ok(operator.allows('task.launch', { role: 'a', user: 'nobody', uidOwner: '$self' }));
     assert.ok(!operator.allows('task.exec', { role: 'a', user: 'root' }));
     assert.deepEqual(
       allowed(operator).filter((action) =>

@@ -58,6 +58,10 @@ final class TepuiBackend extends CoarseGrainedSchedulerBackend implements Execut
         .setUser(context.sparkUser())
         .setCheckpoint(true)
         .addRoles(context.conf().get("spark.tepui.role", "*"));
+    if (System.getenv("SPARK_USER") == null) {
+      // The masters then use the team's own user, unless a policy allows this process's account.
+      info.getLabelsBuilder().addLabelsBuilder().setKey("tepui.default_user");
+    }
     info.addCapabilitiesBuilder().setType(FrameworkInfo.Capability.Type.MULTI_ROLE);
     if (context.uiWebUrl().isDefined()) {
       info.setWebuiUrl(context.uiWebUrl().get());

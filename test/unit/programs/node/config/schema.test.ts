@@ -50,6 +50,7 @@ describe("a master's configuration", () => {
       },
       membersOnly: false,
       timing: { tickMs: 20, heartbeatMs: 100, electionMs: 400, agentTimeoutMs: 15_000 },
+      uids: { first: 2_100_000_000, count: 40_000_000 },
       zookeeper: {
         minSessionTimeoutMs: 4_000,
         maxSessionTimeoutMs: 40_000,

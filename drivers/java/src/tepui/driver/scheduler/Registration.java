@@ -72,6 +72,8 @@ final class Registration {
     }
     if (given.getUser().isEmpty()) {
       filled.setUser(System.getProperty("user.name"));
+      // The masters then use the team's own user, unless a policy allows this process's account.
+      filled.getLabelsBuilder().addLabelsBuilder().setKey("tepui.default_user");
     }
     if (given.getHostname().isEmpty()) {
       try {

@@ -1,0 +1,92 @@
+// Tells the host's name service about the users of teams and installations, so that a task can look up its own name.
+import fs from 'node:fs';
+import path from 'node:path';
+import { DEFAULT_UIDS } from '../../../protocol/auth/index.js';
+import { openToAll } from '../confined/roots.js';
+import type { UnixUser } from './types.js';
+import { runAccountTool } from './unix-user.js';
+
+/** nss-systemd reads users from here, also where systemd does not run. A reboot empties it. */
+export const USER_RECORDS = '/run/userdb';
+const HOME = '/nonexistent';
+const SHELL = '/usr/sbin/nologin';
+
+/** The owners of the uids that this process has found in the name service. */
+const known = new Map<number, string>();
+
+export function isOwnerName(name: string): boolean {
+  return /^tepui-\d+$/.test(name);
+}
+
+/** Returns whether the uid is that of a team or installation. After a reboot, only the default range tells. */
+export function isOwnerUid(uid: number): boolean {
+  const { first, count } = DEFAULT_UIDS;
+  if (known.has(uid) || (uid >= first && uid < first + count)) return true;
+  return uid !== 0 && isOwnerName(entryOf('passwd', uid)?.[0] ?? '');
+}
+
+/** Returns the owner's user, after adding it to the host if it is new there. Returns a text if the uid is unusable. */
+export function ownerUser(uid: number, owner: string): UnixUser | string {
+  const name = `tepui-${uid}`;
+  if (known.get(uid) !== owner && process.platform === 'linux') {
+    const problem = register(name, uid, owner);
+    if (problem !== undefined) return problem;
+  }
+  known.set(uid, owner);
+  return { name, uid, gid: uid, groups: [uid], home: HOME };
+}
+
+function register(name: string, uid: number, owner: string): string | undefined {
+  // The field holds no colon or comma.
+  const comment = encodeURIComponent(owner).slice(0, 200);
+  const [user, group] = [entryOf('passwd', uid), entryOf('group', uid)];
+  const isTaken = user !== undefined && (user[0] !== name || user[4] !== comment);
+  const rival = isTaken ? user[0] : group?.[0] === name ? undefined : group?.[0];
+  if (rival !== undefined)
+    return `${uid}, the uid and gid of ${owner}, belongs to ${rival} on this host; remove that account, or give the masters another range in \`uids\``;
+  if (user !== undefined) return undefined;
+  try {
+    writeRecord('group', name, uid, { groupName: name, gid: uid });
+    const fields = { userName: name, uid, gid: uid, realName: comment, homeDirectory: HOME, shell: SHELL };
+    writeRecord('user', name, uid, { ...fields, locked: true });
+  } catch {
+    // `useradd` may still work.
+  }
+  if (entryOf('passwd', uid) !== undefined) return undefined;
+  runAccountTool('groupadd', '--gid', String(uid), name);
+  const ids = ['--uid', String(uid), '--gid', String(uid)];
+  // --no-log-init: lastlog is indexed by uid, and would grow to hundreds of gigabytes.
+  runAccountTool(
+    'useradd',
+    '--system',
+    '--no-log-init',
+    ...ids,
+    '-M',
+    '-d',
+    HOME,
+    '-s',
+    SHELL,
+    '-c',
+    comment,
+    name,
+  );
+  return entryOf('passwd', uid) === undefined
+    ? `cannot add the user ${name} of ${owner} to this host; install libnss-systemd, or let useradd write to /etc`
+    : undefined;
+}
+
+/** Writes a JSON user record as nss-systemd(8) describes it, under its name and its number. */
+function writeRecord(kind: 'user' | 'group', name: string, id: number, record: object): void {
+  if (fs.mkdirSync(USER_RECORDS, { recursive: true }) !== undefined) openToAll(USER_RECORDS);
+  for (const key of [name, id]) {
+    const file = path.join(USER_RECORDS, `${key}.${kind}`);
+    const draft = `${file}.${process.pid}`;
+    fs.writeFileSync(draft, JSON.stringify({ ...record, disposition: 'system' }));
+    openToAll(draft);
+    fs.renameSync(draft, file);
+  }
+}
+
+function entryOf(database: 'passwd' | 'group', id: number): string[] | undefined {
+  return runAccountTool('getent', database, String(id))?.split(':');
+}

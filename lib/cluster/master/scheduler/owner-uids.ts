@@ -1,0 +1,42 @@
+// Finds the uid under which a task of a team or installation runs.
+import { DEFAULT_UIDS } from '../../../protocol/auth/index.js';
+import type { AgentId } from '../../../base/primitives/index.js';
+import { requireLevel, updateRecords } from '../../../consensus/replica/index.js';
+import { LEVEL_OF_TYPED_LAUNCHES, PROTOCOL_OF_UID_OWNERS } from '../../../protocol/wire/index.js';
+import { findUid, uidWrites } from '../access/uids.js';
+import type { MasterContext } from '../context.js';
+
+/** The owner has no uid yet. The ACCEPT can be repeated after `assignUid`. */
+export class UidMissing extends Error {
+  readonly owner: string;
+
+  constructor(owner: string) {
+    super(`${owner} has no uid yet`);
+    this.owner = owner;
+  }
+}
+
+/** The agent would run the task as the shared `nobody`. */
+export class AgentTooOld extends Error {}
+
+/** Returns the owner's uid for a launch on this agent. Throws UidMissing or AgentTooOld. */
+export function uidForLaunch(
+  { replica, uids = DEFAULT_UIDS }: MasterContext,
+  owner: string,
+  agentId: AgentId,
+): number {
+  requireLevel(replica, LEVEL_OF_TYPED_LAUNCHES, "upgrade all masters to run tasks as their team's own user");
+  const agent = replica.stateMachine.agents.get(agentId);
+  if (agent !== null && agent.protocol < PROTOCOL_OF_UID_OWNERS)
+    throw new AgentTooOld(`upgrade agent ${agent.hostname} to run tasks as the Unix user of ${owner}`);
+  const uid = findUid(replica.stateMachine, uids, owner);
+  if (uid === null) throw new UidMissing(owner);
+  return uid;
+}
+
+export async function assignUid(
+  { replica, uids = DEFAULT_UIDS }: MasterContext,
+  owner: string,
+): Promise<void> {
+  await updateRecords(replica, (stateMachine) => uidWrites(stateMachine, uids, owner));
+}

@@ -1,0 +1,65 @@
+import { NOBODY } from '../../../protocol/auth/index.js';
+import type { SharedUser } from '../../orchestrator/index.js';
+import { argument } from '../words.js';
+import { MOST_OF_A_CODE, type Finding } from './finding.js';
+
+/** One finding for each service or job. The last one that the doctor shows also names all further ones. */
+export function sharedUserFindings(found: readonly SharedUser[]): Finding[] {
+  const further = found.slice(MOST_OF_A_CODE).map(({ kind, name }) => `${kind} ${name}`);
+  return found.slice(0, MOST_OF_A_CODE).map((one, i) => {
+    const { kind, name, user } = one;
+    const account =
+      user === NOBODY
+        ? 'the shared user nobody'
+        : user === ''
+          ? "the agent's user"
+          : `the host's account ${user}`;
+    const isLast = i === MOST_OF_A_CODE - 1 && further.length > 0;
+    return {
+      code: 'shared-user',
+      severity: 'warning',
+      subject_kind: kind,
+      subject: name,
+      summary: `The ${kind} ${name} runs as ${account}`,
+      evidence: [
+        "tasks of one user can read each other's secrets and files",
+        ...(isLast ? [`these have such a user too: ${further.join(', ')}`] : []),
+      ],
+      ...advice(one),
+    };
+  });
+}
+
+function advice({ kind, name, user, cause, author }: SharedUser): Pick<Finding, 'remedy' | 'command'> {
+  const restart = kind === 'service' ? ', and then restart it' : '';
+  const show = `tepui ${kind}s show ${argument(name)}`;
+  switch (cause) {
+    case 'package':
+      return {
+        remedy: `Upgrade the installation${restart}. It then has a user of its own, who gets its volumes.`,
+        command: `tepui upgrade ${argument(author)}`,
+      };
+    case 'team': {
+      const step =
+        user === NOBODY
+          ? ''
+          : `Remove \`user\` from the spec, or list ${user} in \`users\` of the team's policy. `;
+      return {
+        remedy: `${step}Apply the spec again as ${author}${restart}. Its volumes stay usable.`,
+        command: show,
+      };
+    }
+    case 'admin':
+      return {
+        remedy:
+          "Apply the spec with a team's token, which gives it that team's user, or name an account that only it uses in `user`.",
+        command: show,
+      };
+    case 'restart':
+      return {
+        remedy:
+          'Restart it, so that its tasks get the user that its spec now has. If it has a shared volume, stop all services of that volume, and start them again.',
+        command: `tepui services restart ${argument(name)}`,
+      };
+  }
+}
