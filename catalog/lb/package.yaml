@@ -83,6 +83,7 @@ parameters:
     default: ''
     description: With `auth`, a secret with a token to use in place of one that may read all services and certificates.
   program: { default: '', description: "The `tepui` program on the agents. Default: the agent's own." }
+  user: { default: '', change: never, description: 'The Unix user. Default: root.' }
   mem: { type: size, default: 256M, description: The memory that is set aside. It may use four times that. }
 
 assert:

@@ -1,5 +1,5 @@
 name: opensearch-logs
-version: 1.1.0
+version: 1.2.0
 description: Ships the stdout and stderr of all tasks into OpenSearch
 
 parameters:
@@ -12,6 +12,9 @@ parameters:
     pattern: '[a-z][a-z0-9_-]*'
     description: The name of each day's index, before the date.
   days: { type: integer, default: 7, min: 1, description: "How many days' indexes are kept before today's." }
+  user:
+    default: root
+    description: A Unix user that may read all sandboxes. On agents that are not root, `nobody` stands for the agent's user.
 
 java: { min: 11 }
 

@@ -24,7 +24,7 @@ const common = (description: string, more: Partial<ParameterSpec> = {}): Paramet
 
 const COMMON: Readonly<Record<string, ParameterSpec>> = {
   role: common('The role of its services and jobs.', { default: 'services', change: 'never' }),
-  user: common("The Unix user. Default: the agent's.", { change: 'never' }),
+  user: common("An account of the hosts. Default: the installation's own Unix user.", { change: 'never' }),
   constraints: common('Rules for agents, such as `hostname UNIQUE`.', { type: 'list', pattern: '[^{}]*' }),
   javaHome: common("The JDK's directory on the agents. Default: the `java` on their PATH."),
 };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { PROGRAMS } from '../../../../chaos/software/history-stores.js';
+import type { Service } from '../../../../lib/client/index.js';
 import { largerSetting } from '../../../../lib/platform/observe/doctor/package-limits.js';
 import * as packages from '../../../../lib/platform/packages/index.js';
 import { containersOf, specWarnings } from '../../../../lib/workloads/spec/index.js';
@@ -135,12 +136,30 @@ describe('a package', () => {
         assert.ok(pattern.test(JSON.stringify(render(name)[0])), `${name} ${pattern}`);
   });
 
-  it('of the catalogue names root only if it is lb, whose ports need that', () => {
+  it('of the catalogue names root only for the ports of lb, and to read all sandboxes', () => {
     const asRoot = packages
       .catalogNames()
       .filter((name) => render(name, REQUIRED[name]).some(({ user }) => user === 'root'));
-    assert.deepEqual(asRoot, ['lb']);
+    assert.deepEqual(asRoot, ['lb', 'opensearch-logs']);
     assert.equal(render('lb', { user: 'proxy' })[0]!.user, 'proxy');
+  });
+
+  it('lists only the unauthenticated ports that it names, and none in the cluster network', () => {
+    const ports = [
+      { name: 'submit', port: 1 },
+      { name: 'http', port: 2 },
+    ];
+    const open = (name: string, clusterNetwork: boolean) => {
+      const instances = [{ ip: '192.0.2.1', ports, clusterNetwork }];
+      const service = { name: 'one/a', manager: packages.managerOf('one'), spec: { ports }, instances };
+      return packages
+        .openPortsOf(packages.loadPackage(name), 'one', [service as unknown as Service])
+        .map(({ port }) => port);
+    };
+    assert.deepEqual(
+      [open('spark', false), open('hadoop', false), open('hadoop', true)],
+      [['http'], ['submit', 'http'], []],
+    );
   });
 
   it('lb passes each of its groups to the load balancer, quoted', () => {
