@@ -148,6 +148,16 @@ describe('the services of a Compose project', () => {
       assert.deepEqual([seen, launched('app').length, live('app').length], [most, 3, 1]);
     });
 
+  it('get another container when their host is lost, and have only one once it is back', async () => {
+    await up({ app: '' });
+    const { agentId } = live('app')[0]!.facts;
+    cluster.setReachable(agentId, false);
+    await cluster.until(() => launched('app').length === 2);
+    cluster.setReachable(agentId, true);
+    await cluster.run(60_000);
+    assert.deepEqual([live('app').length, cluster.service('p/app').state], [1, 'healthy']);
+  });
+
   it('keep running through an update that no agent can run', async () => {
     await up({ app: '' });
     const before = live('app');
