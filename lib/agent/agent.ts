@@ -344,7 +344,8 @@ export class Agent {
     this.incarnation = randomHex(this.options.random, 8);
     void network.withdraw();
     table.abandonAll(() => {
-      if (this.options.rejoinAfterRemoval === false) fs.writeFileSync(directory.removalMark, '');
+      const { rejoinAfterRemoval = code !== 'AGENT_REMOVED' } = this.options;
+      if (!rejoinAfterRemoval) fs.writeFileSync(directory.removalMark, '');
       void network.leaveEncryption();
       checkpoint.write({ op: 'identity', agentId: null, clusterId: checkpoint.model.clusterId });
       this.connect();

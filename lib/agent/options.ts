@@ -114,8 +114,8 @@ export interface AgentOptions {
   readonly diskPressure?: DiskPressureSettings;
   /** Absent: no task is evicted. */
   readonly eviction?: EvictionSettings;
-  /** Default: true. */
-  readonly rejoinAfterRemoval?: boolean;
+  /** Default: unless the operator removed the agent for good. */
+  readonly rejoinAfterRemoval?: boolean | undefined;
   readonly startTimeoutMs?: number;
   readonly shutdownTimeoutMs?: number;
   readonly volumes?: Partial<VolumeSettings>;

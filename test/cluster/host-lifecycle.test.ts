@@ -234,7 +234,7 @@ describe('`tepui upgrade-host` and `tepui leave`', function () {
   });
 
   it('keeps a removed agent out across a restart, until its mark is deleted', async () => {
-    await join('a4', '--set', 'rejoinAfterRemoval=false');
+    await join('a4');
     const staysOut = () =>
       cluster.waitFor('a4 stays out', () =>
         Promise.resolve(cluster.processes.get('a4')!.stderr.includes('stays out')),

@@ -220,14 +220,22 @@ describe('a cluster of `tepui init`', function () {
       await cluster.agentState('a1', 'registered');
     });
 
-    it('learns that it was removed while it was away, and gets a new id', async () => {
+    it('learns that it was removed while it was away, and stays out until it joins with a token', async () => {
       const registeredId = async (): Promise<string | undefined> => {
         const { items } = await cluster.asAdmin((operator) => operator.agents());
         return items.find(({ name, state }) => name === 'a1' && state === 'registered')?.id;
       };
       const before = (await registeredId())!;
+      // The master knows the id before the agent has stored it.
+      await eventually(() => readFileSync(at('a1/agent/meta/agent.log')).includes(before), TIMEOUT_MS);
       await cluster.end('a1', 'SIGKILL');
       await cluster.asAdmin((operator) => operator.removeAgent(before));
+      const removed = cluster.start('agent', 'a1');
+      await cluster.waitFor('a1 stays out', () => Promise.resolve(removed.stderr.includes('stays out')));
+      assert.equal(await registeredId(), undefined);
+      await cluster.end('a1');
+      await cluster.json('certificates', 'remove', 'a1');
+      await cluster.join('agent', 'a1');
       cluster.start('agent', 'a1');
       await eventually(async () => ((await registeredId()) ?? before) !== before, TIMEOUT_MS);
     });

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { agentDirectory } from '../../agent/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import type { CliIo } from '../../interfaces/cli/index.js';
 import { probeMasters } from '../../client/internal/index.js';
@@ -78,6 +79,8 @@ export async function setUpAgent(flags: AgentSetupFlags, contact: Contact, io: C
   const changed = earlier === null || !(await isAccepted(earlier.tls!, contact));
   if (changed) {
     const trust = (await enrol(config, contact)).trust!;
+    // A valid token lets a removed agent back in.
+    rmSync(agentDirectory(config.dataDir).removalMark, { force: true });
     if (earlier === null)
       writeConfig(layout, { ...settings, masters: await chooseMasters(config.masters, trust) });
   }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { setImmediate as turn } from 'node:timers/promises';
+import { agentDirectory } from '../../../lib/agent/common/names.js';
 import { taskKey } from '../../../lib/agent/common/types.js';
 import { thisPlatform } from '../../../lib/agent/common/platform/index.js';
 import type { AgentId, ClusterId, TepuiError } from '../../../lib/base/primitives/index.js';
@@ -75,11 +77,27 @@ describe('agent', () => {
     assert.equal(rig.master.received.length, received);
   });
 
-  it('removed by the group, ends all tasks before it registers anew without an id', async () => {
+  it('removed by the operator, ends all tasks and does not register again', async () => {
+    await running();
+    const asked: (AgentId | null)[] = [];
+    rig.master.answer = ({ agentId }) => {
+      asked.push(agentId);
+      return { kind: 'refused', code: 'AGENT_REMOVED', message: 'gone' };
+    };
+    rig.master.connection!.end('cut');
+    await eventually(() => rig.supervisor.kills.length > 0, LIMIT_MS);
+    rig.supervisor.exit(task, 0, true);
+    const { removalMark } = agentDirectory(rig.directory.path);
+    await eventually(() => existsSync(removalMark) || asked.includes(null), LIMIT_MS);
+    await turn();
+    assert.equal(asked.includes(null), false);
+  });
+
+  it('unknown to the group, ends all tasks before it registers anew without an id', async () => {
     await running();
     let removed = true;
     rig.master.answer = ({ agentId }) => {
-      if (agentId !== null) return { kind: 'refused', code: 'AGENT_REMOVED', message: 'gone' };
+      if (agentId !== null) return { kind: 'refused', code: 'UNKNOWN_AGENT', message: 'gone' };
       assert.equal(removed, false, 'registered while a task was alive');
       return rig.master.registered({ agentId: 'A2' as AgentId });
     };
@@ -92,11 +110,11 @@ describe('agent', () => {
     assert.deepEqual(rig.master.connection!.registration.tasks, []);
   });
 
-  it('removed by the group, repeats its new registration under a name that no removed agent has', async () => {
+  it('unknown to the group, repeats its new registration under a name that no removed agent has', async () => {
     const former = rig.master.connection!.registration.incarnation;
     const asked: string[] = [];
     rig.master.answer = ({ agentId, incarnation }) => {
-      if (agentId !== null) return { kind: 'refused', code: 'AGENT_REMOVED', message: 'gone' };
+      if (agentId !== null) return { kind: 'refused', code: 'UNKNOWN_AGENT', message: 'gone' };
       // The first answer is lost.
       if (asked.push(incarnation) === 1) return { kind: 'refused', code: 'NO_LEADER', message: 'lost' };
       return rig.master.registered({ agentId: 'A2' as AgentId });

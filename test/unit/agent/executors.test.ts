@@ -245,7 +245,7 @@ describe('an executor', () => {
     rig.master.answer = ({ agentId }) =>
       agentId === null
         ? rig.master.registered()
-        : { kind: 'refused', code: 'AGENT_REMOVED', message: 'gone' };
+        : { kind: 'refused', code: 'UNKNOWN_AGENT', message: 'gone' };
     rig.master.connection!.end('partition');
     await client.event('SHUTDOWN');
     assert.equal(rig.agent.status().registered, false);

@@ -1,5 +1,6 @@
 import type { AgentId } from '../../../base/primitives/index.js';
 import { rewordRefusal } from '../../../consensus/replica/index.js';
+import type { StateMachine } from '../../../consensus/state/index.js';
 import type { RegisterAgent } from '../../../protocol/wire/index.js';
 import type { MasterContext } from '../context.js';
 import { scheduledMachine } from '../maintenance/index.js';
@@ -7,6 +8,22 @@ import { certificateMismatch } from './certified-name.js';
 import { firstAgentId } from './commands.js';
 import { checkAgentIdInUse } from './rival.js';
 import type { AgentStream } from './stream.js';
+
+/**
+ * Refuses the stream of an agent whose id is no longer valid, which makes the agent kill its tasks. After AGENT_REMOVED
+ * the agent stays out. After UNKNOWN_AGENT it asks for a new id, as it must after a restore or maintenance.
+ */
+export function refuseFormerAgent(stream: AgentStream, agentId: AgentId, stateMachine: StateMachine): void {
+  const hostname = stateMachine.agents.get(agentId)?.hostname;
+  if (hostname === undefined) stream.refuse('UNKNOWN_AGENT', `agent ${agentId} is not registered`);
+  else if (scheduledMachine(stateMachine, hostname)?.down === true)
+    stream.refuse('UNKNOWN_AGENT', downMessage(hostname));
+  else stream.refuse('AGENT_REMOVED', `${agentId} was removed from the cluster`);
+}
+
+function downMessage(hostname: string): string {
+  return `${hostname} is down for maintenance; post it to /machine/up`;
+}
 
 /**
  * Checks whether an agent may register. If so, calls `admitted` with the agent's id. Otherwise refuses the agent's
@@ -32,7 +49,7 @@ export function admitAgent(
   if (alarm !== null) return stream.refuse(alarm.code, rewordRefusal(alarm.code, alarm.message));
   const { hostname } = request.info;
   if (scheduledMachine(stateMachine, hostname)?.down === true)
-    return stream.refuse('AGENT_REMOVED', `${hostname} is down for maintenance; post it to /machine/up`);
+    return stream.refuse('UNKNOWN_AGENT', downMessage(hostname));
   const agentId = request.agentId ?? firstAgentId(request, stateMachine, random);
   const { certifiedName = null } = stream.sink;
   const imposture =

@@ -31,7 +31,7 @@ import { AgentRelay } from './relay.js';
 import { AgentStream } from './stream.js';
 import type { AgentConnection, AgentServiceLimits, AgentSink } from './types.js';
 import { VolumeDeletions } from './volumes.js';
-import { admitAgent } from './admission.js';
+import { admitAgent, refuseFormerAgent } from './admission.js';
 import { ArrivingStreams } from './arriving.js';
 import { sendLaunch } from './launch.js';
 import { StatusUpdates } from './status-updates.js';
@@ -346,7 +346,7 @@ export class AgentService {
       if (member === this.node && number === stream.number) return true;
       stream.refuse('STALE_CONNECTION', 'a newer connection of this agent replaced this one');
     } else if (status === undefined || status.kind === 'removed') {
-      stream.refuse('AGENT_REMOVED', `${agentId} was removed from the cluster`);
+      refuseFormerAgent(stream, agentId, this.stateMachine);
     } else stream.refuse('STALE_CONNECTION', 'the agent was marked unreachable: register again');
     return false;
   }

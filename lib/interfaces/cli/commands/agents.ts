@@ -55,14 +55,7 @@ async function remove(context: Context<ConfirmFlags>, operator: Operator, id: st
     async () => [await agentId(operator, id)],
     async (one) => {
       await confirmRemoval(context, operator, one);
-      // A caller may be allowed to remove agents, and not to list them.
-      const listed = await operator.agents().catch(() => null);
-      const removed = await operator.removeAgent(one);
-      if (!context.json && listed?.items.some((agent) => agent.id === one && agent.state === 'registered'))
-        context.io.err(
-          'tepui: warning: the agent was still connected. Stop it on its host, or it registers again under a new id and gets tasks\n',
-        );
-      return removed;
+      return operator.removeAgent(one);
     },
   );
   context.print({ index }, () => `agent ${id} is removed\n`);

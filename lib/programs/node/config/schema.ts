@@ -154,7 +154,7 @@ export interface AgentConfig {
   readonly eviction: EvictionSettings;
   readonly systemReserved: SystemReserved;
   readonly localUsers?: readonly string[] | undefined;
-  readonly rejoinAfterRemoval: boolean;
+  readonly rejoinAfterRemoval?: boolean | undefined;
   readonly shutdownTimeoutMs: number;
   readonly startTimeoutMs: number;
   readonly volumes: VolumeSettings;
@@ -529,9 +529,9 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     ),
   rejoinAfterRemoval: z
     .boolean()
-    .default(true)
+    .optional()
     .describe(
-      'Whether an agent that was removed from the cluster registers again under a new id. `init --host` and `join host` turn it off.',
+      'Whether an agent that was removed from the cluster registers again under a new id. Default: only after `/machine/down` or a restore. `init --host` and `join host` set `false`, and `tepui dev` sets `true`.',
     ),
   shutdownTimeoutMs: z
     .number()

@@ -98,11 +98,6 @@ describe('names in place of ids', () => {
     });
   }
 
-  it('warn of an agent that is removed while it is connected, since it comes back', async () => {
-    assert.equal((await harness.run('agents', 'remove', 'A2')).err, '');
-    assert.match((await harness.run('agents', 'remove', 'A3')).err, /still connected. Stop it on its host/);
-  });
-
   for (const [argv, exitCode, says] of [
     [['tasks', '--agent', 'a9'], EXIT.refused, 'no agent has the id, name or host name "a9" [UNKNOWN_AGENT]'],
     [['tasks', '--framework', 'x'], EXIT.refused, 'no framework has the id or name "x" [UNKNOWN_FRAMEWORK]'],

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { AgentId, ClusterId, TaskId } from '../../../../../lib/base/primitives/index.js';
 import { shutdownWrites } from '../../../../../lib/cluster/master/health/index.js';
+import { planWrite } from '../../../../../lib/cluster/master/maintenance/schedule.js';
 import { quantityOf, reserve, scalars, toMesos } from '../../../../../lib/base/resources/index.js';
 import { REVISION_RAISE, TASK_STATE } from '../../../../../lib/consensus/state/index.js';
 import { AgentWorld, CLUSTER, agentInfo, report } from './agent-world.js';
@@ -296,6 +297,17 @@ describe('an agent stream', () => {
     const agent = world.join();
     world.commit({ kind: 'agent-remove', agentId: agent.id, cause: 'gone' });
     assert.equal(agent.code, 'AGENT_REMOVED');
+  });
+
+  it('ends with a code that lets the agent return, if its machine is down for maintenance', () => {
+    const world = new AgentWorld();
+    const agent = world.join();
+    const machine = { hostname: 'a1.test' };
+    const windows = [{ machine_ids: [machine], unavailability: { start: { nanoseconds: '0' } } }];
+    world.commit(planWrite(world.stateMachine, { schedule: { windows }, down: [machine] }));
+    world.commit({ kind: 'agent-remove', agentId: agent.id, cause: 'gone' });
+    assert.equal(agent.code, 'UNKNOWN_AGENT');
+    assert.equal(world.join({ agentId: agent.id, clusterId: CLUSTER }).code, 'UNKNOWN_AGENT');
   });
 
   it('ends when its agent is taken for lost', () => {

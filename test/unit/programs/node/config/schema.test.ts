@@ -192,7 +192,6 @@ describe("an agent's configuration", () => {
     assert.deepEqual(agentSchema.parse(AGENT), {
       ...AGENT,
       network: { enabled: true, openFirewall: false },
-      rejoinAfterRemoval: true,
       resources: {},
       attributes: {},
       listen: {},
