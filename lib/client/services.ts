@@ -38,7 +38,10 @@ export interface SpecChange extends Camel<Omit<api.SpecChange, 'before_json' | '
 export interface ApplyOptions {
   /** Set to true to report the changes without making them. */
   readonly dryRun?: boolean | undefined;
-  /** Set to true to also delete the services and jobs that have the same `manager` and are not among the specs. */
+  /**
+   * Set to true to also delete the services and jobs that have the same `manager` and are not among the specs. It needs
+   * `manager`. The manager `''` covers all that anybody has applied without one.
+   */
   readonly prune?: boolean | undefined;
   /**
    * The name of the tool that maintains these specs. It limits what `prune` deletes. Default: no manager, as with
@@ -156,6 +159,11 @@ export class Services {
       basedOn = [],
     }: ApplyOptions = {},
   ): Promise<ApplyResult> {
+    if (prune === true && manager === undefined && dryRun !== true)
+      throw new TepuiError(
+        'INVALID_ARGUMENT',
+        "`prune` needs `manager`, a name for this set of specs; pass '' to prune all that anybody has applied without one",
+      );
     const request = {
       specs: specsToApply(specs, basedOn),
       prune,

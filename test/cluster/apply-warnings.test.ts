@@ -367,7 +367,7 @@ describe("apply's warnings and guards on a cluster", () => {
     }
   });
 
-  it('--prune without --manager asks on a terminal, warns a script, and deletes only what it showed', async () => {
+  it('--prune without --manager asks on a terminal, needs --yes in a script, and deletes only what it showed', async () => {
     await apply(idle('p/old'));
     const { exitCode, err } = await apply(idle('p/new'), ['--prune'], { ask: () => Promise.resolve('') });
     assert.match(err, /not confirmed/);
@@ -381,8 +381,13 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.deepEqual(await services('p/'), ['p/meanwhile', 'p/new']);
     assert.match((await apply(idle('p/new'), ['--prune', '--yes'])).out, /- service p\/meanwhile: delete/);
     assert.equal((await apply(idle('p/new'), ['--prune'])).exitCode, 0);
-    assert.match((await apply(idle('p/last'), ['--prune'])).err, /warning: .*\n {2}service p\/new\n/);
-    assert.deepEqual(await services('p/'), ['p/last']);
+    for (const flags of [[], ['--json'], ['--manager', '']]) {
+      const refused = await apply(idle('p/last'), ['--prune', ...flags]);
+      assert.match(refused.err, /service p\/new[^]*--manager NAME[^]*--yes/);
+      assert.deepEqual([refused.exitCode, await services('p/')], [2, ['p/new']]);
+    }
+    await assert.rejects(cluster.operator.services.apply([], { prune: true }), /needs `manager`/);
+    assert.deepEqual(await services('p/'), ['p/new']);
   });
 
   it("apply and undo change a volume's path only with --abandon-volumes", async () => {

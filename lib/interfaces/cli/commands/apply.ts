@@ -35,7 +35,7 @@ export function addApply(program: Command, run: CommandRunner): void {
     .option('--strict', 'make warnings errors, which change nothing')
     .option('--prune', 'also delete the services and jobs of the same --manager that the files do not define')
     .option('--manager <name>', 'a name for this set of files, so that --prune leaves other sets alone')
-    .option('--yes', 'with --prune and no --manager: delete without asking')
+    .option('--yes', 'with --prune and no --manager: delete without asking, also what others have applied')
     .option('--abandon-volumes', ABANDON_HELP)
     .option(
       '-d, --detach',

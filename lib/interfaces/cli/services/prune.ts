@@ -5,7 +5,7 @@ import { printable } from '../table.js';
 
 /**
  * Without --manager, a prune reaches all that anybody applied without one. Shows what the dry run would delete, and
- * resolves with it in a script, or if the user at a terminal agrees. Throws USAGE otherwise.
+ * resolves with it if the user at a terminal agrees. Throws USAGE otherwise.
  */
 export async function confirmPrune(context: Context, changes: readonly SpecChange[]): Promise<SpecChange[]> {
   const doomed = changes.filter(({ action }) => action === 'delete');
@@ -15,13 +15,11 @@ export async function confirmPrune(context: Context, changes: readonly SpecChang
   const answer = context.json
     ? null
     : context.io.ask?.(`${shown}Delete ${doomed.length === 1 ? 'it' : `these ${doomed.length}`}? Type yes: `);
-  if (answer === null || answer === undefined) {
-    if (!context.json)
-      context.io.err(
-        `warning: ${shown}Their volumes are kept. Give this set of files a --manager to protect other sets.\n`,
-      );
-    return doomed;
-  }
+  if (answer === null || answer === undefined)
+    throw new TepuiError(
+      'USAGE',
+      `${shown}Nothing was applied. Add --manager NAME to prune only this set of files, or --yes to delete all of the above`,
+    );
   if (/^y(?:es)?$/i.test((await answer).trim())) return doomed;
   throw new TepuiError('USAGE', 'the deletion was not confirmed, so nothing was changed');
 }
