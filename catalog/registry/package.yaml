@@ -1,10 +1,14 @@
 name: registry
-version: 1.2.0
+version: 1.3.0
 description: A registry for the images of `tepui apply --build`, with TLS and a password. Agents trust it
 
 parameters:
   disk: { type: size, default: 5G, min: 50, change: never, description: The volume for the images. }
   copies: { type: integer, default: 1, min: 1, max: 3, description: How many agents have the images. }
+  failover:
+    default: manual
+    values: [manual, automatic]
+    description: With `automatic` and `copies`, a copy takes over from a lost host, and lacks the pushes of the last seconds.
   image:
     default: ''
     description: An image such as `registry:2`, to run in place of the agents' program `docker-registry`.
@@ -42,7 +46,7 @@ services:
       - path: data
         size: ${{ params.disk }}
         copies: ${% if params.copies > 1 %}${{ params.copies }}${% endif %}
-        failover: ${% if params.copies > 1 %}automatic${% endif %}
+        failover: ${% if params.copies > 1 and params.failover == 'automatic' %}automatic${% endif %}
     # The masters make a new certificate when it moves to a copy, and pulls fail until it has restarted.
     onChange:
       secrets: ${% if params.copies > 1 %}restart${% endif %}

@@ -204,7 +204,7 @@ describe(PAGE, () => {
     assert.equal((await tepui('agents')).split(NEXT_COMMIT).length - 1, hosts.length);
   });
 
-  it('serves again after the death of the host with the floating address and the database, and reports it', async () => {
+  it('reports the death of the host with the floating address and the database, and serves again after a failover', async () => {
     const addresses = await Promise.all(
       hosts.map((host) => host.sh(`ip address show to ${FLOATING_ADDRESS}`)),
     );
@@ -214,13 +214,12 @@ describe(PAGE, () => {
     const runsDatabase = () => runsServer(holder, 5432);
     if (!(await runsDatabase())) await tepui(`volumes move ${VOLUME} --to ${holder.name}`);
     await until(runsDatabase);
-    await until(async () =>
-      /automatic, losing at most [^;\n]+$/m.test(await tepui(`volumes show ${VOLUME}`)),
-    );
+    await until(async () => /\(\d+ s old\)/.test(await tepui('volumes')));
     outside.notifications.length = 0;
     await holder.pullPlug();
-    await until(readOrder);
     await until(() => outside.notifications.some((body) => body.includes(holder.name)));
+    await perform(client, commandsOn(/^client$/).at(-1)!.line, []);
+    await until(readOrder);
     await holder.boot();
     await tepui(`upgrade-check --voters 3 --agent ${holder.name} --wait 5m`);
     await until(readEverywhere);

@@ -213,7 +213,7 @@ describe('a volume with automatic failover on three hosts', () => {
         .map((one) => one.address)
         .join();
     const unpulled = await pushImage(site, 'late', (file) => create({ cwd: '/', file }, ['bin/busybox']));
-    await site.tepui('upgrade', 'registry', '--set', 'copies=2');
+    await site.tepui('upgrade', 'registry', '--set', 'copies=2', '--set', 'failover=automatic');
     await site.until(
       "the registry's copy can be promoted",
       async () => (await copies('registry/server:0'))?.automatic?.ready_agent_ids.length === 1,

@@ -74,6 +74,14 @@ describe('a package', () => {
       assert.ok(advised.includes(one), one);
   });
 
+  it('registry fails over by itself only on request, since that can lose a push', () => {
+    assert.doesNotMatch(JSON.stringify(render('registry', { copies: '2' })), /"failover":"automatic"/);
+    assert.match(
+      JSON.stringify(render('registry', { copies: '2', failover: 'automatic' })),
+      /"failover":"automatic"/,
+    );
+  });
+
   it('registry has the key `copies` only if it is asked for, since older masters refuse it', () => {
     assert.doesNotMatch(JSON.stringify(render('registry')), /"copies":/);
     assert.match(JSON.stringify(render('registry', { copies: '2' })), /"size":5120,[^}]*"copies":2/);
