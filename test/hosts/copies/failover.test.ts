@@ -158,4 +158,33 @@ describe('a database with a volume of its own and a shared one', () => {
     await settled('current');
     assert.equal(starts(), before + 1);
   });
+
+  it("leaves its copy in the trash when it is replaced without the original's agent", async () => {
+    await cluster.succeeds('services remove db --volumes --yes');
+    await cluster.succeeds('volumes remove files --yes');
+    await cluster.deploy('solo', 'date +%N >> data/starts; exec sleep 600', {
+      volumes: [{ path: 'data', size: 20, copies: 2 }],
+    });
+    const readStarts = async (): Promise<string> => {
+      await cluster.succeeds(`volumes export solo:0 -f ${inDirectory('solo.tar')}`);
+      return execFileSync('tar', ['-xOf', inDirectory('solo.tar'), './starts'], { encoding: 'utf8' });
+    };
+    const first = await eventually(readStarts, TIMEOUT_MS);
+    // The move ends once the copy has every write.
+    await cluster.succeeds('volumes move solo:0');
+    const { agentName: lost } = await eventually(async () => {
+      const [found] = await cluster.operator.namedVolumes.find('solo:0');
+      return found.copies?.copies[0]?.state === 'current' && found;
+    }, TIMEOUT_MS);
+    cluster.signal(lost, 'SIGSTOP');
+    try {
+      await cluster.succeeds('volumes replace solo:0 --yes');
+      await eventually(async () => /solo:0\/data/.test(await output('volumes trash')), TIMEOUT_MS);
+      await cluster.healthy('solo');
+      await cluster.succeeds('volumes restore solo:0 --yes');
+      assert.ok((await readStarts()).startsWith(first));
+    } finally {
+      cluster.signal(lost, 'SIGCONT');
+    }
+  });
 });

@@ -184,6 +184,15 @@ describe('a copy set', () => {
     assert.equal(fs.existsSync(b.mount), false);
   });
 
+  for (const [kind, left] of Object.entries({ plain: { ...DATA, id: 'left' }, shared: SHARED }))
+    it(`puts a ${kind} volume in the trash if a copy is promoted without it`, async () => {
+      const [a, b] = [await startHost('a'), await startHost('b')];
+      a.run('echo only > file', left);
+      await replicate([a, b], makePlan(1, [a, b], [DATA, left]));
+      await switchTo(b, makePlan(2, [b]));
+      assert.deepEqual(await eventually(() => b.readTrash(), WAIT_MS), ['removal', 'only\n']);
+    });
+
   it('remembers the epoch of a deleted copy', async () => {
     const [a, b] = [await startHost('a'), await startHost('b')];
     const plan = await replicate([a, b]);

@@ -6,13 +6,13 @@ import type { api } from '../../../protocol/wire/index.js';
 import { openToAll } from '../../common/confined/index.js';
 import type { Limitation } from '../../tasks/supervisor/port.js';
 import { COPIED, hasEntries } from '../volumes/first-content.js';
-import { isGate } from '../volumes/gates.js';
+import { behindGate, isGate } from '../volumes/gates.js';
 import { undoSwap } from '../volumes/store.js';
 import type { Members } from './members.js';
 import { btrfs, hasChanged, hasNestedSubvolume } from './store/btrfs.js';
-import { memberDirectory, uniqueName } from './store/layout.js';
+import { memberDirectory, memberFileName, uniqueName } from './store/layout.js';
 import { comparePositions, parsePosition } from './store/snapshots.js';
-import type { LocalSetMember } from './store/state.js';
+import type { LocalSetMember, OutgoingFiles } from './store/state.js';
 import type { SnapshotOffer } from './stream/protocol.js';
 import type { CopyReceiver } from './stream/receiver.js';
 import { readAcknowledged } from './stream/sender.js';
@@ -56,8 +56,25 @@ export async function promote(
     if (users.isUsed(plain) || store.pathOf(volume) !== plain || (fs.existsSync(plain) && hasEntries(plain)))
       throw new Error(`the copy cannot become volume ${volume.id}, which has files or users already`);
   }
-  state.save({ live, liveEpoch: epoch, members, notice: undefined });
+  const left = last.members
+    .filter((name) => !members.some((one) => one.name === name))
+    .map((name) => leftFiles(parts, live, name));
+  state.save({
+    live,
+    liveEpoch: epoch,
+    members,
+    notice: undefined,
+    outgoing: [...state.value.outgoing, ...left],
+  });
   logger.info({ set: id, epoch, snapshot: last.snapshot }, 'promoted a copy');
+}
+
+/** A volume that was removed or replaced since the snapshot. Its original may be lost. The agent knows only its name. */
+function leftFiles({ disk, store }: SetParts, live: string, name: string): OutgoingFiles {
+  const top = path.join(live, memberFileName(name));
+  const files = fs.existsSync(path.join(disk.mount, top)) ? top : behindGate(top);
+  const plain = store.plainPathOf({ id: name.replaceAll(/\W/g, '-'), instance: 0, root: '' });
+  return { files, plain, cause: 'removal', resource: undefined };
 }
 
 /** Copies the last snapshot into those of the volumes that are empty. Throws while the disk lacks the space. */

@@ -569,6 +569,46 @@ describe('copy sets', () => {
     await settle();
     assert.notEqual(set().id, id);
     assert.deepEqual([reserved('disk'), agents.held.size, runningOn()], [[20, 20], 2, [set().primary]]);
+    assert.deepEqual(agents.unpacked, []);
+  });
+
+  const replace = (name: string): void =>
+    cluster.call(({ world }) =>
+      releaseWrites(new ServiceRecords(world, name), slotOf(world, { name, ordinal: 0 })!),
+    );
+
+  for (const [how, lose] of Object.entries({
+    unreachable: () => cluster.setReachable('a0', false),
+    removed: () => cluster.removeAgent('a0'),
+  }))
+    it(`unpack every copy of a replaced volume for the trash, if the original's agent is ${how}`, async () => {
+      await deploy(db(3));
+      lose();
+      replace('db');
+      await settle();
+      assert.deepEqual(agents.unpacked.sort(), ['a1 db:0/data', 'a2 db:0/data']);
+      assert.deepEqual(reserved('disk').slice(-2), [20, 20]);
+    });
+
+  it("unpack the copy of a replaced volume if the original's agent dies before it has answered", async () => {
+    await deploy(db(2));
+    agents.loses = ({ verb, agentId }) => verb === 'CONVERT' && agentId === 'a0';
+    replace('db');
+    await settle();
+    assert.deepEqual(agents.unpacked, []);
+    cluster.setReachable('a0', false);
+    await settle();
+    assert.deepEqual(agents.unpacked, ['a1 db:0/data']);
+  });
+
+  it('unpack all volumes of a copy that are replaced in turn', async () => {
+    await deploy(volume('v1', 2), volume('v2', 2), user('db', ['v1', 'v2'], { instances: 0 }));
+    cluster.setReachable('a0', false);
+    for (const name of ['v1', 'v2']) {
+      replace(name);
+      await settle();
+    }
+    assert.deepEqual(agents.unpacked, ['a1 v1:0/data', 'a1 v2:0/data']);
   });
 
   it('fail over from an agent that was removed, and make another copy at once', async () => {

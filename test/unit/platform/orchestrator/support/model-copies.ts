@@ -37,6 +37,8 @@ interface Held {
 
 /** The agents' side of copy sets as copies.proto describes it, and the leader's calls to them. */
 export class ModelCopies {
+  /** The agent and the name of each volume whose files a dropped copy has left. */
+  readonly unpacked: string[] = [];
   /** By `AGENT SET`. */
   readonly held: Map<string, Held> = new Map();
   /** Gives the message with which an agent refuses a call. */
@@ -120,6 +122,7 @@ export class ModelCopies {
     if (refusal !== false) return afterRefusal(set, call, refusal, time.wallMs());
     const members = directoryNames(call.members);
     if (verb === 'DROP') assert.ok(!held?.primary || held.epoch < epoch, 'a primary is dropped');
+    if (verb === 'DROP') this.unpacked.push(...members.map((name) => `${agentId} ${name}`));
     if (verb === 'PROMOTE')
       assert.ok(
         members.every((one) => held!.members.includes(one)),
@@ -128,7 +131,7 @@ export class ModelCopies {
     if (verb === 'FLUSH') assert.equal(this.users(set).length, 0, 'a task writes during the flush');
     if (verb === 'FLUSH') this.send(set, to!);
     else if (verb === 'FENCE') held!.epoch = epoch;
-    else if (members.length === 0) this.held.delete(key);
+    else if (verb === 'DROP' || members.length === 0) this.held.delete(key);
     else
       this.held.set(key, {
         epoch,

@@ -117,7 +117,9 @@ export function stepConversion({ world }: Pass, set: CopySet, change: CopySetCon
       copies: set.copies.map((one) => ({ ...one, isCurrent: false })),
     });
   const primary = world.agent(set.primary);
-  if (primary === null || (change.phase === 'stopping' && !isHeard(primary))) return end(set);
+  // Once all volumes are gone, nothing depends on the outcome, and the copies should reach the trash.
+  const mayEnd = change.phase === 'stopping' || presentMembers(world, claimedMembers(set)).length === 0;
+  if (primary === null || (mayEnd && !isHeard(primary))) return end(set);
   if (change.phase === 'converting' || !haveUsersStopped(world, set)) return [];
   return [setWrite({ ...set, change: { ...change, phase: 'converting' } })];
 }

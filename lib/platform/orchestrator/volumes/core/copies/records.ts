@@ -68,8 +68,11 @@ export interface CopyRecord {
   readonly crampedMs?: number | undefined;
   /** `retired`: its agent is to delete it. `dropped`: it has, so the places can be released. */
   readonly end?: 'retired' | 'dropped';
-  /** It may be newer than what has replaced its lost original, so its files stay in its places when it is dropped. */
-  readonly keepsFiles?: true | undefined;
+  /**
+   * Its original may be lost, so it is unpacked into its places when it is dropped. `true`: the files stay there, since they
+   * may be newer than the backup that has replaced the original. `in-trash`: the release of the places puts them in the trash.
+   */
+  readonly keepsFiles?: true | 'in-trash' | undefined;
 }
 
 export interface CopyPlace extends Slot {

@@ -4,7 +4,7 @@ import { scalarsOf } from '../../../engine/amounts.js';
 import type { Want, Write } from '../../../engine/core.js';
 import { isHeard, takesTasks, type EngineAgent, type World } from '../../../engine/world.js';
 import type { Pass } from '../../../services/pass.js';
-import { releaseWrite, slotOf } from '../../stored.js';
+import { lastMoveOf, releaseWrite, slotOf } from '../../stored.js';
 import { presentMembers } from './members.js';
 import { adjustmentWant, agentTest, candidatesFor, diskWant } from './places.js';
 import {
@@ -94,13 +94,13 @@ function releaseUnused({ world }: Pass, set: CopySet): Write[] {
       if (copy.isCurrent !== true || members.length === 0) return copy;
       return {
         ...copy,
-        places: copy.places.filter((place) => members.some((one) => isSameHolder(one, place))),
+        places: copy.places.filter((place) => set.members.some((one) => isSameHolder(one, place))),
       };
     });
   const kept = new Set(copies.flatMap(({ places }) => places));
   const unused = set.copies.flatMap(({ places }) => places).filter((place) => !kept.has(place));
   if (unused.length === 0 && copies.length === set.copies.length) return [];
-  const held = set.copies.flatMap(({ places, keepsFiles }) => (keepsFiles ? places : []));
+  const held = set.copies.flatMap(({ places, keepsFiles }) => (keepsFiles === true ? places : []));
   return [
     setWrite({ ...set, copies }),
     ...unused.map((one) => releaseWrite(one.name, one, held.includes(one) ? 'abandoned' : undefined)),
@@ -140,9 +140,17 @@ function retireSurplus({ world }: Pass, set: CopySet): Write[] {
   if (kept.filter(({ isCurrent }) => isCurrent).length < wanted) return [];
   const surplus = liveCopies(set).find((one) => !kept.includes(one));
   if (surplus === undefined) return [];
-  const isSuperseded = surplus.places.some(
-    (one) => (slotOf(world, one)?.agentId ?? set.primary) !== set.primary,
-  );
-  const keepsFiles = (isSuperseded && !isHeard(world.agent(set.primary))) || undefined;
+  const keepsFiles = wanted === 0 ? keptFiles(world, set, surplus) : undefined;
   return [setWrite(withCopy(set, surplus.agentId, { end: 'retired', keepsFiles }))];
+}
+
+/** For a set whose volumes are all gone. A copy is the only data unless the primary has given up its members, and still answers. */
+function keptFiles(world: World, set: CopySet, { places }: CopyRecord): CopyRecord['keepsFiles'] {
+  if (isHeard(world.agent(set.primary))) return set.members.length === 0 ? undefined : 'in-trash';
+  const isRestored = places.some(
+    (one) =>
+      lastMoveOf(world, one)?.kind === 'restore' &&
+      (slotOf(world, one)?.agentId ?? set.primary) !== set.primary,
+  );
+  return isRestored || 'in-trash';
 }
