@@ -12,7 +12,8 @@ import { protectsHardLinks } from '../common/confined/read.js';
 import type { SpawnOrder } from '../tasks/supervisor/port.js';
 import type { Container, Isolator } from '../tasks/isolation/types.js';
 import type { SecretIsolator } from '../tasks/secrets/isolator.js';
-import { awaitLateMounts } from './host-paths.js';
+import type { HostPathDisks } from './host-path-disks.js';
+import { allowedHostPaths } from './host-paths.js';
 import { networkFor } from '../network/containers/networks.js';
 import { imageOfBundle, readRecord } from './runtime/bundle.js';
 import { checkPrivileges } from './runtime/capabilities.js';
@@ -36,6 +37,7 @@ export class ImageIsolator implements Isolator {
   private readonly store: ImageStore;
   private readonly bundleOf: (container: Container) => string;
   private readonly secrets: SecretIsolator;
+  private readonly disks: HostPathDisks;
   private readonly provisions: WeakMap<Container, Provision> = new WeakMap();
   private readonly awaitingMounts: Set<string> = new Set();
 
@@ -44,7 +46,9 @@ export class ImageIsolator implements Isolator {
     store: ImageStore,
     bundleOf: (container: Container) => string,
     secrets: SecretIsolator,
+    disks: HostPathDisks,
   ) {
+    this.disks = disks;
     this.settings = settings;
     this.store = store;
     this.bundleOf = bundleOf;
@@ -80,8 +84,9 @@ export class ImageIsolator implements Isolator {
     if (command.user !== undefined && (spec.imageUser ?? spec.extraGroups) !== undefined)
       throw new Error('the parameters user and group-add do not go with command.user');
     this.awaitingMounts.add(container.id);
-    const sources = spec.volumes.map(({ source }) => source);
-    await awaitLateMounts(sources, signal).finally(() => this.awaitingMounts.delete(container.id));
+    await this.disks
+      .require(allowedHostPaths(spec.volumes, this.settings), signal)
+      .finally(() => this.awaitingMounts.delete(container.id));
     const config = await this.secrets.pullConfigOf(container, signal);
     const auths = config === undefined ? spec.auths : registryAuthsOf(config, 'the secret of docker.config');
     const image = await this.store.acquire(

@@ -9,6 +9,7 @@ import { HostFirewall } from '../network/firewall/host-firewall.js';
 import { serviceAccounts } from '../images/accounts.js';
 import { Bundles } from '../images/bundles.js';
 import { gpuEdits } from '../images/cdi/gpus.js';
+import { HostPathDisks } from '../images/host-path-disks.js';
 import { ImageIsolator, infoOf } from '../images/image-isolator.js';
 import { NetworkIsolator } from '../images/network-isolator.js';
 import { NameRemounter } from '../network/containers/name-remounter.js';
@@ -61,7 +62,8 @@ export function imageIsolators(
   if (obstacle !== undefined)
     logger[isDeepStrictEqual(settings, CONTAINER_SETTINGS) ? 'info' : 'warn']({}, obstacle);
   const bundles = new Bundles(path.join(directory.meta, 'containers'), logger);
-  const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container), secrets);
+  const disks = new HostPathDisks(path.join(directory.meta, 'host-path-disks'));
+  const image = new ImageIsolator(settings, store, (container) => bundles.pathOf(container), secrets, disks);
   const firewall = new HostFirewall({
     mayOpen: options.network?.openFirewall === true,
     onReport: (report) => options.monitor?.setFirewall(report),

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { awaitLateMounts } from '../../../lib/agent/images/host-paths.js';
+import { HostPathDisks } from '../../../lib/agent/images/host-path-disks.js';
 import { absentMounts } from '../../../lib/agent/common/platform/mounts.js';
 import { awaitedMounts } from '../../../lib/programs/node/config/late-disks.js';
 import { tempDirectory } from '../../support/temp-directory.js';
@@ -67,52 +67,61 @@ describe('the disks that a master or an agent waits for', () => {
     assert.deepEqual(awaited(at('disk/agent')), []);
   });
 
-  it('include that of a host path, which is not created meanwhile', () => {
-    declare(at('disk'));
-    const source = at('disk/media');
-    const script = `
-      const { prepareHostPath } = await import('${new URL('../../../lib/agent/images/host-paths.js', import.meta.url).href}');
-      prepareHostPath({ source: '${source}', readOnly: false }, { hostPaths: ['${source}'] }, true);`;
-    const prepareAfter = (command: string): unknown =>
-      execFileSync(
-        'unshare',
-        [
-          '--mount',
-          'sh',
-          '-ec',
-          `${command}; mount --bind etc /etc; exec "$@"`,
-          'sh',
-          process.execPath,
-          '--input-type=module',
-          '-e',
-          script,
-        ],
-        { cwd: scratch.path, stdio: 'pipe' },
+  /** What becomes of a container with this host path. */
+  const outcome = (hostPath: string, agentAgeMs = 180_000): Promise<string> =>
+    new HostPathDisks(
+      at('host-path-disks'),
+      () => absentMounts(at('etc')),
+      () => agentAgeMs,
+    )
+      .require([path.resolve(scratch.path, hostPath)], AbortSignal.abort())
+      .then(
+        () => 'starts',
+        ({ name, message }: Error) =>
+          name === 'AbortError' ? 'waits' : `needs ${path.basename(/disk at (\S+),/.exec(message)![1]!)}`,
       );
-    assert.throws(() => prepareAfter('mkdir disk'), /disk, which is not mounted yet/);
-    assert.equal(existsSync(source), false);
-    prepareAfter('mount --bind disk disk');
-    assert.equal(existsSync(source), true);
+
+  async function whileMounted(name: string, type: string, action: () => Promise<unknown>): Promise<void> {
+    mkdirSync(at(name), { recursive: true });
+    execFileSync('mount', ['-t', type, type, at(name)]);
+    await action().finally(() => execFileSync('umount', [at(name)]));
+  }
+
+  it("hold a container with a host path above or below them for the agent's first minutes, and then refuse it", async () => {
+    declare(at('mnt/big'));
+    const paths = ['mnt', 'mnt/big/photos', 'mnt/other', '/'];
+    assert.deepEqual(await Promise.all(paths.map((one) => outcome(one, 0))), [
+      'waits',
+      'waits',
+      'starts',
+      'waits',
+    ]);
+    assert.deepEqual(await Promise.all(paths.map((one) => outcome(one))), [
+      'needs big',
+      'needs big',
+      'starts',
+      'starts',
+    ]);
+    declare(at('mnt/big'), 'noauto');
+    assert.deepEqual([await outcome('mnt', 0), await outcome('mnt/big/photos', 0)], ['starts', 'needs big']);
   });
 
-  it("hold a container with a host path above or below them, for the agent's first minutes", async () => {
-    const waits = (source: string, agentAgeMs = 0): Promise<boolean> =>
-      awaitLateMounts(
-        [at(source)],
-        AbortSignal.abort(),
-        () => absentMounts(at('etc')),
-        () => agentAgeMs,
-      ).then(
-        () => false,
-        ({ name }: Error) => name === 'AbortError',
-      );
-    declare(at('mnt/big'));
-    assert.deepEqual(
-      await Promise.all([waits('mnt'), waits('mnt/big/photos'), waits('mnt/other'), waits('mnt', 180_000)]),
-      [true, true, false, false],
+  it('include one that a container has had, whoever mounts it, until its entry is removed', async () => {
+    for (const hostPath of ['mnt/tank/db', 'mnt']) {
+      await whileMounted('mnt/tank', 'ramfs', () => outcome(hostPath));
+      assert.deepEqual([await outcome(hostPath, 0), await outcome(hostPath)], ['waits', 'needs tank']);
+      await whileMounted('mnt/tank', 'ramfs', async () => assert.equal(await outcome(hostPath), 'starts'));
+      write('host-path-disks');
+      assert.equal(await outcome(hostPath), 'starts');
+    }
+  });
+
+  it('leave out a tmpfs that a container has had, and an ejected disk below its host path', async () => {
+    await whileMounted('mnt/scratch', 'tmpfs', () =>
+      whileMounted('mnt/stick', 'ramfs', () => outcome('mnt')),
     );
-    declare(at('mnt/big'), 'noauto');
-    assert.equal(await waits('mnt'), false);
+    rmdirSync(at('mnt/stick'));
+    assert.equal(await outcome('mnt'), 'starts');
   });
 
   it('leave out one that the process has run without, until the next boot', () => {

@@ -15,7 +15,19 @@ const MOST_LINKS = 40;
 
 /** Empty on a system without /proc. An automount point counts, since the kernel makes its users wait. */
 export function mountPoints(): string[] {
-  return readLines('/proc/self/mountinfo').map((line) => unescapeOctal(line.split(' ')[4] ?? ''));
+  return readLines('/proc/self/mountinfo').map(pointOf);
+}
+
+/** Without the root, and without the file systems of the kernel, of containers and of snaps, which hold no lasting data. */
+export function diskMountPoints(): string[] {
+  const points = readLines('/proc/self/mountinfo')
+    .filter((line) => !/ - (?:tmpfs|overlay|nsfs|squashfs) /.test(line))
+    .map(pointOf);
+  return [...new Set(points)].filter((point) => !/^\/(?:$|(?:proc|sys|dev|run)(?:$|\/))/.test(point));
+}
+
+function pointOf(mountinfoLine: string): string {
+  return unescapeOctal(mountinfoLine.split(' ')[4] ?? '');
 }
 
 /** The entries of fstab and the enabled mount units that are not mounted. */
@@ -30,7 +42,7 @@ export function absentMounts(etc: string = '/etc'): ExpectedMount[] {
     .filter(isAbsent);
 }
 
-export function isOnMount(file: string, { point }: ExpectedMount): boolean {
+export function isOnMount(file: string, { point }: Pick<ExpectedMount, 'point'>): boolean {
   return isPathWithin(point, path.resolve(file)) || isPathWithin(point, followLinks(file));
 }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
@@ -450,6 +451,19 @@ describe('an agent with images', () => {
           }),
         );
       assert.equal(rig.read('second', 'stdout'), 'first\nsecond\n');
+    });
+
+    it('remembers the disk of a host path, so that no later container starts without it', async () => {
+      const disk = at('open/disk');
+      fs.mkdirSync(disk);
+      execFileSync('mount', ['-t', 'ramfs', 'ramfs', disk]);
+      const container = docker(plain, { volumes: [{ host_path: disk, container_path: '/x', mode: 'RW' }] });
+      const task = { container, command: { value: 'true' }, resources: resources('cpus:1;mem:64') };
+      await ending(rig, launch(rig.master, 'on-disk', { task })).finally(() =>
+        execFileSync('umount', [disk]),
+      );
+      const memo = fs.readFileSync(path.join(rig.directory, 'meta/host-path-disks'), 'utf8');
+      assert.ok(memo.split('\n').includes(disk), memo);
     });
 
     it('refuses what its configuration does not allow, and names the key', async () => {
