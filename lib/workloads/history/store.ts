@@ -17,6 +17,8 @@ export interface StoreAddress {
   readonly isPinned?: boolean;
   /** When the package was installed. Absent for an outside server. */
   readonly installedMs?: number;
+  /** When it began empty, if that was after the installation, as for a replacement. */
+  readonly addedMs?: number | undefined;
   /** Values of the header `Authorization`. Agents do not get the second. */
   readonly insertAuthorization?: string | undefined;
   readonly readAuthorization?: string | undefined;

@@ -81,7 +81,7 @@ function storeFindings({ id, kind, host, state }: HistoryStore, installation: st
         summary: `The ${kind} store on ${host} does not answer`,
         evidence: [state.problem],
         remedy: installation
-          ? 'Check its host, and that the masters reach its port. It is replaced once its agent is removed, or after `replaceAfterMinutes`.'
+          ? 'Check its host, and that the masters reach its port. It is replaced once its agent is removed, or after `replaceAfterMinutes` if another store has its lines.'
           : `Start the server, or correct the secret ${HISTORY_SERVERS_SECRET}.`,
         command: installation ? `tepui catalog status ${installation}` : '',
       },

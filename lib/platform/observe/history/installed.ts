@@ -53,7 +53,7 @@ export async function installedStores(
     insertAuthorization: `Bearer ${await read(spec.secrets['INSERT_TOKEN'])}`,
     readAuthorization: `Bearer ${await read(spec.secrets['READ_TOKEN'])}`,
   };
-  return slots.flatMap(({ reservation, host, ip, ports }) =>
+  return slots.flatMap(({ reservation, host, ip, ports, addedMs }) =>
     KINDS.map((kind) => ({
       address: {
         id: storeId(kind, reservation),
@@ -61,6 +61,7 @@ export async function installedStores(
         host,
         url: `https://${ip.includes(':') ? `[${ip}]` : ip}:${ports['https']}/victoria-${kind}`,
         installedMs: createdMs,
+        addedMs,
         ...credentials,
       },
       capacity: {

@@ -4,6 +4,9 @@ import { ServiceRecords, orchestratorHandlers } from '../../orchestrator/index.j
 import { isRebuilding } from '../../backups/rebuild/index.js';
 import type { StateMachine } from '../../../consensus/state/index.js';
 import { volumeParts, type ObservedMaster } from '../source.js';
+import { isOnlyStoreWithPast } from './ages.js';
+
+const DAY_MS = 86_400_000;
 
 /** On the leader, it gives up stores whose host is gone, so that empty ones start on another. Returns its stop. */
 export function replaceLostStores(source: ObservedMaster): () => void {
@@ -22,12 +25,19 @@ async function replaceOnce(source: ObservedMaster): Promise<void> {
   const { replica, history, orchestrator, clock, logger } = source;
   for (const name of history.services) {
     const records = new ServiceRecords(orchestrator.world(), name);
-    const minutes = Number(records.desired()?.spec.annotations['history/replace-after-minutes']) || Infinity;
-    const lost = records.slots().find(({ agentId }) => {
-      const status = replica.stateMachine.agents.get(agentId as AgentId)?.status;
+    const annotations = records.desired()?.spec.annotations ?? {};
+    const minutes = Number(annotations['history/replace-after-minutes']) || Infinity;
+    const keptSinceMs = clock.wallMs() - Number(annotations['history/logs-days'] ?? 0) * DAY_MS;
+    const slots = records.slots();
+    const lost = slots.find((slot) => {
+      const status = replica.stateMachine.agents.get(slot.agentId as AgentId)?.status;
       if (status === undefined || status.kind === 'removed') return true;
       const isOverdue = status.kind === 'unreachable' && clock.wallMs() - status.sinceMs >= minutes * 60_000;
-      return isOverdue && hasSpareHost(replica.stateMachine, records);
+      // While another store is being replaced, this one may be the only one with a past.
+      const isNeeded =
+        slots.length < Number(records.desired()?.spec.instances) ||
+        isOnlyStoreWithPast(slot, slots, keptSinceMs);
+      return isOverdue && !isNeeded && hasSpareHost(replica.stateMachine, records);
     });
     if (lost === undefined) continue;
     const request = { name, instance: String(lost.ordinal), replace: true, scale: false };

@@ -71,9 +71,13 @@ export class AgentSearch {
     const note = (agents: readonly AgentView[], cause: string, text: (names: string) => string): void => {
       if (agents.length > 0) gaps.push({ cause, message: text(this.names(agents)) });
     };
-    // An agent that left well after the span had sent all of it.
+    const begunMs = this.source.history
+      .stores('logs')
+      .map(({ address }) => address.addedMs ?? address.installedMs ?? 0);
+    // An agent that left well after the span, and after a store began, had sent all of it.
+    const sentMs = Math.max(selector.untilMs, Math.min(...begunMs)) + 10 * MINUTE_MS;
     const matters = ({ status }: AgentView): boolean =>
-      !isStored || status.kind === 'connected' || status.sinceMs < selector.untilMs + 10 * MINUTE_MS;
+      !isStored || status.kind === 'connected' || status.sinceMs < sentMs;
     const lost = isStored
       ? 'lines from there that none of the present stores has received are'
       : 'any output there is';

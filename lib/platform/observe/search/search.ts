@@ -9,6 +9,7 @@ import {
 } from '../../../workloads/history/index.js';
 import { eachInSlices, inSlice } from '../../../base/offload/index.js';
 import type { api } from '../../../protocol/wire/index.js';
+import { replacedAtMs } from '../history/ages.js';
 import type { TrafficSurvey } from '../routes/traffic-survey.js';
 import type { ObservedMaster } from '../source.js';
 import { AgentSearch } from './agents.js';
@@ -112,6 +113,13 @@ async function askStores<T>(
   // A client reports only the first gap of this cause.
   if (troubles.length > 0) gaps.push({ cause: 'store', message: troubles.join('; ') });
   const answers = all.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  const answered = stores.flatMap(({ address }, i) => (all[i]!.status === 'fulfilled' ? address : []));
+  const replacedMs = replacedAtMs(answered, search.concernsMs);
+  if (replacedMs !== null)
+    gaps.push({
+      cause: 'retention',
+      message: `the oldest log store began empty at ${new Date(replacedMs).toISOString()}, so of older lines it has only those that the hosts still had then`,
+    });
   const startMs = Math.min(...answers.map(([, ms]) => ms));
   if (answers.length > 0 && startMs > search.concernsMs)
     gaps.push({

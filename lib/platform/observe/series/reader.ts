@@ -3,6 +3,7 @@ import type { SampleLabels, SampleSource, HistoryStore } from '../../../workload
 import { SAMPLE_MS } from '../../../cluster/metrics/index.js';
 import { eachInSlices, inSlice } from '../../../base/offload/index.js';
 import type { api } from '../../../protocol/wire/index.js';
+import { replacedAtMs } from '../history/ages.js';
 import { LONGEST_SEARCH_MS } from '../search/turns.js';
 import { GROUP_LABELS, listingSelector, rangeQuery } from './queries.js';
 import { divideSpan, type Metric, type SeriesRequest, type Steps } from './request.js';
@@ -77,6 +78,14 @@ export class SeriesReader {
       ))
         series.push(...(await this.readBatch(metric, batch, steps)));
     const { sinceMs, untilMs, stepMs } = steps;
+    const replacedMs = replacedAtMs(
+      Array.from(this.stores, ({ address }) => address),
+      this.request.sinceMs,
+    );
+    if (replacedMs !== null)
+      this.gaps.add(
+        `the oldest metrics store began empty at ${isoTime(replacedMs)}, so older samples are missing`,
+      );
     return {
       enabled: true,
       since_ms: sinceMs,

@@ -196,6 +196,8 @@ export interface Slot {
   readonly volumes?: readonly string[];
   /** Those that an instance has run with, so that their directories must exist. */
   readonly used?: readonly string[] | undefined;
+  /** When it was made, if its service had been deployed before. Its volumes then began empty, later than the service. */
+  readonly addedMs?: number;
   /** The last restore from the trash, for the timeline. */
   readonly fromTrash?: { readonly atMs: number; readonly volumes: readonly string[] };
   /** The key of the copy set that it last joined. Read it with `copySetOf`. */

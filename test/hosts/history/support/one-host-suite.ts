@@ -3,7 +3,7 @@ import { X509Certificate, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { processesOn } from '../../../../bench/idle/host-processes.js';
 import { HistoryStore, type StoreKind } from '../../../../lib/workloads/history/index.js';
-import { authService, diagnosticsService } from '../../../../lib/protocol/wire/index.js';
+import { authService, diagnosticsService, seriesService } from '../../../../lib/protocol/wire/index.js';
 import { tepui } from '../../../support/tepui-process.js';
 import { distinctLines, numbered } from './lines.js';
 import { COUNTER, until, useHistorySite } from './site.js';
@@ -181,6 +181,28 @@ describe('history on one host', () => {
     );
     assert.ok(await exported({ 'match[]': 'filler{id=~"A.*"}' }));
     assert.ok(!(await site.historyFindings()).includes('history-full'));
+  });
+
+  it('says that a replaced store lacks older lines and samples', async () => {
+    const span = { since_ms: Date.now() - 3_600_000, until_ms: Date.now() };
+    const gaps = async (): Promise<string> => {
+      const request = { name: 'quiet', until_ms: span.until_ms };
+      const replies = [
+        await site.operator.invoke(diagnosticsService.methods.searchLogs, request),
+        await site.operator.invoke(seriesService.methods.querySeries, {
+          kind: 'host',
+          metrics: ['memory_bytes'],
+          ...span,
+        }),
+      ];
+      return JSON.stringify(replies.map((reply) => reply.gaps));
+    };
+    assert.doesNotMatch(await gaps(), /began empty/);
+    await site.tepui('volumes', 'replace', 'history/store:0', '--yes');
+    await until('both gaps are reported', async () => {
+      assert.match(await gaps(), /log store began empty.*metrics store began empty/);
+      return true;
+    });
   });
 
   it('is uninstalled without a trace', async () => {

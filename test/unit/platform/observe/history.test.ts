@@ -1,4 +1,8 @@
 import assert from 'node:assert/strict';
+import { isOnlyStoreWithPast, replacedAtMs } from '../../../../lib/platform/observe/history/ages.js';
+import { ServiceRecords } from '../../../../lib/platform/orchestrator/index.js';
+import { releaseWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
+import { ModelCluster } from '../orchestrator/support/model-cluster.js';
 import { insertLimits, throttledOwners } from '../../../../lib/platform/observe/history/budget.js';
 import { parseOutsideServers } from '../../../../lib/platform/observe/history/outside-servers.js';
 
@@ -20,6 +24,39 @@ describe("a history store's budget", () => {
       assert.equal(isFull, used >= 8000);
       assert.ok(isFull || used + 3 * 10 * bytesPerSecond! < 8000);
     }
+  });
+});
+
+describe('history stores that are replaced', () => {
+  it('lack the past once none of the first is left', async () => {
+    const cluster = new ModelCluster(1, 2);
+    const records = (): ServiceRecords => new ServiceRecords(cluster.truth, 'store');
+    cluster.apply({ name: 'store', command: 'run', instances: 2, volumes: [{ path: 'logs', size: 1 }] });
+    const replacedMs: number[] = [];
+    for (const ordinal of [0, 1]) {
+      await cluster.healthy('store');
+      assert.equal(replacedAtMs(records().slots(), 0), null);
+      replacedMs.push(cluster.time.wallMs());
+      cluster.call(() => releaseWrites(records(), records().slots()[ordinal]!));
+      await cluster.run(60_000);
+    }
+    const foundMs = replacedAtMs(records().slots(), 0)!;
+    assert.ok(replacedMs[0]! <= foundMs && foundMs < replacedMs[1]!);
+    assert.equal(replacedAtMs(records().slots(), foundMs), null);
+  });
+
+  it('leave the older store as the only one with the past, until that has expired', () => {
+    const [first, second] = [{}, { addedMs: 50 }];
+    assert.deepEqual(
+      [
+        isOnlyStoreWithPast(first, [first, second], 10),
+        isOnlyStoreWithPast(first, [first, second], 60),
+        isOnlyStoreWithPast(second, [first, second], 10),
+        isOnlyStoreWithPast(first, [first, {}], 10),
+        isOnlyStoreWithPast(first, [first], 10),
+      ],
+      [true, false, false, false, false],
+    );
   });
 });
 

@@ -125,13 +125,14 @@ export function reserveWant(
   const space = scalars({ disk: volumes.reduce((sum, { size }) => sum + size, 0) });
   const missing = add(subtract(add(needs.demand, spaceToGrow(needs, holding.volumes)), holding.plain), space);
   if (missing.length + portless.length === 0) return null;
+  const isAdded = before === null && Boolean(records.status()?.stable);
   const asked = needs.request(portless);
   const { priority = 0, preempt = false } = asked;
   const where = before === null ? asked : { role: before.role, agentId: before.agentId, priority, preempt };
   return {
     request: { ...where, ...footprintOf(missing), ports: asked.ports },
     reserved: [],
-    grant({ agent, ports, unique }) {
+    grant({ agent, ports, unique, nowMs }) {
       const free = ports.filter((port) => !portless.some(({ hostPort }) => hostPort === port));
       const added = Object.fromEntries(
         portless.map(({ name, hostPort }) => [name, hostPort ?? free.shift()!]),
@@ -140,6 +141,7 @@ export function reserveWant(
       const place = before ?? { ordinal, reservation, role: needs.role, agentId: agent.id, ports: {} };
       const slot: Slot = {
         ...place,
+        ...(isAdded && { addedMs: nowMs }),
         host: agent.hostname,
         ip: agent.ip,
         ports: { ...place.ports, ...kept, ...added },
