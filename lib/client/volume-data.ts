@@ -72,14 +72,30 @@ export class VolumeData {
 
   /**
    * Exports a volume as a tar file, and awaits `write` for each chunk. The file is complete only if the call resolves.
-   * `onInUse` is called if a task may write to the volume during the export. After COPY_LOST, start again.
+   * It has one moment of the volume, for which the agent may pause the volume's tasks for up to 5 s. If that is not
+   * possible, the call rejects with VOLUME_IN_USE. With `allowInconsistent`, the files are read as they change, and
+   * `onInUse` is called if a task may write to them. After COPY_LOST, start again.
    */
   export(
     volume: VolumeAddress,
     write: (bytes: Uint8Array) => Promise<void>,
-    { signal, onInUse }: { readonly signal?: AbortSignal; readonly onInUse?: () => void } = {},
+    {
+      signal,
+      allowInconsistent = false,
+      onInUse,
+    }: {
+      readonly signal?: AbortSignal;
+      readonly allowInconsistent?: boolean;
+      readonly onInUse?: () => void;
+    } = {},
   ): Promise<CopyResult> {
-    return this.copy(volume, methods.startExport, false, signal, async (step, started) => {
+    const options = { allow_inconsistent: allowInconsistent };
+    return this.copy(volume, methods.startExport, options, signal, async (step, started) => {
+      if (started.in_use && !allowInconsistent)
+        throw new TepuiError(
+          'VOLUME_IN_USE',
+          `a task writes to volume ${volume.id}, and its agent is too old to export one moment of it. Upgrade the agent, stop the task, or accept files from different moments with --allow-inconsistent`,
+        );
       if (started.in_use) onInUse?.();
       for (let bytes = 0; ;) {
         const { data, offset, done, warnings } = await step(methods.readExport, { offset: bytes });
@@ -100,7 +116,7 @@ export class VolumeData {
     tar: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
     { signal, replace = false }: { readonly signal?: AbortSignal; readonly replace?: boolean } = {},
   ): Promise<CopyResult> {
-    return this.copy(volume, methods.startImport, replace, signal, async (step) => {
+    return this.copy(volume, methods.startImport, { replace }, signal, async (step) => {
       let bytes = 0;
       for await (const chunk of tar)
         for (let at = 0; at < chunk.length; at += RELAY_CHUNK_BYTES) {
@@ -206,7 +222,7 @@ export class VolumeData {
   private async copy(
     { agentId, id, role, fromTrash }: VolumeAddress,
     start: Unary<api.TransferRequest, api.TransferReply>,
-    replace: boolean,
+    options: Given<api.TransferRequest>,
     signal: AbortSignal | undefined,
     run: (step: Step, started: api.TransferReply) => Promise<CopyResult>,
   ): Promise<CopyResult> {
@@ -223,7 +239,7 @@ export class VolumeData {
         }
       }
     };
-    const started = await this.invoke(start, { ...named, replace });
+    const started = await this.invoke(start, { ...named, ...options });
     // Keep the transfer alive while the caller's stream is slow. A call at an offset beyond any file has no other
     // effect.
     const idle = start === methods.startExport ? methods.readExport : methods.writeImport;

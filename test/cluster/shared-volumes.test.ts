@@ -189,7 +189,7 @@ describe('shared volumes on a secure cluster', function () {
   it('take an import while their users are stopped, and outlive a deletion', async () => {
     const archive = path.join(cluster.dir, 'v2.tar');
     await holds('v2', 'log', 'b\n'.repeat(3));
-    await cluster.succeeds(`volumes export v2 0 -f ${archive}`);
+    await cluster.succeeds(`volumes export v2 0 -f ${archive} --allow-inconsistent`);
     fs.writeFileSync(await cluster.file('v2', 'log'), 'spoilt\n');
     await cluster.succeeds('delete a b seed v1 v2');
     await cluster.succeeds(`volumes import v2 0 -f ${archive} --yes`);

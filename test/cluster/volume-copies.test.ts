@@ -32,8 +32,8 @@ describe('the data of volumes, on a secure cluster', function () {
   });
   after(() => cluster.stop());
 
-  it('is exported to standard output for GNU tar, with a warning while the instance runs', async () => {
-    const { code, out, err } = await cluster.piped('volumes export db 0');
+  it('is exported to standard output for GNU tar, with a warning if it may be inconsistent', async () => {
+    const { code, out, err } = await cluster.piped('volumes export db 0 --allow-inconsistent');
     assert.equal(code, 0, err);
     assert.match(err, /^warning: volume db:0\/data is in use/);
     assert.ok(execFileSync('tar', ['-xO', './blob'], { input: out, maxBuffer: 1 << 22 }).equals(BLOB));

@@ -157,21 +157,23 @@ export function makeVolumeServices(
 ): VolumeServices {
   const { clock, timers, logger } = options;
   const common = { store, users, guard: table.volumeGuard, timers, logger };
+  const backups = new AgentBackups({
+    ...common,
+    platform,
+    directory,
+    containers,
+    locator,
+    checks: table.checks,
+    podExecutorOf,
+    settings: options,
+    clock,
+  });
   return {
-    backups: new AgentBackups({
-      ...common,
-      platform,
-      directory,
-      containers,
-      locator,
-      checks: table.checks,
-      podExecutorOf,
-      settings: options,
-      clock,
-    }),
+    backups,
     copyCalls: new CopyCalls(copySets, clock),
     transfers: new VolumeTransfers({
       ...common,
+      openMoment: (volume) => backups.openMoment(volume),
       enforcesSize: options.isolation?.enforce === true,
       resticDir: path.join(directory.meta, 'restic'),
     }),

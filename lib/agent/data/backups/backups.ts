@@ -1,14 +1,15 @@
 import path from 'node:path';
 import { TepuiError, type TimerHandle } from '../../../base/primitives/index.js';
 import { Repository } from '../../../workloads/restic/index.js';
-import type { Given, api } from '../../../protocol/wire/index.js';
+import type { Given, VolumeDirectory, api } from '../../../protocol/wire/index.js';
 import type { AgentDirectory } from '../../common/names.js';
 import { unlessAborted } from '../../common/abort.js';
 import { Archivers } from './archive/archivers.js';
 import type { BackupRun } from './files.js';
+import { openMoment, type VolumeMoment } from './moment.js';
 import { Writers, type WriterParts } from './pause/writers.js';
 import { KeptCopies } from './staging/kept-copies.js';
-import { removeWorkspace, volumesWithWorkspace } from './staging/workspace.js';
+import { removeWorkspace, workspacesAmong } from './staging/workspace.js';
 import { backUpVolumes, type VolumeBackupParts } from './volumes.js';
 
 const LIMITS = { running: 32, idleMs: 600_000 } as const;
@@ -50,16 +51,16 @@ export class AgentBackups {
   /** Undoes what the previous agent process has left. The users of volumes must be known. */
   recover(disks: readonly string[]): void {
     const { store, writers, logger } = this.parts;
-    const cleanUp = async (directory: string): Promise<void> => {
+    const cleanUp = async ({ volume: directory, tag }: { volume: string; tag: string }): Promise<void> => {
       try {
         writers.thaw([directory]);
-        await removeWorkspace(directory);
+        await removeWorkspace(directory, tag);
       } catch (error) {
         logger.warn({ directory, error: String(error) }, 'cannot clean up after a backup');
       }
     };
     this.archivers.recover();
-    this.recovered = Promise.all(volumesWithWorkspace(store.directories(disks)).map(cleanUp));
+    this.recovered = Promise.all(workspacesAmong(store.directories(disks)).map(cleanUp));
   }
 
   async serve({ verb, backup: call }: api.VolumeCall, signal: AbortSignal): Promise<Progress> {
@@ -75,6 +76,11 @@ export class AgentBackups {
     const sum = (field: 'done' | 'total'): number =>
       [...work.bytes.values()].reduce((bytes, one) => bytes + one[field], 0);
     return { done_bytes: sum('done'), total_bytes: sum('total'), ...result };
+  }
+
+  /** Exports take turns with backups to pause tasks. */
+  openMoment(volume: VolumeDirectory): VolumeMoment {
+    return openMoment(this.parts, volume);
   }
 
   close(): void {

@@ -29,7 +29,7 @@ export interface CaptureParts {
 export interface Captured {
   /** A tree that no task can change. Null if there is none. */
   readonly copy: string | null;
-  /** The cause and the remedy. Empty if the copy is of the common moment. */
+  /** The cause, and in a last sentence the remedy. Empty if the copy is of the common moment. */
   readonly inconsistency: string;
 }
 
@@ -37,6 +37,7 @@ export interface Captured {
 export class VolumeCapture {
   private readonly parts: CaptureParts;
   private readonly signal: AbortSignal;
+  private readonly tag: string;
   private readonly copier: Copier;
   private readonly results: Map<string, Captured> = new Map();
   /** The volumes that have a staging copy, with the duration of the last pass. */
@@ -44,7 +45,9 @@ export class VolumeCapture {
   /** The other volumes, by their subvolume. Its snapshot is in the workspace of the first. */
   private readonly subvolumes: Map<string, string[]> = new Map();
 
-  constructor(parts: CaptureParts, signal: AbortSignal) {
+  /** `tag` names the workspaces. */
+  constructor(parts: CaptureParts, signal: AbortSignal, tag: string = '') {
+    this.tag = tag;
     this.parts = parts;
     this.signal = signal;
     this.copier = new Copier(signal);
@@ -64,7 +67,7 @@ export class VolumeCapture {
       // A single snapshot is of one moment already.
       if (this.passMs.size > 0 || this.subvolumes.size > 1) await this.synchronize();
       for (const directory of this.passMs.keys())
-        await this.ask({ verb: 'build', directory, target: workspaceOf(directory).files });
+        await this.ask({ verb: 'build', directory, target: workspaceOf(directory, this.tag).files });
       for (const directory of [...this.subvolumes.values()].flat())
         await markUnsettled(this.results.get(directory)!.copy!, startMs);
       return this.results;
@@ -74,7 +77,7 @@ export class VolumeCapture {
   }
 
   private async trySnapshot(subvolume: string, inside: readonly string[]): Promise<void> {
-    const { top, snapshot } = workspaceOf(inside[0]!);
+    const { top, snapshot } = workspaceOf(inside[0]!, this.tag);
     try {
       makeRoot(top);
       await takeSnapshot(subvolume, snapshot);
@@ -87,14 +90,14 @@ export class VolumeCapture {
       this.parts.logger.info({ subvolume, error: String(error) }, 'cannot use a btrfs snapshot for a backup');
       this.subvolumes.delete(subvolume);
       for (const directory of inside) this.results.delete(directory);
-      await removeWorkspace(inside[0]!);
+      await removeWorkspace(inside[0]!, this.tag);
     }
   }
 
   private async stage(directory: string): Promise<void> {
     if (process.platform !== 'linux') return this.giveUp(directory, NOT_LINUX);
     const reserve = reserveOf(directory, this.parts.settings);
-    const { top, pool, files } = workspaceOf(directory);
+    const { top, pool, files } = workspaceOf(directory, this.tag);
     const shortage = fs.existsSync(files) ? null : await this.makeSpace(directory, reserve);
     if (shortage !== null) return this.giveUp(directory, shortage);
     makeRoot(top);
@@ -116,8 +119,8 @@ export class VolumeCapture {
     for (let count = 0; count < MOST_PAUSES; count++) {
       let isDisturbed = false;
       for (const [first] of this.subvolumes.values()) {
-        await removeWorkspace(first!);
-        makeRoot(workspaceOf(first!).top);
+        await removeWorkspace(first!, this.tag);
+        makeRoot(workspaceOf(first!, this.tag).top);
       }
       this.signal.throwIfAborted();
       const directories = [...this.passMs.keys(), ...[...this.subvolumes.values()].flat()];
@@ -131,7 +134,7 @@ export class VolumeCapture {
   /** Returns whether another pause may do better. */
   private async finalPass(pause: BackupPause): Promise<boolean> {
     for (const [subvolume, inside] of this.subvolumes) {
-      await takeSnapshot(subvolume, workspaceOf(inside[0]!).snapshot);
+      await takeSnapshot(subvolume, workspaceOf(inside[0]!, this.tag).snapshot);
       for (const directory of inside) this.mark(directory, pauseFault(pause) ?? '');
     }
     let isDisturbed = false;
@@ -173,7 +176,7 @@ export class VolumeCapture {
   private giveUp(directory: string, inconsistency: string): Promise<void> {
     this.passMs.delete(directory);
     this.results.set(directory, { copy: null, inconsistency });
-    return removeWorkspace(directory);
+    return removeWorkspace(directory, this.tag);
   }
 }
 

@@ -2,13 +2,18 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { announceBulkWork } from '../../../base/tools/index.js';
 import { RELAY_CHUNK_BYTES, VOLUME_PART_BYTES, type api } from '../../../protocol/wire/index.js';
 import { TreeReader } from '../../common/confined/index.js';
+import type { VolumeMoment } from '../backups/moment.js';
 import { packTar } from './tar.js';
 import { copyFailure } from './waiting.js';
 import { unlessAborted } from '../../common/abort.js';
 
+type TarFormat = Pick<api.VolumeCall, 'sparse' | 'large_parts'>;
+
 /** One reading of a volume as a tar file. It holds the last chunk, which may be asked for again, and the next. */
 export class VolumeExport {
-  private readonly reader: TreeReader;
+  readonly moment: VolumeMoment | undefined;
+  /** Set before the first chunk. */
+  private reader!: TreeReader;
   private readonly chunks: AsyncGenerator<Buffer>;
   private readonly exact: boolean;
   private readonly closed: AbortController = new AbortController();
@@ -16,16 +21,9 @@ export class VolumeExport {
   private offset = 0;
   private next: Promise<IteratorResult<Buffer>>;
 
-  constructor(
-    directory: string,
-    exact: boolean,
-    format: Pick<api.VolumeCall, 'sparse' | 'large_parts'> = {},
-  ) {
-    this.reader = new TreeReader(directory, { sparse: format.sparse === true, signal: this.closed.signal });
-    this.chunks = packTar(
-      this.reader.entries(),
-      format.large_parts === true ? VOLUME_PART_BYTES : RELAY_CHUNK_BYTES,
-    );
+  constructor(source: string | VolumeMoment, exact: boolean, format: TarFormat = {}) {
+    this.moment = typeof source === 'string' ? undefined : source;
+    this.chunks = this.pack(source, format);
     this.exact = exact;
     this.next = this.fetch();
   }
@@ -50,12 +48,23 @@ export class VolumeExport {
   close(): void {
     this.closed.abort();
     this.chunks.return(undefined).catch(() => {});
+    this.moment?.close();
+  }
+
+  private async *pack(source: string | VolumeMoment, format: TarFormat): AsyncGenerator<Buffer> {
+    const directory = typeof source === 'string' ? source : await source.files;
+    this.reader = new TreeReader(directory, { sparse: format.sparse === true, signal: this.closed.signal });
+    yield* packTar(
+      this.reader.entries(),
+      format.large_parts === true ? VOLUME_PART_BYTES : RELAY_CHUNK_BYTES,
+    );
   }
 
   private fetch(): Promise<IteratorResult<Buffer>> {
     const next = this.chunks
       .next()
       .then((result) => {
+        this.moment?.check(this.reader);
         if (this.exact && this.reader.changed)
           throw new Error(`a process still writes to the volume: ${this.reader.notes.lines().join('; ')}`);
         if (this.exact && this.reader.isIncomplete)

@@ -1,5 +1,6 @@
 import { TepuiError, type Logger, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
 import type { Given, VolumeDirectory, api } from '../../../protocol/wire/index.js';
+import type { VolumeMoment } from '../backups/moment.js';
 import { RestoreDownload, DownloadQueue } from '../restores/download.js';
 import { VolumeExport } from './export.js';
 import type { VolumeGuard } from '../../tasks/volume-guard.js';
@@ -27,6 +28,7 @@ export interface TransferParts {
   readonly store: VolumeStore;
   readonly users: VolumeDirectoryUsers;
   readonly guard: Pick<VolumeGuard, 'mayBeUsed'>;
+  readonly openMoment: (volume: VolumeDirectory) => VolumeMoment;
   readonly enforcesSize: boolean;
   readonly resticDir: string;
   readonly timers: Timers;
@@ -103,7 +105,7 @@ export class VolumeTransfers {
     transfer.timer = timers.after(LIMITS.idleMs, () => this.end(key));
     const { work } = transfer;
     if (work instanceof VolumeExport) {
-      if (verb === 'START_EXPORT') return { in_use: users.isWritten(directory) };
+      if (verb === 'START_EXPORT') return { in_use: work.moment === undefined && users.isWritten(directory) };
       return verb === 'READ' ? work.read(call.offset, signal) : lost(volume);
     }
     if (verb === 'START_IMPORT') return { offset: work.offset };
@@ -157,7 +159,9 @@ export class VolumeTransfers {
       if (call.used && !store.exists(volume))
         throw new Error(`the directory of volume ${volume.id} is missing on its agent`);
       if (call.exact && (guard.mayBeUsed(volume) || users.isWritten(directory))) throw inUse(volume);
-      const work = new VolumeExport(store.open(volume), call.exact, call);
+      const isInPlace = call.exact || call.allow_inconsistent === true;
+      const source = isInPlace ? store.open(volume) : this.parts.openMoment(volume);
+      const work = new VolumeExport(source, call.exact, call);
       return { work, release: users.hold(directory, call.exact ? 'write' : 'read') };
     }
     if (guard.mayBeUsed(volume) || users.isUsed(directory)) throw inUse(volume);

@@ -29,9 +29,11 @@ export function addVolumeDataVerbs(volumes: Command, run: CommandRunner): void {
     [
       copyVerb(
         'export',
-        'Save the files of a volume as a tar file',
+        'Save one moment of a volume as a tar file. Tasks that write to it may pause for up to 5 s',
         'where to write (default: standard output)',
-      ).option('--from-trash', 'save an entry of the trash, given by its id or by the name of its volume'),
+      )
+        .option('--from-trash', 'save an entry of the trash, given by its id or by the name of its volume')
+        .option('--allow-inconsistent', 'pause no task, and read the files while they change'),
       exportVolume,
     ],
     [

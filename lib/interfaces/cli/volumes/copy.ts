@@ -21,6 +21,7 @@ export interface CopyFlags extends ConfirmFlags {
   readonly path?: string;
   readonly role?: string;
   readonly fromTrash?: boolean;
+  readonly allowInconsistent?: boolean;
 }
 
 /** `title` is what the last line calls it. */
@@ -38,7 +39,7 @@ const READ_BYTES = 128 << 10;
 
 export function exportVolume(context: Context<CopyFlags>, owner: string, which?: string): Promise<number> {
   const { io } = context;
-  const { file = '-', fromTrash = false } = context.flags;
+  const { file = '-', fromTrash = false, allowInconsistent = false } = context.flags;
   if (file === '-' && (io.terminals?.out === true || context.json))
     throw new TepuiError('USAGE', 'the tar file would go to a terminal, or mix with JSON; add --file');
   if (fromTrash && which !== undefined)
@@ -51,7 +52,7 @@ export function exportVolume(context: Context<CopyFlags>, owner: string, which?:
   return copying(context, find, 'exported', async (operator, volume, signal, moved) => {
     const onInUse = (): void =>
       io.err(
-        `warning: volume ${printable(volume.name ?? volume.id)} is in use, so the export may mix files of different moments; stop its task for a consistent copy\n`,
+        `warning: volume ${printable(volume.name ?? volume.id)} is in use, so the export may mix files of different moments\n`,
       );
     const into = (write: (bytes: Uint8Array) => Promise<void>) =>
       operator.volumeData.export(
@@ -62,6 +63,7 @@ export function exportVolume(context: Context<CopyFlags>, owner: string, which?:
         },
         {
           signal,
+          allowInconsistent,
           onInUse,
         },
       );
@@ -170,11 +172,12 @@ function copying<T extends Subject>(
     const volume = await find(operator);
     const interruption = new AbortController();
     const bar = new ProgressBar(context);
-    let [total, release] = [0, (): void => {}];
+    let total = 0;
+    let release: (() => void) | undefined;
     try {
       const { bytes, warnings } = await copy(operator, volume, interruption.signal, (more) => {
         // Not before, so that Ctrl-C at the question ends the command.
-        if (total === 0 && more > 0) release = io.onInterrupt(() => interruption.abort());
+        release ??= io.onInterrupt(() => interruption.abort());
         bar.update(Math.floor((total += more) / MEGABYTE), null, `MB ${done}`);
       });
       bar.clear();
@@ -190,7 +193,7 @@ function copying<T extends Subject>(
       );
       return EXIT.interrupted;
     } finally {
-      release();
+      release?.();
     }
   });
 }

@@ -73,7 +73,8 @@ export function volumesHandlers(parts: VolumeParts): Handlers<VolumesMethods> {
       );
       const privileged = verb === 'START_IMPORT' && mayImportPrivileges(access, volume);
       if (verb === 'COMMIT') await recordNewFiles(parts, caller, holdersOf(world, volume));
-      return send(volume, request, { verb, replace: request.replace, size_mb: sizeMb, privileged });
+      const { replace, allow_inconsistent } = request;
+      return send(volume, request, { verb, replace, allow_inconsistent, size_mb: sizeMb, privileged });
     };
   const part =
     (verb: api.VolumeCallVerb, ...actions: [CopyAction, ...CopyAction[]]) =>

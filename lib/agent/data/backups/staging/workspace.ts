@@ -1,4 +1,5 @@
-// What a backup keeps beside a volume, in a directory that only the agent can enter.
+// What a backup or an export keeps beside a volume, in a directory that only the agent can enter.
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { removeTree } from '../../../common/confined/index.js';
@@ -6,9 +7,18 @@ import { findMemberPlaces } from '../../copies/store/layout.js';
 import { deleteSnapshot } from './btrfs.js';
 
 const SUFFIX = '.backup';
+const WORKSPACE = /^(.+?)(\.export-[0-9a-f]+)?\.backup$/;
 
-export function workspaceOf(volume: string): Record<'top' | 'pool' | 'files' | 'snapshot', string> {
-  const top = (findMemberPlaces(volume)?.work ?? volume) + SUFFIX;
+/** Backups of a volume take turns in one workspace. Each export has another, which this tag names. */
+export function newExportTag(): string {
+  return `.export-${randomBytes(6).toString('hex')}`;
+}
+
+export function workspaceOf(
+  volume: string,
+  tag: string = '',
+): Record<'top' | 'pool' | 'files' | 'snapshot', string> {
+  const top = (findMemberPlaces(volume)?.work ?? volume) + tag + SUFFIX;
   return {
     top,
     pool: path.join(top, 'pool'),
@@ -17,13 +27,15 @@ export function workspaceOf(volume: string): Record<'top' | 'pool' | 'files' | '
   };
 }
 
-/** The volumes whose workspaces are among these directories. */
-export function volumesWithWorkspace(directories: readonly string[]): string[] {
-  return directories.filter((one) => one.endsWith(SUFFIX)).map((one) => one.slice(0, -SUFFIX.length));
+export function workspacesAmong(directories: readonly string[]): { volume: string; tag: string }[] {
+  return directories.flatMap((one) => {
+    const [, volume, tag = ''] = WORKSPACE.exec(one) ?? [];
+    return volume === undefined ? [] : { volume, tag };
+  });
 }
 
-export async function removeWorkspace(volume: string): Promise<void> {
-  const { top, snapshot } = workspaceOf(volume);
+export async function removeWorkspace(volume: string, tag: string = ''): Promise<void> {
+  const { top, snapshot } = workspaceOf(volume, tag);
   if (fs.existsSync(snapshot)) await deleteSnapshot(snapshot).catch(() => removeTree(snapshot));
   await removeTree(top);
 }
