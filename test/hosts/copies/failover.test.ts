@@ -160,8 +160,6 @@ describe('a database with a volume of its own and a shared one', () => {
   });
 
   it("leaves its copy in the trash when it is replaced without the original's agent", async () => {
-    await cluster.succeeds('services remove db --volumes --yes');
-    await cluster.succeeds('volumes remove files --yes');
     await cluster.deploy('solo', 'date +%N >> data/starts; exec sleep 600', {
       volumes: [{ path: 'data', size: 20, copies: 2 }],
     });
@@ -179,9 +177,12 @@ describe('a database with a volume of its own and a shared one', () => {
     cluster.signal(lost, 'SIGSTOP');
     try {
       await cluster.succeeds('volumes replace solo:0 --yes');
-      await eventually(async () => /solo:0\/data/.test(await output('volumes trash')), TIMEOUT_MS);
+      const { id } = await eventually(async () => {
+        const { entries } = await cluster.operator.volumeTrash.list();
+        return entries.find(({ name }) => name === 'solo:0/data') ?? false;
+      }, TIMEOUT_MS);
       await cluster.healthy('solo');
-      await cluster.succeeds('volumes restore solo:0 --yes');
+      await cluster.succeeds(`volumes restore ${id} --yes`);
       assert.ok((await readStarts()).startsWith(first));
     } finally {
       cluster.signal(lost, 'SIGCONT');

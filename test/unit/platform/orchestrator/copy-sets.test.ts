@@ -601,6 +601,15 @@ describe('copy sets', () => {
     assert.deepEqual(agents.unpacked, ['a1 db:0/data']);
   });
 
+  it("unpack the copy of a replaced volume if the original's agent cannot give up its files", async () => {
+    await deploy(db(2));
+    agents.refuse = ({ verb, members }) =>
+      verb === 'CONVERT' && members.length === 0 && 'the disk has failed';
+    replace('db');
+    await settle();
+    assert.deepEqual(agents.unpacked, ['a1 db:0/data']);
+  });
+
   it('unpack all volumes of a copy that are replaced in turn', async () => {
     await deploy(volume('v1', 2), volume('v2', 2), user('db', ['v1', 'v2'], { instances: 0 }));
     cluster.setReachable('a0', false);
