@@ -186,7 +186,10 @@ describe('the data of volumes, on a secure cluster', function () {
         await assert.rejects(refused, { code: 'PERMISSION_DENIED' });
       await operator.invoke(volumesService.methods.closeTransfer, named);
       assert.deepEqual(await other.volumeData.list(), []);
-      assert.ok((await own.volumeData.export(volume, async () => {})).bytes > BLOB.length);
+      assert.ok(
+        (await own.volumeData.export(volume, async () => {}, { allowInconsistent: true })).bytes >
+          BLOB.length,
+      );
     } finally {
       own.close();
       other.close();

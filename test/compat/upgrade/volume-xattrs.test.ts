@@ -53,9 +53,11 @@ describe('extended attributes of a volume, beside an agent of release 0.2.0', ()
   });
 
   it("are left out of the old agent's export, with a warning", async () => {
-    const { warnings } = await cluster.operator.volumeData.export((await volumes())[0]!, () =>
-      Promise.resolve(),
-    );
+    const [volume] = await volumes();
+    const run = (allowInconsistent: boolean) =>
+      cluster.operator.volumeData.export(volume!, () => Promise.resolve(), { allowInconsistent });
+    await assert.rejects(run(false), { code: 'VOLUME_IN_USE', message: /its agent is too old/ });
+    const { warnings } = await run(true);
     assert.match(warnings.join(), /left out any extended attributes and ACLs; upgrade agent/);
   });
 
@@ -82,7 +84,9 @@ describe('extended attributes of a volume, beside an agent of release 0.2.0', ()
   it('are exported with sparse files at their full size, which the old agent can import', async () => {
     fs.truncateSync(fileOn('a2').path, 1 << 20);
     const moved = (await volumes()).find((one) => one.move === '')!;
-    const { bytes } = await cluster.operator.volumeData.export(moved, () => Promise.resolve());
+    const { bytes } = await cluster.operator.volumeData.export(moved, () => Promise.resolve(), {
+      allowInconsistent: true,
+    });
     assert.ok(bytes > 1 << 20);
   });
 
