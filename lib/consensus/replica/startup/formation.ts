@@ -240,7 +240,7 @@ export class Formation {
       this.trouble =
         `this data directory is new, and ${former.id} was in cluster ${former.hello!.clusterId}, of which no member answers: ` +
         'refusing to form a second cluster';
-    } else if (silent.length > 0) {
+    } else if (silent.length > 0 && this.seekers.size === 0) {
       this.trouble = `forming the cluster: ${silent.join(', ')} did not answer yet`;
     } else return this.beyondFounders() ?? { kind: 'new', hellos: answers.map(({ hello }) => hello!) };
     return { kind: 'wait' };
