@@ -69,8 +69,8 @@ describe('a cluster of init and join, restored into new data directories', funct
   after(() => cluster.stop());
 
   it('elects a leader with the configuration as it was, and runs tasks', async () => {
-    // As after many restores, so that the next one cannot reach this revision by its own writes.
-    await restore('--above-revision', String(2 ** 42));
+    // As with a clock that is years ahead, so that the next restore stays below this revision.
+    await restore('--above-revision', String(2 ** 51));
     await runsTask();
   });
 

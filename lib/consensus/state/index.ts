@@ -230,9 +230,15 @@ export type {
 export { STAGING_SILENCE_MS } from './restores/apply.js';
 export { encodeRecords } from './restores/codec.js';
 export {
+  HISTORY_START,
   LARGEST_RAISE,
+  LEVEL_OF_CLOCK_REVISIONS,
   MAX_RESTORED_COUNTER,
   REVISION_RAISE,
+  clockRevision,
+  gapWrite,
+  historyStart,
+  lastGap,
   wasRolledBackSince,
 } from './restores/history.js';
 export type {

@@ -165,7 +165,7 @@ const LEVELS: Partial<Readonly<Record<Command['kind'], readonly number[]>>> = {
   // command at the same level.
   'restore-chunk': [6, 12, 16],
   'restore-settle': [5],
-  'restore-commit': [5],
+  'restore-commit': [5, 17],
   'restore-abandon': [5],
   'coordination-open': [6],
   'coordination-attach': [6],

@@ -1,11 +1,11 @@
 // The gRPC service Notifications.
 import { TepuiError } from '../../base/primitives/index.js';
 import type { MasterContext } from '../../cluster/master/index.js';
-import { SECRETS_NAMESPACE, type SecretStore } from '../../cluster/master/secrets/index.js';
+import type { SecretStore } from '../../cluster/master/secrets/index.js';
 import type { Handlers } from '../../protocol/net/index.js';
 import { isRehearsal } from '../orchestrator/index.js';
 import { currentState, requireLevel, updateRecords } from '../../consensus/replica/index.js';
-import { ANY_VERSION, type StateMachine } from '../../consensus/state/index.js';
+import type { StateMachine } from '../../consensus/state/index.js';
 import { FINDING_CODES, type NotificationsMethods, type api } from '../../protocol/wire/index.js';
 import { addressCodec, addressFault, readAddress } from './addresses.js';
 import { deliver } from './deliver.js';
@@ -19,6 +19,7 @@ import {
   SETTINGS,
   listReceivers,
   readReceivers,
+  receiverDeletions,
   receiverInfo,
   recordWrite,
   type NotificationReceiver,
@@ -90,11 +91,7 @@ export function notificationsHandlers(
     async removeReceiver({ name }) {
       await updateRecords(replica, (stateMachine) => {
         findReceiver(stateMachine, name);
-        return [
-          recordWrite(stateMachine, SETTINGS + name, null),
-          recordWrite(stateMachine, PROGRESS + name, null),
-          { namespace: SECRETS_NAMESPACE, key: ADDRESS + name, expectedVersion: ANY_VERSION, value: null },
-        ];
+        return receiverDeletions(name);
       });
       return {};
     },

@@ -2,4 +2,4 @@
 export { notificationsHandlers } from './handlers.js';
 export { Notifier } from './notifier.js';
 export type { Headline, FindingNotice, Observation } from './problems.js';
-export { failingReceivers } from './records.js';
+export { ADDRESS as RECEIVER_ADDRESS_PREFIX, failingReceivers, receiverDeletions } from './records.js';

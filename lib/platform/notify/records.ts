@@ -1,6 +1,7 @@
 // A receiver has three records, which are created and deleted together: its settings, its progress, and a secret with its address.
 import { utf8Decode, utf8Encode } from '../../base/primitives/index.js';
-import type { StateMachine, RecordWrite } from '../../consensus/state/index.js';
+import { SECRETS_NAMESPACE } from '../../cluster/master/secrets/index.js';
+import { ANY_VERSION, type StateMachine, type RecordWrite } from '../../consensus/state/index.js';
 import type { api } from '../../protocol/wire/index.js';
 import type { FollowedNotice } from './notices.js';
 import type { TrackedProblem } from './problems.js';
@@ -62,6 +63,15 @@ export function recordWrite(
     expectedVersion: recordVersion(stateMachine, key),
     value: value && utf8Encode(JSON.stringify(value)),
   };
+}
+
+export function receiverDeletions(name: string): RecordWrite[] {
+  const deletion = { expectedVersion: ANY_VERSION, value: null };
+  return [
+    { ...deletion, namespace: NAMESPACE, key: SETTINGS + name },
+    { ...deletion, namespace: NAMESPACE, key: PROGRESS + name },
+    { ...deletion, namespace: SECRETS_NAMESPACE, key: ADDRESS + name },
+  ];
 }
 
 export function receiverInfo(

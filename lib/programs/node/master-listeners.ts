@@ -82,6 +82,7 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
     backups: notingSaves(source.backupSource, source.config.dataDir),
     requiredCommandLevel: () => disk.identity.commandLevel ?? 0,
     warnings: source.warnings,
+    wallMs: () => SYSTEM.clock.wallMs(),
     every,
   });
 }

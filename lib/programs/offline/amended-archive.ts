@@ -4,7 +4,7 @@ import type { RecordWrite } from '../../consensus/state/index.js';
 import { readArchive } from '../../consensus/storage/archive/index.js';
 import type { StorageRecord } from '../../consensus/storage/index.js';
 import type { LoadedArchive } from './load-archive.js';
-import { recordCommands, runAlone } from './new-history.js';
+import { raises, recordCommands, runAlone } from './new-history.js';
 
 /** A snapshot file with a few records changed, as it is staged. */
 export interface AmendedArchive {
@@ -14,11 +14,15 @@ export interface AmendedArchive {
   readonly added: readonly StorageRecord[];
 }
 
-/** Modifies the state machine that was loaded from the archive. */
+/**
+ * Modifies the state machine that was loaded from the archive. The written records get versions above `runningRevision`,
+ * so that a later restore of another snapshot takes them for the newer ones.
+ */
 export async function amendArchive(
   file: string,
   { contents, stateMachine }: LoadedArchive,
   writes: readonly RecordWrite[],
+  runningRevision: number,
   random: Random,
 ): Promise<AmendedArchive> {
   const { clusterId, createdAtMs, index, term, revision, digest } = contents.header;
@@ -37,7 +41,7 @@ export async function amendArchive(
     index + 1,
     term,
     nodeId('restore' as MemberId, randomHex(random, 8)),
-    recordCommands(writes),
+    [...raises(runningRevision - revision), ...recordCommands(writes)],
   );
   const flush = stateMachine.beginFlush(index + 1, term);
   while (!flush.encodeSlice(Number.MAX_SAFE_INTEGER));

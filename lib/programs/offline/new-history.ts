@@ -13,8 +13,10 @@ import {
 } from '../../base/primitives/index.js';
 import { simpleConfiguration } from '../../consensus/raft/index.js';
 import {
+  HISTORY_START,
   LARGEST_RAISE,
   REVISION_RAISE,
+  clockRevision,
   encodeCommand,
   encodeEntry,
   encodeSubBatch,
@@ -40,6 +42,7 @@ export interface HistoryOptions {
   readonly generation: number;
   /** The highest revision that the cluster is known to have given out elsewhere than in the origin; 0: none. */
   readonly knownRevision: number;
+  readonly wallMs: number;
   readonly leaseMs: number;
   /** Records that the new history changes. */
   readonly writes?: readonly RecordWrite[];
@@ -68,7 +71,7 @@ export interface NewHistory {
 
 /**
  * Begins a new history above `origin`: as if one more entry had been committed, which forgets all members, raises the
- * revision 2^40 above all that are known, and ends all sessions and the alarm. Its members are new instances.
+ * revision above all that were ever used, and ends all sessions and the alarm. Its members are new instances.
  */
 export function beginHistory(origin: HistoryOrigin, options: HistoryOptions): NewHistory {
   const { stateMachine } = origin;
@@ -80,7 +83,7 @@ export function beginHistory(origin: HistoryOrigin, options: HistoryOptions): Ne
   const learners = options.former.filter((node) => !members.includes(memberOf(node))).sort();
   const index = origin.index + 1;
   runAlone(stateMachine, index, origin.term, voters[0]!, [
-    ...endings(stateMachine, options.knownRevision),
+    ...endings(stateMachine, options),
     ...(options.commands ?? []),
     ...recordCommands(options.writes ?? []),
   ]);
@@ -99,11 +102,13 @@ export function beginHistory(origin: HistoryOrigin, options: HistoryOptions): Ne
   };
 }
 
-function endings(stateMachine: StateMachine, knownRevision: number): Command[] {
-  const { cluster, sessions, coordination } = stateMachine;
+function endings(stateMachine: StateMachine, { knownRevision, wallMs }: HistoryOptions): Command[] {
+  const { cluster, sessions, coordination, revision } = stateMachine;
+  const [known, byClock] = [Math.max(knownRevision, revision), clockRevision(wallMs)];
   return [
     ...cluster.members().map(({ node }): Command => ({ kind: 'member-forget', node })),
-    ...raises(Math.max(0, knownRevision - stateMachine.revision) + REVISION_RAISE),
+    ...raises((byClock > known ? byClock : known + REVISION_RAISE) - revision),
+    ...recordCommands([HISTORY_START]),
     // What a client did in its session may be lost, a lock that it believes to hold above all: it has to hear of that.
     ...sessions.list().map(({ session }): Command => ({ kind: 'session-close', session })),
     ...coordination.sessions().map((session): Command => {
@@ -163,7 +168,7 @@ export function runAlone(
   });
 }
 
-function* raises(by: number): Generator<Command, void> {
+export function* raises(by: number): Generator<Command, void> {
   for (let left = by; left > 0; left -= LARGEST_RAISE)
     yield { kind: 'revision-raise', by: Math.min(left, LARGEST_RAISE) };
 }

@@ -18,6 +18,7 @@ import { revocationsText, type RevocationsJson } from './revocations.js';
 
 export interface OnlineRestoreFlags extends ClientFlags {
   readonly forceCluster?: boolean;
+  readonly restorePolicies?: boolean;
   readonly yes?: boolean;
 }
 
@@ -43,6 +44,7 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
       operator,
       file,
       force: flags.forceCluster === true,
+      restorePolicies: flags.restorePolicies === true,
       random: SYSTEM.random,
       wallMs: SYSTEM.clock.wallMs(),
       confirm: async (archive, status, revocations) =>

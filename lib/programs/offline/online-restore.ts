@@ -8,7 +8,7 @@ import { readArchive } from '../../consensus/storage/archive/index.js';
 import type { StorageRecord } from '../../consensus/storage/index.js';
 import { amendArchive, type AmendedArchive } from './amended-archive.js';
 import { loadArchive, type LoadedArchive } from './load-archive.js';
-import { revocationsFor, type RevocationsJson } from './revocations.js';
+import { keepsAny, revocationsFor, type RevocationsJson } from './revocations.js';
 import { saveSnapshot } from './save.js';
 
 export interface OnlineRestoreOptions {
@@ -16,6 +16,8 @@ export interface OnlineRestoreOptions {
   readonly file: string;
   /** Also a snapshot of another cluster. */
   readonly force: boolean;
+  /** Policies go back to the snapshot too. */
+  readonly restorePolicies: boolean;
   readonly random: Random;
   readonly wallMs: number;
   /** Everything is verified and nothing was changed; false ends it. */
@@ -49,16 +51,17 @@ const STEP_BYTES = 48 << 10;
  * changes; OUTCOME_UNKNOWN only when no answer to it came.
  */
 export async function restoreOnline(options: OnlineRestoreOptions): Promise<OnlineRestoredJson | null> {
-  const { operator, file, force, random, wallMs, confirm, staging } = options;
+  const { operator, file, force, restorePolicies, random, wallMs, confirm, staging } = options;
   const archive = await loadArchive(file);
   const { header, records } = archive.contents;
   const status = await operator.statusOnceLed();
   const clusterId = checkCluster(header.clusterId, status, force);
-  const comparedWith = (running: StateMachine | null) =>
-    revocationsFor(archive.stateMachine, running === null ? [] : [running], running !== null, wallMs);
-  const revocations = comparedWith(header.clusterId === clusterId ? await runningState(operator) : null);
+  const compare = (before: StateMachine, running: StateMachine | null) =>
+    revocationsFor(before, running === null ? [] : [running], running !== null, wallMs, restorePolicies);
+  const running = header.clusterId === clusterId ? await runningState(operator) : null;
+  const revocations = compare(archive.stateMachine, running);
   if (!(await confirm(archive, status, revocations.json))) return null;
-  const amended = await amendArchive(file, archive, revocations.writes, random);
+  const amended = await amendArchive(file, archive, revocations.writes, running?.revision ?? 0, random);
   const { facts } = amended;
   const restore = randomHex(random, 16);
   const step = (one: RestoreStep): Promise<{ readonly changed: boolean; readonly index: number }> =>
@@ -72,17 +75,15 @@ export async function restoreOnline(options: OnlineRestoreOptions): Promise<Onli
     await step({ kind: 'begin', snapshot: facts, anyCluster: force });
     await stage(file, amended, step, options.progress);
     while ((await step({ kind: 'settle', value: true })).changed);
-    // The archive's state machine already has the first revocations, so these are new.
-    const latest = comparedWith(
-      complete && header.clusterId === clusterId ? await runningState(operator) : null,
-    ).json;
-    const { tokens, joinTokens, agents } = latest;
-    complete &&= latest.complete;
-    if (tokens.length + joinTokens.length + agents.length > 0)
-      throw new TepuiError(
-        'RESTORE_LOST',
-        'a credential was revoked during the restore; nothing was changed, so run it again',
-      );
+    if (running !== null) {
+      const latest = compare(running, await runningState(operator)).json;
+      complete &&= latest.complete;
+      if (keepsAny(latest))
+        throw new TepuiError(
+          'RESTORE_LOST',
+          'a credential was revoked or a right was changed during the restore; nothing was changed, so run it again',
+        );
+    }
   } catch (error) {
     await abandon();
     throw error;

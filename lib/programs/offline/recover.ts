@@ -7,7 +7,7 @@ import {
   type NodeId,
   type Random,
 } from '../../base/primitives/index.js';
-import type { StateMachine } from '../../consensus/state/index.js';
+import { gapWrite, type StateMachine } from '../../consensus/state/index.js';
 import { readDirectory, type DirectoryReading } from '../../consensus/storage/offline/index.js';
 import { buildDirectory } from './build.js';
 import { loadDirectory, stateIn } from './load-directory.js';
@@ -167,12 +167,8 @@ async function goOn(
     const found = await stateIn(other.reading);
     if (found !== null) others.push(found.stateMachine);
   }
-  const revocations = revocationsFor(
-    loaded.stateMachine,
-    others,
-    !loss.atRisk && loss.known === null && skip.size === 0,
-    wallMs,
-  );
+  const isWhole = !loss.atRisk && loss.known === null && skip.size === 0;
+  const revocations = revocationsFor(loaded.stateMachine, others, isWhole, wallMs);
   const history = beginHistory(loaded, {
     members: [memberId],
     former: oneEach(former),
@@ -180,7 +176,8 @@ async function goOn(
     generation: nextGeneration(Math.max(...generations), wallMs),
     knownRevision: Math.max(...survivors.map((one) => one.reading.state?.meta.revision ?? 0)),
     leaseMs: configuration.leaseMs,
-    writes: revocations.writes,
+    wallMs,
+    writes: [...revocations.writes, ...(isWhole ? [] : [gapWrite(loaded.stateMachine.revision)])],
     random,
   });
   const owner = history.owners[0]!;

@@ -32,12 +32,13 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
     .option('--replace', 'move existing data in the directory aside instead of refusing')
     .option(
       '--above-revision <n>',
-      'continue above this revision (zxid); use it if the old data directories are lost',
+      'continue above this revision (zxid); needed only if a clock was wrong at this or an earlier restore',
     )
     .option(
       '--force-cluster',
       'accept a snapshot of another cluster; with --replace, also replace unreadable data',
     )
+    .option('--restore-policies', 'also undo the changes to policies since the snapshot, which may grant more again')
     .option(
       '--online',
       'replace the state of a running cluster; tasks launched after the snapshot are killed',
@@ -52,6 +53,7 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
         replace: flags.replace === true,
         force: flags.forceCluster === true,
         aboveRevision: revisionIn(flags.aboveRevision ?? '0'),
+        restorePolicies: flags.restorePolicies === true,
         wallMs: SYSTEM.clock.wallMs(),
         random: SYSTEM.random,
       });
@@ -70,7 +72,7 @@ function onlineOnly(flags: RestoreFlags): OnlineRestoreFlags {
   if (directories)
     throw new TepuiError(
       'USAGE',
-      '--online changes no data directory: of the restore flags, it takes only --force-cluster and --yes',
+      '--online changes no data directory: of the restore flags, it takes only --force-cluster, --restore-policies and --yes',
     );
   return flags;
 }

@@ -7,7 +7,7 @@ import {
   type MemberId,
   type Random,
 } from '../../base/primitives/index.js';
-import type { StateMachine } from '../../consensus/state/index.js';
+import { gapWrite, type StateMachine } from '../../consensus/state/index.js';
 import { readArchive } from '../../consensus/storage/archive/index.js';
 import { readDirectory, type DirectoryReading } from '../../consensus/storage/offline/index.js';
 import { livingPid, completeExchange, dataIn, freeStamp } from '../node/index.js';
@@ -32,6 +32,8 @@ export interface OfflineRestoreOptions {
   readonly force: boolean;
   /** A revision that clients may have seen, and that no directory here records; 0: none. */
   readonly aboveRevision: number;
+  /** Policies go back to the snapshot too. */
+  readonly restorePolicies?: boolean;
   readonly wallMs: number;
   readonly random: Random;
 }
@@ -90,7 +92,8 @@ export async function restore(file: string, options: OfflineRestoreOptions): Pro
       later.push(found.stateMachine);
       complete ||= isWhole(reading, found) && found.stateMachine.revision >= header.revision;
     }
-    const revocations = revocationsFor(stateMachine, later, complete, options.wallMs);
+    const revocations = revocationsFor(stateMachine, later, complete, options.wallMs, options.restorePolicies);
+    const lastRead = Math.max(header.revision, ...later.map(({ revision }) => revision));
     const clusterId = options.newCluster ? (randomHex(random, 16) as ClusterId) : header.clusterId;
     const history = beginHistory(
       { stateMachine, index: header.index, term: header.term },
@@ -100,8 +103,9 @@ export async function restore(file: string, options: OfflineRestoreOptions): Pro
         clusterId,
         generation: nextGeneration(Math.max(...generations), options.wallMs),
         knownRevision,
+        wallMs: options.wallMs,
         leaseMs: header.leaseMs,
-        writes: revocations.writes,
+        writes: [...revocations.writes, gapWrite(lastRead)],
         random,
       },
     );
@@ -136,7 +140,7 @@ export async function restoreAsNewCluster(
   file: string,
   { contents: { header }, stateMachine }: LoadedArchive,
   { memberId, directory }: RestoreTarget,
-  options: Pick<HistoryOptions, 'commands' | 'writes' | 'random'> & { readonly wallMs: number },
+  options: Pick<HistoryOptions, 'commands' | 'writes' | 'random' | 'wallMs'>,
 ): Promise<void> {
   const history = beginHistory(
     { stateMachine, index: header.index, term: header.term },

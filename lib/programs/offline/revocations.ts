@@ -1,13 +1,16 @@
-// A restore takes the cluster back in time, but a credential that was revoked must stay revoked.
-import { equalBytes } from '../../base/primitives/index.js';
+// A restore takes the cluster back in time, but a right that was taken away must not come back.
 import {
   POLICY_NAMESPACE,
   TOKEN_NAMESPACE,
   keepRevokedTokens,
   keepUids,
 } from '../../cluster/master/access/index.js';
+import { REGISTRY_PREFIX, SECRETS_NAMESPACE } from '../../cluster/master/secrets/index.js';
 import { keepAgentKeys, keepRevokedJoinTokens, hasJoinCredentials } from '../../cluster/pki/index.js';
 import type { StateMachine, RecordWrite } from '../../consensus/state/index.js';
+import { ENCRYPTION, NETWORK_NAMESPACE, isEncrypted } from '../../platform/network/index.js';
+import { RECEIVER_ADDRESS_PREFIX, receiverDeletions } from '../../platform/notify/index.js';
+import { laterChanges } from './later-records.js';
 
 /** The field `revocations` of a restore's or recovery's JSON. */
 export interface RevocationsJson {
@@ -19,8 +22,16 @@ export interface RevocationsJson {
   readonly agents: readonly string[];
   /** Newer admin tokens that stay valid, because no other is left. */
   readonly adminTokens: readonly string[];
-  /** Policies that had been changed or deleted, and are now as they were. */
+  /** Policies that were added, changed or deleted after the snapshot, and stay so. */
+  readonly policies: readonly string[];
+  /** With `--restore-policies`, these policies instead lose those changes. */
   readonly revertedPolicies: readonly string[];
+  /** Receivers of notifications that stay removed. */
+  readonly receivers: readonly string[];
+  /** Registries that agents still do not trust. */
+  readonly registries: readonly string[];
+  /** Whether traffic between hosts stays encrypted, although it was not in the snapshot. */
+  readonly encryption: boolean;
 }
 
 export interface Revocations {
@@ -37,31 +48,56 @@ export function revocationsFor(
   later: readonly StateMachine[],
   complete: boolean,
   nowMs: number,
+  restorePolicies: boolean = false,
 ): Revocations {
   const tokens = keepRevokedTokens(restored, later, nowMs);
   const joinTokens = keepRevokedJoinTokens(restored, later);
   const agents = keepAgentKeys(restored, later);
-  const hasCredentials = restored.store.list(TOKEN_NAMESPACE).length > 0 || hasJoinCredentials(restored);
+  const newest = [restored, ...later].reduce((a, b) => (b.revision > a.revision ? b : a));
+  const policies = laterChanges(restored, newest, POLICY_NAMESPACE);
+  const [keptPolicies, revertedPolicies] = restorePolicies ? [[], policies] : [policies, []];
+  const removedSecrets = (prefix: string): RecordWrite[] =>
+    laterChanges(restored, newest, SECRETS_NAMESPACE, prefix).filter(({ value }) => value === null);
+  const receivers = namesOf(removedSecrets(RECEIVER_ADDRESS_PREFIX), RECEIVER_ADDRESS_PREFIX);
+  const registries = removedSecrets(REGISTRY_PREFIX);
+  const encryption = isEncrypted(newest) ? laterChanges(restored, newest, NETWORK_NAMESPACE, ENCRYPTION) : [];
+  const hasCredentials =
+    [TOKEN_NAMESPACE, POLICY_NAMESPACE].some((one) => restored.store.list(one).length > 0) ||
+    hasJoinCredentials(restored);
   return {
-    writes: [...tokens.writes, ...joinTokens.writes, ...agents.writes, ...keepUids(restored, later)],
+    writes: [
+      ...tokens.writes,
+      ...joinTokens.writes,
+      ...agents.writes,
+      ...keepUids(restored, later),
+      ...keptPolicies,
+      ...receivers.flatMap(receiverDeletions),
+      ...registries,
+      ...encryption,
+    ],
     json: {
       complete: complete || !hasCredentials,
       tokens: tokens.revoked,
       joinTokens: joinTokens.revoked,
       agents: agents.revoked,
       adminTokens: tokens.admins,
-      revertedPolicies: revertedPolicies(restored, later),
+      policies: namesOf(keptPolicies),
+      revertedPolicies: namesOf(revertedPolicies),
+      receivers,
+      registries: namesOf(registries, REGISTRY_PREFIX),
+      encryption: encryption.length > 0,
     },
   };
 }
 
-function revertedPolicies(restored: StateMachine, later: readonly StateMachine[]): string[] {
-  const newest = later.toSorted((a, b) => a.revision - b.revision).at(-1);
-  if (newest === undefined || newest.revision <= restored.revision) return [];
-  return restored.store.list(POLICY_NAMESPACE).flatMap(({ key, value }) => {
-    const now = newest.store.get(POLICY_NAMESPACE, key);
-    return now !== null && equalBytes(now.value, value) ? [] : [key];
-  });
+function namesOf(writes: readonly RecordWrite[], prefix: string = ''): string[] {
+  return writes.map(({ key }) => key.slice(prefix.length));
+}
+
+/** Whether the restored state differs from the snapshot by a right that was taken away since. */
+export function keepsAny(json: RevocationsJson): boolean {
+  const { tokens, joinTokens, agents, policies, receivers, registries, encryption } = json;
+  return encryption || [tokens, joinTokens, agents, policies, receivers, registries].flat().length > 0;
 }
 
 /** Empty if there is nothing to say. */
@@ -75,6 +111,10 @@ export function revocationsText(json: RevocationsJson): string {
     ...line('Join tokens that stay revoked', json.joinTokens),
     ...line('Agents whose old certificates stay revoked', json.agents),
     ...line('Newer admin tokens that stay valid, since no other is left', json.adminTokens),
+    ...line('Policies that keep their later changes', json.policies),
+    ...line('Receivers of notifications that stay removed', json.receivers),
+    ...line('Registries that stay untrusted', json.registries),
+    ...(json.encryption ? ['Traffic between hosts stays encrypted\n'] : []),
     ...line(
       'Warning: these policies lose their later changes, and may grant more again',
       json.revertedPolicies,
@@ -83,7 +123,7 @@ export function revocationsText(json: RevocationsJson): string {
   if (!json.complete) {
     lines.push(
       'Warning: later revocations are not known here, so tokens, join tokens and agent certificates that were revoked\n' +
-        'may be valid again. Check `tepui tokens`, `tepui join-tokens`, `tepui agents` and `tepui policies`, and revoke them again.\n',
+        'may be valid again, and policies have their old rules. Check `tepui tokens`, `tepui join-tokens`, `tepui agents` and `tepui policies`, and revoke them again.\n',
     );
   }
   return lines.length === 0 ? '' : `\n${lines.join('')}`;

@@ -90,6 +90,7 @@ export function rebuild(cluster: Cluster): void {
       clusterId: 'cluster-1' as ClusterId,
       generation: 1,
       knownRevision: 0,
+      wallMs: time.wallMs,
       leaseMs: 0,
       random: time.random(),
     });

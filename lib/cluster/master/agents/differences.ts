@@ -69,7 +69,7 @@ export function compareReport(
       unknown.push({ frameworkId, taskId });
       const erased = task === null || (another && isTerminal(task.state));
       // An agent of an older release does not record the revision of a launch, so fall back to `knownRevision`.
-      if (erased && wasRolledBackSince(launchRevision || knownRevision, stateMachine.revision))
+      if (erased && wasRolledBackSince(launchRevision || knownRevision, stateMachine))
         forgotten.push({ frameworkId, taskId });
       continue;
     }
@@ -83,7 +83,7 @@ export function compareReport(
     .map(({ frameworkId, taskId }) => stateMachine.tasks.get(frameworkId, taskId)!);
   const wasBegun = ({ sequence, launchedRevision }: TaskView): boolean =>
     sequence > 0 ||
-    (launchedRevision <= knownRevision && wasRolledBackSince(launchedRevision, stateMachine.revision));
+    (launchedRevision <= knownRevision && wasRolledBackSince(launchedRevision, stateMachine));
   return {
     unknown,
     forgotten,

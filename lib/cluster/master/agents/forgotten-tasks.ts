@@ -39,11 +39,11 @@ export class ForgottenTasks {
   send(frameworkId: FrameworkId): void {
     const tasks = this.waiting.get(frameworkId);
     if (tasks === undefined) return;
-    const { frameworks, revision } = this.context.replica.stateMachine;
-    const framework = frameworks.get(frameworkId);
+    const { stateMachine } = this.context.replica;
+    const framework = stateMachine.frameworks.get(frameworkId);
     // A framework record from before the restore may say "connected", but that connection is from the time of the
     // snapshot.
-    if (framework?.status.kind !== 'connected' || wasRolledBackSince(framework.revision, revision)) return;
+    if (framework?.status.kind !== 'connected' || wasRolledBackSince(framework.revision, stateMachine)) return;
     this.waiting.delete(frameworkId);
     this.count -= tasks.length;
     pushNotice(this.context, frameworkId, { kind: 'reconcile', tasks });

@@ -46,5 +46,5 @@ function otherHost({ stateMachine }: Replica, agentId: AgentId, bootId: string):
   if (agent === null || agent.bootId === bootId) return null;
   // Ignore a record from before a restore or recovery. The host may have rebooted since the record was written, and may
   // be running the agent's tasks.
-  return wasRolledBackSince(agent.revision, stateMachine.revision) ? null : agent.hostname;
+  return wasRolledBackSince(agent.revision, stateMachine) ? null : agent.hostname;
 }

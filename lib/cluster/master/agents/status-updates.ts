@@ -64,9 +64,9 @@ export class StatusUpdates {
    */
   private closeGap(update: WireStatusUpdate): WireStatusUpdate {
     const { stateMachine } = this.context.replica;
-    if (!wasRolledBackSince(0, stateMachine.revision)) return update;
+    if (!wasRolledBackSince(0, stateMachine)) return update;
     const task = stateMachine.tasks.get(update.frameworkId, update.taskId);
-    if (task === null || !wasRolledBackSince(task.launchedRevision, stateMachine.revision)) return update;
+    if (task === null || !wasRolledBackSince(task.launchedRevision, stateMachine)) return update;
     return { ...update, sequence: Math.min(update.sequence, task.sequence + 1) };
   }
 }

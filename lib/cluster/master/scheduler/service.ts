@@ -324,8 +324,8 @@ export class LocalScheduler implements SchedulerService {
   private syncStreamWithState(stream: FrameworkStream): void {
     const { state, number } = stream;
     if (state.kind !== 'subscribed' && state.kind !== 'subscribing') return;
-    const { frameworks, revision } = this.context.replica.stateMachine;
-    const framework = frameworks.get(state.frameworkId);
+    const { stateMachine } = this.context.replica;
+    const framework = stateMachine.frameworks.get(state.frameworkId);
     const connection = framework?.status.kind === 'connected' ? framework.status.connection : null;
     if (framework !== null && connection?.member === this.node() && connection.stream === number) {
       if (state.kind === 'subscribing')
@@ -335,7 +335,7 @@ export class LocalScheduler implements SchedulerService {
     } else if (state.kind === 'subscribed') {
       // After a restore, the recorded stream is older than this one. No scheduler has replaced this stream, so do not
       // report a failover.
-      const isOlder = framework !== null && wasRolledBackSince(framework.revision, revision);
+      const isOlder = framework !== null && wasRolledBackSince(framework.revision, stateMachine);
       this.closeStreamOf(
         state.frameworkId,
         connection === null || isOlder ? DISCONNECTED : FAILED_OVER.message,

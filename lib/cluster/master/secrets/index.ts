@@ -1,5 +1,5 @@
 export { checkSecretIsFor } from './delivery.js';
 export { NAMESPACE as SECRETS_NAMESPACE, SecretStore, hasSecret, secretVersion } from './store.js';
 export { secretWrite } from './offline.js';
-export { RegistryStore, retireLogins } from './registries.js';
+export { REGISTRY_PREFIX, RegistryStore, retireLogins } from './registries.js';
 export { PullLoginStore } from './pull-logins.js';

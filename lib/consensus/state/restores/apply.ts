@@ -28,7 +28,7 @@ export function applyRestore(state: State, context: CommandContext, command: Res
   if (command.kind === 'restore-chunk') return stageChunk(state, context, staging, command);
   if (command.kind === 'restore-settle') return settle(state, context, staging);
   if (!restores.settled) return refuse(context, 'INVALID_ARGUMENT', `restore ${restore} is not settled yet`);
-  const successor = prepareSuccessor(state, context, staging);
+  const successor = prepareSuccessor(state, context, staging, command.revision);
   state.successor = successor;
   return { ...effectResult(context, true), revision: successor.core.revision };
 }

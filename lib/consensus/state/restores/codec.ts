@@ -60,8 +60,15 @@ export const RESTORE_CODECS: CodecsOf<RestoreCommand> = {
   },
   'restore-commit': {
     grows: false,
-    write: (w, c) => w.text(c.restore),
-    read: (r) => ({ kind: 'restore-commit', restore: r.text() }),
+    write: (w, c) => {
+      w.text(c.restore);
+      if (c.commandVersion === 2) w.uint(c.revision ?? 0);
+    },
+    read: (r, version) => ({
+      kind: 'restore-commit',
+      restore: r.text(),
+      ...(version === 1 ? {} : { commandVersion: 2, revision: r.uint() }),
+    }),
   },
   'restore-abandon': {
     grows: false,

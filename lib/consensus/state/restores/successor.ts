@@ -1,13 +1,13 @@
 import type { State } from '../state.js';
 import type { CommandContext } from '../command-context.js';
-import { REVISION_RAISE } from './history.js';
+import { HISTORY_START, REVISION_RAISE } from './history.js';
 import type { StagingView } from './types.js';
 
 /**
  * Prepares the staged state to replace `running`, and returns it. Frameworks, agents, tasks and znodes come from the
  * snapshot. The cluster's identity, members, join tokens and the positions of the proposal queues come from `running`.
  */
-export function prepareSuccessor(running: State, context: CommandContext, staging: StagingView): State {
+export function prepareSuccessor(running: State, context: CommandContext, staging: StagingView, clockRevision: number | undefined): State {
   const next = running.restores.stagedState;
   const { chunks: _chunks, staged: _staged, steps: _steps, touchedMs: _touchedMs, ...facts } = staging;
   next.cluster.table.replaceWith(running.cluster.table);
@@ -24,7 +24,10 @@ export function prepareSuccessor(running: State, context: CommandContext, stagin
   core.limits = running.core.limits;
   core.clockMs = Math.max(core.clockMs, running.core.clockMs);
   core.lastOrder = Math.max(core.lastOrder, running.core.lastOrder);
-  core.revision = Math.max(core.revision, running.core.revision) + REVISION_RAISE;
+  const known = Math.max(core.revision, running.core.revision);
+  // A larger step would get ahead of the clock, on which a later offline restore relies.
+  core.revision = clockRevision === undefined ? known + REVISION_RAISE : Math.max(known + 1, clockRevision);
+  if (clockRevision !== undefined) next.store.write(HISTORY_START, core.revision);
   next.restores.record({
     ...facts,
     history: running.restores.history + 1,

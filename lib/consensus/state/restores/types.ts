@@ -55,7 +55,10 @@ export interface RestoreSettle {
 /** Replaces the live state with the staged state. A repetition has no effect. */
 export interface RestoreCommit {
   readonly kind: 'restore-commit';
+  readonly commandVersion?: 2;
   readonly restore: string;
+  /** From version 2 on: the proposer's `clockRevision`. The restored state continues at this revision or above. */
+  readonly revision?: number;
 }
 
 /** Drops the staged state. Has no effect if the restore is already committed. */

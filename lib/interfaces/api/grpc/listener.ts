@@ -62,6 +62,7 @@ export interface GrpcListenerOptions {
   /** What an operator should look at here, besides what the group says. */
   readonly warnings: () => readonly string[];
   readonly requiredCommandLevel?: () => number;
+  readonly wallMs: () => number;
   /** Calls back every `ms` until the result is called. */
   readonly every: (ms: number, callback: () => void) => () => void;
 }

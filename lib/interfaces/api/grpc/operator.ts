@@ -58,6 +58,7 @@ export interface OperatorSource {
   readonly warnings: () => readonly string[];
   /** Of a release that opens this master's data directory; 0 if it is not marked. */
   readonly requiredCommandLevel?: () => number;
+  readonly wallMs: () => number;
   /** Calls back every `ms` until the result is called. */
   readonly every: (ms: number, callback: () => void) => () => void;
 }
@@ -121,7 +122,7 @@ export function operatorHandlers(listener: OperatorSource, relay?: StatusRelay):
       return change(replica, { kind: 'agent-remove', agentId: agent_id as AgentId, cause: 'gone' });
     },
     transferLeadership: ({ to }) => transfer(replica, (to as MemberId) || null),
-    restore: (request) => restoreStep(replica, request),
+    restore: (request) => restoreStep(replica, request, listener.wallMs()),
     changeMembers: async (request, { access }) => {
       if (request.show === undefined) access.check('member.update', { id: subjectOf(request) });
       expectLeader(replica);

@@ -2,7 +2,9 @@ import { TepuiError, type ClusterId } from '../../../base/primitives/index.js';
 import { answerOf } from '../../../cluster/coordination/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import {
+  LEVEL_OF_CLOCK_REVISIONS,
   chunkVersionOf,
+  clockRevision,
   encodeCommand,
   encodeRecords,
   expectKnownRecord,
@@ -12,8 +14,8 @@ import {
 import { required, type api } from '../../../protocol/wire/index.js';
 
 /** One step of a restore, as one command of the log; resolves when it is applied here. Each is harmless to repeat. */
-export async function restoreStep(replica: Replica, request: api.RestoreRequest): Promise<api.RestoreReply> {
-  const command = encodeCommand(commandOf(request));
+export async function restoreStep(replica: Replica, request: api.RestoreRequest, wallMs: number): Promise<api.RestoreReply> {
+  const command = encodeCommand(request.commit === undefined ? commandOf(request) : commitOf(replica, request.restore, wallMs));
   const { commandBytes } = replica.stateMachine.limits;
   if (command.length > commandBytes) {
     throw new TepuiError(
@@ -35,7 +37,12 @@ export async function restoreStep(replica: Replica, request: api.RestoreRequest)
   });
 }
 
-function commandOf({ restore, begin, chunk, settle, commit }: api.RestoreRequest): RestoreCommand {
+function commitOf(replica: Replica, restore: string, wallMs: number): RestoreCommand {
+  if (!replica.allKnow(LEVEL_OF_CLOCK_REVISIONS)) return { kind: 'restore-commit', restore };
+  return { kind: 'restore-commit', commandVersion: 2, restore, revision: clockRevision(wallMs) };
+}
+
+function commandOf({ restore, begin, chunk, settle }: api.RestoreRequest): RestoreCommand {
   if (begin) {
     const { cluster_id, created_at_ms, ...facts } = required(begin.snapshot, 'begin.snapshot');
     const snapshot = { ...facts, clusterId: cluster_id as ClusterId, createdAtMs: created_at_ms };
@@ -53,8 +60,7 @@ function commandOf({ restore, begin, chunk, settle, commit }: api.RestoreRequest
       records: encodeRecords(chunk.records),
     };
   }
-  if (settle !== undefined) return { kind: 'restore-settle', restore };
-  return commit === undefined ? { kind: 'restore-abandon', restore } : { kind: 'restore-commit', restore };
+  return { kind: settle === undefined ? 'restore-abandon' : 'restore-settle', restore };
 }
 
 export function describeRestored(view: RestoredView): api.Restored {

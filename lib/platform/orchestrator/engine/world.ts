@@ -161,7 +161,10 @@ export interface StoredRecord<T = object> {
 }
 
 export interface World {
-  /** When a snapshot was last restored into the running cluster, by the state machine's time. */
+  /**
+   * When a snapshot was last restored, by the state machine's time. After an offline restore or a lossy recovery it is
+   * far ahead of the clock, which means "when this world is first seen".
+   */
   readonly restoredMs: number | undefined;
   /** A record with a lower version was written before the last restore or recovery, which may have erased later writes. */
   readonly historyStart: number;

@@ -9,7 +9,8 @@ import { changedSilence } from '../../network/reach/index.js';
 import { SECRETS_NAMESPACE, secretVersion } from '../../../cluster/master/secrets/index.js';
 import {
   ORCHESTRATOR_ID,
-  REVISION_RAISE,
+  historyStart,
+  lastGap,
   type StateMachine,
   type StateEvent,
 } from '../../../consensus/state/index.js';
@@ -97,10 +98,19 @@ export class ChangeFeed {
       }),
       tasks: drain(this.tasks).map((id) => [id, taskFacts(stateMachine, id)]),
       agents: drain(this.agents).map((id) => [id, agentFacts(stateMachine, id)]),
-      restoredMs: stateMachine.restores.last?.restoredAtMs,
-      historyStart: stateMachine.revision - (stateMachine.revision % REVISION_RAISE),
+      restoredMs: restoredMs(stateMachine),
+      historyStart: historyStart(stateMachine),
     };
   }
+}
+
+/** See `World.restoredMs`. */
+function restoredMs(stateMachine: StateMachine): number | undefined {
+  const [online, gap] = [stateMachine.restores.last, lastGap(stateMachine)];
+  const isOffline = gap !== null && gap.before > Math.max(online?.revision ?? 0, online?.formerRevision ?? 0);
+  // The old masters may have run jobs until the new ones started, so no known time ends the gap. Its revision counts
+  // microseconds: as a time it is far ahead, and it differs for each restore.
+  return isOffline ? gap.before : online?.restoredAtMs;
 }
 
 export function concernsOrchestrator(events: readonly StateEvent[]): boolean {

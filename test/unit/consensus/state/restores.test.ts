@@ -3,6 +3,7 @@ import type { ClusterId, MemberId, NodeId, SessionId } from '../../../../lib/bas
 import {
   type Command,
   DEFAULT_LIMITS,
+  historyStart,
   encodeCommand,
   encodeEntry,
   encodeRecords,
@@ -156,6 +157,23 @@ describe('A restore', () => {
     assert.equal(driver.stateMachine.revision, revision + 1 + 2 ** 40);
     assert.equal(driver.stateMachine.restores.last?.formerRevision, revision + 1);
   });
+
+  for (const [clock, revision] of [['the clock', 3 * 2 ** 40 - 1], ['its own revision if the clock is behind', 1]] as const)
+    it(`from version 2 on, begins a history at ${clock}`, () => {
+      const driver = running();
+      stage(driver, takeSnapshot());
+      settle(driver);
+      const { stateMachine } = driver;
+      const before = stateMachine.revision + 1;
+      driver.done({ kind: 'restore-commit', commandVersion: 2, restore: RESTORE, revision });
+      const start = Math.max(before + 1, revision);
+      assert.equal(stateMachine.revision, start);
+      driver.run(create('/a'), create('/b'));
+      assert.equal(historyStart(stateMachine), start);
+      // As a restore by an older release does.
+      driver.run({ kind: 'revision-raise', by: 2 ** 40 });
+      assert.ok(historyStart(stateMachine) > start);
+    });
 
   it('raises it above that of a snapshot that lies further', () => {
     const later = new Driver();

@@ -56,6 +56,7 @@ export class ListenerWorld extends AgentWorld {
       agents: agentHandlers(this.services[0]!, null),
       backups: { begin: (options) => this.beginBackup(options) },
       warnings: () => this.warnings,
+      wallMs: () => Date.now(),
       every: (ms, callback) => {
         const timer = setInterval(callback, Math.min(ms, 50));
         return () => clearInterval(timer);

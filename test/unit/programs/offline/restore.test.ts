@@ -7,14 +7,16 @@ import {
   type ClusterId,
   type MemberId,
 } from '../../../../lib/base/primitives/index.js';
+import { loadArchive } from '../../../../lib/programs/offline/load-archive.js';
 import { loadDirectory } from '../../../../lib/programs/offline/load-directory.js';
 import { stampOf } from '../../../../lib/programs/node/place.js';
 import {
   restore,
+  restoreAsNewCluster,
   type OfflineRestoreOptions,
   type RestoreTarget,
 } from '../../../../lib/programs/offline/restore.js';
-import { REVISION_RAISE, wasRolledBackSince } from '../../../../lib/consensus/state/index.js';
+import { wasRolledBackSince } from '../../../../lib/consensus/state/index.js';
 import { DirectorySource, openDataDirectory } from '../../../../lib/consensus/storage/index.js';
 import { readDirectory } from '../../../../lib/consensus/storage/offline/index.js';
 import { clusterArchive } from '../../../support/archives.js';
@@ -56,6 +58,11 @@ describe('tepui snapshot restore', () => {
     );
   }
 
+  async function stateOf(id: string) {
+    const reading = await readDirectory(target(id).directory);
+    return (await loadDirectory(reading).finally(() => reading.close())).stateMachine;
+  }
+
   function open(id: string) {
     return openDataDirectory({
       source: new DirectorySource(path.join(directory.path, id)),
@@ -86,8 +93,7 @@ describe('tepui snapshot restore', () => {
     const { stateMachine } = await loadDirectory(reading);
     await reading.close();
     assert.equal(Buffer.from(stateMachine.tree.get('/n19')!.data).toString(), 'data 19');
-    // 24 commands of the cluster, then three members forgotten and the raise itself.
-    assert.equal(stateMachine.revision, 24 + 4 + REVISION_RAISE);
+    assert.equal(Math.floor(stateMachine.revision / 1000), NOW_MS);
     assert.equal(stateMachine.revision, restored.revision);
     assert.deepEqual(stateMachine.cluster.members(), []);
     assert.equal(stateMachine.cluster.clusterId, 'c1');
@@ -169,14 +175,42 @@ describe('tepui snapshot restore', () => {
   it('continues above the revisions of the directory that it replaces, which an earlier restore has raised', async () => {
     const file = await clusterArchive(directory.path);
     const first = await restore(file, options());
-    const second = await restore(file, options({ replace: true }));
-    assert.ok(wasRolledBackSince(first.revision, second.revision));
+    await restore(file, options({ replace: true, wallMs: NOW_MS - 60_000 }));
+    assert.ok(wasRolledBackSince(first.revision + 5_000_000, await stateOf('m1')));
+  });
+
+  it('continues above an earlier restore of the same snapshot, of which no directory is left', async () => {
+    const file = await clusterArchive(directory.path);
+    const first = await restore(file, options());
+    const second = await restore(file, options({ targets: [target('m2')], wallMs: NOW_MS + 10_000 }));
+    // More than a cluster can write in those ten seconds.
+    assert.ok(second.revision > first.revision + 5_000_000, `${second.revision} after ${first.revision}`);
+    const state = await stateOf('m2');
+    assert.deepEqual(
+      [first.revision, second.revision].map((one) => wasRolledBackSince(one, state)),
+      [true, false],
+    );
+  });
+
+  it('rebuilds a cluster above an earlier rebuild from the same backup', async () => {
+    const file = await clusterArchive(directory.path);
+    for (const [i, id] of ['m1', 'm2'].entries()) {
+      const common = { wallMs: NOW_MS + i * 10_000, random: new SeededRandom(i) };
+      await restoreAsNewCluster(file, await loadArchive(file), target(id), common);
+    }
+    assert.ok((await stateOf('m2')).revision > (await stateOf('m1')).revision + 5_000_000);
   });
 
   it('goes on above a revision that it is told, however far that is', async () => {
-    const aboveRevision = 2 ** 50 + 7;
-    const { revision } = await restore(await clusterArchive(directory.path), options({ aboveRevision }));
-    assert.ok(wasRolledBackSince(aboveRevision, revision));
+    const aboveRevision = 2 ** 51 + 7;
+    await restore(await clusterArchive(directory.path), options({ aboveRevision }));
+    assert.ok(wasRolledBackSince(aboveRevision, await stateOf('m1')));
+  });
+
+  it('refuses a clock that is too far ahead for a revision, and creates nothing', async () => {
+    const file = await clusterArchive(directory.path);
+    await assert.rejects(restore(file, options({ wallMs: Date.UTC(2200, 0) })), /shows 2200.*set the clock/);
+    assert.equal(existsSync(target('m1').directory), false);
   });
 
   it('keeps all that it sets aside within one second', async () => {

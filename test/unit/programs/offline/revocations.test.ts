@@ -7,7 +7,8 @@ import {
   putPolicies,
   revokeTokens,
 } from '../../../../lib/cluster/master/access/changes.js';
-import { storedToken, type StoredToken } from '../../../../lib/cluster/master/access/records.js';
+import { encryptionRecord, isEncrypted } from '../../../../lib/platform/network/encryption/records.js';
+import { customPolicies, storedToken, type StoredToken } from '../../../../lib/cluster/master/access/records.js';
 import { stateIn } from '../../../../lib/programs/offline/load-directory.js';
 import { recordCommands, runAlone } from '../../../../lib/programs/offline/new-history.js';
 import { recover } from '../../../../lib/programs/offline/recover.js';
@@ -59,7 +60,7 @@ const revoke =
   () =>
     revokeTokens([one], START_MS + DAY_MS);
 const record =
-  (namespace: string, key: string, value: Uint8Array): Step =>
+  (namespace: string, key: string, value: Uint8Array | null): Step =>
   () => [{ namespace, key, value, expectedVersion: ANY_VERSION }];
 const agent = (name: string, key: string, revoked = false): Step =>
   record(AGENT_KEYS, name, STORED_AGENT_KEY.encode({ key, authority: 'ca', revoked }));
@@ -72,6 +73,13 @@ const joinToken = (id: string, revoked: boolean): Step =>
       info: { id, role: 'agent', description: '', expires_ms: 2 * NOW_MS, revoked },
     }),
   );
+const policy =
+  (name: string, ...principals: string[]): Step =>
+  (stateMachine) =>
+    putPolicies(stateMachine, [{ name, principals, rules: [{ actions: ['read-only'] }] }]);
+const noPolicy = (name: string): Step => record('policies', name, null);
+const policiesIn = (stateMachine: StateMachine): object =>
+  Object.fromEntries(customPolicies(stateMachine).map(({ name, principals }) => [name, principals]));
 const isValid = (stateMachine: StateMachine, { info }: StoredToken): boolean =>
   storedToken(stateMachine, info.id)?.info.revoked_ms === 0;
 
@@ -141,17 +149,46 @@ describe('the revocations that a restore keeps', () => {
     assert.ok(accepts('again', 'new'));
   });
 
-  it('do not include policies, and the output names those that go back', () => {
-    const policy =
-      (principals: string[]): Step =>
-      (stateMachine) =>
-        putPolicies(stateMachine, [
-          { name: 'ops', description: '', principals, groups: [], rules: [{ actions: ['read-only'] }] },
-        ]);
-    assert.match(
-      revocationsText(restored([policy(['oidc:olga'])], [policy([])]).json),
-      /policies lose their later changes.*: ops\n/,
+  it('include the policies that were narrowed, deleted or added', () => {
+    const { stateMachine, json } = restored(
+      [policy('ops', 'olga', 'otto'), policy('old', 'ann'), policy('same', 'bob')],
+      [policy('ops', 'olga'), noPolicy('old'), policy('new', 'otto')],
     );
+    assert.deepEqual(policiesIn(stateMachine), { new: ['otto'], ops: ['olga'], same: ['bob'] });
+    assert.equal(revocationsText(json), '\nPolicies that keep their later changes: new, old, ops\n');
+  });
+
+  it('do not come from a state that is older than the snapshot', () => {
+    const before = [policy('ops', 'olga', 'otto')];
+    const snapshot = stateAfter(...before, policy('ops', 'olga'));
+    assert.deepEqual(revocationsFor(snapshot, [stateAfter(...before)], false, NOW_MS).writes, []);
+  });
+
+  it('include the receivers of notifications that were removed, and the trust in a registry', () => {
+    const records = (name: string, value: Uint8Array | null): Step[] => [
+      record('notifications', `settings/${name}`, value),
+      record('notifications', `progress/${name}`, value),
+      record('secrets', `@receivers/${name}`, value),
+      record('secrets', `@registries/${name}`, value),
+    ];
+    const some = Uint8Array.of(1);
+    const { stateMachine, json } = restored(
+      [...records('gone', some), ...records('stays', some), record('secrets', 'password', some)],
+      [...records('gone', null), record('secrets', 'password', null)],
+    );
+    assert.deepEqual(
+      ['notifications', 'secrets'].flatMap((one) => stateMachine.store.list(one).map(({ key }) => key)),
+      ['progress/stays', 'settings/stays', '@receivers/stays', '@registries/stays', 'password'],
+    );
+    assert.deepEqual([json.receivers, json.registries], [['gone'], ['gone']]);
+  });
+
+  it('include the encryption between hosts, which a restore turns on but never off', () => {
+    const turned = (enabled: boolean): Step =>
+      record('network', 'encryption', encryptionRecord.encode({ enabled }));
+    assert.ok(isEncrypted(restored([turned(false)], [turned(true)]).stateMachine));
+    assert.ok(isEncrypted(restored([turned(true)], [turned(false)]).stateMachine));
+    assert.ok(!isEncrypted(restored([turned(false)], [policy('ops')]).stateMachine));
   });
 
   describe('in data directories', () => {
@@ -178,6 +215,16 @@ describe('the revocations that a restore keeps', () => {
       const { stateMachine } = (await stateIn(reading))!;
       await reading.close();
       assert.deepEqual([isValid(stateMachine, ann), isValid(stateMachine, bob)], [false, true]);
+    });
+
+    it('leave the policies of a snapshot that the replaced directory never knew', async () => {
+      const older = [policy('ops', 'olga', 'otto'), policy('old', 'ann'), policy('late', 'ann')];
+      await restoreInto(['m1'], ...older);
+      await restoreInto(['m1'], ...older, policy('ops', 'olga'), noPolicy('old'), policy('new', 'otto'));
+      const reading = await readDirectory(at('m1'));
+      const { stateMachine } = (await stateIn(reading))!;
+      await reading.close();
+      assert.deepEqual(policiesIn(stateMachine), { late: ['ann'], new: ['otto'], ops: ['olga'] });
     });
 
     it('are reported as unknown without old data, unless the snapshot has no credentials', async () => {

@@ -347,4 +347,5 @@ export const LATER_VERSIONS: readonly Command[] = [
   { ...SAMPLES['in-session'], commandVersion: 2, instance: 2 ** 40 },
   { ...framework(F, 12), commandVersion: 3, streamId: 'stream', instance: 2 ** 40 },
   { ...SAMPLES['restore-chunk'], commandVersion: 3 },
+  { ...SAMPLES['restore-commit'], commandVersion: 2, revision: 1 },
 ];
