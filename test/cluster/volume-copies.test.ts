@@ -156,7 +156,7 @@ describe('the data of volumes, on a secure cluster', function () {
     const limited = new Operator({ ...cluster.connection, token, timeoutMs: TIMEOUT_MS });
     await assert.rejects(
       limited.services.apply([{ ...job, role: 'db' }]).finally(() => limited.close()),
-      /no policy that allows service.write for name "db", role "db"/,
+      /no policy that allows service.write for name "db"$/,
     );
   });
 

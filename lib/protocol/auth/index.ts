@@ -70,3 +70,4 @@ export {
   teamBehind,
   type UidRange,
 } from './uid-owners.js';
+export { describeUnknownTarget, knowsTarget } from './disclosure.js';

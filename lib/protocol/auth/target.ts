@@ -48,6 +48,11 @@ export interface Target {
   readonly anyReader?: boolean;
   /** The id of the task, agent, token or other object, for error messages and the audit log. Rules ignore it. */
   readonly id?: string;
+  /**
+   * Set if every field comes from the caller's own request, so that a refusal may repeat them. Otherwise a refusal
+   * describes only a target that the caller may read. Rules ignore it.
+   */
+  readonly requested?: boolean;
 }
 
 export type TargetKind = 'role' | 'user' | 'framework' | 'owner' | 'name' | 'secret' | 'path';

@@ -22,8 +22,6 @@ const PASSWORD_PLACES: readonly RegExp[] = [
 /** The first word of each command of a script, as `python3` is. */
 const PROGRAM = /(?:^|[;&|\n]) {0,100}(?:exec )?[\w./-]+(?=\s|$)/g;
 
-export const HIDDEN_VALUE = '(hidden)';
-
 /** `key` is a dotted path, such as `sidecars.0.env.TOKEN`. The words of a command must be given together. */
 export function isHiddenValue(key: string, value: unknown): boolean {
   const texts = [value].flat().filter((one): one is string => typeof one === 'string' && one !== '');

@@ -93,3 +93,4 @@ export { networkKeysInUse } from './network-options.js';
 export { absentFieldWarnings, type AbsentField } from './placement-fields.js';
 export { ALIAS } from './names.js';
 export { MOST_PORTS, type PortSpec } from './ports.js';
+export { withHiddenValues } from './hidden-values.js';

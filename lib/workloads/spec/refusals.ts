@@ -1,5 +1,6 @@
 import type { Problem } from '../../base/documents/index.js';
 import { commandRefusals } from './commands.js';
+import { hiddenValueRefusals } from './hidden-values.js';
 import { marathonRefusals } from './marathon/index.js';
 import { mountRefusals } from './mounts.js';
 import type { Spec } from './parse.js';
@@ -17,6 +18,7 @@ export function specRefusals(spec: Spec): Problem[] {
     ...(ambiguity === null ? [] : [{ path: ['schedule'], text: ambiguity }]),
     ...backupScheduleRefusals(spec),
     ...commandRefusals(spec),
+    ...hiddenValueRefusals(spec),
     ...marathonRefusals(spec),
     ...mountRefusals(spec),
     ...sandboxRefusals(spec),

@@ -107,7 +107,7 @@ describe('the web UI of a secure cluster', () => {
       assert.deepEqual((await red.invoke(getTotals, {})).history, []);
       const green = (await admin.tasks()).items.find(({ id }) => id === 'green-task')!;
       await assert.rejects(red.invoke(getTask, { framework_id: green.frameworkId, task_id: green.id }), {
-        code: 'PERMISSION_DENIED',
+        code: 'UNKNOWN_TASK',
       });
       await assert.rejects(red.invoke(getZnode, { path: '/zookeeper' }), { code: 'PERMISSION_DENIED' });
     } finally {

@@ -1,4 +1,4 @@
-import { mesosCodecs, systemMetrics, type agent, type mesos } from '../../../protocol/wire/index.js';
+import { mesosCodecs, systemMetrics, withHiddenCommandValues, type agent, type mesos } from '../../../protocol/wire/index.js';
 import type { AgentTaskRecord } from '../../tasks/checkpoint/model.js';
 import type { Container } from '../../tasks/isolation/types.js';
 import type { CallContext } from './context.js';
@@ -57,9 +57,10 @@ export function executorOf({ executor, task, executorId, frameworkId }: Containe
 }
 
 export function executorsOf(context: CallContext): agent.ResponseGetExecutors {
-  return {
-    executors: visibleContainers(context).map((container) => ({ executor_info: executorOf(container) })),
-  };
+  const infos = visibleContainers(context).map(executorOf);
+  // For a client of the agent's own listener, the masters say only which executors it may see.
+  const shown = context.sees === undefined ? infos : infos.map(withHiddenCommandValues);
+  return { executors: shown.map((executor_info) => ({ executor_info })) };
 }
 
 /** The agent keeps the FrameworkInfo only of frameworks with executors. Others have an id and a user, but no name. */

@@ -3,8 +3,10 @@ import {
   ACTIONS,
   ADMIN_LAUNCH,
   describeTarget,
+  describeUnknownTarget,
   hostUserHint,
   isAdminOnly,
+  knowsTarget,
   rootInImagesHint,
   type Access,
   type Action,
@@ -177,7 +179,9 @@ export class CallerAccess implements Access {
     if (this.principal.kind === 'anonymous') {
       return new TepuiError('UNAUTHENTICATED', `${action} needs credentials, and the request has none`);
     }
-    const described = target === undefined ? '' : describeTarget(target);
+    // In the mode `log`, only the master's log gets the message.
+    const isHidden = target !== undefined && this.enforces(action) && !knowsTarget(this, action, target);
+    const described = target === undefined ? '' : (isHidden ? describeUnknownTarget : describeTarget)(target);
     const on = described !== '' ? ` for ${described}` : target === undefined ? '' : ' without restrictions';
     const permissions = this.currentPermissions();
     const hint =
@@ -185,6 +189,7 @@ export class CallerAccess implements Access {
         ? 'only admins may change or enter the history stores'
         : permissions &&
           target &&
+          !isHidden &&
           (rootInImagesHint(permissions, action, target) ?? hostUserHint(permissions, action, target));
     const message = `${this.principal.name} has no policy that allows ${action}${on}`;
     return (

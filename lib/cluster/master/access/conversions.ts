@@ -57,7 +57,7 @@ function checkUnreserving(access: Access, resources: Resources, fromLevel: numbe
   for (const { role, principal } of resources.flatMap(
     ({ traits }) => traits?.reservations.slice(fromLevel) ?? [],
   )) {
-    access.check('reservation.delete', { role, owner: principal ?? '' });
+    access.check('reservation.delete', { role, owner: principal ?? '', requested: true });
   }
 }
 
@@ -65,6 +65,6 @@ function checkVolumes(access: Access, action: Action, resources: Resources): voi
   for (const resource of resources) {
     const id = volumeId(resource);
     const owner = resource.traits?.disk?.persistence?.principal ?? '';
-    if (id !== null) access.check(action, { id, role: reservedRole(resource) ?? '*', owner });
+    if (id !== null) access.check(action, { id, role: reservedRole(resource) ?? '*', owner, requested: true });
   }
 }

@@ -15,6 +15,7 @@ export {
   checkTask,
   executorFilter,
   mayExecAsRoot,
+  seesCommandValues,
   seesFramework,
   seesTask,
   taskTarget,

@@ -91,6 +91,11 @@ export function executorFilter(
   };
 }
 
+/** Returns whether the caller may see the variables and files of an executor. Without one, it asks about all. */
+export function seesCommandValues(access: Access, target: Target = {}): boolean {
+  return access.allows('env.read', target) || access.allows('sandbox.read', target);
+}
+
 /**
  * Returns whether the caller may exec into the task if the task runs as root. The agent needs this answer, because only
  * the agent knows whether the task's user name is an alias for root.

@@ -65,7 +65,7 @@ export function getExecutors(cluster: OperatorView): Lazy<master.ResponseGetExec
   function* executors(): Listing<master.ResponseGetExecutorsExecutor> {
     for (const { frameworkId } of cluster.stateMachine.frameworks.list())
       for (const executor of cluster.executorsOf(frameworkId))
-        yield { executor_info: executorInfo(executor), agent_id: { value: executor.agentId } };
+        yield { executor_info: executorInfo(cluster, executor), agent_id: { value: executor.agentId } };
   }
   return { executors: executors() };
 }

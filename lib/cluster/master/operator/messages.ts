@@ -12,10 +12,12 @@ import {
   MESOS_VERSION,
   mesosCodecs,
   toNanoseconds,
+  withHiddenCommandValues,
   type master,
   type mesos,
 } from '../../../protocol/wire/index.js';
 import { seesFrameworkRole } from '../access/framework-roles.js';
+import { executorTarget, seesCommandValues } from '../access/targets.js';
 import { agentAddressOf } from '../agents/address.js';
 import { inverseOffers, isDrained, mesosInverseOffer } from '../maintenance/index.js';
 import { agentInfoOf, frameworkInfoOf } from '../mesos/index.js';
@@ -143,9 +145,11 @@ export function frameworkMessage(
   };
 }
 
-export function executorInfo({ spec, resources, role, frameworkId }: ExecutorView): mesos.ExecutorInfo {
+export function executorInfo({ access, stateMachine }: OperatorView, executor: ExecutorView): mesos.ExecutorInfo {
+  const { spec, resources, role, frameworkId } = executor;
+  const info = mesosCodecs.executorInfo.decode(spec);
   return {
-    ...mesosCodecs.executorInfo.decode(spec),
+    ...(seesCommandValues(access, executorTarget(stateMachine, executor)) ? info : withHiddenCommandValues(info)),
     framework_id: { value: frameworkId },
     resources: toMesos(resources, { allocatedTo: role }),
   };

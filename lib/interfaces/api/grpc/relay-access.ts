@@ -11,6 +11,7 @@ import {
   checkTask,
   executorFilter,
   mayExecAsRoot,
+  seesCommandValues,
   seesTask,
   taskTarget,
 } from '../../../cluster/master/index.js';
@@ -21,6 +22,7 @@ import {
   agentReply,
   decodeTaskSpec,
   readTaskLaunch,
+  withHiddenCommandValues,
   type agent,
   type api,
   type mesos,
@@ -120,6 +122,8 @@ export function filteredReply(
   { agent_id: agentId, call }: api.AgentRequest,
   bytes: Uint8Array,
 ): api.AgentReply | null {
+  if (call?.type === 'GET_STATE' || call?.type === 'GET_EXECUTORS')
+    return seesCommandValues(access) ? null : withHiddenExecutors(agentReply.decode(bytes));
   if (call?.type !== 'GET_CONTAINERS' || access.allowsAll('task.read')) return null;
   const reply = agentReply.decode(bytes);
   const all =
@@ -138,6 +142,18 @@ export function filteredReply(
     return task !== null && seesTask(access, stateMachine, task);
   });
   return { ...reply, response: { type: 'GET_CONTAINERS', get_containers: { containers } } };
+}
+
+function withHiddenExecutors(reply: api.AgentReply): api.AgentReply {
+  const { response } = reply;
+  const hidden = ({ executors = [] }: agent.ResponseGetExecutors = {}): agent.ResponseGetExecutors => ({
+    executors: executors.map(({ executor_info }) => ({ executor_info: withHiddenCommandValues(executor_info) })),
+  });
+  if (response?.type === 'GET_EXECUTORS')
+    return { ...reply, response: { ...response, get_executors: hidden(response.get_executors) } };
+  if (response?.type !== 'GET_STATE') return reply;
+  const get_state = { ...response.get_state, get_executors: hidden(response.get_state?.get_executors) };
+  return { ...reply, response: { ...response, get_state } };
 }
 
 /** A container id with a parent is absolute: the request's task does not confine it. */

@@ -88,9 +88,11 @@ export class TaskViews {
   get({ framework_id: frameworkId, task_id: taskId }: api.GetTaskRequest, access: Access): api.TaskDetails {
     const { stateMachine } = this.source.replica;
     const task = stateMachine.tasks.get(frameworkId as FrameworkId, taskId as TaskId);
-    if (task === null)
-      throw new TepuiError('UNKNOWN_TASK', 'the framework has no such task; old tasks leave the history');
-    access.check('task.read', taskTarget(stateMachine, task));
+    if (task === null || !checkRead(access, taskTarget(stateMachine, task)))
+      throw new TepuiError(
+        'UNKNOWN_TASK',
+        'the framework has no such task that you may see; old tasks leave the history',
+      );
     const { statuses: [status] = [], labels, container, user = '' } = taskMessage(task);
     const { service = '', job = '' } = readTaskLaunch(frameworkId, decodeTaskSpec(task.spec));
     const ports = task.resources.filter(({ name }) => name === 'ports');
@@ -109,6 +111,17 @@ export class TaskViews {
       service,
       job,
     };
+  }
+}
+
+/** Unlike `Access.allows`, it has the audit log record a refusal. */
+function checkRead(access: Access, task: Target): boolean {
+  try {
+    access.check('task.read', task);
+    return true;
+  } catch (error) {
+    if (error instanceof TepuiError && error.code === 'PERMISSION_DENIED') return false;
+    throw error;
   }
 }
 

@@ -30,6 +30,7 @@ import { awaitChange, listServices } from './listing.js';
 import { keptFor, keptNotes } from './queue.js';
 import { RecentApplies, asFirstMade, repeatableId } from './repeats.js';
 import { findService } from './rights.js';
+import { shownSpec } from './shown-spec.js';
 import { planStart, planStop, type Switched } from './stop-start.js';
 import { serviceNetwork } from './virtual-numbers.js';
 import { adviceFinder, refuseWarnings, toWarning, warningFinder } from './warnings.js';
@@ -98,7 +99,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         service: {
           ...status,
           waiting: [...status.waiting, ...notes],
-          spec_json: jsonOf(spec),
+          spec_json: jsonOf(shownSpec(access, spec)),
           ...(network && { network }),
         },
         index: replica.stateMachine.revision,
@@ -115,7 +116,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         .filter(({ spec }) => access.allows('service.read', { role: spec.role, name: spec.name }));
       const versions = await mapInSlices(readable, (one) => ({
         version: one.version,
-        spec_json: jsonOf(one.spec),
+        spec_json: jsonOf(shownSpec(access, one.spec)),
         created_ms: one.versionMs,
         ...(typeof one.firstInstances === 'number' && { first_instances: one.firstInstances }),
         cause: one.cause,

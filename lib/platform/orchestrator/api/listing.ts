@@ -13,6 +13,7 @@ import { serviceNames } from '../services/view.js';
 import type { ApiParts } from './parts.js';
 import { jsonOf } from './digest.js';
 import { readServices } from './service-views.js';
+import { shownSpec } from './shown-spec.js';
 
 const DEFAULT_WAIT_MS = 5_000;
 const LONGEST_WAIT_MS = 60_000;
@@ -54,7 +55,7 @@ export async function listServices(
   const unchanged: string[] = [];
   for (const { name, hasChanged } of visible) (resumes && !hasChanged ? unchanged : changed).push(name);
   const services = await mapInSlices(await readServices(view, access, silent, changed), ({ spec, status }) =>
-    request.details ? { ...status, spec_json: jsonOf(spec) } : { ...status, spec_json: '', instances: [] },
+    request.details ? { ...status, spec_json: jsonOf(shownSpec(access, spec)) } : { ...status, spec_json: '', instances: [] },
   );
   return { services, index, unchanged, change_token: token };
 }

@@ -9,6 +9,7 @@ import { commitWrites } from '../api/commit.js';
 import type { ApiParts } from '../api/parts.js';
 import { keptNotes, listQueue } from '../api/queue.js';
 import { checkRun } from '../api/rights.js';
+import { shownSpec } from '../api/shown-spec.js';
 import type { Desired } from '../engine/core.js';
 import { ownerOf, splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
@@ -43,13 +44,14 @@ export function jobsHandlers(parts: ApiParts): Handlers<JobsMethods> {
       const jobs = await mapInSlices(wanted, ({ name }) => {
         const desired = desiredOf(view.world(), name);
         if (desired === null || !access.allows('job.read', { role: desired.spec.role, name })) return [];
-        return new JobView(view.world(), desired).status(details);
+        return new JobView(view.world(), desired).status(details && shownSpec(access, desired.spec));
       });
       return { jobs: jobs.flat(), index };
     },
 
     async getJob({ name }, { access }) {
-      const status = (await read(access, name)).status(true);
+      const job = await read(access, name);
+      const status = job.status(shownSpec(access, job.spec));
       const notes = keptNotes(view.world(), access, ownerOf('job', status.name));
       return {
         ...status,

@@ -8,7 +8,7 @@ import {
   isOneOff,
   awaitsLostTask,
   withoutLaterDefaults,
-  type JobSpec,
+  type JobSpec, type Spec,
 } from '../../../workloads/spec/index.js';
 import { obstacleOf } from './dependencies.js';
 import { explainQueued } from './gang/queue-view.js';
@@ -34,9 +34,9 @@ const LIVE_TASKS_SHOWN = 1000;
 export class JobView {
   /** The oldest first. */
   readonly runs: readonly RunRecord[];
+  readonly spec: JobSpec;
   private readonly world: JobWorld;
   private readonly desired: DesiredJob;
-  private readonly spec: JobSpec;
   private readonly state: JobState;
   private readonly open: readonly RunRecord[];
 
@@ -49,7 +49,8 @@ export class JobView {
     this.open = this.runs.filter(({ outcome }) => outcome === null);
   }
 
-  status(details: boolean): api.JobStatus {
+  /** `shown` is the spec as the caller may see it, if it is wanted. */
+  status(shown: Spec | false): api.JobStatus {
     const { spec, state, desired } = this;
     const paused = state.paused ?? spec.paused;
     const active = this.open.map((run) => this.run(run, 'none'));
@@ -59,7 +60,7 @@ export class JobView {
     return {
       name: spec.name,
       version: desired.version,
-      spec_json: details ? JSON.stringify(withoutLaterDefaults(spec)) : '',
+      spec_json: shown ? JSON.stringify(withoutLaterDefaults(shown)) : '',
       manager: desired.manager,
       ...(desired.grant !== UNRESTRICTED && { restricted_author: desired.grant.principal }),
       role: spec.role,

@@ -64,6 +64,16 @@ export function keptFields({ annotations }: JobSpec): { respelt: object; inert: 
   };
 }
 
+/** A container's `parameters` can set variables too. */
+export function withoutKeptVariables(spec: JobSpec): JobSpec {
+  const { [KEPT]: text, ...annotations } = spec.annotations;
+  const rest = Object.entries(parseKept(text)).filter(
+    ([key]) => key !== 'environmentVariables' && key !== 'container',
+  );
+  if (rest.length > 0) annotations[KEPT] = canonicalJson(Object.fromEntries(rest));
+  return { ...spec, annotations };
+}
+
 function parseKept(text = '{}'): object {
   try {
     const kept: unknown = JSON.parse(text);

@@ -147,6 +147,17 @@ export function withoutWritten(spec: ServiceSpec): ServiceSpec {
   return { ...spec, annotations };
 }
 
+/** Docker's `parameters` can set variables too. */
+const NAMES_VARIABLES = /"(?:env|environment|parameters)"/;
+
+export function withoutWrittenVariables(spec: ServiceSpec): ServiceSpec {
+  const written = findWritten(spec);
+  if (written === undefined) return withoutWritten(spec);
+  const rest = written.differences.filter((one) => !NAMES_VARIABLES.test(JSON.stringify(one)));
+  const text = JSON.stringify({ hash: written.hash, differences: rest } satisfies WrittenDefinition);
+  return { ...spec, annotations: { ...spec.annotations, [WRITTEN_ANNOTATION]: text } };
+}
+
 /** `shown` is how the spec reads back by itself. Only a spec with the annotation gets Marathon's warnings again. */
 export function withWritten(
   spec: ServiceSpec,

@@ -110,7 +110,7 @@ function frameworkForm(cluster: OperatorView, framework: FrameworkView, used: Re
       slave_id: agentId,
       resources: resourceSummary(resources),
     })),
-    executors: mapListing(cluster.executorsOf(frameworkId), executorForm),
+    executors: mapListing(cluster.executorsOf(frameworkId), (one) => executorForm(cluster, one)),
     labels: labelList(info.labels),
     offer_constraints: offerConstraints(cluster, framework),
   };
@@ -173,8 +173,8 @@ function statusForm({
   };
 }
 
-function executorForm(executor: ExecutorView): object {
-  const { name = '', command = {}, labels, type } = executorInfo(executor);
+function executorForm(cluster: OperatorView, executor: ExecutorView): object {
+  const { name = '', command = {}, labels, type } = executorInfo(cluster, executor);
   return {
     executor_id: executor.executorId,
     name,

@@ -1,0 +1,12 @@
+import { remembered } from '../../../base/primitives/index.js';
+import type { Access } from '../../../protocol/auth/index.js';
+import { withHiddenValues, type Spec } from '../../../workloads/spec/index.js';
+import { mayWrite } from './rights.js';
+
+const hidden = remembered(withHiddenValues);
+
+/** The spec as a caller who may read it gets it. A writer sees all, since an edit sends the spec back. */
+export function shownSpec(access: Access, spec: Spec): Spec {
+  const { role, name } = spec;
+  return access.allows('env.read', { role, name }) || mayWrite(access, spec) ? spec : hidden(spec);
+}

@@ -1,0 +1,54 @@
+// A spec for a caller who may not see its variables and files. A stored spec does not say which variables came from an
+// `env_file`, so all values are hidden.
+import type { KeyPath, Problem } from '../../base/documents/index.js';
+import { HIDDEN_VALUE } from '../../base/primitives/index.js';
+import { withoutKeptVariables } from './chronos/kept-fields.js';
+import type { ContainerSpec } from './container.js';
+import { withoutWrittenVariables } from './marathon/written.js';
+import type { Spec } from './parse.js';
+import { containerPath, containersOf } from './views.js';
+
+/** These stand for an archive, and for the id with which any task can fetch one. The schema accepts both. */
+const HIDDEN_DATA = 'hidden==';
+const HIDDEN_UPLOAD = '0'.repeat(32);
+
+function hiddenEach(values: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.keys(values).map((name) => [name, HIDDEN_VALUE]));
+}
+
+function hiddenProcess<Process extends Omit<ContainerSpec, 'name'>>(one: Process): Process {
+  return {
+    ...one,
+    env: hiddenEach(one.env),
+    ...(one.envTemplates && { envTemplates: hiddenEach(one.envTemplates) }),
+    files: one.files.map((file) => ({ ...file, content: HIDDEN_VALUE })),
+  };
+}
+
+export function withHiddenValues(spec: Spec): Spec {
+  const bundle = spec.bundle && { bundle: { sha256: spec.bundle.sha256, data: HIDDEN_DATA } };
+  if (spec.kind === 'job') {
+    const upload = spec.upload !== undefined && { upload: HIDDEN_UPLOAD };
+    return { ...hiddenProcess(withoutKeptVariables(spec)), ...bundle, ...upload };
+  }
+  const sidecars = spec.sidecars.map(hiddenProcess);
+  return { ...hiddenProcess(withoutWrittenVariables(spec)), ...bundle, sidecars };
+}
+
+/** Keeps a spec that was read with hidden values from running with the placeholders. */
+export function hiddenValueRefusals(spec: Spec): Problem[] {
+  const paths = containersOf(spec).flatMap((one, i): KeyPath[] => [
+    ...(['env', 'envTemplates'] as const).flatMap((key) =>
+      Object.entries(one[key] ?? {}).flatMap(([name, value]) =>
+        value === HIDDEN_VALUE ? [[...containerPath(i), key, name]] : [],
+      ),
+    ),
+    ...one.files.flatMap(({ content }, n) =>
+      content === HIDDEN_VALUE ? [[...containerPath(i), 'files', n, 'content']] : [],
+    ),
+  ]);
+  if (spec.bundle?.data === HIDDEN_DATA) paths.push(['bundle']);
+  if (spec.kind === 'job' && spec.upload === HIDDEN_UPLOAD) paths.push(['upload']);
+  const text = 'was hidden when the spec was read. Write the value, or read the spec with the right env.read';
+  return paths.map((path) => ({ path, text }));
+}
