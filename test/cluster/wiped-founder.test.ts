@@ -17,7 +17,11 @@ describe('the first master of a cluster that was configured by hand and has grow
     const hasVoters = (count: number) =>
       cluster.waitFor(`${count} voters`, async () => {
         const now = await status();
-        return now?.leader != null && now.members.filter(({ voter, healthy }) => voter && healthy).length === count && now;
+        return (
+          now?.leader != null &&
+          now.members.filter(({ voter, healthy }) => voter && healthy).length === count &&
+          now
+        );
       });
     cluster.launch('master', { id: 'm1', listen: listen.m1, members: { m1: listen.m1.peer } });
     const { clusterId } = await hasVoters(1);

@@ -15,7 +15,8 @@ const fileIn = (keysDir: string): string => path.join(keysDir, 'peers.json');
 function filesOf({ tls, keysDir, dataDir, join }: MasterConfig): string[] {
   const data = path.resolve(dataDir);
   const isManaged = tls?.managed === true && keysDir !== undefined;
-  if (isManaged && !`${path.resolve(keysDir)}${path.sep}`.startsWith(data + path.sep)) return [fileIn(keysDir)];
+  if (isManaged && !`${path.resolve(keysDir)}${path.sep}`.startsWith(data + path.sep))
+    return [fileIn(keysDir)];
   if (join !== undefined) return [];
   const stateHome = process.env['XDG_STATE_HOME'] || path.join(homedir(), '.local', 'state');
   return [`${data}.peers.json`, path.join(stateHome, 'tepui', `${encodeURIComponent(data)}.peers.json`)];

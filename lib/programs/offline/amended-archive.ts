@@ -36,13 +36,10 @@ export async function amendArchive(
     records: contents.records,
   };
   if (writes.length === 0) return { facts, keeps: () => true, added: [] };
-  runAlone(
-    stateMachine,
-    index + 1,
-    term,
-    nodeId('restore' as MemberId, randomHex(random, 8)),
-    [...raises(runningRevision - revision), ...recordCommands(writes)],
-  );
+  runAlone(stateMachine, index + 1, term, nodeId('restore' as MemberId, randomHex(random, 8)), [
+    ...raises(runningRevision - revision),
+    ...recordCommands(writes),
+  ]);
   const flush = stateMachine.beginFlush(index + 1, term);
   while (!flush.encodeSlice(Number.MAX_SAFE_INTEGER));
   const added = Array.from(flush.records);

@@ -38,7 +38,10 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
       '--force-cluster',
       'accept a snapshot of another cluster; with --replace, also replace unreadable data',
     )
-    .option('--restore-policies', 'also undo the changes to policies since the snapshot, which may grant more again')
+    .option(
+      '--restore-policies',
+      'also undo the changes to policies since the snapshot, which may grant more again',
+    )
     .option(
       '--online',
       'replace the state of a running cluster; tasks launched after the snapshot are killed',

@@ -92,7 +92,13 @@ export async function restore(file: string, options: OfflineRestoreOptions): Pro
       later.push(found.stateMachine);
       complete ||= isWhole(reading, found) && found.stateMachine.revision >= header.revision;
     }
-    const revocations = revocationsFor(stateMachine, later, complete, options.wallMs, options.restorePolicies);
+    const revocations = revocationsFor(
+      stateMachine,
+      later,
+      complete,
+      options.wallMs,
+      options.restorePolicies,
+    );
     const lastRead = Math.max(header.revision, ...later.map(({ revision }) => revision));
     const clusterId = options.newCluster ? (randomHex(random, 16) as ClusterId) : header.clusterId;
     const history = beginHistory(

@@ -34,7 +34,8 @@ export const DEPLOY_POLICY = 'tepui:deploy';
 export const BUILT_IN_POLICIES: readonly Policy[] = [
   {
     name: 'read-only',
-    description: 'See everything but sandboxes, the variables and files of specs, tokens, policies and snapshots.',
+    description:
+      'See everything but sandboxes, the variables and files of specs, tokens, policies and snapshots.',
     rules: [{ actions: ['read-only'] }],
   },
   {

@@ -1,4 +1,10 @@
-import { mesosCodecs, systemMetrics, withHiddenCommandValues, type agent, type mesos } from '../../../protocol/wire/index.js';
+import {
+  mesosCodecs,
+  systemMetrics,
+  withHiddenCommandValues,
+  type agent,
+  type mesos,
+} from '../../../protocol/wire/index.js';
 import type { AgentTaskRecord } from '../../tasks/checkpoint/model.js';
 import type { Container } from '../../tasks/isolation/types.js';
 import type { CallContext } from './context.js';

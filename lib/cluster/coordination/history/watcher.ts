@@ -93,7 +93,8 @@ export class Watcher extends TreeStream<ZnodeWatchReply> implements GroupMember 
     const { stateMachine } = this.context.replica;
     const { tree, revision } = stateMachine;
     if (afterIndex === 0) return this.beginState('start');
-    if (afterIndex > revision || wasRolledBackSince(afterIndex, stateMachine)) return this.beginState('replaced');
+    if (afterIndex > revision || wasRolledBackSince(afterIndex, stateMachine))
+      return this.beginState('replaced');
     const position = this.context.history.positionAfter(afterIndex);
     if (position === null) return this.beginState('behind');
     // A caller must not read values from before it was given its rights. `rights` cannot prove when that was.

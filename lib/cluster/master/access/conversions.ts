@@ -65,6 +65,7 @@ function checkVolumes(access: Access, action: Action, resources: Resources): voi
   for (const resource of resources) {
     const id = volumeId(resource);
     const owner = resource.traits?.disk?.persistence?.principal ?? '';
-    if (id !== null) access.check(action, { id, role: reservedRole(resource) ?? '*', owner, requested: true });
+    if (id !== null)
+      access.check(action, { id, role: reservedRole(resource) ?? '*', owner, requested: true });
   }
 }

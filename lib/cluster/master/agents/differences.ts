@@ -82,8 +82,7 @@ export function compareReport(
     .filter((task) => !reported.has(keyOf(task)))
     .map(({ frameworkId, taskId }) => stateMachine.tasks.get(frameworkId, taskId)!);
   const wasBegun = ({ sequence, launchedRevision }: TaskView): boolean =>
-    sequence > 0 ||
-    (launchedRevision <= knownRevision && wasRolledBackSince(launchedRevision, stateMachine));
+    sequence > 0 || (launchedRevision <= knownRevision && wasRolledBackSince(launchedRevision, stateMachine));
   return {
     unknown,
     forgotten,

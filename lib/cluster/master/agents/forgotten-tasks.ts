@@ -43,7 +43,8 @@ export class ForgottenTasks {
     const framework = stateMachine.frameworks.get(frameworkId);
     // A framework record from before the restore may say "connected", but that connection is from the time of the
     // snapshot.
-    if (framework?.status.kind !== 'connected' || wasRolledBackSince(framework.revision, stateMachine)) return;
+    if (framework?.status.kind !== 'connected' || wasRolledBackSince(framework.revision, stateMachine))
+      return;
     this.waiting.delete(frameworkId);
     this.count -= tasks.length;
     pushNotice(this.context, frameworkId, { kind: 'reconcile', tasks });

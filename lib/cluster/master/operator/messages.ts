@@ -145,11 +145,16 @@ export function frameworkMessage(
   };
 }
 
-export function executorInfo({ access, stateMachine }: OperatorView, executor: ExecutorView): mesos.ExecutorInfo {
+export function executorInfo(
+  { access, stateMachine }: OperatorView,
+  executor: ExecutorView,
+): mesos.ExecutorInfo {
   const { spec, resources, role, frameworkId } = executor;
   const info = mesosCodecs.executorInfo.decode(spec);
   return {
-    ...(seesCommandValues(access, executorTarget(stateMachine, executor)) ? info : withHiddenCommandValues(info)),
+    ...(seesCommandValues(access, executorTarget(stateMachine, executor))
+      ? info
+      : withHiddenCommandValues(info)),
     framework_id: { value: frameworkId },
     resources: toMesos(resources, { allocatedTo: role }),
   };

@@ -89,7 +89,13 @@ export function checkOwnFramework(
 export function checkFacts(stateMachine: StateMachine, access: Access, facts: FrameworkFacts): void {
   const { frameworkId, name, principal, roles, user } = facts;
   checkNamedPrincipal(access, principal);
-  access.check('framework.call', { frameworkId, framework: name, owner: principal, role: roles, requested: true });
+  access.check('framework.call', {
+    frameworkId,
+    framework: name,
+    owner: principal,
+    role: roles,
+    requested: true,
+  });
   const before = stateMachine.frameworks.get(frameworkId);
   if (before === null) return;
   const target = frameworkTarget(stateMachine, before);

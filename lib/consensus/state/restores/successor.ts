@@ -7,7 +7,12 @@ import type { StagingView } from './types.js';
  * Prepares the staged state to replace `running`, and returns it. Frameworks, agents, tasks and znodes come from the
  * snapshot. The cluster's identity, members, join tokens and the positions of the proposal queues come from `running`.
  */
-export function prepareSuccessor(running: State, context: CommandContext, staging: StagingView, clockRevision: number | undefined): State {
+export function prepareSuccessor(
+  running: State,
+  context: CommandContext,
+  staging: StagingView,
+  clockRevision: number | undefined,
+): State {
   const next = running.restores.stagedState;
   const { chunks: _chunks, staged: _staged, steps: _steps, touchedMs: _touchedMs, ...facts } = staging;
   next.cluster.table.replaceWith(running.cluster.table);

@@ -147,7 +147,9 @@ export function filteredReply(
 function withHiddenExecutors(reply: api.AgentReply): api.AgentReply {
   const { response } = reply;
   const hidden = ({ executors = [] }: agent.ResponseGetExecutors = {}): agent.ResponseGetExecutors => ({
-    executors: executors.map(({ executor_info }) => ({ executor_info: withHiddenCommandValues(executor_info) })),
+    executors: executors.map(({ executor_info }) => ({
+      executor_info: withHiddenCommandValues(executor_info),
+    })),
   });
   if (response?.type === 'GET_EXECUTORS')
     return { ...reply, response: { ...response, get_executors: hidden(response.get_executors) } };

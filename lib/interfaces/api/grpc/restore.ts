@@ -14,8 +14,14 @@ import {
 import { required, type api } from '../../../protocol/wire/index.js';
 
 /** One step of a restore, as one command of the log; resolves when it is applied here. Each is harmless to repeat. */
-export async function restoreStep(replica: Replica, request: api.RestoreRequest, wallMs: number): Promise<api.RestoreReply> {
-  const command = encodeCommand(request.commit === undefined ? commandOf(request) : commitOf(replica, request.restore, wallMs));
+export async function restoreStep(
+  replica: Replica,
+  request: api.RestoreRequest,
+  wallMs: number,
+): Promise<api.RestoreReply> {
+  const command = encodeCommand(
+    request.commit === undefined ? commandOf(request) : commitOf(replica, request.restore, wallMs),
+  );
   const { commandBytes } = replica.stateMachine.limits;
   if (command.length > commandBytes) {
     throw new TepuiError(

@@ -60,7 +60,8 @@ function checkRole(access: Access, text: string): void {
   const identity = identityOf(text);
   if (identity === null) return;
   const { kind, role, name } = identity;
-  if (!access.allows(`${kind}.write`, { role, name })) access.check(`${kind}.write`, { role, name, requested: true });
+  if (!access.allows(`${kind}.write`, { role, name }))
+    access.check(`${kind}.write`, { role, name, requested: true });
 }
 
 /** Only a launch limits the number of a spec's secrets and resources, and planning takes time for each. */

@@ -55,7 +55,9 @@ export async function listServices(
   const unchanged: string[] = [];
   for (const { name, hasChanged } of visible) (resumes && !hasChanged ? unchanged : changed).push(name);
   const services = await mapInSlices(await readServices(view, access, silent, changed), ({ spec, status }) =>
-    request.details ? { ...status, spec_json: jsonOf(shownSpec(access, spec)) } : { ...status, spec_json: '', instances: [] },
+    request.details
+      ? { ...status, spec_json: jsonOf(shownSpec(access, spec)) }
+      : { ...status, spec_json: '', instances: [] },
   );
   return { services, index, unchanged, change_token: token };
 }

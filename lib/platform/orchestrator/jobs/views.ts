@@ -8,7 +8,8 @@ import {
   isOneOff,
   awaitsLostTask,
   withoutLaterDefaults,
-  type JobSpec, type Spec,
+  type JobSpec,
+  type Spec,
 } from '../../../workloads/spec/index.js';
 import { obstacleOf } from './dependencies.js';
 import { explainQueued } from './gang/queue-view.js';

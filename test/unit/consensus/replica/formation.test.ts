@@ -147,6 +147,16 @@ describe('replica: formation', () => {
     assert(await group.sees(M1, '/kept'));
   });
 
+  it('a wiped founder whose known peers are all gone rejoins the members that contact it', async () => {
+    const group = await grownFromOne();
+    group.at(M1).crash();
+    group.wipe(M1);
+    group['addresses'].set('gone' as MemberId, 'gone:5070');
+    await group.start(M1);
+    await untilVotes(group, M1);
+    assert(await group.sees(M1, '/kept'));
+  });
+
   it('a lone founder that other members contact founds no cluster, even if nobody can admit it', async () => {
     const group = await grownFromOne();
     group.at(M1).crash();

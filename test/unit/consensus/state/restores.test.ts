@@ -3,6 +3,7 @@ import type { ClusterId, MemberId, NodeId, SessionId } from '../../../../lib/bas
 import {
   type Command,
   DEFAULT_LIMITS,
+  gapWrite,
   historyStart,
   encodeCommand,
   encodeEntry,
@@ -13,6 +14,7 @@ import {
   type SnapshotFacts,
   type StateRecord,
 } from '../../../../lib/consensus/state/index.js';
+import { ChangeFeed } from '../../../../lib/platform/orchestrator/host/feed.js';
 import { A1, agent, bytes, Driver, F1, framework, launch, M1, M2, SESSION, task } from './support/driver.js';
 import { Durable, wholeFlush } from './support/durable.js';
 import { Client } from './zookeeper/client.js';
@@ -158,7 +160,10 @@ describe('A restore', () => {
     assert.equal(driver.stateMachine.restores.last?.formerRevision, revision + 1);
   });
 
-  for (const [clock, revision] of [['the clock', 3 * 2 ** 40 - 1], ['its own revision if the clock is behind', 1]] as const)
+  for (const [clock, revision] of [
+    ['the clock', 3 * 2 ** 40 - 1],
+    ['its own revision if the clock is behind', 1],
+  ] as const)
     it(`from version 2 on, begins a history at ${clock}`, () => {
       const driver = running();
       stage(driver, takeSnapshot());
@@ -168,12 +173,25 @@ describe('A restore', () => {
       driver.done({ kind: 'restore-commit', commandVersion: 2, restore: RESTORE, revision });
       const start = Math.max(before + 1, revision);
       assert.equal(stateMachine.revision, start);
-      driver.run(create('/a'), create('/b'));
+      assert.ok(runIn(driver, 1, 1, create('/a'), create('/b')));
       assert.equal(historyStart(stateMachine), start);
       // As a restore by an older release does.
-      driver.run({ kind: 'revision-raise', by: 2 ** 40 });
+      runIn(driver, 1, 2, { kind: 'revision-raise', by: 2 ** 40 });
       assert.ok(historyStart(stateMachine) > start);
     });
+
+  it('tells the jobs of an online restore, although the snapshot has the gap of an earlier offline one', () => {
+    const restoredMs = ({ stateMachine }: Driver) => new ChangeFeed(stateMachine).take(stateMachine, 0).restoredMs;
+    const earlier = new Driver();
+    earlier.run(init(CLUSTER), { kind: 'revision-raise', by: 2 ** 44 });
+    earlier.run({ kind: 'records-write', term: 0, writes: [gapWrite(1)] });
+    assert.ok(restoredMs(earlier)! > earlier.nowMs);
+    const driver = running();
+    stage(driver, snapshotOf(earlier));
+    settle(driver);
+    driver.done(COMMIT);
+    assert.equal(restoredMs(driver), driver.stateMachine.restores.last!.restoredAtMs);
+  });
 
   it('raises it above that of a snapshot that lies further', () => {
     const later = new Driver();

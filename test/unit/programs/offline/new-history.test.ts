@@ -25,6 +25,7 @@ function begin({ stateMachine, index, term }: Driver): void {
       clusterId: CLUSTER,
       generation: 1,
       knownRevision: 0,
+      wallMs: 0,
       leaseMs: 0,
       random: new SeededRandom(1),
     },

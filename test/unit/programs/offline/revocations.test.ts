@@ -8,7 +8,11 @@ import {
   revokeTokens,
 } from '../../../../lib/cluster/master/access/changes.js';
 import { encryptionRecord, isEncrypted } from '../../../../lib/platform/network/encryption/records.js';
-import { customPolicies, storedToken, type StoredToken } from '../../../../lib/cluster/master/access/records.js';
+import {
+  customPolicies,
+  storedToken,
+  type StoredToken,
+} from '../../../../lib/cluster/master/access/records.js';
 import { stateIn } from '../../../../lib/programs/offline/load-directory.js';
 import { recordCommands, runAlone } from '../../../../lib/programs/offline/new-history.js';
 import { recover } from '../../../../lib/programs/offline/recover.js';

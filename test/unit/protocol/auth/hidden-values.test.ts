@@ -52,14 +52,24 @@ describe('what callers may not see of a team', function () {
     const specs = [
       { name: 'web', ...OWN, ...PROCESS },
       { name: 'pod', ...idle, sidecars: [{ name: 'side', ...PROCESS }] },
-      { name: 'bundled', ...OWN, instances: 0, command: 'true', bundle: { sha256: 'a'.repeat(64), data: btoa(KEY) } },
+      {
+        name: 'bundled',
+        ...OWN,
+        instances: 0,
+        command: 'true',
+        bundle: { sha256: 'a'.repeat(64), data: btoa(KEY) },
+      },
       { kind: 'job', name: 'report', ...OWN, ...PROCESS, manual: true },
     ];
     const file = cluster.write('specs.yaml', specs.map((one) => JSON.stringify(one)).join('\n---\n'));
     const applied = await cluster.cli(tokens.admin, 'apply', '-f', file);
     assert.equal(applied.code, 0, applied.stderr);
     const docker = { image: 'nginx', parameters: [{ key: 'env', value: `PASSWORD=${PASSWORD}` }] };
-    await succeeds('/v2/apps', tokens.admin, { id: 'app', instances: 0, container: { type: 'DOCKER', docker } });
+    await succeeds('/v2/apps', tokens.admin, {
+      id: 'app',
+      instances: 0,
+      container: { type: 'DOCKER', docker },
+    });
     await succeeds('/v2/pods', tokens.admin, {
       id: '/marathon-pod',
       scaling: { kind: 'fixed', instances: 0 },
@@ -70,7 +80,10 @@ describe('what callers may not see of a team', function () {
       name: 'chronos',
       command: 'true',
       schedule: 'R/2100-01-01T00:00:00Z/P1D',
-      environmentVariables: [{ name: 'Z', value: PASSWORD }, { name: 'Z', value: PASSWORD }],
+      environmentVariables: [
+        { name: 'Z', value: PASSWORD },
+        { name: 'Z', value: PASSWORD },
+      ],
     });
     const [running] = (await cluster.admin.tasks()).items;
     task = { framework_id: running!.frameworkId, task_id: running!.id };
@@ -83,7 +96,10 @@ describe('what callers may not see of a team', function () {
     const api = '/api/tepui/v1';
     const requests: [string, object?][] = [
       [`${api}/Orchestrator/ListServices`, { details: true }],
-      ...['web', 'pod', 'bundled'].map((name): [string, object] => [`${api}/Orchestrator/GetService`, { name }]),
+      ...['web', 'pod', 'bundled'].map((name): [string, object] => [
+        `${api}/Orchestrator/GetService`,
+        { name },
+      ]),
       [`${api}/Orchestrator/ListVersions`, { name: 'web' }],
       [`${api}/Specs/Format`, { kind: 'service', name: 'web' }],
       [`${api}/Jobs/ListJobs`, { details: true }],
@@ -115,7 +131,12 @@ describe('what callers may not see of a team', function () {
   it('read-only sees the names, and a spec that it has read cannot be applied', async () => {
     const shown = await cluster.cli(tokens.viewer, 'services', 'show', 'web', '--at', '1');
     assert.match(shown.stdout, /PASSWORD: .?\(hidden\)/, shown.stderr);
-    const { code, stderr } = await cluster.cli(tokens.admin, 'apply', '-f', cluster.write('web.yaml', shown.stdout));
+    const { code, stderr } = await cluster.cli(
+      tokens.admin,
+      'apply',
+      '-f',
+      cluster.write('web.yaml', shown.stdout),
+    );
     assert.notEqual(code, 0);
     assert.match(stderr, /env\.PASSWORD.*was hidden/);
   });
@@ -130,13 +151,17 @@ describe('what callers may not see of a team', function () {
   });
 
   async function refusal(call: Promise<unknown>): Promise<string> {
-    const error = await call.then(() => assert.fail('it was allowed'), (thrown: unknown) => thrown);
+    const error = await call.then(
+      () => assert.fail('it was allowed'),
+      (thrown: unknown) => thrown,
+    );
     assert.ok(error instanceof TepuiError);
     return `${error.code}: ${error.message}`;
   }
 
   it("another team's link to a task is answered as if there were no such task", async () => {
-    const open = (ids: typeof task) => refusal(cluster.operator(tokens.other).invoke(viewsService.methods.getTask, ids));
+    const open = (ids: typeof task) =>
+      refusal(cluster.operator(tokens.other).invoke(viewsService.methods.getTask, ids));
     assert.equal(await open(task), await open({ ...task, task_id: 'none' }));
   });
 
@@ -163,7 +188,10 @@ describe('what callers may not see of a team', function () {
   });
 
   it('a refusal describes a task that the caller may read, and the audit log has every detail', async () => {
-    await cluster.put({ name: 'killer', rules: [{ actions: ['task.read'] }, { actions: ['task.kill'], roles: ['x'] }] });
+    await cluster.put({
+      name: 'killer',
+      rules: [{ actions: ['task.read'] }, { actions: ['task.kill'], roles: ['x'] }],
+    });
     const reader = cluster.operator(await cluster.token('reader', ['killer']));
     assert.match(await refusal(reader.invoke(operatorService.methods.killTask, task)), /role "payroll"/);
     await cluster.waitFor('the entry of the audit log', async () => {

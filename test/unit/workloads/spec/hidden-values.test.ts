@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { withHiddenCommandValues } from '../../../../lib/protocol/wire/index.js';
-import { encodeSpec, parseSpec, specRefusals, withHiddenValues } from '../../../../lib/workloads/spec/index.js';
+import {
+  encodeSpec,
+  parseSpec,
+  specRefusals,
+  withHiddenValues,
+} from '../../../../lib/workloads/spec/index.js';
 
 const UPLOAD = 'ab'.repeat(16);
 
@@ -28,8 +33,16 @@ describe('hidden values', () => {
   });
 
   it("leave an executor's references to secrets and its downloads", () => {
-    const reference = { name: 'A', type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: 'a' } } } as const;
-    const inline = { name: 'B', type: 'SECRET', secret: { type: 'VALUE', value: { data: Uint8Array.of(1) } } } as const;
+    const reference = {
+      name: 'A',
+      type: 'SECRET',
+      secret: { type: 'REFERENCE', reference: { name: 'a' } },
+    } as const;
+    const inline = {
+      name: 'B',
+      type: 'SECRET',
+      secret: { type: 'VALUE', value: { data: Uint8Array.of(1) } },
+    } as const;
     const uris = ['https://example.org/a', `upload://${UPLOAD}`, 'data:;base64,YQ=='];
     const { command } = withHiddenCommandValues({
       executor_id: { value: 'e' },
