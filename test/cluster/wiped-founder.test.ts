@@ -18,7 +18,7 @@ describe('the first master of a cluster that was configured by hand and has grow
       cluster.waitFor(`${count} voters`, async () => {
         const now = await status();
         return (
-          now?.leader != null &&
+          typeof now?.leader === 'string' &&
           now.members.filter(({ voter, healthy }) => voter && healthy).length === count &&
           now
         );

@@ -43,6 +43,8 @@ export interface HistoryOptions {
   /** The highest revision that the cluster is known to have given out elsewhere than in the origin; 0: none. */
   readonly knownRevision: number;
   readonly wallMs: number;
+  /** When the origin was saved, if it is a snapshot. */
+  readonly savedMs?: number;
   readonly leaseMs: number;
   /** Records that the new history changes. */
   readonly writes?: readonly RecordWrite[];
@@ -102,9 +104,14 @@ export function beginHistory(origin: HistoryOrigin, options: HistoryOptions): Ne
   };
 }
 
-function endings(stateMachine: StateMachine, { knownRevision, wallMs }: HistoryOptions): Command[] {
+function endings(
+  stateMachine: StateMachine,
+  { knownRevision, wallMs, savedMs = wallMs }: HistoryOptions,
+): Command[] {
   const { cluster, sessions, coordination, revision } = stateMachine;
-  const [known, byClock] = [Math.max(knownRevision, revision), clockRevision(wallMs)];
+  const known = Math.max(knownRevision, revision);
+  // The second term matters for a snapshot that is ahead of the clock, as one with ZooKeeper's zxids may be.
+  const byClock = Math.max(clockRevision(wallMs), revision + clockRevision(wallMs - savedMs));
   return [
     ...cluster.members().map(({ node }): Command => ({ kind: 'member-forget', node })),
     ...raises((byClock > known ? byClock : known + REVISION_RAISE) - revision),

@@ -110,6 +110,7 @@ export async function restore(file: string, options: OfflineRestoreOptions): Pro
         generation: nextGeneration(Math.max(...generations), options.wallMs),
         knownRevision,
         wallMs: options.wallMs,
+        savedMs: header.createdAtMs,
         leaseMs: header.leaseMs,
         writes: [...revocations.writes, gapWrite(lastRead)],
         random,
@@ -157,6 +158,7 @@ export async function restoreAsNewCluster(
       clusterId: randomHex(options.random, 16) as ClusterId,
       generation: nextGeneration(header.generation, options.wallMs),
       knownRevision: 0,
+      savedMs: header.createdAtMs,
       leaseMs: header.leaseMs,
     },
   );

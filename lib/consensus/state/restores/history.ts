@@ -51,7 +51,7 @@ export function clockRevision(wallMs: number): number {
   if (revision < MAX_RESTORED_COUNTER) return revision;
   throw new TepuiError(
     'INVALID_ARGUMENT',
-    `the clock shows ${new Date(wallMs).toISOString()}, and a restore takes its revision from the clock: set the clock`,
+    'the clock shows a year after 2111, and a restore takes its revision from the clock: set the clock',
   );
 }
 

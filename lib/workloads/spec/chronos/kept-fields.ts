@@ -1,7 +1,7 @@
 // A job reads back as it was posted. What its spec would list in another way, or not at all, is kept in an annotation.
 import { isRecord, isTooDeep } from '../../../base/documents/index.js';
 import { canonicalJson } from '../canonical.js';
-import type { JobSpec } from '../index.js';
+import type { JobSpec } from '../job.js';
 import { CHRONOS_FIELDS, type ChronosJob } from './schema.js';
 
 const KEPT = 'chronos/written';

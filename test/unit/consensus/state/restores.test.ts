@@ -181,7 +181,8 @@ describe('A restore', () => {
     });
 
   it('tells the jobs of an online restore, although the snapshot has the gap of an earlier offline one', () => {
-    const restoredMs = ({ stateMachine }: Driver) => new ChangeFeed(stateMachine).take(stateMachine, 0).restoredMs;
+    const restoredMs = ({ stateMachine }: Driver) =>
+      new ChangeFeed(stateMachine).take(stateMachine, 0).restoredMs;
     const earlier = new Driver();
     earlier.run(init(CLUSTER), { kind: 'revision-raise', by: 2 ** 44 });
     earlier.run({ kind: 'records-write', term: 0, writes: [gapWrite(1)] });

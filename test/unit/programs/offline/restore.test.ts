@@ -6,9 +6,11 @@ import {
   TepuiError,
   type ClusterId,
   type MemberId,
+  type NodeId,
 } from '../../../../lib/base/primitives/index.js';
 import { loadArchive } from '../../../../lib/programs/offline/load-archive.js';
 import { loadDirectory } from '../../../../lib/programs/offline/load-directory.js';
+import { raises, runAlone } from '../../../../lib/programs/offline/new-history.js';
 import { stampOf } from '../../../../lib/programs/node/place.js';
 import {
   restore,
@@ -16,10 +18,10 @@ import {
   type OfflineRestoreOptions,
   type RestoreTarget,
 } from '../../../../lib/programs/offline/restore.js';
-import { wasRolledBackSince } from '../../../../lib/consensus/state/index.js';
+import { DEFAULT_LIMITS, StateMachine, wasRolledBackSince } from '../../../../lib/consensus/state/index.js';
 import { DirectorySource, openDataDirectory } from '../../../../lib/consensus/storage/index.js';
 import { readDirectory } from '../../../../lib/consensus/storage/offline/index.js';
-import { clusterArchive } from '../../../support/archives.js';
+import { archiveOf, clusterArchive, sampleEntries } from '../../../support/archives.js';
 import { quiet } from '../../../support/quiet.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
@@ -60,7 +62,9 @@ describe('tepui snapshot restore', () => {
 
   async function stateOf(id: string) {
     const reading = await readDirectory(target(id).directory);
-    return (await loadDirectory(reading).finally(() => reading.close())).stateMachine;
+    const { stateMachine } = await loadDirectory(reading);
+    await reading.close();
+    return stateMachine;
   }
 
   function open(id: string) {
@@ -192,6 +196,16 @@ describe('tepui snapshot restore', () => {
     );
   });
 
+  it('does so too if the snapshot is ahead of the clock, as after an import from ZooKeeper', async () => {
+    const ahead = new StateMachine(DEFAULT_LIMITS);
+    for (const [i, data] of sampleEntries(0).entries()) ahead.apply(i + 2, 3, data);
+    runAlone(ahead, ahead.appliedIndex + 1, 3, 'm2@0000000000000002' as NodeId, [...raises(2 ** 51)]);
+    const file = await archiveOf(directory.path, ahead);
+    const first = await restore(file, options());
+    const second = await restore(file, options({ targets: [target('m2')], wallMs: NOW_MS + 10_000 }));
+    assert.ok(second.revision > first.revision + 5_000_000, `${second.revision} after ${first.revision}`);
+  });
+
   it('rebuilds a cluster above an earlier rebuild from the same backup', async () => {
     const file = await clusterArchive(directory.path);
     for (const [i, id] of ['m1', 'm2'].entries()) {
@@ -209,7 +223,7 @@ describe('tepui snapshot restore', () => {
 
   it('refuses a clock that is too far ahead for a revision, and creates nothing', async () => {
     const file = await clusterArchive(directory.path);
-    await assert.rejects(restore(file, options({ wallMs: Date.UTC(2200, 0) })), /shows 2200.*set the clock/);
+    await assert.rejects(restore(file, options({ wallMs: Date.UTC(2200, 0) })), /after 2111.*set the clock/);
     assert.equal(existsSync(target('m1').directory), false);
   });
 
