@@ -124,7 +124,9 @@ async function withExport<T>(
   const scratch = await mkdtemp(path.join(tmpdir(), 'tepui-volume-'));
   const [archive, files] = [path.join(scratch, 'volume.tar'), path.join(scratch, 'files')];
   try {
-    await operator.volumeData.export(volume, (bytes) => appendFile(archive, bytes));
+    // No task is paused for this, since `deliver` compares again once they have all stopped.
+    const options = { allowInconsistent: true };
+    await operator.volumeData.export(volume, (bytes) => appendFile(archive, bytes), options);
     await mkdir(files);
     // The files are only read here, so they lose the modes that a container gave them.
     await extract({
