@@ -136,6 +136,16 @@ export class Truth extends Checker implements Observer {
     const loopSinceMs = crashes.toSorted((a, b) => a - b).at(-3 * desired) ?? nowMs;
     if (isLooping && this.cluster.operator.volumes.movesOf(release.spec, loopSinceMs).length > 0)
       return this.excuse('a move reset a crash loop');
+    const { fromMs, spec } = release;
+    const isScaledDown =
+      Number(this.cluster.releases.of<ServiceSpec>(name).at(-2)?.spec.instances) > Number(spec.instances);
+    const kept = own.filter(({ killedMs }) => killedMs < fromMs || killedMs === Infinity);
+    if (
+      isLooping &&
+      isScaledDown &&
+      kept.flatMap(failuresOf).filter((atMs) => atMs > fromMs && crashes.includes(atMs)).length < 3 * desired
+    )
+      return this.excuse('instances that were scaled away had the crashes');
     // The old address may have caused the failures, so instances with a new one begin a new count.
     const alike = own.filter(({ env }) => listed.some((one) => one?.env['PEER'] === env['PEER']));
     if (isLooping && alike.flatMap(failuresOf).filter((atMs) => crashes.includes(atMs)).length < 3 * desired)
