@@ -138,7 +138,7 @@ export class Truth extends Checker implements Observer {
       return this.excuse('a move reset a crash loop');
     const { fromMs, spec } = release;
     const isScaledDown =
-      Number(this.cluster.releases.of<ServiceSpec>(name).at(-2)?.spec.instances) > Number(spec.instances);
+      Number(this.cluster.releases.of(name).at(-2)?.spec.instances) > Number(spec.instances);
     const kept = own.filter(({ killedMs }) => killedMs < fromMs || killedMs === Infinity);
     if (
       isLooping &&
