@@ -531,7 +531,7 @@ export const agentSchema: z.ZodType<AgentConfig> = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether an agent that was removed from the cluster registers again under a new id. Default: only after `/machine/down` or a restore. `init --host` and `join host` set `false`, and `tepui dev` sets `true`.',
+      'Whether an agent that was removed from the cluster registers again under a new id. Default: only after maintenance or a restore. `init --host` and `join host` set `false`, and `tepui dev` sets `true`.',
     ),
   shutdownTimeoutMs: z
     .number()

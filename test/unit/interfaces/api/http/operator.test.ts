@@ -213,7 +213,7 @@ describe('the operator API over HTTP', () => {
   it('serves only the metrics on a listener that is neither on loopback nor open', async () => {
     await reopen({ access: { loopback: false, open: false, allowedHosts: [] } });
     assert.equal((await client.call('GET_STATE')).status, 403);
-    const pages = LEGACY_ROUTES.filter(({ access }) => access === 'public');
+    const pages = LEGACY_ROUTES.filter(({ access }) => access !== 'guarded');
     assert.deepEqual(
       pages.map(({ path }) => path),
       ['/metrics/snapshot'],
