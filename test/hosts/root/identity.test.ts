@@ -268,7 +268,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
       await cluster.put({
         name: 'jobs',
         principals: ['ann'],
-        rules: [{ actions: ['job.*', 'task.launch'], users: ['*', '-root'] }],
+        rules: [{ actions: ['job.*'] }, { actions: ['task.launch'], users: ['*', '-root'] }],
       });
       const job = { name: 'cron', command: 'id', schedule: 'R1//P1D', retries: 0, runAsUser: 'toor' };
       assert.equal(await post('/v1/scheduler/iso8601', job), 204);
