@@ -462,6 +462,8 @@ describe('an agent with images', () => {
       await ending(rig, launch(rig.master, 'on-disk', { task })).finally(() =>
         execFileSync('umount', [disk]),
       );
+      // Later tests bind its parent, and would wait for the disk.
+      fs.rmdirSync(disk);
       const memo = fs.readFileSync(path.join(rig.directory, 'meta/host-path-disks'), 'utf8');
       assert.ok(memo.split('\n').includes(disk), memo);
     });

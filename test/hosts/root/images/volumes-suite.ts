@@ -96,6 +96,7 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
     fs.symlinkSync('bin/run', path.join(project, 'site/link'));
     put('app.conf', 'one\n');
     fs.writeFileSync(path.join(project, 'site/blob'), BLOB);
+    await eventually(async () => (await client.operator.agents()).items.length === 1, WAIT_MS);
     await apply();
   });
 

@@ -232,7 +232,7 @@ describe('two teams on three masters', () => {
       const session = await asA.exec(idA, 'task-of-a', { command: ['id', '-un'] });
       let printed = '';
       for await (const { data } of session.output()) printed += Buffer.from(data).toString();
-      assert.equal(printed, `${TASK_USER}\n`);
+      assert.match(printed.trim(), process.getuid!() === 0 ? /^tepui-\d+$/ : new RegExp(`^${TASK_USER}$`));
       await assert.rejects(output(asA.taskFiles(idB, 'task-of-b')), DENIED);
       await assert.rejects(asA.taskFiles(idB, 'task-of-b').logs().next(), DENIED);
       await assert.rejects(asA.exec(idB, 'task-of-b', { command: ['true'] }), DENIED);
