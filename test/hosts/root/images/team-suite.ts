@@ -216,7 +216,7 @@ describe('a team with rootInImages on a secure cluster', () => {
     const { id } = await taskOf('of-admin');
     await assert.rejects(
       cluster.operator(team).exec('tepui-orchestrator', id, { command: ['id'] }),
-      /covers only tasks that were launched under it/,
+      /no policy that allows task\.exec for id "of-admin[^"]*"$/,
     );
   });
 
