@@ -4,6 +4,7 @@ import type { KeyPath, Problem } from '../../base/documents/index.js';
 import { HIDDEN_VALUE } from '../../base/primitives/index.js';
 import { withoutKeptVariables } from './chronos/kept-fields.js';
 import type { ContainerSpec } from './container.js';
+import { PACKAGE_ANNOTATION, hasHiddenSettings, withHiddenSettings } from './hidden-settings.js';
 import { withoutWrittenVariables } from './marathon/written.js';
 import type { Spec } from './parse.js';
 import { containerPath, containersOf } from './views.js';
@@ -32,7 +33,8 @@ export function withHiddenValues(spec: Spec): Spec {
     return { ...hiddenProcess(withoutKeptVariables(spec)), ...bundle, ...upload };
   }
   const sidecars = spec.sidecars.map(hiddenProcess);
-  return { ...hiddenProcess(withoutWrittenVariables(spec)), ...bundle, sidecars };
+  const service = hiddenProcess(withoutWrittenVariables(spec));
+  return { ...service, ...bundle, sidecars, annotations: withHiddenSettings(service.annotations) };
 }
 
 /** Keeps a spec that was read with hidden values from running with the placeholders. */
@@ -49,6 +51,7 @@ export function hiddenValueRefusals(spec: Spec): Problem[] {
   ]);
   if (spec.bundle?.data === HIDDEN_DATA) paths.push(['bundle']);
   if (spec.kind === 'job' && spec.upload === HIDDEN_UPLOAD) paths.push(['upload']);
+  if (hasHiddenSettings(spec.annotations)) paths.push(['annotations', PACKAGE_ANNOTATION]);
   const text = 'was hidden when the spec was read. Write the value, or read the spec with the right env.read';
   return paths.map((path) => ({ path, text }));
 }

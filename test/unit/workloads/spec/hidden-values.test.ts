@@ -5,6 +5,7 @@ import {
   parseSpec,
   specRefusals,
   withHiddenValues,
+  type Spec,
 } from '../../../../lib/workloads/spec/index.js';
 
 const UPLOAD = 'ab'.repeat(16);
@@ -30,6 +31,38 @@ describe('hidden values', () => {
       ['env.A', 'envTemplates.B', 'files.0.content', 'bundle', 'upload'],
     );
     assert.deepEqual(specRefusals(job), []);
+  });
+
+  function installed(record: string): Spec {
+    return parseSpec(
+      JSON.stringify({ name: 's', command: 'true', annotations: { 'tepui.package': record } }),
+    );
+  }
+
+  it("include the text that was set for a package's parameters, unless its endpoints or commands use it", () => {
+    const kept = { nodes: 3, network: 'host', empty: [], version: '3.5' };
+    const record = {
+      name: 'spark',
+      settings: { properties: 's3.key=hunter2', login: 'hunter2', nodes: '3', network: 'host', empty: '' },
+      params: { properties: ['s3.key=hunter2'], login: 'hunter2', ...kept },
+      operations: { endpoints: { web: '${{ params.network }} ${{ params.loginPort }} client.properties' } },
+    };
+    const hidden = withHiddenValues(installed(JSON.stringify(record)));
+    assert.deepEqual(JSON.parse(hidden.annotations['tepui.package']!), {
+      ...record,
+      settings: { ...record.settings, properties: '(hidden)', login: '(hidden)' },
+      params: { properties: ['(hidden)'], login: '(hidden)', ...kept },
+    });
+    assert.deepEqual(
+      specRefusals(hidden).map(({ path }) => path),
+      [['annotations', 'tepui.package']],
+    );
+    assert.deepEqual(specRefusals(installed(JSON.stringify(record))), []);
+  });
+
+  it("leave an annotation that is no package's record", () => {
+    for (const text of ['{', 'null', '{"settings":1}'])
+      assert.equal(withHiddenValues(installed(text)).annotations['tepui.package'], text);
   });
 
   it("leave an executor's references to secrets and its downloads", () => {
