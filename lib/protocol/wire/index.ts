@@ -258,4 +258,4 @@ export {
   taskRecordCodec,
 } from './services/scheduler-records.js';
 export { retryAdviceOf, schedulerRetryAdviceOf, type RetryAdvice } from './services/retry.js';
-export { withHiddenCommandValues } from './mesos/hidden-values.js';
+export { withHiddenCommandValues, withHiddenSecrets } from './mesos/hidden-values.js';

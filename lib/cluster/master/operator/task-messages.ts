@@ -2,11 +2,17 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import { toMesos } from '../../../base/resources/index.js';
 import { TASK_STATE, type TaskView } from '../../../consensus/state/index.js';
-import { decodeTaskSpec, mesosCodecs, type MessageCodec, type mesos } from '../../../protocol/wire/index.js';
+import {
+  decodeTaskSpec,
+  mesosCodecs,
+  withHiddenSecrets,
+  type MessageCodec,
+  type mesos,
+} from '../../../protocol/wire/index.js';
 import { reasonName, taskStateName } from '../mesos/index.js';
 
 /** The fields that are copied unchanged from a TaskInfo to a Task message. */
-const SHOWN = ['labels', 'discovery', 'container', 'health_check', 'kill_policy', 'limits'] as const;
+const SHOWN = ['labels', 'discovery', 'health_check', 'kill_policy', 'limits'] as const;
 
 /**
  * Returns the Task message as it was at launch, in TASK_STAGING. A completed task in the history no longer has a spec,
@@ -25,6 +31,7 @@ export function launchedTask(task: TaskView): mesos.Task {
   if (task.executorId !== null) message.executor_id = { value: task.executorId };
   const user = (info?.command ?? info?.executor?.command)?.user;
   if (user !== undefined) message.user = user;
+  if (info?.container !== undefined) message.container = withHiddenSecrets(info.container);
   for (const name of SHOWN) if (info?.[name] !== undefined) Object.assign(message, { [name]: info[name] });
   return message;
 }

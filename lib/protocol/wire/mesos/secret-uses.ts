@@ -7,8 +7,8 @@ type Process = Pick<mesos.TaskInfo, 'command' | 'container'>;
 
 export interface SecretUse {
   /**
-   * A reference to a stored secret, or an inline value. An inline value is part of the task's spec, so anyone who can
-   * read the spec can read it.
+   * A reference to a stored secret, or an inline value. An inline value is part of the task's spec, so it is stored
+   * unencrypted.
    */
   readonly source: mesos.SecretReference | mesos.SecretValue;
   /**
