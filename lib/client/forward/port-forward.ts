@@ -24,9 +24,11 @@ export interface ForwardOptions {
   /** The local port to listen on. Default: any free port, which `PortForward.local` shows. */
   readonly localPort?: number;
   /**
-   * The local address to listen on. Anyone who can connect to it reaches the task without a token. Default: 127.0.0.1.
+   * The local address to listen on. Whoever connects to it reaches the task without a token. Default: 127.0.0.1.
    */
   readonly localAddress?: string;
+  /** Called with each accepted connection. If it rejects, the connection is reset, and `onError` gets the error. */
+  readonly checkClient?: (socket: net.Socket) => Promise<void>;
   /** Called when new connections start going to another task. */
   readonly onMoved?: (taskId: string) => void;
   /** Called when connections were refused or broken. The listener stays open, and tries again for later connections. */
@@ -125,6 +127,7 @@ export class PortForward {
   private async serve(socket: net.Socket): Promise<void> {
     socket.on('error', () => {});
     try {
+      await this.options.checkClient?.(socket);
       const first = await this.currentRoute();
       await first.tunnel.connect(socket).catch(async (error: unknown) => {
         // The instance may just have been replaced, or its agent restarted, so choose again and retry once.

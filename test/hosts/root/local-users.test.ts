@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { freePort } from '../../../chaos/cluster/ports.js';
 import { TepuiError } from '../../../lib/base/primitives/index.js';
-import { Scheduler } from '../../../lib/client/index.js';
+import { Operator, Scheduler } from '../../../lib/client/index.js';
 import { PREFACE } from '../../../lib/consensus/transport/peer-port.js';
 import { GrpcChannel, parseAddress } from '../../../lib/protocol/net/index.js';
 import { operatorService } from '../../../lib/protocol/wire/index.js';
@@ -14,6 +14,7 @@ import { DevCluster } from '../../support/dev-cluster.js';
 import { httpGet } from '../../support/http-get.js';
 import { LoopbackCluster, freeListeners } from '../../support/loopback-cluster.js';
 import { Program, TIMEOUT_MS } from '../../support/program.js';
+import { TepuiProcess } from '../../support/tepui-process.js';
 
 const [STRANGER, FRIEND, NOBODY] = [61_234, 61_235, 65_534];
 
@@ -175,6 +176,33 @@ describe('a dev cluster without auth', function () {
       await endRelays();
       await other.stop();
     }
+  });
+
+  it("forwards a task's port only for the user who asked, and for --local-users", async () => {
+    const operator = new Operator(cluster.connection);
+    cleanUp.push(async () => operator.close());
+    const server =
+      'require("http").createServer((_, reply) => reply.end()).listen(process.env.PORT_HTTP, "127.0.0.1")';
+    const command = `exec "${process.execPath}" -e '${server}'`;
+    await operator.services.apply([
+      { name: 'web', command, mem: 128, ports: ['http'], ready: { type: 'tcp' } },
+    ]);
+    await cluster.waitFor('web is ready', async () => (await operator.services.get('web')).ready === 1);
+    async function servedUids(...flags: string[]): Promise<number[]> {
+      const masters = ['--masters', listeners.grpc];
+      const forward = new TepuiProcess(['port-forward', ...masters, 'web', ':http', ...flags]);
+      cleanUp.push(() => forward.end());
+      const address = /127\.0\.0\.1:\d+/.exec(String(await forward.line(/^Forwarding .*/)))![0];
+      const uids: number[] = [];
+      for (const uid of [0, FRIEND, STRANGER]) {
+        const relayed = await asUser(uid, { address });
+        if ((await answerTo(relayed.address, 'GET / HTTP/1.0\r\n\r\n')).startsWith('HTTP')) uids.push(uid);
+      }
+      return uids;
+    }
+    assert.deepEqual(await servedUids(), [0]);
+    assert.deepEqual(await servedUids('--local-users', String(FRIEND)), [0, FRIEND]);
+    assert.deepEqual(await servedUids('--local-users', '*'), [0, FRIEND, STRANGER]);
   });
 
   it('shows no metrics or status to a request with a foreign Host', async () => {

@@ -13,7 +13,7 @@ export interface LocalUserOptions {
   readonly uids: ReadonlySet<number>;
   /** Selects the agents whose tasks are admitted, whatever their users. Absent: tasks get no such right. */
   readonly isOwnAgent?: IsOwnAgent;
-  readonly logger: Logger;
+  readonly logger: Pick<Logger, 'warn'>;
 }
 
 type Verdict = ReturnType<ConnectionCheck>;

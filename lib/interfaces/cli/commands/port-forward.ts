@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
+import { LocalUserGate, resolveLocalUsers } from '../../../agent/control/local-users/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { ForwardOptions, Operator, PortForward } from '../../../client/index.js';
 import { addClientFlags, type Context, type CommandRunner } from '../context.js';
@@ -9,6 +10,7 @@ import { untilInterrupted, withOperator } from './with-operator.js';
 
 interface ForwardFlags extends TaskFlags {
   readonly address?: string;
+  readonly localUsers?: string;
 }
 
 type Ports = Pick<ForwardOptions, 'port' | 'localPort'>;
@@ -29,6 +31,7 @@ export function addPortForward(program: Command, run: CommandRunner): void {
     )
     .option(...FRAMEWORK_FLAG)
     .option('--address <ip>', 'the local address to listen on (default: 127.0.0.1)')
+    .option('--local-users <users>', 'further Unix users who may connect, separated by commas, or * for all')
     .action((name: string, ports: string[], flags: ForwardFlags) =>
       run(flags, (context) => portForward(context, name, ports.map(parsePorts))),
     );
@@ -41,6 +44,11 @@ function portForward(context: Context<ForwardFlags>, name: string, all: readonly
       'USAGE',
       `--address must be an IP address of this host, or 0.0.0.0, not "${localAddress}"`,
     );
+  const isLoopback = /^(127\.|::1$)/.test(localAddress);
+  const { localUsers } = context.flags;
+  if (!isLoopback && localUsers !== undefined)
+    throw new TepuiError('USAGE', '--local-users works only on loopback; leave it or --address out');
+  const check = isLoopback ? localUserCheck(localUsers?.split(',').map((user) => user.trim()) ?? []) : {};
   return withOperator(context, async (operator) => {
     const forwards: PortForward[] = [];
     try {
@@ -51,12 +59,12 @@ function portForward(context: Context<ForwardFlags>, name: string, all: readonly
             ? { service: found.name }
             : { frameworkId: found.frameworkId, taskId: found.id };
         for (const ports of all) {
-          const forward = await start(context, operator, { to, localAddress, ...ports });
+          const forward = await start(context, operator, { to, localAddress, ...check, ...ports });
           if (signal.aborted) await forward.close();
           else forwards.push(forward);
         }
         for (const [i, forward] of forwards.entries()) announce(context, forward, all[i]!);
-        if (!/^(127\.|::1$)/.test(localAddress))
+        if (!isLoopback)
           context.io.err(`warning: whoever can connect to ${localAddress} reaches ${name} without a token\n`);
         return new Promise<never>(() => {});
       });
@@ -64,6 +72,21 @@ function portForward(context: Context<ForwardFlags>, name: string, all: readonly
       await Promise.all(forwards.map((forward) => forward.close()));
     }
   });
+}
+
+/** The forward uses this user's token, so the host's other users and their tasks must not get through it. */
+function localUserCheck(users: readonly string[]): Pick<ForwardOptions, 'checkClient'> {
+  const uids = resolveLocalUsers(users);
+  if (uids === null) return {};
+  const gate = new LocalUserGate({ uids, logger: { warn: () => {} } });
+  return {
+    async checkClient(socket): Promise<void> {
+      if ((await gate.check(socket)) === null) return;
+      const why =
+        "its client is another Unix user's, or has already closed it; --local-users admits other users";
+      throw new TepuiError('PERMISSION_DENIED', why);
+    },
+  };
 }
 
 function start({ io }: Context, operator: Operator, options: ForwardOptions): Promise<PortForward> {
