@@ -192,7 +192,7 @@ describe('a dev cluster without auth', function () {
       const masters = ['--masters', listeners.grpc];
       const forward = new TepuiProcess(['port-forward', ...masters, 'web', ':http', ...flags]);
       cleanUp.push(() => forward.end());
-      const address = /127\.0\.0\.1:\d+/.exec(String(await forward.line(/^Forwarding .*/)))![0];
+      const address = /127\.0\.0\.1:\d+/.exec(await forward.line(/^Forwarding .*/))![0];
       const uids: number[] = [];
       for (const uid of [0, FRIEND, STRANGER]) {
         const relayed = await asUser(uid, { address });
