@@ -14,7 +14,7 @@ import { summarizeTree } from './local-tree.js';
 import { checkReachable } from './named.js';
 
 export interface LocalEdit extends Pick<FirstImport, 'name' | 'source' | 'label'> {
-  /** Of the local files as they are now. */
+  /** The digest of the present local files. */
   readonly digest: string;
 }
 

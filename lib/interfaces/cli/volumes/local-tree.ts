@@ -14,7 +14,7 @@ const TAR_BLOCK = 512;
 const MOST_BYTES_READ = 16 * 2 ** 20;
 
 interface SummaryOptions {
-  /** All files count by their content. */
+  /** Hashes the content of every file, however large the files are. */
   readonly byContent?: boolean;
   /** Only the paths that also exist below this directory count. */
   readonly alsoIn?: string;
