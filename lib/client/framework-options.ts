@@ -1,6 +1,5 @@
 import { userInfo } from 'node:os';
-import { DEFAULT_USER_LABEL } from '../protocol/auth/index.js';
-import type { TepuiError } from '../base/primitives/index.js';
+import { DEFAULT_USER_LABEL, type TepuiError } from '../base/primitives/index.js';
 import type {
   EventFailure,
   EventMessage,

@@ -111,3 +111,4 @@ export { Shares } from './shares.js';
 export { remembered } from './remembered.js';
 export { usualOwnerOf } from './usual-ports.js';
 export { precomputed } from './precomputed.js';
+export { DEFAULT_USER_LABEL } from './default-user.js';

@@ -62,7 +62,6 @@ export {
 } from './scheduler-paths.js';
 export {
   DEFAULT_UIDS,
-  DEFAULT_USER_LABEL,
   LEVEL_OF_UID_OWNERS,
   NOBODY,
   installationOwner,

@@ -16,12 +16,6 @@ export const DEFAULT_UIDS: UidRange = { first: 2_100_000_000, count: 40_000_000 
 /** The command level that all masters need before a policy may have `team`, or a spec may run under an owner's uid. */
 export const LEVEL_OF_UID_OWNERS = 17;
 
-/**
- * The label with which a client library says that it has filled in `FrameworkInfo.user` with the user of its own
- * process. If the caller may not run tasks as that user, the framework counts as naming no user.
- */
-export const DEFAULT_USER_LABEL = 'tepui.default_user';
-
 /** Returns whether a process runs under its owner's uid, if it has an owner. `user` is empty if it names none. */
 export function takesOwnerUid(user: string, hasImage: boolean): boolean {
   return !hasImage && (user === '' || user === NOBODY);

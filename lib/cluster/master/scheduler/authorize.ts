@@ -1,7 +1,6 @@
 // Authorizes the calls of schedulers. The master that received a call checks it, before it forwards anything to the
 // leader.
 import {
-  DEFAULT_USER_LABEL,
   NOBODY,
   SELF,
   checkLaunch,
@@ -11,7 +10,12 @@ import {
   userFault,
   type Access,
 } from '../../../protocol/auth/index.js';
-import { TepuiError, type AgentId, type FrameworkId } from '../../../base/primitives/index.js';
+import {
+  DEFAULT_USER_LABEL,
+  TepuiError,
+  type AgentId,
+  type FrameworkId,
+} from '../../../base/primitives/index.js';
 import type {
   AcceptOperation,
   AcceptTask,

@@ -34,7 +34,8 @@ describe('Recipes of Curator in three processes, while the leader is killed and 
   let claims: Claim[] = [];
 
   before(async () => {
-    group = await startGroup();
+    // Curator ignores a list of servers that has no client addresses.
+    group = await startGroup({ listClientAddresses: true });
     for (const id of IDS) {
       const java = ['java', '-Xmx128m', '-cp', JARS_OF_CURATOR.join(':'), SOURCE];
       workers.set(id, new Program(java[0]!, [...java.slice(1), id, listeners(group, id), file]));
