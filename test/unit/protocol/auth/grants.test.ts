@@ -167,7 +167,7 @@ describe('grants on a secure cluster', () => {
     }
     assert.match((await ci.tries('logs store --access')).err, /no load balancer is connected/);
 
-    await admin.succeeds(cluster.applying({ ...ON_HOST, ...routed('taken') }));
+    await admin.succeeds(cluster.applying({ ...ON_HOST, ...routed('taken'), ready: { command: 'true' } }));
     await ci.succeeds(detached({ ...IMAGE, ...routed('taken') }));
     for (const line of ['logs taken', 'logs taken --access'])
       assert.match((await ci.tries(line)).err, /sandbox\.read/, line);
