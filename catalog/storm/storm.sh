@@ -58,7 +58,8 @@ case $action in
     # Only the supervisor's id is kept. Its workers die with the task, and it would kill whatever has their pids now.
     rm -rf local
     mkdir -p local/supervisor
-    ln -s ../../data local/supervisor/isupervisor
+    # Storm resolves a relative link from its working directory.
+    ln -s "$PWD/data" local/supervisor/isupervisor
     ln -sfn storm lib
     ln -sfn storm lib-worker
     storm -cp 'conf:storm/*' org.apache.storm.daemon.supervisor.Supervisor
