@@ -196,7 +196,7 @@ export interface Slot {
   readonly volumes?: readonly string[];
   /** Those that an instance has run with, so that their directories must exist. */
   readonly used?: readonly string[] | undefined;
-  /** When it was made, if its service had been deployed before. Its volumes then began empty, later than the service. */
+  /** When this instance was added to an already deployed service. Its volumes have no data from before then. */
   readonly addedMs?: number;
   /** The last restore from the trash, for the timeline. */
   readonly fromTrash?: { readonly atMs: number; readonly volumes: readonly string[] };
