@@ -21,7 +21,7 @@ logs=/dev/null
 # The major version of the newest long-term release of Node.
 node_lts=26
 
-# Steps see only Node, npm, git and POSIX tools, so that a compiler or Python on this host cannot hide a dependency.
+# Steps see only Node, npm, git and basic tools, so that a compiler or Python on this host cannot hide a dependency.
 # A step that needs more starts with "${whole_path[@]}".
 whole_path=(env "PATH=$PATH")
 tools="$scratch/bin"
@@ -32,7 +32,7 @@ done
 for directory in /bin /usr/bin; do
   for tool in sh bash env cat cp mv rm ln ls mkdir mktemp rmdir sed awk grep egrep fgrep sort uniq head tail tr cut wc \
     find xargs tar gzip date sleep kill ps uname dirname basename readlink chmod chown touch tee test expr id seq nice \
-    timeout setsid diff cmp od echo printf true false stat df du hostname which mkfifo stty; do
+    timeout setsid diff cmp od echo printf true false stat df du hostname which mkfifo stty nohup flock; do
     [ -x "$directory/$tool" ] && [ ! -e "$tools/$tool" ] && ln -s "$directory/$tool" "$tools/$tool"
   done
 done
