@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { TepuiError, type Clock, type TimerHandle, type Timers } from '../../../base/primitives/index.js';
-import type { agent, mesos } from '../../../protocol/wire/index.js';
+import { hasImage, type agent, type mesos } from '../../../protocol/wire/index.js';
 import { commandOf } from '../launch-of.js';
 import type { Containers } from '../isolation/containers.js';
 import type { Container } from '../isolation/types.js';
@@ -61,7 +61,9 @@ export class NestedContainers {
     const command = this.containers.inside(parent, programOf(call));
     this.makeSpace();
     const terminal = call.container?.tty_info;
-    const stdio = (terminal === undefined ? openPipes : openTerminal)(fs.statSync(parent.sandbox));
+    const owner = fs.statSync(parent.sandbox);
+    const inImage = hasImage((parent.task ?? parent.executor)?.container);
+    const stdio = terminal === undefined ? openPipes(owner) : openTerminal(owner, inImage);
     if (terminal?.window_size !== undefined) stdio.resize(terminal.window_size);
     const process = new NestedProcess(command, stdio, session);
     this.byKey.set(keyOf(id), { id, parent, process, leasedAtMs: session ? this.clock.monotonicMs() : null });

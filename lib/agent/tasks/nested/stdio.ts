@@ -59,7 +59,8 @@ export function openPipes(owner: Owner): Stdio {
   };
 }
 
-export function openTerminal(owner: Owner): Stdio {
+/** `isRelayed`: a container runtime copies between this terminal and one of the container's own. */
+export function openTerminal(owner: Owner, isRelayed: boolean): Stdio {
   const { O_RDWR, O_NOCTTY, O_NONBLOCK } = fs.constants;
   const fd = fs.openSync('/dev/ptmx', O_RDWR | O_NOCTTY | O_NONBLOCK);
   const name = Buffer.alloc(128);
@@ -71,6 +72,8 @@ export function openTerminal(owner: Owner): Stdio {
   const child = fs.openSync(device, O_RDWR | O_NOCTTY);
   giveTo(owner, child);
   const stream = new tty.ReadStream(fd);
+  // The runtime sets raw mode only once the command runs. Earlier input would be echoed twice, and its end would be lost.
+  if (isRelayed) stream.setRawMode(true);
   const input = terminalInput(fd, stream);
   return {
     // A session leader gets its controlling terminal by opening it.

@@ -449,7 +449,9 @@ describe('a cluster with an image in a local registry', () => {
       'cat /www/index.html; echo $MESOS_SANDBOX; grep Seccomp: /proc/self/status; exit 7',
     );
     assert.deepEqual(inside, { code: 7, stdout: 'hello\n/mnt/mesos/sandbox\nSeccomp:\t2\n', stderr: '' });
-    assert.match((await tepui('exec', '--tty', 'web', '--', 'tty')).stdout, /\/dev\/pts\/0\r\n/);
+    // `cat` exits at the end of the input. runc doubles the carriage returns of what is printed before it has set up the terminal.
+    const inTerminal = await tepui('exec', '--tty', 'web', '--', 'sh', '-c', 'tty; cat');
+    assert.match(inTerminal.stdout, /^\/dev\/pts\/0\r\r?\n$/);
     const forward = new TepuiProcess(['port-forward', '--masters', master.address, 'web', ':80']);
     const local = await eventually(
       () => /^Forwarding (\S+)/.exec(forward.stdout)?.[1],
