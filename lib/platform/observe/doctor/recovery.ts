@@ -42,9 +42,12 @@ export function recoveryOptions(facts: VolumeFacts): Remedy {
   if (orphanedOn !== null && operation === null)
     return [option({ kind: 'adopt-volume', volume, agent: orphanedOn })];
   const revival = reviveAgent(agent);
-  if (isAway(agent) && set?.failsOverByItself && set.failoverTo !== null)
-    return [...revival, waitFor('the automatic failover')];
   const copies = copySources(facts);
+  if (isAway(agent) && set?.failsOverByItself && set.failoverTo !== null) {
+    if (set.isRenewedByCopies !== true) return [...revival, waitFor('the automatic failover')];
+    const advice = `Restore its connection to the masters. Its host still reaches the copies, so no automatic failover begins.`;
+    return [...revival, manualOption(advice), ...newestFirst(copies)];
+  }
   // A restore is refused while another operation lasts, and while the agent may only be restarting.
   if (operation !== null)
     return [...revival, ...newestFirst(copies), waitFor(`the ${operation}`), ...removal(agent)];

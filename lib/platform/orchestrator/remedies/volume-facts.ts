@@ -2,6 +2,8 @@
 import { FULL_ACCESS } from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import { mapInSlices } from '../../../base/offload/index.js';
+import type { api } from '../../../protocol/wire/index.js';
+import { RENEW_MS } from '../../../workloads/leases/index.js';
 import { agentName } from '../../../consensus/state/index.js';
 import { readHistory, volumeKey } from '../volumes/backups/records.js';
 import { companionHolders } from '../volumes/backups/restore-writes.js';
@@ -60,6 +62,8 @@ interface SetFacts {
   /** The id of the agent that a failover would choose. Null if the failover would be refused. */
   readonly failoverTo: string | null;
   readonly failsOverByItself: boolean;
+  /** The masters have lost the primary, but a copy still renews its lease. No automatic failover begins while that lasts. */
+  readonly isRenewedByCopies?: boolean;
   readonly isConfirmed: boolean;
   /** The age of a copy that could take over, but for a restore that has found no agent. */
   readonly blockedCopyAgeMs?: number | undefined;
@@ -163,10 +167,18 @@ function setFacts(
     failoverTo: failoverTarget(world, name, set, reports),
     failsOverByItself:
       maxLossMs(world, set) !== null && set.declined === undefined && set.change?.kind !== 'failover',
+    isRenewedByCopies:
+      isLost(world.agent(set.primary)) &&
+      liveCopies(set).some(({ agentId }) => isRenewing(reports.get(agentId)?.grant)),
     isConfirmed: isConfirmed(world, set),
     blockedCopyAgeMs: isBlocked ? bestCopy(world, set, reports)?.snapshot.age_ms : undefined,
     movesOnTo: next ? agentState(parts, next.agentId) : undefined,
   };
+}
+
+/** It allows for two lost requests. */
+function isRenewing(grant: api.CopySetStatus['grant']): boolean {
+  return grant !== undefined && grant.silence_ms < 3 * RENEW_MS;
 }
 
 function failoverTarget(world: World, name: string, set: CopySet, reports: Reports): string | null {

@@ -187,6 +187,15 @@ describe('the remedy for a volume whose agent is lost', () => {
     assert.deepEqual([9000, 90_000].map(firstStep), ['cancel-restore', 'wait']);
   });
 
+  it('does not wait for an automatic failover while the copies renew the lease', () => {
+    const set = { ...copyOn('working'), failsOverByItself: true };
+    assert.match(describeRemedy(recoveryOptions({ ...LOST, set })), /wait until the automatic failover/);
+    assert.match(
+      describeRemedy(recoveryOptions({ ...LOST, set: { ...set, isRenewedByCopies: true } })),
+      /^Start agent a1 again\. Or restore its connection to the masters\..* Or make sure that the host of a1 is off, and go on with a copy[^.]*\.$/,
+    );
+  });
+
   it('names the precondition before the command', () => {
     assert.equal(
       describeRemedy(recoveryOptions({ ...LOST, set: copyOn('working') })),
