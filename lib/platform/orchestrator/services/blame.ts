@@ -44,7 +44,10 @@ export function withFailures(
   return status;
 }
 
-/** The agent may be what is broken. So first attempts that were there together count once, if they can go elsewhere. */
+/**
+ * The agent may be what is broken. So if instances can go elsewhere, the first attempts that were there together count once.
+ * So does the first retry, which placement may still send to that agent.
+ */
 function timesBlamed(
   pass: Pass,
   { spec }: DesiredService,
@@ -53,7 +56,7 @@ function timesBlamed(
 ): number {
   const { world, nowMs } = pass;
   if (NOT_ITS_FAULT.has(failure.state) || lostWithHost === true) return 0;
-  const { agentId, launchedMs, retried, lastUpMs = 0 } = instance;
+  const { agentId, launchedMs, retried, streak, lastUpMs = 0 } = instance;
   const staysOnAgent = failure.final === true || (member !== null && keepsItsTask(pass, instance));
   if (lastUpMs >= STARTED_MS || staysOnAgent) return times;
   const canMove =
@@ -61,8 +64,9 @@ function timesBlamed(
     spec.sharedVolumes.length === 0 &&
     spec.instances !== 'per-agent' &&
     world.agents().some((agent) => agent.id !== agentId && takesTasks(agent));
-  if (!canMove || retried === true) return times;
+  if (!canMove) return times;
   const lastMs = blamedMs?.[agentId];
+  if (retried === true) return streak === 2 && lastMs !== undefined ? 0 : times;
   return lastMs !== undefined && world.ageMs(launchedMs, nowMs) >= world.ageMs(lastMs, nowMs) ? 0 : 1;
 }
 

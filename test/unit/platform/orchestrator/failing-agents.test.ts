@@ -3,6 +3,7 @@ import type { EngineStep } from '../../../../lib/platform/orchestrator/engine/co
 import { Failures } from '../../../../lib/platform/orchestrator/engine/failures.js';
 import { encodeRecord, type Owner } from '../../../../lib/platform/orchestrator/engine/records.js';
 import { Mirror } from '../../../../lib/platform/orchestrator/engine/world.js';
+import { serviceView } from '../../../../lib/platform/orchestrator/services/view.js';
 import { AllocatedCluster } from './support/allocated-cluster.js';
 
 const MINUTE_MS = 60_000;
@@ -35,6 +36,20 @@ describe('an agent that fails every task', () => {
     await cluster.until(() => cluster.agentsOf('web').join() === 'good,good', 30_000);
     await cluster.run(100);
     assert.deepEqual(cluster.triesOf('web').sort(), ['bad', 'bad', 'good', 'good']);
+  });
+
+  it('counts as one failure of a version, although the first retry returns to it', async () => {
+    const cluster = brokenCluster();
+    cluster.apply({ name: 'web', instances: 2, spread: ['hostname'], update: { maxFailures: 2 } });
+    await cluster.until(() => cluster.agentsOf('web').join() === 'good,good', 30_000);
+    assert.equal(serviceView(cluster.mirror, 'web')!.status.deployment!.state, 'running');
+  });
+
+  it('fails a version that fits nowhere else', async () => {
+    const cluster = brokenCluster();
+    cluster.apply({ name: 'web', cpus: 4 });
+    await cluster.until(() => serviceView(cluster.mirror, 'web')?.status.state === 'failed', 30_000);
+    assert.deepEqual(cluster.triesOf('web'), ['bad', 'bad', 'bad', 'bad']);
   });
 
   it('is still used when nothing else fits', async () => {
