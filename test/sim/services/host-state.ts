@@ -24,6 +24,8 @@ export class HostState {
   isolatedMs: number | null = null;
   /** When it was last drained; unlimited while it is. */
   drainedMs = -Infinity;
+  /** When each of its drains began. */
+  readonly drainStartsMs: number[] = [];
   /** When its drain may kill its tasks. */
   drainDeadlineMs = Infinity;
   /** When its shutdown began; null unless one is under way. */

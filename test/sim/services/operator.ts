@@ -81,6 +81,7 @@ export class Operator {
     if (agent.isDrained) return;
     agent.drainDeadlineMs = seconds === 0 ? Infinity : this.cluster.nowMs + seconds * 1000;
     agent.drainedMs = Infinity;
+    agent.drainStartsMs.push(this.cluster.nowMs);
     if (this.cluster.masters.skewMs !== 0) this.misdated.add(agent);
     const deadline = seconds === 0 ? {} : { deadline: { seconds: String(seconds) } };
     await this.tell({ type: 'DRAIN_AGENT', drain_agent: { agent_id: { value: agent.id! }, ...deadline } });

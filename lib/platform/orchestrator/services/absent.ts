@@ -21,7 +21,7 @@ export function placesAtStart(
   const { state, placed = 0, vacant = 0, lost = [] } = before?.deployment ?? {};
   if (before === null || state !== 'complete') return { placed, vacant, lost };
   const had = Math.min(before.count, countToResume(desired, before));
-  const missing = had - pass.members.filter(isPresent).length - pass.records.retries().length;
+  const missing = had - pass.members.filter(isPresent).length - pass.records.failedPlaces().length;
   return { placed: before.count, vacant: Math.max(0, missing), lost: [] };
 }
 
@@ -51,7 +51,6 @@ export function placesNow(pass: Pass, deployment: Deployment, count: number): Pl
   const staying = members.filter(
     (one) =>
       one.instance.hash === hash &&
-      one.instance.readyMs !== undefined &&
       isActive(one) &&
       (one.instance.replacedMs ?? one.instance.evictedMs) === undefined,
   );

@@ -28,7 +28,7 @@ import { stepRebalancing } from './rebalance.js';
 import { isOf, type DesiredService, type ServiceStatusRecord } from './records.js';
 import { stepReplicas } from './replicas.js';
 import { holdingOf } from '../volumes/core/reservations.js';
-import { Retries, retriesAfter } from './retries.js';
+import { Retries, retriesAfter, retriesAfterStops } from './retries.js';
 import { Rollout } from './rollout.js';
 import { awaitedTurn } from './sequence.js';
 import { hasLostNetwork } from './shared-network.js';
@@ -77,7 +77,7 @@ function runPass(pass: Pass): EngineStep {
   const inputs = new Inputs(pass, desired).follow();
   const retries = new Retries(
     pass,
-    retriesAfter(pass, spec, failed),
+    [...retriesAfter(pass, spec, failed), ...retriesAfterStops(pass, spec, failed, inputs)],
     before?.deployment.version !== desired.version || inputs.isRepair,
     !isOf(before?.deployment, desired),
   );
@@ -116,7 +116,7 @@ function runPass(pass: Pass): EngineStep {
     signalled,
     rebalancing: stepRebalancing(rollout),
     standbys: chooseStandbys(pass, desired, begun),
-    backoff: retries.finish(),
+    backoff: retries.finish(desired.hash, rollout.count),
     notes: pass.notes.slice(0, NOTES_KEPT),
   };
   if (JSON.stringify(status) !== JSON.stringify(before))

@@ -51,6 +51,7 @@ export function begin(
     progressMs: nowMs,
     failures: last?.version === version && last.finishedMs === 0 ? last.failures : 0,
     ...placesAtStart(pass, desired, before),
+    ...((before?.count === 0 || (last?.state === 'blocked' && last.fromZero)) && { fromZero: true }),
   };
   // Scaling does not give a version that failed another chance.
   const deployment = last?.version === version && last.state === 'failed' ? { ...last, instances } : fresh;
@@ -103,22 +104,15 @@ export function advance(rollout: Rollout, awaitsBalancer: boolean): ServiceStatu
   if (fault !== null && status.stable?.hash === desired.hash)
     return rolledBack(rollout, failedWith(status, fault, pass.nowMs));
   if (deployment.state !== 'complete') return underWay(rollout, status, awaitsBalancer);
-  return hasFirstRun(rollout, status) ? beginWatch(rollout, status) : status;
+  if (!getsFirstAgents(rollout, status)) return status;
+  const again = { state: 'running', awaitsInstances: false, startedMs: pass.nowMs, finishedMs: 0 } as const;
+  return underWay(rollout, { ...status, deployment: { ...deployment, ...again } }, awaitsBalancer);
 }
 
-/** A per-agent service that was deployed while it had no agents gets its instances without another deployment. */
-function hasFirstRun(rollout: Rollout, { stable, verdicts }: ServiceStatusRecord): boolean {
-  const { pass, desired, spec, count } = rollout;
-  if (
-    spec.instances !== 'per-agent' ||
-    stable?.hash === desired.hash ||
-    verdicts?.[desired.hash] === 'failed'
-  )
-    return false;
-  return (
-    count > 0 &&
-    pass.members.filter((one) => rollout.isCurrent(one) && rollout.isAvailable(one)).length >= count
-  );
+/** A per-agent version that was deployed while no agent suited it has never run, so its deployment begins again. */
+function getsFirstAgents({ desired, spec, count }: Rollout, status: ServiceStatusRecord): boolean {
+  const isUntried = status.stable?.hash !== desired.hash && status.verdicts?.[desired.hash] !== 'failed';
+  return spec.instances === 'per-agent' && count > 0 && isUntried;
 }
 
 function underWay(

@@ -87,6 +87,11 @@ export class Inputs {
     return this.stale.has(member);
   }
 
+  /** Whether a successor would start with the same values. Unlike `isStale`, it also answers for an instance that has ended. */
+  areThoseOf({ instance }: ServiceMember): boolean {
+    return instance.inputs?.restart === this.digests(this.desired)?.restart;
+  }
+
   /** The version that an instance runs, unless its record has expired. */
   versionOf({ instance }: ServiceMember): VersionRecord | null {
     return instance.hash === this.desired.hash ? this.desired : this.pass.records.version(instance.version);

@@ -105,7 +105,7 @@ export interface Instance {
   readonly restarts?: number;
   /** Failures in a row: its own, and those of the instances that it replaces. A minute of readiness ends them. */
   readonly streak?: number | undefined;
-  /** The `streak` of the instance that a drain or a rebalancing replaced with this one. Its own first failure continues it. */
+  /** The `streak` of the instance that was stopped or moved, and that this one replaces. Its own first failure continues it. */
   readonly inheritedStreak?: number | undefined;
   /** For how long it was ready before the last of those failures. */
   readonly lastUpMs?: number | undefined;
@@ -175,6 +175,8 @@ export interface Retry {
   readonly lastUpMs: number;
   readonly sinceMs: number;
   readonly delayMs: number;
+  /** Its instance was stopped, or its place could not be filled for a time. It only hands on `streak`, without a delay. */
+  readonly stopped?: true;
   /** The instance has used up `restart.maxRestarts`, so its place stays vacant. */
   readonly final?: true;
   /** The sizes of the shared volumes that it wrote to. When one changes, the delay is over. */
@@ -240,6 +242,8 @@ export interface Deployment {
   readonly unmet?: true | undefined;
   /** That dependency is a service, and `update.autoResume` applies. */
   readonly resumes?: true | undefined;
+  /** The service had no instances when it began. While it is blocked, no old version starts beside its jobs. */
+  readonly fromZero?: true | undefined;
   /** The most instances that the service has had a place for, and how many of those places it has lacked since the start. */
   readonly placed?: number;
   readonly vacant?: number;
@@ -279,7 +283,7 @@ export function isHeld({ state, unmet }: Deployment): boolean {
 
 /** A deployment that a dependency has failed, waiting again. */
 export function retried(deployment: Deployment, nowMs: number): Deployment {
-  const cleared = { unmet: undefined, resumes: undefined, message: '', finishedMs: 0 };
+  const cleared = { unmet: undefined, resumes: undefined, fromZero: undefined, message: '', finishedMs: 0 };
   return { ...deployment, ...cleared, state: 'blocked', startedMs: nowMs };
 }
 
@@ -475,6 +479,11 @@ export class ServiceRecords {
   /** By ordinal. */
   slots(): Slot[] {
     return this.values<Slot>('slot/').sort((a, b) => a.ordinal - b.ordinal);
+  }
+
+  /** The retries of instances that have failed, and have no successor yet. */
+  failedPlaces(): Retry[] {
+    return this.retries().filter(({ stopped }) => !stopped);
   }
 
   /** Those that are due first come first. */

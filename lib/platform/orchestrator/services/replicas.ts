@@ -5,7 +5,6 @@ import { launchObstacle } from './absent.js';
 import { inKeepingOrder } from './balance.js';
 import { giveUpLost } from './host-loss.js';
 import { instanceWant } from './launches.js';
-import { failuresInARow } from './observe.js';
 import { isActive, type ServiceMember } from './pass.js';
 import { settleMove } from './rebalance.js';
 import type { Instance, VersionRecord } from './records.js';
@@ -155,10 +154,13 @@ function spawn(rollout: Rollout, version: VersionRecord, vacant: number, most: n
     const want = { amongEquals: fallback !== null, ...instanceWant(rollout, version, more) };
     return exceptAgentId === undefined ? want : { ...want, request: { ...want.request, exceptAgentId } };
   };
-  const streaks = pass.members
-    .filter((one) => one.instance.hash === version.hash && rollout.isEvicted(one))
-    .flatMap(({ instance }) => failuresInARow(instance) || []);
-  const wants = retries.wants(version.hash, null, vacant - failing.length, launch, streaks);
+  const leaving = pass.members.filter(
+    (one) =>
+      one.instance.hash === version.hash &&
+      (one.instance.killAtMs !== undefined || rollout.isEvicted(one)) &&
+      !rollout.inputs.isStale(one),
+  );
+  const wants = retries.wants(version.hash, null, vacant - failing.length, launch, leaving);
   const places =
     wants.length === 0
       ? 0

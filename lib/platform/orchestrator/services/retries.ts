@@ -2,8 +2,9 @@
 import type { ServiceSpec } from '../../../workloads/spec/index.js';
 import type { Want } from '../engine/core.js';
 import { sharedVolume } from '../volumes/stored.js';
-import type { Failed } from './observe.js';
-import type { Pass } from './pass.js';
+import type { Inputs } from './inputs.js';
+import { failuresInARow, type Failed } from './observe.js';
+import { isActive, type Pass, type ServiceMember } from './pass.js';
 import type { Instance, Retry, ServiceStatusRecord } from './records.js';
 import { keepsItsTask } from './restart-limits.js';
 
@@ -15,7 +16,7 @@ const RENEW_AFTER = 5;
 /** Makes the want for one instance, whose record gets the fields `more`. */
 export type InstanceLauncher = (more: Partial<Instance>) => Want;
 
-/** The retries of one step. Those that no vacant place claims are deleted. */
+/** The retries of one step. Those that no vacant place claims lose their delay, and are deleted once no instance is missing. */
 export class Retries {
   private readonly pass: Pass;
   private readonly all: Retry[];
@@ -39,7 +40,7 @@ export class Retries {
 
   /** Whether a vacant place is that of a failed instance that is to be started again. */
   get arePending(): boolean {
-    return this.claimed.size > this.givenUp;
+    return [...this.claimed].some(({ final, stopped }) => !final && !stopped);
   }
 
   /** How many places stay vacant, because their instances have used up their restarts. */
@@ -49,14 +50,14 @@ export class Retries {
 
   /**
    * One want for each of `vacant` places whose back-off is over. Places without a failure come first. The last of those
-   * inherit `streaks`, so that a streak is handed on only once if the places are filled over several steps.
+   * inherit the streaks of `leaving`, so that a streak is handed on only once if the places are filled over several steps.
    */
   wants(
     hash: string,
     place: Retry['place'],
     vacant: number,
     launch: InstanceLauncher,
-    streaks: readonly number[] = [],
+    leaving: readonly ServiceMember[] = [],
   ): Want[] {
     if (vacant <= 0) return [];
     const retries = this.unclaimed.get(`${hash} ${place}`)?.splice(0, vacant) ?? [];
@@ -66,7 +67,9 @@ export class Retries {
         limits.some(({ from, limitMb }) => sharedVolume(this.pass.world, from)?.limitMb !== limitMb) ||
         (!final && this.pass.hasAged(sinceMs, delayMs)),
     );
-    const heirs = streaks
+    const heirs = leaving
+      .filter(({ instance }) => !retries.some(({ id }) => id === instance.id))
+      .flatMap(({ instance }) => failuresInARow(instance) || [])
       .slice(0, vacant - retries.length)
       .map((inheritedStreak) => launch({ inheritedStreak }));
     const others = vacant - retries.length - heirs.length;
@@ -74,16 +77,24 @@ export class Retries {
     return [...untried, ...heirs.reverse(), ...due.map((retry) => this.successor(retry, launch))];
   }
 
-  /** Deletes what was not claimed, and sums up the rest. */
-  finish(): ServiceStatusRecord['backoff'] {
+  /** Settles what was not claimed, and sums up the rest. The service is to have `count` instances of the version `hash`. */
+  finish(hash: string, count: number): ServiceStatusRecord['backoff'] {
     const { pass } = this;
+    const staying = pass.members.filter(
+      (one) => isActive(one) && (one.instance.evictedMs ?? one.instance.replacedMs) === undefined,
+    );
+    const filled = new Set(staying.flatMap(({ instance }) => [instance.ordinal, instance.agentId]));
+    const mayHandOn = (retry: Retry): boolean =>
+      retry.hash === hash && staying.length < count && !filled.has(retry.place ?? '') && !retry.final;
     const fresh = new Set(this.all.slice(pass.records.retries().length));
     // The place of an instance that was stopped for its failures is not vacant until it has ended.
     const stopping = new Set(pass.members.map(({ instance }) => instance.id));
     for (const retry of this.all) {
       if (stopping.has(retry.id) && !this.isNewVersion) continue;
-      if (!this.claimed.has(retry) && (fresh.has(retry) || !pass.isFull))
-        pass.write({ key: pass.records.keyOf('retry', retry.id), value: null });
+      if (this.claimed.has(retry) || (pass.isFull && !fresh.has(retry))) continue;
+      const key = pass.records.keyOf('retry', retry.id);
+      if (this.isNewVersion || !mayHandOn(retry)) pass.write({ key, value: null });
+      else if (!retry.stopped) pass.write({ key, value: { ...retry, delayMs: 0, stopped: true } });
     }
     const waiting = [...this.claimed].filter(({ delayMs, final }) => delayMs > 0 && !final);
     if (waiting.length === 0) return null;
@@ -92,8 +103,8 @@ export class Retries {
     return { failures, sinceMs: next.sinceMs, untilMs: next.sinceMs + next.delayMs };
   }
 
-  private successor({ id, streak, lastUpMs }: Retry, launch: InstanceLauncher): Want {
-    const want = launch({ streak, lastUpMs, retried: true });
+  private successor({ id, streak, lastUpMs, stopped }: Retry, launch: InstanceLauncher): Want {
+    const want = launch(stopped ? { inheritedStreak: streak } : { streak, lastUpMs, retried: true });
     const done = { key: this.pass.records.keyOf('retry', id), value: null };
     return {
       ...want,
@@ -108,8 +119,8 @@ export class Retries {
 /** The retries for instances that have ended. It also stops those that keep failing in place, so that they move. */
 export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Failed[]): Retry[] {
   return failed.flatMap(({ instance, member, failure: { final } }) => {
-    const { id, hash, ordinal, agentId, streak = 1, lastUpMs = 0 } = instance;
-    const place = ordinal ?? (spec.instances === 'per-agent' ? agentId : null);
+    const { id, hash, streak = 1, lastUpMs = 0 } = instance;
+    const place = placeOf(instance, spec);
     if (member !== null) {
       const limit = place === null ? MOVE_AFTER : RENEW_AFTER;
       const needsNewTask = streak >= limit && member.phase === 'starting' && !keepsItsTask(pass, instance);
@@ -131,6 +142,36 @@ export function retriesAfter(pass: Pass, spec: ServiceSpec, failed: readonly Fai
       ...(limits && { limits }),
     };
   });
+}
+
+/** The retries that hand on the streaks of instances that have ended after a kill, a drain or a move. */
+export function retriesAfterStops(
+  pass: Pass,
+  spec: ServiceSpec,
+  failed: readonly Failed[],
+  inputs: Inputs,
+): Retry[] {
+  const ended = pass.found.filter((one) => one.phase === 'ended' && failuresInARow(one.instance) > 0);
+  if (ended.length === 0) return [];
+  const others = [...pass.records.retries(), ...[...failed, ...pass.members].map(({ instance }) => instance)];
+  const taken = new Set(others.map(({ id }) => id));
+  // Outdated inputs may have caused the failures.
+  return ended
+    .filter((one) => !taken.has(one.instance.id) && inputs.areThoseOf(one))
+    .map(({ instance }) => ({
+      id: instance.id,
+      hash: instance.hash,
+      place: placeOf(instance, spec),
+      streak: failuresInARow(instance),
+      lastUpMs: 0,
+      sinceMs: pass.nowMs,
+      delayMs: 0,
+      stopped: true,
+    }));
+}
+
+function placeOf({ ordinal, agentId }: Instance, spec: ServiceSpec): Retry['place'] {
+  return ordinal ?? (spec.instances === 'per-agent' ? agentId : null);
 }
 
 /** An agent cannot be told to restart a process sooner, but the task can be replaced. */

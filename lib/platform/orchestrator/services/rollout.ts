@@ -110,6 +110,8 @@ export class Rollout {
   }
 
   obstacleTo(version: VersionRecord): string | null {
+    const { state, fromZero, message } = this.status.deployment;
+    if (state === 'blocked' && fromZero) return message;
     this.pass.watches.push(...networkOwners(version.spec));
     const network = locateNetwork(this.pass.world, version);
     return (

@@ -106,7 +106,7 @@ export function serviceView(
     spec,
     status: facts,
     // A leader of 5dbb4db2 fills the places, and leaves these records behind.
-    retries: count > facts.updated ? records.retries() : [],
+    retries: count > facts.updated ? records.failedPlaces() : [],
   });
   const { progressMs = 0, stalledMs = 0 } = status?.deployment ?? {};
   const shown = { ...facts, problems: problems.map(({ options: _options, ...problem }) => problem) };

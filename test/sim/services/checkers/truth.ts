@@ -6,7 +6,7 @@ import { AGENT_TIMEOUT_MS } from '../masters.js';
 import type { Release } from '../release.js';
 import type { Task } from '../task.js';
 import { Checker, seconds } from './checker.js';
-import { CHECK_MS, failuresOf, isChecked, isReplicated, shown, liveTasks } from './facts.js';
+import { CHECK_MS, failuresOf, isChecked, shown, liveTasks } from './facts.js';
 
 type Status = ServiceView['status'];
 
@@ -115,28 +115,12 @@ export class Truth extends Checker implements Observer {
     const isLooping =
       release.program.lifeMs < 20_000 &&
       crashes.filter((atMs) => atMs > release.fromMs).length >= 3 * desired;
-    const drainMs = release.spec.drainDelay * 1000;
-    // An instance that a person stops or moves takes its count of failures with it. So does one that a drain stops before
-    // it has a replacement.
-    const wasReset = own.some(
-      ({ id, agent, launchedMs, killedMs }) =>
-        this.cluster.operator.killed.has(id) ||
-        (killedMs < Infinity &&
-          agent.drainedMs > launchedMs &&
-          !(
-            isReplicated(release.spec) &&
-            desired === 1 &&
-            own.some((one) => one.launchedMs > launchedMs && one.launchedMs < killedMs)
-          )) ||
-        (killedMs < Infinity &&
-          this.cluster.operator.volumes.movesOf(release.spec, killedMs - drainMs).length > 0),
-    );
-    if (isLooping && wasReset) return this.excuse('a person reset a crash loop');
-    // A move of its volumes also ends the back-off of an instance that is down.
-    const loopSinceMs = crashes.toSorted((a, b) => a - b).at(-3 * desired) ?? nowMs;
-    if (isLooping && this.cluster.operator.volumes.movesOf(release.spec, loopSinceMs).length > 0)
-      return this.excuse('a move reset a crash loop');
     const { fromMs, spec } = release;
+    const early = own
+      .flatMap((task) => failuresOf(task).filter((atMs) => !this.wasLeaving(task, spec, atMs)))
+      .filter((atMs) => atMs > fromMs && crashes.includes(atMs));
+    if (isLooping && early.length < 3 * desired)
+      return this.excuse('instances crashed after they had begun to leave');
     const isScaledDown =
       Number(this.cluster.releases.of(name).at(-2)?.spec.instances) > Number(spec.instances);
     const kept = own.filter(({ killedMs }) => killedMs < fromMs || killedMs === Infinity);
@@ -151,6 +135,22 @@ export class Truth extends Checker implements Observer {
     if (isLooping && alike.flatMap(failuresOf).filter((atMs) => crashes.includes(atMs)).length < 3 * desired)
       return this.excuse('a changed lookup reset a crash loop');
     this.expect(!isLooping, () => `${name} is shown as healthy after ${crashes.length} crashes`);
+  }
+
+  /**
+   * An instance hands on its count of failures when it begins to leave, so its later crashes are beside its successor's,
+   * and not in a row with them. A per-agent instance that is drained has no successor.
+   */
+  private wasLeaving(
+    { id, agent, launchedMs, killedMs, endedMs }: Task,
+    spec: ServiceSpec,
+    atMs: number,
+  ): boolean {
+    const { operator, lagMs } = this.cluster;
+    const drainMs = agent.drainStartsMs.find((startMs) => startMs > launchedMs - lagMs) ?? Infinity;
+    if (drainMs < (spec.instances === 'per-agent' ? Infinity : atMs + lagMs)) return true;
+    const isStopped = operator.killed.has(id) || operator.volumes.movesOf(spec, atMs).length > 0;
+    return isStopped && atMs > Math.min(killedMs, endedMs) - spec.drainDelay * 1000 - lagMs;
   }
 
   /** Other hosts reach its host, or did until the last probes. So it keeps its traffic, and nobody can report its failure. */

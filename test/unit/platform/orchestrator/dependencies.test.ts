@@ -12,6 +12,7 @@ import {
   scaleWrites,
   undoWrites,
 } from '../../../../lib/platform/orchestrator/api/changes.js';
+import { planStart, planStop } from '../../../../lib/platform/orchestrator/api/stop-start.js';
 import { markSucceeded } from '../../../../lib/platform/orchestrator/jobs/commands.js';
 import { JobDraft } from '../../../../lib/platform/orchestrator/jobs/draft.js';
 import { desiredOf, runsOf } from '../../../../lib/platform/orchestrator/jobs/records.js';
@@ -90,6 +91,40 @@ describe('the dependencies of a service', () => {
     await migration();
     await cluster.healthy(name);
   }
+
+  describe('when it is started with a version that was applied while it was stopped', () => {
+    async function restarted(more: object): Promise<void> {
+      await deployed(1, more);
+      cluster.call((situation) => planStop(situation, { names: [name] }).writes);
+      await cluster.until(() => running().length === 0);
+      apply([migrate(2), web(2, more)]);
+      await cluster.run(1000);
+      cluster.call((situation) => planStart(situation, { names: [name] }).writes);
+    }
+
+    for (const more of [{}, { instances: 'per-agent' }, { volumes: [{ path: 'data', size: 10 }] }])
+      it(`keep the old version from running during the job, with ${JSON.stringify(more)}`, async () => {
+        await restarted(more);
+        await migration();
+        assert.deepEqual(running(), []);
+        await cluster.until(() => running().join() === '2,2');
+      });
+
+    it('keep it from running also if a further version is applied during the job', async () => {
+      await restarted({});
+      await cluster.run(1000);
+      apply([migrate(2), web(3)]);
+      await cluster.run(5000);
+      assert.deepEqual(running(), []);
+    });
+
+    it('start the old version if the job fails', async () => {
+      await restarted({});
+      await migration('TASK_FAILED');
+      await fails();
+      await cluster.until(() => running().join() === '1,1');
+    });
+  });
 
   describe('when they are many', () => {
     const names = Array.from({ length: 60 }, (_, i) => `d${i}`);

@@ -53,6 +53,21 @@ describe('an update after an agent has come back', () => {
   }
 });
 
+describe('an update after an agent was lost with an instance that had never been ready', () => {
+  const UNIQUE = { ...WEB, constraints: ['hostname UNIQUE'] };
+  for (const fault of ['staging', 'sick'])
+    it(`completes without that ${fault} instance`, async () => {
+      const cluster = new ModelCluster(1, 2);
+      cluster.apply({ ...UNIQUE, env: { FAULT: fault } });
+      await cluster.run(2_000);
+      cluster.setReachable('a0', false);
+      await cluster.run(2_000);
+      cluster.apply(UNIQUE);
+      await cluster.until(() => cluster.service(name).deployment?.state !== 'running');
+      assert.equal(cluster.service(name).deployment!.message, '1 of 2 instances waits for an agent');
+    });
+});
+
 describe('an update whose launch waits for its fair share', () => {
   const REFUSAL = 'framework f is served first by fair share';
 

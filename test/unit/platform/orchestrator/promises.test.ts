@@ -68,6 +68,26 @@ describe('success means that it runs', () => {
     assert.deepEqual([cluster.service(name).deployment?.rollback_of, cluster.live()], [2, old]);
   });
 
+  describe('for a per-agent service that was deployed without an agent', () => {
+    async function joined(more: Partial<ServiceInput>): Promise<ModelCluster> {
+      const cluster = await running(web({ instances: 'per-agent', ...more }), 0);
+      cluster.addAgent('a0');
+      await cluster.until(() => cluster.service(name).instances.length > 0);
+      return cluster;
+    }
+
+    it('the first instance must pass its trial', async () => {
+      const cluster = await joined({ update: { stableFor: 10 } });
+      await cluster.run(9_000);
+      assert.deepEqual([cluster.service(name).ready, cluster.service(name).state], [1, 'deploying']);
+      assert.equal(await ended(cluster), 'complete');
+    });
+
+    it('a first instance that keeps crashing fails the version', async () => {
+      assert.equal(await ended(await joined({ env: { FAULT: 'crash' } })), 'failed');
+    });
+  });
+
   it('a version whose check passes is deployed within 3 s', async () => {
     const cluster = new ModelCluster(1, 1);
     cluster.apply(web());

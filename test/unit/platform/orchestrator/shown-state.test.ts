@@ -3,7 +3,12 @@ import { parseResources } from '../../../../lib/base/resources/index.js';
 import { failureLines, servicesTable } from '../../../../lib/interfaces/cli/services/views.js';
 import { camel } from '../../../../lib/client/camel.js';
 import { serviceFindings } from '../../../../lib/platform/observe/doctor/services.js';
-import { deleteWrites, restartWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
+import {
+  deleteWrites,
+  killWrites,
+  restartWrites,
+  scaleWrites,
+} from '../../../../lib/platform/orchestrator/api/changes.js';
 import { ServiceRecords } from '../../../../lib/platform/orchestrator/services/records.js';
 import { serviceView, versionVerdicts } from '../../../../lib/platform/orchestrator/services/view.js';
 import { parseSpec, type ServiceInput, type ServiceSpec } from '../../../../lib/workloads/spec/index.js';
@@ -69,6 +74,68 @@ describe('what is shown of a service', () => {
     await drain();
     assert.deepEqual([web().ready, web().state], [1, 'crash-looping']);
     await cluster.run(61_000);
+    assert.equal(web().state, 'healthy');
+  });
+
+  const volumes = [{ path: 'data', size: 10 }];
+  for (const more of [{}, { instances: 'per-agent' as const }, { volumes }])
+    it(`a crash loop outlasts a kill, with ${JSON.stringify(more)}`, async () => {
+      cluster = new ModelCluster(1, 1);
+      await deploy({ drainDelay: 2, ...more });
+      await crash(3);
+      const { id } = web().instances[0]!;
+      cluster.call((situation) =>
+        killWrites(situation, { name: 'web', instance: id, scale: false, replace: false }),
+      );
+      await cluster.until(() => web().ready === 1 && web().instances.every((one) => one.id !== id));
+      assert.equal(web().state, 'crash-looping');
+      await cluster.run(61_000);
+      assert.deepEqual([web().state, new ServiceRecords(cluster.truth, 'web').retries()], ['healthy', []]);
+    });
+
+  for (const when of ['up', 'down'])
+    it(`a crash loop outlasts a time without an agent that begins while it is ${when}, but its delay does not`, async () => {
+      cluster = new ModelCluster(1, 1);
+      await deploy({
+        volumes,
+        update: { minHealthy: 0 },
+        restart: { delay: 20 },
+      });
+      await crash(3);
+      if (when === 'down') cluster.end(cluster.live()[0]!, 'TASK_FAILED');
+      await cluster.run(1000);
+      cluster.changeAgent('a0', { mode: 'draining' });
+      await cluster.run(20_000);
+      assert.deepEqual([cluster.live(), problems()], [[], []]);
+      cluster.changeAgent('a0', { mode: 'active' });
+      await cluster.run(2000);
+      assert.deepEqual([web().ready, web().state], [1, 'crash-looping']);
+    });
+
+  for (const more of [{}, { volumes }])
+    it(`a crash loop ends with a restart for a new secret, with ${JSON.stringify(more)}`, async () => {
+      cluster.setSecret('token');
+      await deploy({
+        secrets: { TOKEN: 'token' },
+        onChange: { secrets: 'restart' },
+        update: { minHealthy: 0 },
+        drainDelay: 2,
+        ...more,
+      });
+      await crash(3);
+      const { id } = web().instances[0]!;
+      cluster.setSecret('token');
+      await cluster.until(() => web().ready === 1 && web().instances.every((one) => one.id !== id));
+      assert.equal(web().state, 'healthy');
+    });
+
+  it('a crash loop ends with the instance that scaling removes', async () => {
+    await deploy();
+    await crash(3);
+    for (const instances of [0, 1]) {
+      cluster.call((situation) => scaleWrites(situation, { name: 'web', instances }));
+      await cluster.run(10_000);
+    }
     assert.equal(web().state, 'healthy');
   });
 
