@@ -64,6 +64,8 @@ export class Task {
   endedMs = Infinity;
   /** It ended without being asked to, and not with status 0. */
   failed = false;
+  /** Its launch failed for a file that no agent can fetch. */
+  lackedFile = false;
   private readonly ports: TaskPorts;
   private readonly policy: RestartPolicy | null;
   private readonly portCheck: api.TaskLaunchPortCheck | undefined;
@@ -111,9 +113,10 @@ export class Task {
 
   start(): void {
     if (this.launch.reportStarting) this.update('TASK_STARTING', 'Starting the command');
+    this.lackedFile = !this.agent.isBroken && this.ports.isMissing(this);
     const obstacle = this.agent.isBroken
       ? 'no space left on device'
-      : this.ports.isMissing(this)
+      : this.lackedFile
         ? 'a URI could not be fetched'
         : null;
     this.after(SPAWN_MS, () => {

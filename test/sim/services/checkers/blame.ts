@@ -74,7 +74,9 @@ export class Blame implements Observer {
     const roomy = eligible.filter(
       (one) => !troubled.includes(one) && capacity.hadCapacity(one, spec, fromMs),
     );
-    const isFailing = tasks.some((task) => !faulty.includes(task.agent) && failuresOf(task).length > 0);
+    const isFailing = tasks.some(
+      (task) => (task.lackedFile || !faulty.includes(task.agent)) && failuresOf(task).length > 0,
+    );
     if (isFailing && tasks.flatMap(failuresOf).length >= spec.update.maxFailures) return 'injected crashes';
     if (faulty.length > 1) return 'several agents failed';
     if (roomy.length === 0) return 'no space';

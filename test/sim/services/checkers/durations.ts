@@ -153,7 +153,11 @@ export class Durations extends Checker implements Observer {
       task.agent.partitionBeforeMs > lostMs - 60_000 ||
       this.cluster
         .tasksOf(spec.name)
-        .some((one) => operator.killed.has(one.id) || failuresOf(one).some((atMs) => atMs !== lostMs));
+        .some(
+          (one) =>
+            operator.killed.has(one.id) ||
+            failuresOf(one).some((atMs) => atMs !== lostMs || one.agent !== task.agent),
+        );
     if (
       replaceAfter === 'never' ||
       isDisturbed ||
