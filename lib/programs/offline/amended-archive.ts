@@ -1,10 +1,10 @@
 import { nodeId, randomHex, type MemberId, type Random } from '../../base/primitives/index.js';
 import type { WireSnapshotFacts } from '../../client/index.js';
-import type { RecordWrite } from '../../consensus/state/index.js';
 import { readArchive } from '../../consensus/storage/archive/index.js';
 import type { StorageRecord } from '../../consensus/storage/index.js';
 import type { LoadedArchive } from './load-archive.js';
 import { raises, recordCommands, runAlone } from './new-history.js';
+import type { Revocations } from './revocations.js';
 
 /** A snapshot file with a few records changed, as it is staged. */
 export interface AmendedArchive {
@@ -21,7 +21,7 @@ export interface AmendedArchive {
 export async function amendArchive(
   file: string,
   { contents, stateMachine }: LoadedArchive,
-  writes: readonly RecordWrite[],
+  { writes, commands }: Pick<Revocations, 'writes' | 'commands'>,
   runningRevision: number,
   random: Random,
 ): Promise<AmendedArchive> {
@@ -35,9 +35,10 @@ export async function amendArchive(
     digest,
     records: contents.records,
   };
-  if (writes.length === 0) return { facts, keeps: () => true, added: [] };
+  if (writes.length + commands.length === 0) return { facts, keeps: () => true, added: [] };
   runAlone(stateMachine, index + 1, term, nodeId('restore' as MemberId, randomHex(random, 8)), [
     ...raises(runningRevision - revision),
+    ...commands,
     ...recordCommands(writes),
   ]);
   const flush = stateMachine.beginFlush(index + 1, term);

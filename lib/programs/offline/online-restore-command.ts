@@ -14,11 +14,10 @@ import { ask } from './ask.js';
 import { aligned } from './describe.js';
 import type { LoadedArchive } from './load-archive.js';
 import { restoreOnline, type OnlineRestoredJson } from './online-restore.js';
-import { revocationsText, type RevocationsJson } from './revocations.js';
+import { revocationsText, type RevocationsJson, type UndoneChanges } from './revocations.js';
 
-export interface OnlineRestoreFlags extends ClientFlags {
+export interface OnlineRestoreFlags extends ClientFlags, UndoneChanges {
   readonly forceCluster?: boolean;
-  readonly restorePolicies?: boolean;
   readonly yes?: boolean;
 }
 
@@ -44,7 +43,8 @@ export function restoreRunning(file: string, flags: OnlineRestoreFlags, io: CliI
       operator,
       file,
       force: flags.forceCluster === true,
-      restorePolicies: flags.restorePolicies === true,
+      restorePolicies: flags.restorePolicies,
+      restoreSecrets: flags.restoreSecrets,
       random: SYSTEM.random,
       wallMs: SYSTEM.clock.wallMs(),
       confirm: async (archive, status, revocations) =>

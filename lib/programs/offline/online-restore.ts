@@ -8,16 +8,14 @@ import { readArchive } from '../../consensus/storage/archive/index.js';
 import type { StorageRecord } from '../../consensus/storage/index.js';
 import { amendArchive, type AmendedArchive } from './amended-archive.js';
 import { loadArchive, type LoadedArchive } from './load-archive.js';
-import { keepsAny, revocationsFor, type RevocationsJson } from './revocations.js';
+import { keepsAny, revocationsFor, type RevocationsJson, type UndoneChanges } from './revocations.js';
 import { saveSnapshot } from './save.js';
 
-export interface OnlineRestoreOptions {
+export interface OnlineRestoreOptions extends UndoneChanges {
   readonly operator: Operator;
   readonly file: string;
   /** Also a snapshot of another cluster. */
   readonly force: boolean;
-  /** Policies go back to the snapshot too. */
-  readonly restorePolicies: boolean;
   readonly random: Random;
   readonly wallMs: number;
   /** Everything is verified and nothing was changed; false ends it. */
@@ -51,17 +49,17 @@ const STEP_BYTES = 48 << 10;
  * changes; OUTCOME_UNKNOWN only when no answer to it came.
  */
 export async function restoreOnline(options: OnlineRestoreOptions): Promise<OnlineRestoredJson | null> {
-  const { operator, file, force, restorePolicies, random, wallMs, confirm, staging } = options;
+  const { operator, file, force, random, wallMs, confirm, staging } = options;
   const archive = await loadArchive(file);
   const { header, records } = archive.contents;
   const status = await operator.statusOnceLed();
   const clusterId = checkCluster(header.clusterId, status, force);
   const compare = (before: StateMachine, running: StateMachine | null) =>
-    revocationsFor(before, running === null ? [] : [running], running !== null, wallMs, restorePolicies);
+    revocationsFor(before, running === null ? [] : [running], running !== null, wallMs, options);
   const running = header.clusterId === clusterId ? await runningState(operator) : null;
   const revocations = compare(archive.stateMachine, running);
   if (!(await confirm(archive, status, revocations.json))) return null;
-  const amended = await amendArchive(file, archive, revocations.writes, running?.revision ?? 0, random);
+  const amended = await amendArchive(file, archive, revocations, running?.revision ?? 0, random);
   const { facts } = amended;
   const restore = randomHex(random, 16);
   const step = (one: RestoreStep): Promise<{ readonly changed: boolean; readonly index: number }> =>
@@ -81,7 +79,7 @@ export async function restoreOnline(options: OnlineRestoreOptions): Promise<Onli
       if (keepsAny(latest))
         throw new TepuiError(
           'RESTORE_LOST',
-          'a credential was revoked or a right was changed during the restore; nothing was changed, so run it again',
+          'a credential was revoked, or a right or a secret was changed, during the restore; nothing was changed, so run it again',
         );
     }
   } catch (error) {

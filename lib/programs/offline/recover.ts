@@ -177,6 +177,7 @@ async function goOn(
     knownRevision: Math.max(...survivors.map((one) => one.reading.state?.meta.revision ?? 0)),
     leaseMs: configuration.leaseMs,
     wallMs,
+    commands: revocations.commands,
     writes: [...revocations.writes, ...(isWhole ? [] : [gapWrite(loaded.stateMachine.revision)])],
     random,
   });

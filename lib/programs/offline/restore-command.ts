@@ -40,8 +40,9 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
     )
     .option(
       '--restore-policies',
-      'also undo the changes to policies since the snapshot, which may grant more again',
+      'also undo the changes to policies and to the ACLs of znodes since the snapshot, which may grant more again',
     )
+    .option('--restore-secrets', 'also undo the changes to secrets since the snapshot')
     .option(
       '--online',
       'replace the state of a running cluster; tasks launched after the snapshot are killed',
@@ -56,7 +57,8 @@ export function addRestore(snapshot: Command, io: CliIo, run: Runner): void {
         replace: flags.replace === true,
         force: flags.forceCluster === true,
         aboveRevision: revisionIn(flags.aboveRevision ?? '0'),
-        restorePolicies: flags.restorePolicies === true,
+        restorePolicies: flags.restorePolicies,
+        restoreSecrets: flags.restoreSecrets,
         wallMs: SYSTEM.clock.wallMs(),
         random: SYSTEM.random,
       });
@@ -75,7 +77,7 @@ function onlineOnly(flags: RestoreFlags): OnlineRestoreFlags {
   if (directories)
     throw new TepuiError(
       'USAGE',
-      '--online changes no data directory: of the restore flags, it takes only --force-cluster, --restore-policies and --yes',
+      '--online changes no data directory: of the restore flags, it takes only --force-cluster, --restore-policies, --restore-secrets and --yes',
     );
   return flags;
 }

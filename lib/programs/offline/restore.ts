@@ -15,14 +15,14 @@ import { buildDirectory, type BuiltDirectory } from './build.js';
 import { loadArchive, type LoadedArchive } from './load-archive.js';
 import { stateIn, type LoadedDirectory } from './load-directory.js';
 import { beginHistory, nextGeneration, type HistoryOptions } from './new-history.js';
-import { revocationsFor, type RevocationsJson } from './revocations.js';
+import { revocationsFor, type RevocationsJson, type UndoneChanges } from './revocations.js';
 
 export interface RestoreTarget {
   readonly memberId: MemberId;
   readonly directory: string;
 }
 
-export interface OfflineRestoreOptions {
+export interface OfflineRestoreOptions extends UndoneChanges {
   readonly targets: readonly RestoreTarget[];
   /** Draw a new cluster id: a copy of the cluster beside it, which its agents do not follow. */
   readonly newCluster: boolean;
@@ -32,8 +32,6 @@ export interface OfflineRestoreOptions {
   readonly force: boolean;
   /** A revision that clients may have seen, and that no directory here records; 0: none. */
   readonly aboveRevision: number;
-  /** Policies go back to the snapshot too. */
-  readonly restorePolicies?: boolean;
   readonly wallMs: number;
   readonly random: Random;
 }
@@ -92,13 +90,7 @@ export async function restore(file: string, options: OfflineRestoreOptions): Pro
       later.push(found.stateMachine);
       complete ||= isWhole(reading, found) && found.stateMachine.revision >= header.revision;
     }
-    const revocations = revocationsFor(
-      stateMachine,
-      later,
-      complete,
-      options.wallMs,
-      options.restorePolicies,
-    );
+    const revocations = revocationsFor(stateMachine, later, complete, options.wallMs, options);
     const lastRead = Math.max(header.revision, ...later.map(({ revision }) => revision));
     const clusterId = options.newCluster ? (randomHex(random, 16) as ClusterId) : header.clusterId;
     const history = beginHistory(
@@ -112,6 +104,7 @@ export async function restore(file: string, options: OfflineRestoreOptions): Pro
         wallMs: options.wallMs,
         savedMs: header.createdAtMs,
         leaseMs: header.leaseMs,
+        commands: revocations.commands,
         writes: [...revocations.writes, gapWrite(lastRead)],
         random,
       },

@@ -7,10 +7,12 @@ import {
 } from '../../cluster/master/access/index.js';
 import { REGISTRY_PREFIX, SECRETS_NAMESPACE } from '../../cluster/master/secrets/index.js';
 import { keepAgentKeys, keepRevokedJoinTokens, hasJoinCredentials } from '../../cluster/pki/index.js';
-import type { StateMachine, RecordWrite } from '../../consensus/state/index.js';
+import type { Command, StateMachine, RecordWrite } from '../../consensus/state/index.js';
 import { ENCRYPTION, NETWORK_NAMESPACE, isEncrypted } from '../../platform/network/index.js';
 import { RECEIVER_ADDRESS_PREFIX, receiverDeletions } from '../../platform/notify/index.js';
+import { laterAcls } from './later-acls.js';
 import { laterChanges } from './later-records.js';
+import { NO_LATER_SECRETS, laterSecrets } from './later-secrets.js';
 
 /** The field `revocations` of a restore's or recovery's JSON. */
 export interface RevocationsJson {
@@ -26,6 +28,12 @@ export interface RevocationsJson {
   readonly policies: readonly string[];
   /** With `--restore-policies`, these policies instead lose those changes. */
   readonly revertedPolicies: readonly string[];
+  /** The paths of the znodes that keep an ACL that they got after the snapshot. */
+  readonly acls: readonly string[];
+  /** Secrets that were added, changed or deleted after the snapshot, and stay so. */
+  readonly secrets: readonly string[];
+  /** Secrets that were deleted after the snapshot, and come back because a restored service or job names them. */
+  readonly revivedSecrets: readonly string[];
   /** Receivers of notifications that stay removed. */
   readonly receivers: readonly string[];
   /** Registries that agents still do not trust. */
@@ -37,7 +45,15 @@ export interface RevocationsJson {
 export interface Revocations {
   /** For the restored state. */
   readonly writes: readonly RecordWrite[];
+  readonly commands: readonly Command[];
   readonly json: RevocationsJson;
+}
+
+/** What the operator wants to go back to the snapshot too. */
+export interface UndoneChanges {
+  /** Policies and the ACLs of znodes. */
+  readonly restorePolicies?: boolean | undefined;
+  readonly restoreSecrets?: boolean | undefined;
 }
 
 const NAMES_SHOWN = 10;
@@ -48,7 +64,7 @@ export function revocationsFor(
   later: readonly StateMachine[],
   complete: boolean,
   nowMs: number,
-  restorePolicies: boolean = false,
+  { restorePolicies = false, restoreSecrets = false }: UndoneChanges = {},
 ): Revocations {
   const tokens = keepRevokedTokens(restored, later, nowMs);
   const joinTokens = keepRevokedJoinTokens(restored, later);
@@ -56,6 +72,8 @@ export function revocationsFor(
   const newest = [restored, ...later].reduce((a, b) => (b.revision > a.revision ? b : a));
   const policies = laterChanges(restored, newest, POLICY_NAMESPACE);
   const [keptPolicies, revertedPolicies] = restorePolicies ? [[], policies] : [policies, []];
+  const acls = laterAcls(restored, restorePolicies ? restored : newest);
+  const secrets = restoreSecrets ? NO_LATER_SECRETS : laterSecrets(restored, newest);
   const removedSecrets = (prefix: string): RecordWrite[] =>
     laterChanges(restored, newest, SECRETS_NAMESPACE, prefix).filter(({ value }) => value === null);
   const receivers = namesOf(removedSecrets(RECEIVER_ADDRESS_PREFIX), RECEIVER_ADDRESS_PREFIX);
@@ -71,10 +89,12 @@ export function revocationsFor(
       ...agents.writes,
       ...keepUids(restored, later),
       ...keptPolicies,
+      ...secrets.writes,
       ...receivers.flatMap(receiverDeletions),
       ...registries,
       ...encryption,
     ],
+    commands: [...acls.values()],
     json: {
       complete: complete || !hasCredentials,
       tokens: tokens.revoked,
@@ -83,6 +103,9 @@ export function revocationsFor(
       adminTokens: tokens.admins,
       policies: namesOf(keptPolicies),
       revertedPolicies: namesOf(revertedPolicies),
+      acls: [...acls.keys()].sort(),
+      secrets: secrets.changed,
+      revivedSecrets: secrets.revived,
       receivers,
       registries: namesOf(registries, REGISTRY_PREFIX),
       encryption: encryption.length > 0,
@@ -96,8 +119,9 @@ function namesOf(writes: readonly RecordWrite[], prefix: string = ''): string[] 
 
 /** Whether the restored state differs from the snapshot by a right that was taken away since. */
 export function keepsAny(json: RevocationsJson): boolean {
-  const { tokens, joinTokens, agents, policies, receivers, registries, encryption } = json;
-  return encryption || [tokens, joinTokens, agents, policies, receivers, registries].flat().length > 0;
+  const { tokens, joinTokens, agents, policies, acls, secrets, receivers, registries, encryption } = json;
+  const lists = [tokens, joinTokens, agents, policies, acls, secrets, receivers, registries];
+  return encryption || lists.some((list) => list.length > 0);
 }
 
 /** Empty if there is nothing to say. */
@@ -112,6 +136,9 @@ export function revocationsText(json: RevocationsJson): string {
     ...line('Agents whose old certificates stay revoked', json.agents),
     ...line('Newer admin tokens that stay valid, since no other is left', json.adminTokens),
     ...line('Policies that keep their later changes', json.policies),
+    ...line('Znodes that keep their later ACLs', json.acls),
+    ...line('Secrets that keep their later changes', json.secrets),
+    ...line('Deleted secrets that come back, since restored services or jobs need them', json.revivedSecrets),
     ...line('Receivers of notifications that stay removed', json.receivers),
     ...line('Registries that stay untrusted', json.registries),
     ...(json.encryption ? ['Traffic between hosts stays encrypted\n'] : []),
@@ -123,7 +150,7 @@ export function revocationsText(json: RevocationsJson): string {
   if (!json.complete) {
     lines.push(
       'Warning: later revocations are not known here, so tokens, join tokens and agent certificates that were revoked\n' +
-        'may be valid again, and policies have their old rules. Check `tepui tokens`, `tepui join-tokens`, `tepui agents` and `tepui policies`, and revoke them again.\n',
+        'may be valid again, and policies, ACLs and secrets are as in the snapshot. Check `tepui tokens`, `tepui join-tokens`, `tepui agents` and `tepui policies`, and revoke them again.\n',
     );
   }
   return lines.length === 0 ? '' : `\n${lines.join('')}`;

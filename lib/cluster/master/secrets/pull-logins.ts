@@ -17,7 +17,7 @@ type Login = api.StoredPullLogins['logins'][number];
  * The name prefix of the secrets that hold pull logins. They are kept apart from the trusted registries, because builds
  * push to those, and callers with `registry.push` can read their passwords.
  */
-const PREFIX = '@pull-logins/';
+export const PREFIX = '@pull-logins/';
 const STORED = ownCodec<api.StoredPullLogins>('tepui.v1.StoredPullLogins');
 const LEVEL_OF_PULL_LOGINS = 15;
 const LIMITS = {

@@ -17,6 +17,7 @@ import { isAheadOfClock, passOver, regain, regainedSlotMs } from './clock-steps.
 import { MAX_OPEN_RUNS, type JobDraft } from './draft.js';
 import { chooseGeneration, generationAfter, parentsOf, slotGeneration, successId } from './generations.js';
 import {
+  runKey,
   tasksOf,
   type Generation,
   type JobRecordSource,
@@ -62,7 +63,7 @@ export function trigger(draft: JobDraft, records: JobRecordSource): void {
   startOnce(draft);
 }
 
-/** A snapshot does not know which slots ran after it was taken, so none that was due before its restore starts. */
+/** A snapshot does not know what ran after it was taken, so no run that was due before its restore starts. */
 export function followRestore(draft: JobDraft, world: World): void {
   const { restoredMs } = world;
   if (restoredMs === undefined || restoredMs === draft.state.restoredMs) return;
@@ -71,9 +72,9 @@ export function followRestore(draft: JobDraft, world: World): void {
   const untilMs = Math.min(restoredMs, draft.nowMs);
   const unstarted = draft.openRuns().filter(({ trigger, number, dueMs, startedMs }) => {
     const ids = tasksOf(world, draft.name, number).flatMap(({ taskIds }) => taskIds);
-    return (
-      trigger === 'schedule' && dueMs <= untilMs && startedMs === null && !ids.some((id) => world.task(id))
-    );
+    const isRestored = (world.record(runKey(draft.name, number))?.version ?? Infinity) < world.historyStart;
+    const wasDue = trigger === 'schedule' ? dueMs <= untilMs : isRestored;
+    return wasDue && startedMs === null && !ids.some((id) => world.task(id));
   });
   draft.stop(unstarted, RESTORED);
   const { schedule } = draft.state;

@@ -17,7 +17,11 @@ import { stateIn } from '../../../../lib/programs/offline/load-directory.js';
 import { recordCommands, runAlone } from '../../../../lib/programs/offline/new-history.js';
 import { recover } from '../../../../lib/programs/offline/recover.js';
 import { restore } from '../../../../lib/programs/offline/restore.js';
-import { revocationsFor, revocationsText } from '../../../../lib/programs/offline/revocations.js';
+import {
+  revocationsFor,
+  revocationsText,
+  type UndoneChanges,
+} from '../../../../lib/programs/offline/revocations.js';
 import {
   AGENT_KEYS,
   STORED_AGENT_KEY,
@@ -27,10 +31,19 @@ import { JOIN_TOKENS, STORED_JOIN_TOKEN } from '../../../../lib/cluster/pki/join
 import {
   ANY_VERSION,
   DEFAULT_LIMITS,
+  OPEN_ACL,
+  PERMISSION,
   StateMachine,
+  type AclEntry,
+  type Command,
+  type TransactionOp,
   type RecordWrite,
 } from '../../../../lib/consensus/state/index.js';
 import { readDirectory } from '../../../../lib/consensus/storage/offline/index.js';
+import { STORED, secretVersion } from '../../../../lib/cluster/master/secrets/store.js';
+import { encodeRecord } from '../../../../lib/platform/orchestrator/engine/records.js';
+import { UNRESTRICTED } from '../../../../lib/protocol/auth/index.js';
+import { parseSpec } from '../../../../lib/workloads/spec/index.js';
 import { archiveOf, sampleEntries } from '../../../support/archives.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
@@ -41,8 +54,13 @@ const NOW_MS = START_MS + 30 * DAY_MS;
 type Step = (stateMachine: StateMachine) => RecordWrite[];
 
 function write(stateMachine: StateMachine, writes: readonly RecordWrite[]): void {
+  run(stateMachine, recordCommands(writes));
+}
+
+function run(stateMachine: StateMachine, commands: readonly Command[]): void {
+  if (commands.length === 0) return;
   const index = stateMachine.appliedIndex + 1;
-  runAlone(stateMachine, index, 3, `m1@${String(index).padStart(16, '0')}` as NodeId, recordCommands(writes));
+  runAlone(stateMachine, index, 3, `m1@${String(index).padStart(16, '0')}` as NodeId, commands);
 }
 
 function stateAfter(...steps: Step[]): StateMachine {
@@ -92,12 +110,101 @@ describe('the revocations that a restore keeps', () => {
   const atFirst = [admin, ann, bob].map(add);
 
   /** Restores the state after `before` over that after `before` and `since`. */
-  function restored(before: Step[], since: Step[]) {
+  function restored(before: Step[], since: Step[], undone: UndoneChanges = {}) {
     const stateMachine = stateAfter(...before);
-    const { writes, json } = revocationsFor(stateMachine, [stateAfter(...before, ...since)], true, NOW_MS);
-    write(stateMachine, writes);
+    const later = stateAfter(...before, ...since);
+    const { writes, commands, json } = revocationsFor(stateMachine, [later], true, NOW_MS, undone);
+    run(stateMachine, [...commands, ...recordCommands(writes)]);
     return { stateMachine, json };
   }
+
+  describe('of secrets', () => {
+    const secret = (name: string, version: number | null, key: number = 0): Step => {
+      const stored = { sealed: Uint8Array.of(key), created_ms: 1, updated_ms: version ?? 0, updated_by: '' };
+      return record('secrets', name, version === null ? null : STORED.encode(stored));
+    };
+    const spec = parseSpec({ name: 'web', command: 'x', secrets: { PASSWORD: 'needed' } });
+    const before = [
+      ...['rotated', 'deleted', 'needed', 'resealed', '@backups/repository'].map((name) => secret(name, 1)),
+      record('orchestrator', 'service/web', encodeRecord({ spec, grant: UNRESTRICTED })),
+    ];
+    const since = [
+      ...['rotated', 'added', '@pull-logins/hub', '@backups/repository'].map((name) => secret(name, 2)),
+      ...['deleted', 'needed'].map((name) => secret(name, null)),
+      secret('resealed', 1, 1),
+    ];
+    const versionsIn = (stateMachine: StateMachine): string[] =>
+      stateMachine.store
+        .list('secrets')
+        .map(({ key }) => `${key} ${secretVersion(stateMachine, key)}`)
+        .sort();
+
+    it('are their newer values and their deletions, unless a restored spec needs the secret', () => {
+      const { stateMachine, json } = restored(before, since);
+      assert.deepEqual(versionsIn(stateMachine), [
+        '@backups/repository 1',
+        '@pull-logins/hub 2',
+        'added 2',
+        'needed 1',
+        'resealed 1',
+        'rotated 2',
+      ]);
+      assert.deepEqual(
+        [json.secrets, json.revivedSecrets],
+        [['@pull-logins/hub', 'added', 'deleted', 'rotated'], ['needed']],
+      );
+      assert.deepEqual([...STORED.decode(stateMachine.store.get('secrets', 'resealed')!.value).sealed], [1]);
+    });
+
+    it('are none on request', () => {
+      const { stateMachine } = restored(before, since, { restoreSecrets: true });
+      assert.deepEqual(versionsIn(stateMachine), versionsIn(stateAfter(...before)));
+    });
+  });
+
+  describe('of znodes', () => {
+    const only = (id: string): AclEntry[] => [
+      { permissions: PERMISSION.read, scheme: 'digest', id: `${id}:x` },
+    ];
+    const change =
+      (op: TransactionOp): Step =>
+      (stateMachine) => {
+        run(stateMachine, [
+          { kind: 'tree-transaction', identities: [{ scheme: 'super', id: '' }], owner: null, ops: [op] },
+        ]);
+        return [];
+      };
+    const create = (at: string, acl: readonly AclEntry[]): Step =>
+      change({ op: 'create', path: at, data: null, acl, mode: 'persistent', ttlMs: 0 });
+    const before = [
+      create('/a', OPEN_ACL),
+      create('/a/b', only('ann')),
+      create('/c', OPEN_ACL),
+      create('/d', only('ann')),
+    ];
+    const since = [
+      change({ op: 'set-acl', path: '/a/b', acl: only('bob'), version: -1 }),
+      ...['/c', '/d'].map((at) => change({ op: 'delete', path: at, version: -1 })),
+      create('/c', only('cy')),
+    ];
+    const aclsIn = ({ tree }: StateMachine) => ['/a', '/a/b', '/c', '/d'].map((at) => tree.acl(at)![0]!.id);
+
+    it('are the present ACLs of those that exist', () => {
+      const { stateMachine, json } = restored(before, since);
+      assert.deepEqual(
+        [aclsIn(stateMachine), json.acls],
+        [
+          ['anyone', 'bob:x', 'cy:x', 'ann:x'],
+          ['/a/b', '/c'],
+        ],
+      );
+    });
+
+    it('are none if policies are restored', () => {
+      const { stateMachine } = restored(before, since, { restorePolicies: true });
+      assert.deepEqual(aclsIn(stateMachine), ['anyone', 'ann:x', 'anyone', 'ann:x']);
+    });
+  });
 
   it('include those of tokens that the cluster has dropped from its list since', () => {
     const newer = token('newer', 'read-only', 20);
@@ -177,12 +284,12 @@ describe('the revocations that a restore keeps', () => {
     ];
     const some = Uint8Array.of(1);
     const { stateMachine, json } = restored(
-      [...records('gone', some), ...records('stays', some), record('secrets', 'password', some)],
-      [...records('gone', null), record('secrets', 'password', null)],
+      [...records('gone', some), ...records('stays', some)],
+      records('gone', null),
     );
     assert.deepEqual(
       ['notifications', 'secrets'].flatMap((one) => stateMachine.store.list(one).map(({ key }) => key)),
-      ['progress/stays', 'settings/stays', '@receivers/stays', '@registries/stays', 'password'],
+      ['progress/stays', 'settings/stays', '@receivers/stays', '@registries/stays'],
     );
     assert.deepEqual([json.receivers, json.registries], [['gone'], ['gone']]);
   });

@@ -107,7 +107,13 @@ export class JobRig {
 
   /** The present state is a snapshot, which is restored this much later. */
   restoreAfter(seconds: number): void {
-    this.world.apply({ records: [], tasks: [], agents: [], restoredMs: this.nowMs + seconds * 1000 });
+    this.world.apply({
+      records: [],
+      tasks: [],
+      agents: [],
+      restoredMs: this.nowMs + seconds * 1000,
+      historyStart: ++this.revision,
+    });
     this.outage(seconds);
   }
 

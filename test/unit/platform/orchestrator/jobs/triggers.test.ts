@@ -76,6 +76,30 @@ describe('what starts a job', () => {
     assert.deepEqual([rig.summary('j'), rig.started.length], [['succeeded@10', 'stopped@20'], 1]);
   });
 
+  it('a restore stops a one-off job and a child that had not started in the snapshot', () => {
+    rig.apply({ name: 'parent', command: 'x' });
+    rig.apply({ name: 'child', command: 'x', parents: ['parent'] });
+    rig.capacity = 0;
+    rig.finish();
+    rig.apply({ name: 'once', command: 'x' });
+    assert.deepEqual([rig.summary('child'), rig.summary('once')], [['waiting@0'], ['waiting@0']]);
+    rig.capacity = Infinity;
+    rig.restoreAfter(5);
+    assert.deepEqual(
+      [rig.summary('child'), rig.summary('once'), rig.started.length],
+      [['stopped@0'], ['stopped@0'], 1],
+    );
+  });
+
+  it('a restore stops no run that was opened after it', () => {
+    rig.capacity = 0;
+    rig.world.apply({ records: [], tasks: [], agents: [], historyStart: 1 });
+    rig.apply({ name: 'once', command: 'x' });
+    rig.world.apply({ records: [], tasks: [], agents: [], restoredMs: rig.nowMs + 3_600_000 });
+    rig.outage(5);
+    assert.deepEqual(rig.summary('once'), ['waiting@0']);
+  });
+
   it('a restore at a time that is ahead of the clock costs no later slot', () => {
     rig.apply(EVERY_10_S);
     rig.world.apply({ records: [], tasks: [], agents: [], restoredMs: rig.nowMs + 3_600_000 });
