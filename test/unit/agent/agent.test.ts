@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { agentDirectory } from '../../../lib/agent/common/names.js';
 import { taskKey } from '../../../lib/agent/common/types.js';
 import { thisPlatform } from '../../../lib/agent/common/platform/index.js';
-import type { AgentId, ClusterId, TepuiError } from '../../../lib/base/primitives/index.js';
+import type { AgentId, ClusterId } from '../../../lib/base/primitives/index.js';
 import { AgentHarness } from '../../support/agent/agent-harness.js';
 import { shellTask } from '../../support/agent/master-double.js';
 import { eventually } from '../../support/eventually.js';
@@ -125,14 +125,17 @@ describe('agent', () => {
     assert.notEqual(asked[0], former);
   });
 
-  it('ends, and leaves its tasks alone, when the masters belong to another group', async () => {
+  it('keeps its tasks and waits for its own cluster when the masters belong to another', async () => {
     await running();
+    let attempts = 0;
     rig.master.answer = () =>
-      rig.master.registered({ clusterId: 'other' as ClusterId, unknownTasks: [task] });
+      rig.master.registered(++attempts < 3 ? { clusterId: 'other' as ClusterId, unknownTasks: [task] } : {});
     rig.master.connection!.end('cut');
-    const error = (await eventually(() => rig.fatal[0], LIMIT_MS)) as TepuiError;
-    assert.equal(error.code, 'FOREIGN_CLUSTER');
-    assert.deepEqual(rig.supervisor.kills, []);
+    await eventually(
+      () => rig.fatal.length > 0 || (attempts === 3 && rig.agent.status().registered),
+      LIMIT_MS,
+    );
+    assert.deepEqual([rig.fatal, rig.supervisor.kills], [[], []]);
   });
 
   it('asks the task supervisor for no more starts at once than its limit', async () => {

@@ -57,7 +57,7 @@ describe('session with the masters', () => {
       connector: wire,
       addresses: ['m1', 'm2', 'm3'],
       present,
-      registration: () => ({ agentId, clusterId }) as AgentRegistration,
+      registration: () => ({ agentId, clusterId, tasks: [], executors: [] }) as unknown as AgentRegistration,
       timing: SESSION_TIMING,
       clock: time,
       timers: time,
@@ -300,7 +300,7 @@ describe('session with the masters', () => {
     assert.equal(time.timerCount, 0);
   });
 
-  it('stops when the masters belong to another group, whoever notices it', () => {
+  it('stops if it has no tasks and the masters belong to another group, whoever notices it', () => {
     clusterId = 'mine' as ClusterId;
     say(registered);
     session.start();

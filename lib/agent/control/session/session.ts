@@ -323,7 +323,13 @@ export class AgentSession {
     this.next(`refused: ${code}: ${message}`);
   }
 
+  /** A master that has lost its data directory forms a new cluster. The tasks need their agent until it is restored. */
   private foreign(message: string): void {
+    const { tasks, executors } = this.options.registration();
+    if (tasks.length + executors.length > 0)
+      return this.next(
+        `refused: FOREIGN_CLUSTER: ${message}. Its tasks run on; restore the masters from a snapshot, or correct \`masters\``,
+      );
     this.stop();
     this.options.events.onForeign(message);
   }
