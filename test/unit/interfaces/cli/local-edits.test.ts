@@ -46,6 +46,16 @@ describe('a volume whose local files were edited', () => {
   ] as const)
     it(title, async () => assert.equal(await changes(imported, volume, local), expected));
 
+  it('is left alone if a container has replaced the file with a link, even to equal content', async () => {
+    const [source, volume] = [path.join(write({ a: '2' }), 'a'), write({})];
+    fs.symlinkSync(source, path.join(volume, 'a'));
+    const { digest } = await summarizeTree(source, { byContent: true });
+    assert.equal(
+      await compareWithLocal(volume, 'imported', { name: 'v', label: './v', source, digest }),
+      'conflict',
+    );
+  });
+
   it('is compared by content for a single file of any size', async () => {
     const large = { a: Buffer.alloc(17 * 2 ** 20) };
     assert.equal(await changes(large, large, { a: '2' }, 'a'), 'none');
