@@ -215,10 +215,12 @@ export class Agent {
       drills: parts.drills,
       copies: parts.copyCalls,
       declaredVolumes: parts.images.declaredVolumes,
+      earlyPulls: parts.images.earlyPulls,
       tunnels: parts.tunnels,
       network: parts.network,
       probes: parts.probes,
       rewrites: parts.rewrites,
+      checks: parts.table.checks,
       barrier: parts.barrier,
       monitor: this.options.monitor,
       clock: this.options.clock,
@@ -389,6 +391,7 @@ function letGo(
   void copySets.close();
   tunnels.close();
   images.prefetcher.close();
+  images.earlyPulls.close();
   history.close();
 }
 

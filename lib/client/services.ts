@@ -168,6 +168,7 @@ export class Services {
       specs: specsToApply(specs, basedOn),
       prune,
       manager,
+      ...(prune === true && manager === '' && { prune_without_manager: true }),
       remove: remove?.map(({ kind, name }) => ({ kind, name })),
       strict,
       abandon_volumes: abandonVolumes,

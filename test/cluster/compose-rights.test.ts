@@ -61,7 +61,7 @@ describe('a Compose project on a cluster with auth', () => {
   it("stores nothing while no agent can say what its images' volumes are", async () => {
     const { code, stderr } = await run('apply', token, FILE, '');
     assert.equal(code, 2);
-    assert.match(stderr, /shop\/db: cannot read the image's VOLUME lines: no agent .* apply again/);
+    assert.match(stderr, /shop\/db: cannot read the image's VOLUME lines: no agent .* try again/);
     assert.deepEqual([(await cluster.admin.services.list()).items, await secrets()], [[], []]);
   });
 

@@ -5,7 +5,7 @@ import { Semaphore } from '../../base/tools/index.js';
 import type { SpawnOrder } from '../tasks/supervisor/port.js';
 import type { Container, Isolator } from '../tasks/isolation/types.js';
 import { directoriesIn } from '../common/names.js';
-import { readAttachment, removeBundle } from './runtime/bundle.js';
+import { readAttachment, readRecord, removeBundle } from './runtime/bundle.js';
 import { removeCommand } from './runtime/commands.js';
 import { dropStartFailures, takeStartFailure } from './runtime/start-failure.js';
 
@@ -50,6 +50,12 @@ export class Bundles implements Isolator {
     this.inUse.add(container);
     fs.mkdirSync(bundle, { recursive: true, mode: 0o700 });
     return { ...order, afterExit: [removeCommand(bundle), ...(order.afterExit ?? [])] };
+  }
+
+  /** Resolves once no bundle that is being removed can still move its writable layer into this directory. */
+  async awaitKeptLayer(directory: string): Promise<void> {
+    for (const [bundle, removal] of this.removals)
+      if (path.dirname(readRecord(bundle)?.keptLayer ?? '') === directory) await removal;
   }
 
   takeStartFailure(container: Container): string | undefined {

@@ -11,6 +11,7 @@ import type { Container, Isolator } from '../tasks/isolation/types.js';
 import type { Bundles } from './bundles.js';
 import type { Edits } from './cdi/specs.js';
 import { infoOf, type Provision } from './image-isolator.js';
+import type { KeptLayers } from './kept-layers.js';
 import type { CniAttachment } from '../network/containers/cni.js';
 import { addExtraHosts, nameMounts, ownHostname, writeNameFiles } from '../network/containers/name-files.js';
 import { argsOf, environmentOf, hostVariables, replacedVariables, workingDirOf } from './process.js';
@@ -21,6 +22,7 @@ import {
   readAttachment,
   readRecord,
   resetBundle,
+  takeKeptLayer,
   writeRecord,
   type BundleRecord,
 } from './runtime/bundle.js';
@@ -51,6 +53,7 @@ import { takeShares } from './runtime/shares.js';
 
 export interface RuntimeOptions {
   readonly bundles: Bundles;
+  readonly keptLayers: Pick<KeptLayers, 'pathOf'>;
   readonly settings: ContainerSettings;
   readonly provisionOf: (container: Container) => Provision | undefined;
   readonly podAttachmentOf: (container: Container) => CniAttachment | undefined;
@@ -83,17 +86,24 @@ export class RuntimeIsolator implements Isolator {
     makeRoot(given.sandbox);
     const binds = bindsOf(provision.spec, given, owner, settings, container.launch.by_admin === true);
     await giveFetchedFiles(binds, given.sandbox, owner, given.workingDir);
+    const filesId = launch.restart?.files_id;
+    const keptLayer = filesId && this.options.keptLayers.pathOf(filesId, provision.image.digest ?? '');
     const record = {
       ...this.recordOf(container, given, provision, binds, cdi),
+      ...(keptLayer && { keptLayer }),
       ...(shares.length > 0 && { shares }),
     };
     const { order, hooks } = withLateQuota(await bundles.open(container, given));
     hooks.push(visibleLimitsHook(given, container.id, container.launch.max_pids), openStreamsHook());
     const memory = this.options.memoryOf(container);
     if (memory !== undefined) keepInMemory(bundle, memory);
-    makeLayers(bundle, provision.image.lower, record.dockerFiles);
     // A further command brings its own environment.
     writeRecord(bundle, { ...record, process: { ...record.process, env: [] } });
+    if (keptLayer) {
+      await bundles.awaitKeptLayer(path.dirname(keptLayer));
+      await takeKeptLayer(bundle, keptLayer);
+    }
+    makeLayers(bundle, provision.image.lower, record.dockerFiles);
     const process = { ...record.process, terminal: record.input === 'terminal' };
     this.writeConfig(container, order, { spec: provision.spec, process, binds, hooks, cdi });
     const stop = stopOf(

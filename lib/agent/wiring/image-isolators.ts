@@ -55,7 +55,7 @@ export function imageIsolators(
   const { secrets } = parts.tasks;
   const { podExecutorOf } = parts.data;
   const { network: cluster, bridgeResolver } = parts.net;
-  const { store } = parts.images;
+  const { store, keptLayers } = parts.images;
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const obstacle = imageObstacle(settings) ?? bridgeObstacle(settings);
   // An operator who has configured nothing for containers may not want any.
@@ -81,6 +81,7 @@ export function imageIsolators(
   );
   const runtime = new RuntimeIsolator({
     bundles,
+    keptLayers,
     settings,
     provisionOf: image.provisionOf.bind(image),
     podAttachmentOf: (container) => network.podAttachmentOf(container),
@@ -91,7 +92,12 @@ export function imageIsolators(
   });
   return {
     image,
-    network: [bundles, network, new NameRemounter((container) => network.nameMountsOf(container), logger)],
+    network: [
+      keptLayers,
+      bundles,
+      network,
+      new NameRemounter((container) => network.nameMountsOf(container), logger),
+    ],
     runtime,
     accountsOf: (container) => {
       const rootfs = store.filesOf(container.id);

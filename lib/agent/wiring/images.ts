@@ -2,6 +2,8 @@
 import path from 'node:path';
 import { probeDisk } from '../common/disk-probe.js';
 import { DeclaredVolumes } from '../images/declared-volumes.js';
+import { EarlyPulls } from '../images/early-pulls.js';
+import { KeptLayers } from '../images/kept-layers.js';
 import { CONTAINER_SETTINGS } from '../common/container-settings.js';
 import { RegistryLogins } from '../images/store/logins.js';
 import { ImagePrefetcher } from '../images/store/prefetcher.js';
@@ -17,6 +19,8 @@ export interface ImageCache {
   readonly store: ImageStore;
   readonly prefetcher: ImagePrefetcher;
   readonly declaredVolumes: DeclaredVolumes;
+  readonly earlyPulls: EarlyPulls;
+  readonly keptLayers: KeptLayers;
 }
 
 export function makeImageCache({ options, directory, questions, later }: WiringContext): ImageCache {
@@ -31,6 +35,7 @@ export function makeImageCache({ options, directory, questions, later }: WiringC
   const settings = { ...CONTAINER_SETTINGS, ...containers };
   const logins = new RegistryLogins(questions);
   const store = new ImageStore(path.join(directory.meta, 'image-cache'), settings, logger, logins, onPull);
+  const keptLayers = new KeptLayers(path.join(directory.meta, 'kept-layers'), timers, logger);
   const prefetcher = new ImagePrefetcher({
     store,
     settings,
@@ -38,9 +43,17 @@ export function makeImageCache({ options, directory, questions, later }: WiringC
     obstacle: async () =>
       imageObstacle(settings) ?? (await probeDisk(directory.meta, diskPressure, DISK_MARGIN))?.message,
     onStored: (keys) => monitor?.setImages(keys),
+    onKeptFiles: (ids) => keptLayers.want(ids),
     clock,
     timers,
     logger,
   });
-  return { logins, store, prefetcher, declaredVolumes: new DeclaredVolumes(store, settings) };
+  return {
+    logins,
+    store,
+    prefetcher,
+    declaredVolumes: new DeclaredVolumes(store, settings),
+    earlyPulls: new EarlyPulls(store, settings, timers),
+    keptLayers,
+  };
 }

@@ -66,13 +66,14 @@ export function generatedServices(source: ServiceSource): ServedService[] {
   const withAgents = { ...source.orchestrator, relay: source.agents.relay };
   const jobs = jobsHandlers(withAgents);
   const services = orchestratorHandlers(withAgents);
+  const volumes = volumesHandlers(withAgents);
   const gate = new AgentCertificateGate(replica, unnamedAgentsOf(source.config) !== undefined);
   return [
     serve(authService, authHandlers(master.authority, replica, SYSTEM.clock)),
     serve(schedulersService, schedulersHandlers(replica, SYSTEM.random)),
     serve(jobsService, jobs),
     serve(orchestratorService, services),
-    serve(specsService, specsHandlers({ ...jobs, ...services })),
+    serve(specsService, specsHandlers({ ...jobs, ...services, listImageVolumes: volumes.listImageVolumes })),
     serve(restoresService, restoresHandlers(withAgents)),
     serve(
       catalogService,
@@ -85,7 +86,7 @@ export function generatedServices(source: ServiceSource): ServedService[] {
           ),
       }),
     ),
-    serve(volumesService, volumesHandlers(withAgents)),
+    serve(volumesService, volumes),
     source.backups,
     serve(softwareService, source.software.handlers()),
     serve(encryptionService, encryptionHandlers(replica, source.agents.relay)),

@@ -5,13 +5,25 @@ export { canonicalJson, instanceHash } from './canonical.js';
 export type { HealthCheck, ReadinessCheck } from './checks.js';
 export type { ContainerSpec } from './container.js';
 export { MOST_RANKS, type GangSpec } from './gang.js';
+export {
+  UNREAD_IMAGE_REMEDY,
+  inspectImage,
+  unreadImageText,
+  type ImageInspection,
+} from './image-inspection.js';
 export type { JobInput, JobSpec } from './job.js';
 export { launchProblems } from './launch.js';
 export { keepsAddresses, onChangeOf } from './lookup-rules.js';
 export type { LookupSpec } from './lookups.js';
 export { groupOf, inGroup, instanceHostName, looksPublic, serviceLabels } from './dns-labels.js';
 export { checkSpec, identityOf, parseSpec, shapeOfKind, type Checked, type Spec } from './parse.js';
-export { MOST_DEPENDENCIES, mostInstances, type ServiceInput, type ServiceSpec } from './service.js';
+export {
+  DEFAULT_DEADLINE,
+  MOST_DEPENDENCIES,
+  mostInstances,
+  type ServiceInput,
+  type ServiceSpec,
+} from './service.js';
 export { withDefaultRoles } from './default-roles.js';
 export {
   decodeSpec,

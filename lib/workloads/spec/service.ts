@@ -46,6 +46,8 @@ export function mostInstances({ stateful }: { readonly stateful: boolean }): num
 }
 
 /** The shares of `update` with their defaults. Each has a key that takes a count in its place. */
+/** Of `update.deadline`, in seconds. */
+export const DEFAULT_DEADLINE = 600;
 const SHARES = { minHealthy: 1, maxSurge: 0.25 } as const;
 
 const countOrAuto = z.union([count, z.literal('auto')]).default('auto');
@@ -71,7 +73,7 @@ const update = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      "Whether a service's only instance ends before its successor starts, in a `rolling` update and in a drain.",
+      "Whether a service's only instance ends before its successor starts, in a `rolling` update and in a drain. With `restart.keepFiles`, replicas do so at a restart.",
     ),
   canaries: count.min(1).default(1).describe('How many instances a canary deployment starts first.'),
   autoPromote: z.boolean().default(false).describe('Promotes as soon as the new instances are ready.'),
@@ -97,8 +99,10 @@ const update = z.strictObject({
     .default(3)
     .describe('The deployment fails once this many new instances have failed; with 0, never.'),
   deadline: seconds
-    .default(600)
-    .describe('The deployment fails if it makes no progress for this long; with 0, never.'),
+    .default(DEFAULT_DEADLINE)
+    .describe(
+      'The deployment fails if it makes no progress for this long; with 0, never. With the default, it fails sooner if the service is down and a new instance without a check does not listen.',
+    ),
 });
 
 const restart = z.strictObject({
@@ -122,7 +126,7 @@ const restart = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      "Whether a container's changes to its image's files survive a restart in place. An instance that keeps failing then stays on its agent.",
+      "Whether a container's changes to its image's files survive a restart on the same agent, also after a reboot or a stop. An instance that keeps failing then stays on its agent.",
     ),
 });
 

@@ -297,12 +297,13 @@ services:
     scale: 0
     environment:
       VERSION: 3.10
+    x-tepui: { stateful: false }
 `;
     await tab.go('services');
     await signIn(token);
     await tab.follow('New service');
     await write(`${compose}    env_file: api.env\n`);
-    await tab.shows(/Error in line 9: services.api.env_file: names a local file/);
+    await tab.shows(/Error in line 10: services.api.env_file: names a local file/);
     await write(compose);
     await tab.shows(/Warning in line 8: services.api.environment.VERSION: is read as a number/);
     await button('Review').click();

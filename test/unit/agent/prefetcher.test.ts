@@ -40,6 +40,7 @@ class Rig {
       questions: this.questions,
       obstacle: async () => this.obstacle,
       onStored: (keys) => (this.reported = keys),
+      onKeptFiles: () => {},
       clock: this.time,
       timers: this.time,
       logger: quiet,
@@ -47,7 +48,7 @@ class Rig {
   }
 
   want(...names: string[]): Promise<string[]> {
-    const images = STANDBY_IMAGES.encode({ digest: names.join(), images: names, roles: [] });
+    const images = STANDBY_IMAGES.encode({ digest: names.join(), images: names, roles: [], kept_files: [] });
     this.questions.answered({ id: this.lastQuestion, refused: null, secret: EMPTY, visible: EMPTY, images });
     return this.pullsAfter(0);
   }

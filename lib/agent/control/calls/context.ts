@@ -4,6 +4,7 @@ import type { AdvertisedNames } from '../api/advertised.js';
 import type { AgentBackups } from '../../data/backups/backups.js';
 import type { AgentDrills } from '../../data/drills/drills.js';
 import type { AgentModel } from '../../tasks/checkpoint/model.js';
+import type { Checks } from '../../tasks/checks/checks.js';
 import type { GangBarrier } from '../../gangs/barrier.js';
 import type { HostMonitor } from '../host/monitor.js';
 import type { Containers } from '../../tasks/isolation/containers.js';
@@ -16,6 +17,7 @@ import type { RequestedProbes } from '../../network/requested-probes.js';
 import type { Rewrites } from '../../tasks/rewrites.js';
 import type { Tunnels } from '../../network/tunnels/tunnels.js';
 import type { DeclaredVolumes } from '../../images/declared-volumes.js';
+import type { EarlyPulls } from '../../images/early-pulls.js';
 import type { CopyCalls } from '../../data/copies/calls.js';
 import type { VolumeTransfers } from '../../data/volumes/transfers.js';
 
@@ -30,6 +32,7 @@ export interface CallContext {
   /** How many files of a stream rotation keeps. */
   readonly maxLogFiles: number;
   readonly declaredVolumes: DeclaredVolumes;
+  readonly earlyPulls: EarlyPulls;
   readonly transfers: VolumeTransfers;
   readonly backups: AgentBackups;
   readonly drills: AgentDrills;
@@ -38,6 +41,7 @@ export interface CallContext {
   readonly network?: ClusterNetwork;
   readonly probes: RequestedProbes;
   readonly rewrites: Rewrites;
+  readonly checks: Pick<Checks, 'listens'>;
   readonly barrier: GangBarrier;
   readonly monitor?: HostMonitor | undefined;
   readonly clock: Clock;

@@ -1,5 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ORCHESTRATOR_ID, TepuiError } from '../../../base/primitives/index.js';
+import {
+  ORCHESTRATOR_ID,
+  TepuiError,
+  type FrameworkId,
+  type TaskId,
+} from '../../../base/primitives/index.js';
 import { findSearchQuestion } from '../../../workloads/history/index.js';
 import {
   agentReply,
@@ -124,6 +129,16 @@ async function serve(
   }
   if (request.rewrite) {
     const rewrite = rewriteCall.decode(request.rewrite);
+    if (rewrite.pull)
+      return { busy: !(await context.earlyPulls.pull(rewrite.task_id, rewrite.pull, signal)) };
+    if (rewrite.probe) {
+      const ref = { frameworkId: ORCHESTRATOR_ID as FrameworkId, taskId: rewrite.task_id as TaskId };
+      if (await context.checks.listens(ref, rewrite.probe.ports, signal)) return {};
+      throw new TepuiError(
+        'BAD_SPEC',
+        `the task does not listen on port ${rewrite.probe.ports.join(' or ')}`,
+      );
+    }
     const ids = { framework_id: ORCHESTRATOR_ID, task_id: rewrite.task_id, executor_id: '' };
     const container = context.locator.container({ ...ids, launch_revision: 0, terminal: false });
     if (rewrite.release) context.barrier.release(container, rewrite);

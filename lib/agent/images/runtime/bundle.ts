@@ -38,6 +38,8 @@ export interface BundleRecord {
   /** Of the image. */
   readonly digest?: string | undefined;
   readonly dockerFiles?: DockerFiles;
+  /** Where the writable layer waits for the container's successor. See `kept-layers.ts`. */
+  readonly keptLayer?: string | undefined;
   readonly unkeptVolumes?: readonly string[];
   readonly replacedVariables?: readonly string[];
   readonly healthcheck?: ImageHealthcheck | undefined;
@@ -86,8 +88,27 @@ export function keepInMemory(bundle: string, memory: string): void {
 
 export function makeLayers(bundle: string, rootfs: string, dockerFiles?: DockerFiles): void {
   makeDirectories(bundle);
-  makeWritableLayer(bundle, dockerFiles);
+  if (!fs.existsSync(path.join(bundle, 'upper'))) makeWritableLayer(bundle, dockerFiles);
   fs.symlinkSync(rootfs, path.join(bundle, 'lower'));
+}
+
+/** Moves a predecessor's writable layer into the bundle, and deletes those of other builds. To be called before `makeLayers`. */
+export async function takeKeptLayer(bundle: string, keptLayer: string): Promise<void> {
+  if (fs.existsSync(keptLayer)) fs.renameSync(keptLayer, path.join(bundle, 'upper'));
+  await removeTree(path.dirname(keptLayer));
+}
+
+function keepLayer(bundle: string): void {
+  const [keptLayer, upper] = [readRecord(bundle)?.keptLayer, path.join(bundle, 'upper')];
+  if (keptLayer === undefined || !fs.existsSync(upper) || fs.existsSync(keptLayer)) return;
+  try {
+    // The layer may have setuid files, so only root may enter its directory.
+    fs.mkdirSync(path.dirname(keptLayer), { recursive: true, mode: 0o700 });
+    fs.renameSync(upper, keptLayer);
+  } catch (error) {
+    // On a full disk the layer is deleted with its bundle. The agent and the supervisor may both remove a bundle.
+    if (!['ENOSPC', 'EDQUOT', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
 }
 
 function makeDirectories(bundle: string): void {
@@ -111,6 +132,7 @@ export function imageOfBundle(bundle: string): string | undefined {
 /** Kills the container and removes its cgroups, network and files. May be repeated; after a failure the bundle stays. */
 export async function removeBundle(bundle: string): Promise<void> {
   await deleteContainer(bundle);
+  keepLayer(bundle);
   const attachment = readAttachment(bundle);
   if (attachment !== undefined) await detach(attachment);
   await removeTree(bundle);

@@ -20,6 +20,8 @@ export interface PrefetcherOptions {
   readonly obstacle: () => Promise<string | undefined>;
   /** With the `imageKey` of each wanted image that is stored. */
   readonly onStored: (keys: string[]) => void;
+  /** With `StandbyImages.kept_files`, which come with the images. With undefined while no master is connected. */
+  readonly onKeptFiles: (filesIds: readonly string[] | undefined) => void;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -37,7 +39,6 @@ export class ImagePrefetcher {
   private readonly options: PrefetcherOptions;
   /** By image, the most important first. */
   private wanted: ReadonlyMap<string, ImageSource> = new Map();
-  private digest = '';
   private readonly retries: Map<string, { readonly dueMs: number; readonly delayMs: number }> = new Map();
   private pull: { readonly image: string; readonly abort: AbortController } | undefined;
   private stream: AbortController | undefined;
@@ -57,6 +58,7 @@ export class ImagePrefetcher {
 
   disconnected(): void {
     this.stream?.abort();
+    this.options.onKeptFiles(undefined);
   }
 
   close(): void {
@@ -65,13 +67,18 @@ export class ImagePrefetcher {
   }
 
   private async follow(signal: AbortSignal): Promise<void> {
+    // No list has this digest, so even an empty one is sent at once.
+    let known = 'unknown';
     while (!signal.aborted) {
       try {
-        const answer = await this.options.questions.ask({ kind: 'images', digest: this.digest }, signal);
+        const answer = await this.options.questions.ask({ kind: 'images', digest: known }, signal);
         signal.throwIfAborted();
-        const { digest, images, roles } = STANDBY_IMAGES.decode(answer.images ?? new Uint8Array(0));
-        this.want(images, roles);
-        this.digest = digest;
+        const { digest, images, roles, kept_files } = STANDBY_IMAGES.decode(
+          answer.images ?? new Uint8Array(0),
+        );
+        if (images.length + this.wanted.size > 0) this.want(images, roles);
+        this.options.onKeptFiles(kept_files);
+        known = digest;
       } catch {
         await pause(ASK_AGAIN_MS, undefined, { ref: false });
       }

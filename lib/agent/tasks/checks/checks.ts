@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock, Timers } from '../../../base/primitives/index.js';
+import { TepuiError, type Clock, type Timers } from '../../../base/primitives/index.js';
 import {
   checkPassed,
   describeCheck,
@@ -9,13 +9,14 @@ import {
   type mesos,
 } from '../../../protocol/wire/index.js';
 import type { AgentTask, TaskLedger } from '../ledger.js';
-import type { AgentTaskStatus, TaskToRun } from '../../common/types.js';
+import type { AgentTaskStatus, TaskRef, TaskToRun } from '../../common/types.js';
 import { Checker } from './checker.js';
 import { FailedChecks } from './failures.js';
 import { withImageCheck, type ImageHealthcheck } from './image-check.js';
 import { findOpenPorts, passesPortCheck } from './port-check.js';
 import type { CheckTarget } from './probes.js';
 import {
+  acceptsTcp,
   emptyStatus,
   runCheck,
   runHealthCheck,
@@ -97,6 +98,16 @@ export class Checks {
       checked.checkers.push(this.healthChecker(task, checked, extra, 'kill'));
     this.checked.set(task, checked);
     for (const checker of checked.checkers) checker.start();
+  }
+
+  /** Whether the task accepts a connection on one of these ports before the signal aborts. */
+  async listens(ref: TaskRef, ports: readonly number[], signal: AbortSignal): Promise<boolean> {
+    const task = this.ledger.get(ref);
+    if (task === undefined) throw new TepuiError('UNKNOWN_TASK', `task ${ref.taskId} is not running`);
+    const areOpen = await this.probe(task, (target) =>
+      Promise.all(ports.map((port) => acceptsTcp(target, { port }, signal))),
+    );
+    return areOpen.includes(true);
   }
 
   /** The status with the task's latest results. */

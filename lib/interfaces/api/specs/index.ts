@@ -2,12 +2,14 @@
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Caller, Handlers } from '../../../protocol/net/index.js';
 import { parserThread, type OffloadTask } from '../../../base/offload/index.js';
-import type { JobsMethods, OrchestratorMethods, SpecsMethods, api } from '../../../protocol/wire/index.js';
+import type { JobsMethods, SpecsMethods, api } from '../../../protocol/wire/index.js';
+import type { ImageAnswers } from '../../../workloads/spec-files/text/index.js';
+import { readImages, type ImageSources } from './images.js';
 
 const MAX_WARNINGS = 1000;
 
 /** They check that the caller may read what is named. */
-type Stored = Pick<Handlers<OrchestratorMethods>, 'getService'> & Pick<Handlers<JobsMethods>, 'getJob'>;
+type Stored = ImageSources & Pick<Handlers<JobsMethods>, 'getJob'>;
 
 /** A master that nobody edits on never loads the YAML reader. */
 const tasks = () => import('./tasks.js');
@@ -33,13 +35,22 @@ async function storedJson(stored: Stored, { kind, name }: api.FormatSpecRequest,
 
 export function specsHandlers(stored: Stored): Handlers<SpecsMethods> {
   return {
-    async parse({ text, refusal, warnings: all }, caller) {
+    async parse({ text, refusal, warnings: all, skip_images: skipsImages }, caller) {
       const warnings = all.slice(0, MAX_WARNINGS);
       const sizeBytes = warnings.reduce(
         (sum, { kind, name, key, message }) => sum + kind.length + name.length + key.length + message.length,
         text.length + refusal.length,
       );
-      return offload(caller, (await tasks()).PARSE_SPECS, { text, refusal, warnings }, sizeBytes);
+      const parse = async (answers: ImageAnswers) =>
+        offload(caller, (await tasks()).PARSE_SPECS, { text, refusal, warnings, answers }, sizeBytes);
+      const first = await parse({});
+      const images =
+        first.unread.length === 0 || skipsImages === true
+          ? null
+          : await readImages(stored, first.unread, caller);
+      if (images !== null && 'message' in images) return { specs: [], problems: [images, ...first.problems] };
+      const { specs, problems } = images === null ? first : await parse(images);
+      return { specs, problems };
     },
     async format(request, caller) {
       const json = await storedJson(stored, request, caller);

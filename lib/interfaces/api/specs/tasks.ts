@@ -1,16 +1,25 @@
 // What the service Specs has the parser thread do.
 import type { OffloadTask } from '../../../base/offload/index.js';
-import { decodeSpec, encodeSpec, shapeOfKind } from '../../../workloads/spec/index.js';
-import { formatSpec, parseText, splitAtHiddenValues } from '../../../workloads/spec-files/text/index.js';
+import { decodeSpec, encodeSpec, shapeOfKind, type Spec } from '../../../workloads/spec/index.js';
+import {
+  formatSpec,
+  parseText,
+  splitAtHiddenValues,
+  type ImageAnswers,
+} from '../../../workloads/spec-files/text/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 
-export const PARSE_SPECS: OffloadTask<api.ParseSpecsRequest, api.ParseSpecsReply> = {
+export const PARSE_SPECS: OffloadTask<
+  api.ParseSpecsRequest & { readonly answers: ImageAnswers },
+  api.ParseSpecsReply & { readonly unread: readonly Spec[] }
+> = {
   name: 'specs.parse',
-  run({ text, ...verdict }) {
-    const { specs, problems } = parseText(text, verdict);
+  run({ text, answers, ...verdict }) {
+    const { specs, problems, unread } = parseText(text, verdict, answers);
     return {
       specs: specs.map((spec) => ({ kind: spec.kind, name: spec.name, json: encodeSpec(spec) })),
       problems,
+      unread,
     };
   },
 };

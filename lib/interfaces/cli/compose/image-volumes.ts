@@ -1,7 +1,15 @@
 /** Has the agents find out which paths the project's images declare with VOLUME. */
 import { TepuiError, isPathWithin } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
-import { isSoleUser, writesSharedVolume, type Spec } from '../../../workloads/spec/index.js';
+import {
+  UNREAD_IMAGE_REMEDY,
+  inspectImage,
+  isSoleUser,
+  unreadImageText,
+  writesSharedVolume,
+  type ImageInspection,
+  type Spec,
+} from '../../../workloads/spec/index.js';
 import { imageVolumePrefix, localImageName } from '../../../workloads/spec-files/read/index.js';
 import { volumesService } from '../../../protocol/wire/index.js';
 import { findDestination } from '../build/destination.js';
@@ -10,12 +18,9 @@ import { describeOtherBuilds } from './other-builds.js';
 import type { ComposeFindings, ComposeStep, StepRun } from './steps.js';
 import { findStoredSpec } from './stored-spec.js';
 
-type Inspection =
-  { readonly paths: readonly string[]; readonly startSeconds: number } | { readonly failure: string };
-
 const DENIED =
   /unauthorized|authentication required|resource is denied|invalid username|unknown authority|HTTP response to HTTPS/i;
-const LIMITS = { atOnce: 8, agents: 3, calls: 12, callMs: 15_000, waitLimitMs: 60_000 } as const;
+const LIMITS = { atOnce: 8, callMs: 15_000, waitLimitMs: 60_000 } as const;
 
 export const imageVolumeStep: ComposeStep = (run) => {
   const { context, project } = run;
@@ -45,7 +50,7 @@ export async function findImageVolumes(
   const pathsInContainers: Record<string, readonly string[]> = {};
   const imageStartSeconds: Record<string, number> = {};
   const notes: string[] = [];
-  const inspections = new Map<string, Promise<Inspection>>();
+  const inspections = new Map<string, Promise<ImageInspection>>();
   const find = async (spec: Spec): Promise<void> => {
     const { name, image = '' } = spec;
     // Roles may have different logins.
@@ -54,11 +59,10 @@ export async function findImageVolumes(
     const found = await inspections.get(key);
     if (found !== undefined && 'failure' in found) {
       await refuseMissingImage(run, spec, found.failure);
-      const fault = `${name}: cannot read the image's VOLUME lines: ${found.failure}`;
+      const fault = unreadImageText(name, found.failure);
       const isRefused = project.needs.imageVolumes.includes(name) && !hasKnownVolumes(run, spec);
-      const remedy = `Without them its data could be lost, so apply again when an agent can read the image. If the image has no VOLUME, or the file mounts each, write \`x-tepui: {stateful: false}\` instead`;
-      if (isRefused && run.performs) throw new TepuiError('USAGE', `${fault}. ${remedy}`);
-      notes.push(isRefused ? `${fault}. ${remedy}` : fault);
+      if (isRefused && run.performs) throw new TepuiError('USAGE', `${fault}. ${UNREAD_IMAGE_REMEDY}`);
+      notes.push(isRefused ? `${fault}. ${UNREAD_IMAGE_REMEDY}` : fault);
     }
     imageVolumes[name] =
       found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
@@ -140,27 +144,8 @@ async function keptPaths(operator: Operator, spec: Spec): Promise<string[]> {
     .map(({ path }) => path);
 }
 
-async function inspect(operator: Operator, { image, role, user, constraints }: Spec): Promise<Inspection> {
-  // With constraints, only the agents that meet them need to reach the registry.
-  const mostAgents = constraints.length === 0 ? LIMITS.agents : Infinity;
-  let attempt = 0;
-  try {
-    for (let call = 0; call < LIMITS.calls + attempt; call++) {
-      const reply = await operator.invoke(
-        volumesService.methods.listImageVolumes,
-        { image, role, user, attempt },
-        LIMITS.waitLimitMs,
-        LIMITS.callMs,
-      );
-      if (!reply.done) continue;
-      if (reply.failure === '') return { paths: reply.paths, startSeconds: reply.start_period_seconds };
-      if (!reply.has_more_agents || ++attempt === mostAgents) return { failure: reply.failure };
-    }
-    return { failure: 'the registry did not answer' };
-  } catch (error) {
-    if (!(error instanceof TepuiError)) throw error;
-    if (error.code === 'UNSUPPORTED') return { failure: 'the masters are not upgraded yet' };
-    if (!['PERMISSION_DENIED', 'INVALID_ARGUMENT'].includes(error.code)) throw error;
-    return { failure: error.message };
-  }
+function inspect(operator: Operator, spec: Spec): Promise<ImageInspection> {
+  return inspectImage(spec, (request) =>
+    operator.invoke(volumesService.methods.listImageVolumes, request, LIMITS.waitLimitMs, LIMITS.callMs),
+  );
 }

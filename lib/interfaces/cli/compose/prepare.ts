@@ -42,7 +42,7 @@ export interface Prepared {
   readonly edits: readonly LocalEdit[];
 }
 
-function answered(project: ComposeSpecs, answers: Answers | undefined): ComposeSpecs {
+export function answered(project: ComposeSpecs, answers: Answers | undefined): ComposeSpecs {
   return answers === undefined ? project : composeSpecs(project.source, { ...project.answers, ...answers });
 }
 

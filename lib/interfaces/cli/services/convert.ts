@@ -1,6 +1,6 @@
 /** `tepui convert`: any file that `apply` takes, as Tepui's own specs. */
 import path from 'node:path';
-import { namesRegistry, shellLine } from '../../../base/primitives/index.js';
+import { TepuiError, namesRegistry, shellLine } from '../../../base/primitives/index.js';
 import { MAX_FILE_BYTES } from '../../../base/documents/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import {
@@ -11,21 +11,28 @@ import {
   type VolumeNeed,
 } from '../../../workloads/spec-files/read/index.js';
 import { formatSpec } from '../../../workloads/spec-files/text/index.js';
+import { withOperator } from '../commands/with-operator.js';
+import { deployedStep } from '../compose/deployed.js';
+import { findImageVolumes } from '../compose/image-volumes.js';
+import { answered } from '../compose/prepare.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
 import type { ApplyFlags } from './apply-flags.js';
 import { Warnings, warningLines } from './warnings.js';
 
+export type ConvertFlags = ApplyFlags & { readonly imageVolumes?: boolean };
+
 /** Stands for a built image, until a variable takes its place in the text. */
 const STAND_IN = /^image: "?built\.invalid\/(\d+)"?$/m;
 
-export function convert({ io, flags }: Context<ApplyFlags>): number {
+export async function convert(context: Context<ConvertFlags>): Promise<number> {
+  const { io, flags } = context;
   const files = loadSpecFiles(flags.file ?? [], { ...flags, environment: io.env });
   const text =
     files.compose === undefined
       ? files.loaded.map(({ spec }) => formatSpec(spec)).join('---\n')
-      : formatProject(files.compose);
+      : formatProject(await withImageVolumes(context, files.compose));
   const warnings = new Warnings(files.loaded, files.warnings);
   if (Buffer.byteLength(text) > MAX_FILE_BYTES)
     warnings.addGeneral([
@@ -36,9 +43,39 @@ export function convert({ io, flags }: Context<ApplyFlags>): number {
   return EXIT.done;
 }
 
+/** Only the cluster's agents can read an image. Of a built image, only a deployed service tells the volumes. */
+async function withImageVolumes(context: Context<ConvertFlags>, given: ComposeSpecs): Promise<ComposeSpecs> {
+  refuseUploads(given);
+  if (given.needs.imageVolumes.length === 0 || context.flags.imageVolumes === false) return given;
+  try {
+    return await withOperator(context, async (operator) => {
+      const run = { context, operator, project: given, performs: true };
+      const project = answered(given, (await deployedStep(run)).answers);
+      const built = project.needs.builds.flatMap(({ name, borrowers }) => [
+        name,
+        ...borrowers.map((one) => one.name),
+      ]);
+      const unknown = built.find(
+        (name) => project.needs.imageVolumes.includes(name) && project.answers.deployed?.has(name) !== true,
+      );
+      if (unknown !== undefined)
+        throw new TepuiError(
+          'USAGE',
+          `${unknown} has a built image, so deploy it with \`tepui apply --build\` first`,
+        );
+      return answered(project, (await findImageVolumes({ ...run, project }, built)).answers);
+    });
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    throw new TepuiError(
+      error.code,
+      `${error.message}\nThe cluster must say which volumes the images declare. To convert without those, and lose their data at each update, pass --no-image-volumes`,
+    );
+  }
+}
+
 /** Comments say what `apply` does for a Compose file besides sending its specs. */
 function formatProject(project: ComposeSpecs): string {
-  refuseUploads(project);
   const { source, answers, needs, manager } = project;
   const builds = needs.builds.map(({ key, build, image = '' }) => ({
     variable: `image_${key.replaceAll('.', '-')}`,

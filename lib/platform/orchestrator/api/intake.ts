@@ -22,6 +22,11 @@ export async function readApplication(
   request: api.ApplyRequest,
 ): Promise<ApplyInput> {
   const { remove, prune, manager } = request;
+  if (prune && manager === '' && !request.dry_run && request.prune_without_manager !== true)
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      '`prune` needs `manager`, a name for this set of specs; set `prune_without_manager` to delete all that anybody has applied without one',
+    );
   checkApplyLimits(request);
   const texts = request.specs.map(({ json }) => json);
   await mapInSlices(texts, (text) => checkRole(access, text));

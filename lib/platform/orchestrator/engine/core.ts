@@ -43,7 +43,7 @@ export interface EngineStep {
   readonly outcomes?: readonly { readonly agentId: string; readonly ok: boolean }[];
 }
 
-/** New files for a running instance, or the release of a held task. It may arrive more than once. */
+/** New files for a running instance, a probe of its ports, the pull of its successor's images, or the release of a held task. It may arrive more than once. */
 export interface Delivery {
   readonly instanceId: string;
   /** Differs for other content. */
@@ -52,6 +52,14 @@ export interface Delivery {
   /** One for each task that has such files. It renders templates, and may throw. */
   readonly rewrites: () => readonly api.RewriteCall[];
 }
+
+/** The rest of a call that only asks something of a task's agent. */
+export const NO_REWRITE: Omit<api.RewriteCall, 'task_id'> = {
+  revision: 0,
+  files: [],
+  secrets: false,
+  signal: '',
+};
 
 export interface Write {
   readonly key: string;
@@ -79,6 +87,8 @@ export interface Want {
   readonly reserved?: Resources;
   /** It uses up one of a few attempts, so a single failure on an agent outweighs every preference for it. */
   readonly isRetry?: boolean;
+  /** Recent failures on an agent do not count against that agent. */
+  readonly ignoresFailures?: boolean;
   /** The owner can do without it, and wants it only on these agents. If none has space, it does not count as waiting. */
   readonly optionalOn?: ReadonlySet<string>;
   /** Spreads count only the records with this `hash`, so that instances about to be replaced do not skew them. */

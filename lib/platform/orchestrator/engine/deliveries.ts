@@ -1,3 +1,4 @@
+import { TepuiError } from '../../../base/primitives/index.js';
 import type { Delivery } from './core.js';
 import type { EnginePorts } from './ports.js';
 import type { Owner } from './records.js';
@@ -78,18 +79,22 @@ export class Deliveries {
 
   private async send(entry: Entry): Promise<void> {
     const { instanceId, id, agentId, rewrites } = entry.delivery;
-    let fault: string | null = null;
+    let outcome: DeliveryOutcome | null = { id, fault: null };
     entry.isBusy = true;
     this.open++;
     try {
-      for (const rewrite of rewrites()) await this.ports.rewrite(agentId, rewrite);
+      for (const rewrite of rewrites()) if ((await this.ports.rewrite(agentId, rewrite)).busy) outcome = null;
     } catch (error) {
-      fault = error instanceof Error ? error.message : String(error);
+      const fault = error instanceof Error ? error.message : String(error);
+      outcome = { id, fault, code: error instanceof TepuiError ? error.code : undefined };
     }
     this.open--;
-    if (this.isWanted(entry)) this.outcomes.set(instanceId, { id, fault });
+    if (this.isWanted(entry)) {
+      if (outcome === null) this.outcomes.delete(instanceId);
+      else this.outcomes.set(instanceId, outcome);
+    }
     this.onOutcome(entry.owner);
-    this.ports.timers.after(fault === null ? 0 : RETRY_MS, () => {
+    this.ports.timers.after(outcome?.fault === null ? 0 : RETRY_MS, () => {
       entry.isBusy = false;
       if (this.isWanted(entry)) this.enqueue(entry);
       this.pump();

@@ -35,6 +35,8 @@ import type { RoundCluster, OwnerDemand } from './round.js';
 import { RoleTurns } from './turns.js';
 import type { RecordClaim, TaskFacts, World } from './world.js';
 
+const NO_FAILURES: ReadonlyMap<string, number> = new Map();
+
 export { RESERVATION_LABEL, placerFacts } from './capacities.js';
 
 /** The principal of the framework and of its reservations. Only a caller that may impersonate can act as it. */
@@ -323,7 +325,7 @@ export class PlacementRound {
           group: want.amongEquals === true ? spreadGroup : owner,
           spreadGroup,
           apart: !isJob && strategy !== 'binpack',
-          avoid: want.isRetry === true ? shun : avoid,
+          avoid: want.ignoresFailures === true ? NO_FAILURES : want.isRetry === true ? shun : avoid,
           count: i === tried.length - 1 ? wants.length - i : 1,
           alike: tried.length > 1 && agentId === undefined ? first : undefined,
           owner,

@@ -33,7 +33,7 @@ export interface EnginePorts {
     requests: readonly ResourceRequest[],
     kept: ResourceRequest['parts'],
   ): Promise<readonly RequestAnswer[]>;
-  rewrite(agentId: string, call: api.RewriteCall): Promise<unknown>;
+  rewrite(agentId: string, call: api.RewriteCall): Promise<Pick<api.AgentReply, 'busy'>>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
   /** What volumes tie to unreachable agents. The engine does not know their records. */
   readonly findStranded: (world: World) => Stranded[];

@@ -1,5 +1,5 @@
 // What the cores and the views know of the cluster: a copy of the part of the replicated state that concerns them.
-import { index, unindex, type HostAccess } from '../../../base/primitives/index.js';
+import { index, unindex, type ErrorCode, type HostAccess } from '../../../base/primitives/index.js';
 import type { AgentCapacity, Resources } from '../../../base/resources/index.js';
 import { acmeSecrets, secretReferences, type Spec } from '../../../workloads/spec/index.js';
 import type { AgentSilence, api, mesos } from '../../../protocol/wire/index.js';
@@ -129,6 +129,7 @@ export interface TaskUsageSample {
 export interface DeliveryOutcome {
   readonly id: string;
   readonly fault: string | null;
+  readonly code?: ErrorCode | undefined;
 }
 
 /** The fields of a record's value that the engine reads. */
@@ -191,7 +192,7 @@ export interface World {
   keysOn(agentId: string): string[];
   /** By task id, or by executor id for a pod. Null unless a step asked to measure its agent. */
   usage(id: string): TaskUsageSample | null;
-  /** Null unless the last step asked for a delivery to this instance. */
+  /** Null unless the last step asked for a delivery to this instance, and while its agent is still at work on that. */
   delivery(instanceId: string): DeliveryOutcome | null;
   /** Whom this leader has preempted the task for, such as `a job of priority 90`. Teams read it, so it has no name. */
   preemptor?(taskId: string): string | undefined;

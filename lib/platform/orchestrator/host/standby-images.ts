@@ -1,4 +1,4 @@
-// Which images each agent should keep as a standby, and which agents have a service's images.
+// Which images each agent should keep as a standby, which containers' files it must keep, and which agents have a service's images.
 import { createHash } from 'node:crypto';
 import { TepuiError, index, unindex } from '../../../base/primitives/index.js';
 import { storedImageKeys } from '../../../cluster/master/health/index.js';
@@ -16,6 +16,8 @@ interface Entry {
   readonly images: readonly string[];
   readonly role: string;
   readonly priority: number;
+  /** Of running and of ended instances. */
+  readonly files: readonly (readonly [agentId: string, filesId: string])[];
 }
 
 /** The agents that can start the service's current version without a registry. Null if it has no image. */
@@ -54,16 +56,24 @@ export class StandbyImageFeed {
     for (;;) {
       const wanted = this.imagesFor(agentId);
       const [images, roles] = [wanted.map(([image]) => image), wanted.map(([, role]) => role)];
-      const digest = images.length === 0 ? '' : createHash('sha256').update(wanted.join()).digest('hex');
-      if (digest !== known) return STANDBY_IMAGES.encode({ digest, images, roles });
+      const files = this.entriesOf(agentId)
+        .flatMap((entry) => entry.files)
+        .flatMap(([holder, filesId]) => (holder === agentId ? filesId : []));
+      const text = [...wanted, ...files].join();
+      const digest = text === '' ? '' : createHash('sha256').update(text).digest('hex');
+      if (digest !== known) return STANDBY_IMAGES.encode({ digest, images, roles, kept_files: files });
       this.waiting.get(agentId)?.(false);
       if (!(await new Promise<boolean>((resolve) => this.waiting.set(agentId, resolve))))
         throw new TepuiError('INVALID_ARGUMENT', 'the agent has asked for its images again');
     }
   }
 
+  private entriesOf(agentId: string): Entry[] {
+    return [...(this.byAgent.get(agentId) ?? [])].sort().map((owner) => this.byService.get(owner)!);
+  }
+
   private imagesFor(agentId: string): [image: string, role: string][] {
-    const entries = [...(this.byAgent.get(agentId) ?? [])].sort().map((owner) => this.byService.get(owner)!);
+    const entries = this.entriesOf(agentId).filter(({ standbys }) => standbys.includes(agentId));
     const roles = new Map<string, string>();
     for (const { images, role } of entries.sort((a, b) => b.priority - a.priority))
       for (const image of images) if (!roles.has(image)) roles.set(image, role);
@@ -79,7 +89,7 @@ export class StandbyImageFeed {
   private read(owner: Owner): void {
     const [before, after] = [this.byService.get(owner), readEntry(this.view.world(), owner)];
     if (JSON.stringify(before) === JSON.stringify(after)) return;
-    const [former, present] = [before?.standbys ?? [], after?.standbys ?? []];
+    const [former, present] = [agentsOf(before), agentsOf(after)];
     if (after === undefined) this.byService.delete(owner);
     else this.byService.set(owner, after);
     for (const agentId of former) unindex(this.byAgent, agentId, owner);
@@ -91,19 +101,28 @@ export class StandbyImageFeed {
   }
 }
 
+function agentsOf(entry: Entry | undefined): string[] {
+  return entry === undefined ? [] : [...entry.standbys, ...entry.files.map(([agentId]) => agentId)];
+}
+
 function readEntry(world: World, owner: Owner): Entry | undefined {
   const { kind, name } = splitOwner(owner);
   if (kind !== 'service') return undefined;
   const records = new ServiceRecords(world, name);
   const status = records.status();
-  if (status?.standbys === undefined) return undefined;
+  if (status === null) return undefined;
   // The version that the standbys were chosen for. A newer one may have other constraints.
   const version = records.version(status.deployment.version);
-  if (version === null) return undefined;
+  const instances = records.desired()?.spec.restart.keepFiles === true ? records.instances() : [];
+  const files = [...instances, ...(status.keptFiles ?? [])].flatMap(({ agentId, filesId }) =>
+    filesId === undefined ? [] : [[agentId, filesId] as const],
+  );
+  if (status.standbys === undefined && files.length === 0) return undefined;
   return {
-    standbys: status.standbys,
-    images: pinnedImages(version, status),
-    role: version.spec.role,
-    priority: version.spec.priority,
+    standbys: status.standbys ?? [],
+    images: version === null ? [] : pinnedImages(version, status),
+    role: version?.spec.role ?? '',
+    priority: version?.spec.priority ?? 0,
+    files,
   };
 }

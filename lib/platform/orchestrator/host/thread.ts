@@ -137,7 +137,12 @@ export class Thread {
       const all = response?.type === 'GET_CONTAINERS' ? (response.get_containers?.containers ?? []) : [];
       return all.filter(({ framework_id }) => framework_id?.value === ORCHESTRATOR_ID);
     },
-    rewrite: ({ agentId, call }) => this.callAgent(agentId, { rewrite: rewriteCall.encode(call) }),
+    rewrite: async ({ agentId, call }) => {
+      const { busy } = agentReply.decode(
+        await this.callAgent(agentId, { rewrite: rewriteCall.encode(call) }),
+      );
+      return { busy };
+    },
     openSession: async () => {
       const { timeoutMs, ...opened } = await settle<OpenedSession>((done) =>
         this.parts.sessions.openSession(0, done, SESSION_PREFIX),

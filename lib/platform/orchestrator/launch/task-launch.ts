@@ -56,6 +56,8 @@ export interface TaskLaunchFacts {
   readonly isDrill?: boolean;
   /** For the main container. Needs `PROTOCOL_OF_PORT_CHECKS`. */
   readonly portCheck?: PortCheck | undefined;
+  /** For the main container. See `TaskLaunch.Restart.files_id`. */
+  readonly filesId?: string | undefined;
   /** What whoever wrote the spec may launch. */
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
@@ -84,6 +86,7 @@ export function taskLaunch(
     held,
     isDrill,
     portCheck,
+    filesId,
     launcherPort,
     networkOf,
     directPorts = [],
@@ -98,7 +101,7 @@ export function taskLaunch(
   const restarts = isService && (agent.protocol ?? 0) >= PROTOCOL_OF_RESTARTS;
   return {
     ...launchOwner(spec),
-    ...(restarts && { restart: restartPolicy(spec, isMain) }),
+    ...(restarts && { restart: restartPolicy(spec, isMain, filesId) }),
     ...(container.workingDir !== undefined && { working_dir: container.workingDir }),
     ...(isService && isMain && spec.idle === true && { idle: true }),
     ...(container.tty && { tty: true }),
@@ -224,7 +227,11 @@ function launchOwner({ kind, name }: Spec): Pick<api.TaskLaunch, 'service' | 'jo
   return kind === 'service' ? { service: name } : { job: name };
 }
 
-function restartPolicy(spec: ServiceSpec, isMain: boolean): api.TaskLaunchRestart {
+function restartPolicy(
+  spec: ServiceSpec,
+  isMain: boolean,
+  filesId: string | undefined,
+): api.TaskLaunchRestart {
   const { delay, factor, maxDelay, keepFiles, maxRestarts } = spec.restart;
   return {
     delay_ms: delay * 1000,
@@ -233,6 +240,7 @@ function restartPolicy(spec: ServiceSpec, isMain: boolean): api.TaskLaunchRestar
     may_finish: !isMain || !spec.restart.afterSuccess,
     stateful: spec.stateful || writesSharedVolume(spec) || writtenShares(spec).length > 0,
     ...(keepFiles && { keep_files: true }),
+    ...(isMain && filesId !== undefined && { files_id: filesId }),
     ...(isMain && maxRestarts !== undefined && { max_restarts: maxRestarts }),
   };
 }

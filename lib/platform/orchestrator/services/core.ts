@@ -17,6 +17,7 @@ import { withFinished } from './finished.js';
 import { noteEvictions } from './eviction.js';
 import { Inputs } from './inputs.js';
 import { returningCount } from './instance-volumes.js';
+import { withKeptFiles } from './kept-files.js';
 import { stepMoves } from '../volumes/core/moves.js';
 import { observe } from './observe.js';
 import { stopOtherBuilds } from './other-builds.js';
@@ -30,6 +31,7 @@ import { stepReplicas } from './replicas.js';
 import { holdingOf } from '../volumes/core/reservations.js';
 import { Retries, retriesAfter, retriesAfterStops } from './retries.js';
 import { Rollout } from './rollout.js';
+import { checkRoutes } from './route-check.js';
 import { awaitedTurn } from './sequence.js';
 import { hasLostNetwork } from './shared-network.js';
 import { stepSignals } from './signals.js';
@@ -88,7 +90,7 @@ function runPass(pass: Pass): EngineStep {
     unlessCancelled(pass, desired, begin(pass, desired, before)),
   );
   const blamed = withFailures(pass, desired, pinned, failed);
-  const begun = withFinished(pass, desired, counted(pass, desired, blamed));
+  const begun = withFinished(pass, desired, withKeptFiles(pass, desired, counted(pass, desired, blamed)));
   markSteady(pass, spec, begun, inputs);
   const rollout = new Rollout(pass, desired, begun, retries, inputs);
   for (const member of pass.members) {
@@ -109,7 +111,8 @@ function runPass(pass: Pass): EngineStep {
   const { deliveries, signalled } = stepSignals(rollout);
   const awaitsBalancer = holdKills(pass);
   noteClosedPorts(rollout);
-  const advanced = keepingReleases(pass.records, advance(rollout, awaitsBalancer));
+  const routes = checkRoutes(rollout);
+  const advanced = keepingReleases(pass.records, advance(rollout, awaitsBalancer, routes));
   const status = {
     ...advanced,
     listening: listeningOf(pass, advanced),
@@ -127,7 +130,7 @@ function runPass(pass: Pass): EngineStep {
       pass.update(member, { priority: spec.priority });
   return pass.finish({
     ...(isSoleUser(spec) && { readsCapacities: true }),
-    deliveries,
+    deliveries: [...deliveries, ...rollout.pull.deliveries, ...routes.deliveries],
     measures: status.autoscale === null ? [] : active.map(({ instance }) => instance.agentId),
   });
 }

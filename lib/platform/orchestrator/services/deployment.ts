@@ -6,6 +6,7 @@ import { awaitRoutes } from './balancer-wait.js';
 import { tooManyFailures } from './blame.js';
 import { unblocked } from './dependencies.js';
 import { isActive, type ServiceMember, type Pass } from './pass.js';
+import { closedPortsFault } from './port-check.js';
 import {
   awaitsInstances,
   isHeld,
@@ -14,8 +15,10 @@ import {
   type Deployment,
   type DesiredService,
   type ServiceStatusRecord,
+  type VersionRecord,
 } from './records.js';
 import type { Rollout } from './rollout.js';
+import type { RouteCheck } from './route-check.js';
 import { verdictsOf, withVerdict } from './verdicts.js';
 import { CANCELLED, isCancelled, revertedTo, versionWrites } from './versions.js';
 import { beginWatch, stepWatch } from './watch.js';
@@ -91,7 +94,7 @@ function idleOf(pass: Pass, { hash, spec }: DesiredService, before: ServiceStatu
 }
 
 /** The status after this step. It promotes, or rolls back, by writing the service's main record. */
-export function advance(rollout: Rollout, awaitsBalancer: boolean): ServiceStatusRecord {
+export function advance(rollout: Rollout, awaitsBalancer: boolean, routes: RouteCheck): ServiceStatusRecord {
   const { pass, desired } = rollout;
   const { status, fault } = stepWatch(rollout, rollout.status);
   const { deployment } = status;
@@ -103,10 +106,36 @@ export function advance(rollout: Rollout, awaitsBalancer: boolean): ServiceStatu
     };
   if (fault !== null && status.stable?.hash === desired.hash)
     return rolledBack(rollout, failedWith(status, fault, pass.nowMs));
-  if (deployment.state !== 'complete') return underWay(rollout, status, awaitsBalancer);
+  const pull = rollout.pull.state;
+  if (pull.kind === 'failed') return failedBeforeStart(rollout, status, pull.message);
+  if (routes.failure !== undefined && deployment.state !== 'failed') {
+    // The instances are those of the working version, so their hash keeps its verdict.
+    const failed = failedWith(status, routes.failure.message, pass.nowMs);
+    if (desired.spec.update.autoRollback) writeRollback(rollout, failed, routes.failure.working);
+    return failed;
+  }
+  if (deployment.state !== 'complete') return underWay(rollout, status, awaitsBalancer, routes.isPending);
   if (!getsFirstAgents(rollout, status)) return status;
   const again = { state: 'running', awaitsInstances: false, startedMs: pass.nowMs, finishedMs: 0 } as const;
-  return underWay(rollout, { ...status, deployment: { ...deployment, ...again } }, awaitsBalancer);
+  return underWay(
+    rollout,
+    { ...status, deployment: { ...deployment, ...again } },
+    awaitsBalancer,
+    routes.isPending,
+  );
+}
+
+/** Without a rollback, the version gets no verdict: it has touched no data, and the next apply tries it again. */
+function failedBeforeStart(
+  rollout: Rollout,
+  status: ServiceStatusRecord,
+  message: string,
+): ServiceStatusRecord {
+  const { pass, desired, spec } = rollout;
+  const failed = failedWith(status, message, pass.nowMs);
+  return spec.update.autoRollback
+    ? rolledBack(rollout, withVerdict(failed, desired.hash, 'failed'))
+    : { ...failed, deployment: { ...failed.deployment, unmet: true } };
 }
 
 /** A per-agent version that was deployed while no agent suited it has never run, so its deployment begins again. */
@@ -119,6 +148,7 @@ function underWay(
   rollout: Rollout,
   status: ServiceStatusRecord,
   awaitsBalancer: boolean,
+  awaitsProbe: boolean,
 ): ServiceStatusRecord {
   const { pass, desired, count, spec, absent } = rollout;
   const { nowMs, records } = pass;
@@ -145,7 +175,7 @@ function underWay(
   const leaving = pass.members.filter((one) => !isActive(one) && one.phase !== 'unreachable');
   const hasRun = count === 0 || up.some((one) => rollout.isCurrent(one));
   const isReplaced = hasRun && available >= count - absent && old.length + leaving.length === 0;
-  const unconfirmedOn = isReplaced ? awaitRoutes(pass, up, deployment.startedMs) : null;
+  const unconfirmedOn = isReplaced && !awaitsProbe ? awaitRoutes(pass, up, deployment.startedMs) : null;
   if (unconfirmedOn !== null) {
     const missing = count - available;
     const message =
@@ -161,10 +191,12 @@ function underWay(
   if (deployment.state === 'failed') return rolledBack(rollout, status);
   const goal = Math.min(rollout.quota, count - absent);
   const hasPassed = hasRun && available >= goal;
-  // Then nothing is left but to wait for a person, for instances that are stopping, for a load balancer, or for `replaceAfter`.
+  // Then nothing is left but to wait for a person, for instances that are stopping, for a load balancer, for a pull, or for `replaceAfter`.
+  const pull = rollout.pull.state;
   const isAhead =
     awaitsBalancer ||
-    (hasPassed && (rollout.gated || !old.some(isActive))) ||
+    pull.kind === 'pulling' ||
+    (hasPassed && !awaitsProbe && (rollout.gated || !old.some(isActive))) ||
     awaitsReplacement(pass, spec, deployment);
   const pulledMs = lastPullProgressMs(rollout);
   const hasPulled = pulledMs > 0 && pulledMs !== deployment.pulledMs;
@@ -179,9 +211,9 @@ function underWay(
   const crashes = tooManyFailures(desired, status, deployment.failures);
   const sinceProgress = hasProgressed ? { progressMs: nowMs, stalledMs: 0 } : deployment;
   const { isLate, ...stall } = stallOf(pass, sinceProgress, isAhead ? 0 : deadline * 1000);
-  if (crashes !== null || isLate) {
-    const reason =
-      crashes ?? [`no progress for ${deadline} s: ${counts}`, ...pass.notes.slice(0, 1)].join('; ');
+  const delay = isLate ? `no progress for ${deadline} s: ${counts}` : closedPortsFault(rollout);
+  if (crashes !== null || delay !== null) {
+    const reason = crashes ?? [delay, ...pass.notes.slice(0, 1)].join('; ');
     // A version that has run is not to blame if more instances of it fit nowhere.
     const isKnown = status.stable?.hash === desired.hash;
     const isExcused = isKnown && (crashes === null || status.verdicts?.[desired.hash] === 'proven');
@@ -196,6 +228,7 @@ function underWay(
     awaitsInstances: !isAhead,
     best: Math.max(available, deployment.best),
     ...(hasPulled && { pulledMs }),
+    ...(pull.kind === 'pulled' && { pulledOn: pull.agentId }),
     ...stall,
   } as const;
   if (hasPassed && status.idle.includes(desired.hash) && (promoted || !rollout.gated))
@@ -235,14 +268,19 @@ function failedWith(status: ServiceStatusRecord, message: string, nowMs: number)
 }
 
 /** Goes back from a version that failed, as soon as there is one that ran well. */
-function rolledBack({ pass, desired }: Rollout, status: ServiceStatusRecord): ServiceStatusRecord {
+function rolledBack(rollout: Rollout, status: ServiceStatusRecord): ServiceStatusRecord {
+  const { pass, desired } = rollout;
   if (!desired.spec.update.autoRollback || status.verdicts?.[desired.hash] !== 'failed') return status;
   const good = rollbackTarget(pass.records, status);
   if (good === undefined) return status;
+  writeRollback(rollout, status, good);
+  if (good.hash === status.stable?.hash) return status;
+  return { ...status, stable: { version: good.version, hash: good.hash }, watch: undefined };
+}
+
+function writeRollback({ pass, desired }: Rollout, status: ServiceStatusRecord, good: VersionRecord): void {
   const rollback = { of: desired.version, reason: status.deployment.message };
   pass.write(
     ...versionWrites(pass.records, { ...revertedTo(good, desired), cause: 'rollback', rollback }, pass.nowMs),
   );
-  if (good.hash === status.stable?.hash) return status;
-  return { ...status, stable: { version: good.version, hash: good.hash }, watch: undefined };
 }

@@ -17,6 +17,7 @@ import {
   marathonVariables,
 } from '../../../workloads/spec/index.js';
 import { takeHostName } from './host-names.js';
+import { takeFiles } from './kept-files.js';
 import { portCheckFor } from './port-check.js';
 import { flatName, type Instance, type VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
@@ -73,6 +74,9 @@ function imagePreference(
   { hash, spec }: VersionRecord,
   { retried }: Partial<Instance>,
 ): Pick<Want['request'], 'prefer'> {
+  const { pulledOn, finishedMs, hash: deploying } = status.deployment;
+  if (pulledOn !== undefined && finishedMs === 0 && hash === deploying && status.count === 1)
+    return { prefer: { agentIds: new Set([pulledOn]), strongly: true } };
   if (hash !== status.stable?.hash) return {};
   const strongly = retried === true && status.lastFailure?.message.includes('cannot pull ') === true;
   const isReplacement = status.deployment.state === 'complete' && status.standbys !== undefined;
@@ -100,6 +104,7 @@ export function launchInstance(
   const digests = inputs.digests(launched);
   const exclusive = exclusiveSources(spec);
   const portCheck = portCheckFor(rollout, launched, grant.agent);
+  const filesId = takeFiles(rollout, launched, { id, agentId: grant.agent.id, ordinal: more.ordinal });
   const instance: Instance = {
     id,
     taskIds: taskIdsOf(spec, id),
@@ -118,6 +123,7 @@ export function launchInstance(
     hash,
     launchedMs: grant.nowMs,
     ...(kept && { nameIndex: kept.nameIndex }),
+    ...(filesId !== undefined && { filesId }),
     ...(digests && { inputs: digests }),
     ...more,
   };
@@ -140,6 +146,7 @@ export function launchInstance(
         installation: launched.installation,
         pins,
         portCheck,
+        filesId,
         lookups: inputs.lookups(launched),
       }),
     ],

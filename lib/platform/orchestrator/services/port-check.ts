@@ -1,6 +1,11 @@
 // An instance that has no check of its own is ready only once it listens on a port that clients are sent to.
 import { PROTOCOL_OF_PORT_CHECKS } from '../../../protocol/wire/index.js';
-import type { ServiceSpec } from '../../../workloads/spec/index.js';
+import {
+  DEFAULT_DEADLINE,
+  writesSharedVolume,
+  writtenShares,
+  type ServiceSpec,
+} from '../../../workloads/spec/index.js';
 import type { EngineAgent } from '../engine/world.js';
 import { isActive, type Pass, type ServiceMember } from './pass.js';
 import type { Instance, ServiceStatusRecord, VersionRecord } from './records.js';
@@ -8,12 +13,21 @@ import type { Rollout } from './rollout.js';
 
 /** Most programs listen within this time, so nothing is said about them. */
 const QUIET_MS = 10_000;
+/** While nothing serves, a new instance gets `factor` times the working version's time to listen, and at least `least` seconds. */
+const DOWNTIME = { least: 60, factor: 3, unknownStart: 60 } as const;
 
-function routedPorts({ ports }: ServiceSpec): string[] {
+export function routedPorts({ ports }: ServiceSpec): string[] {
   return ports
     .filter(({ protocol }) => protocol === 'tcp')
     .filter((one) => one.lb !== undefined || (one.hostPort !== undefined && one.containerPort !== undefined))
     .map(({ name }) => name);
+}
+
+export function checksPorts(spec: ServiceSpec, agent: Pick<EngineAgent, 'protocol'> | null): boolean {
+  const hasOwnCheck = (spec.ready ?? spec.health ?? spec.imageCheck?.command) !== undefined;
+  // The services that join its network may be the ones that listen, and they start after it.
+  const isJoined = (spec.networkUsers ?? []).length > 0;
+  return !hasOwnCheck && !isJoined && (agent?.protocol ?? 0) >= PROTOCOL_OF_PORT_CHECKS;
 }
 
 /**
@@ -27,11 +41,7 @@ export function portCheckFor(
 ): Instance['portCheck'] {
   const { stable, listening } = rollout.status;
   const ports = routedPorts(spec);
-  const hasOwnCheck = (spec.ready ?? spec.health ?? spec.imageCheck?.command) !== undefined;
-  // The services that join its network may be the ones that listen, and they start after it.
-  const isJoined = (spec.networkUsers ?? []).length > 0;
-  if (ports.length === 0 || hasOwnCheck || isJoined || (agent.protocol ?? 0) < PROTOCOL_OF_PORT_CHECKS)
-    return undefined;
+  if (ports.length === 0 || !checksPorts(spec, agent)) return undefined;
   if (hash === stable?.hash || rollout.ranWell(hash))
     return listening?.hash === hash ? { ports, required: [] } : undefined;
   const required = listening?.hash === stable?.hash ? (listening?.ports ?? []) : [];
@@ -49,12 +59,40 @@ export function listeningOf(
 ): ServiceStatusRecord['listening'] {
   // What is asked of a new version must not grow as the old instances leave.
   if (stable?.hash !== deployment.hash) return listening;
-  const [first, ...others] = members
-    .filter((one) => one.passing && one.instance.hash === stable.hash)
-    .map(openPortsOf)
-    .filter((ports) => ports !== undefined);
+  const passing = members.filter((one) => one.passing && one.instance.hash === stable.hash);
+  const [first, ...others] = passing.map(openPortsOf).filter((ports) => ports !== undefined);
   if (first === undefined) return listening;
-  return { hash: stable.hash, ports: first.filter((name) => others.every((one) => one.includes(name))) };
+  const startMs = passing.reduce(
+    (most, { instance: { launchedMs, readyMs = launchedMs } }) => Math.max(most, readyMs - launchedMs),
+    0,
+  );
+  return {
+    hash: stable.hash,
+    ports: first.filter((name) => others.every((one) => one.includes(name))),
+    startSeconds: Math.ceil(startMs / 1000),
+  };
+}
+
+/** Why an update fails before its deadline: it has stopped the working version, and a new instance does not listen. */
+export function closedPortsFault(rollout: Rollout): string | null {
+  const { pass, spec, desired, status } = rollout;
+  const { stable, listening, deployment } = status;
+  if (stable === null || rollout.ranWell(desired.hash) || spec.update.deadline !== DEFAULT_DEADLINE)
+    return null;
+  // The instance may be migrating its data, which a rollback must not interrupt early.
+  const hasData = spec.stateful || writesSharedVolume(spec) || writtenShares(spec).length > 0;
+  if ((hasData && spec.update.autoRollback) || pass.members.some((one) => one.passing)) return null;
+  const start = listening?.hash === stable.hash ? listening.startSeconds : DOWNTIME.unknownStart;
+  const seconds = Math.max(DOWNTIME.least, DOWNTIME.factor * start);
+  const isOverdue = (member: ServiceMember): boolean => {
+    const { portCheck, checks, launchedMs, readyMs } = member.instance;
+    if (portCheck === undefined || readyMs !== undefined || member.phase !== 'running') return false;
+    // The image's HEALTHCHECK may say that the program is still starting.
+    if (checks[0]!.health && member.tasks[0]?.healthy !== true) return false;
+    const sinceMs = Math.max(launchedMs, deployment.pulledMs ?? 0);
+    return rollout.isCurrent(member) && pass.isHeardFrom(member) && pass.hasLasted(sinceMs, seconds * 1000);
+  };
+  return pass.members.some(isOverdue) ? `the service has been down for ${seconds} s` : null;
 }
 
 /** Notes the ports that the first waiting instance has not opened. */

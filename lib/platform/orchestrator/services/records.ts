@@ -84,6 +84,8 @@ export interface Instance {
   /** Absent for a stateful instance, which is never preempted. */
   readonly priority?: number;
   readonly ordinal?: number;
+  /** See `kept-files.ts`. */
+  readonly filesId?: string;
   /** See `host-names.ts`. */
   readonly nameIndex?: number;
   /** The label of a stateful instance's reservation. */
@@ -233,12 +235,14 @@ export interface Deployment {
   readonly stalledMs?: number;
   /** When the pull of a new instance's image last made progress, which counts like a rise of `best`. */
   readonly pulledMs?: number;
+  /** The agent that pulled its images before the old instance stopped. See `early-pull.ts`. */
+  readonly pulledOn?: string;
   /** It waited for instances at its last step, so its deadline runs. Read it with `awaitsInstances`. */
   readonly awaitsInstances?: boolean;
   /** It completed although the load balancers on these hosts had not confirmed its routes. */
   readonly unconfirmedOn?: readonly string[];
   readonly failures: number;
-  /** It failed because a dependency did. It starts no instance, and its version is not to blame. */
+  /** It failed because a dependency or the pull before its start did. It starts no instance, and its version is not to blame. */
   readonly unmet?: true | undefined;
   /** That dependency is a service, and `update.autoResume` applies. */
   readonly resumes?: true | undefined;
@@ -303,6 +307,13 @@ export interface LastInstanceFailure {
   readonly timeMs: number;
 }
 
+/** What a container has written over its image. */
+export interface KeptFiles extends Pick<Instance, 'agentId' | 'hash' | 'ordinal'> {
+  readonly filesId: string;
+  /** Their last instance became ready, so their agent can run the service. */
+  readonly wasReady: boolean;
+}
+
 /** By the spec's name of an image. */
 export type Digests = Readonly<Record<string, string>>;
 
@@ -319,8 +330,11 @@ export interface ServiceStatusRecord {
   readonly releasedBelow?: number;
   /** By hash: the builds that its instances run. See `pins.ts`. */
   readonly pins?: Readonly<Record<string, Digests>> | undefined;
-  /** The routed ports on which the instances of a deployed version listen. See `port-check.ts`. */
-  readonly listening?: { readonly hash: string; readonly ports: readonly string[] } | undefined;
+  /** The routed ports on which the instances of a deployed version listen, and how soon. See `port-check.ts`. */
+  readonly listening?:
+    { readonly hash: string; readonly ports: readonly string[]; readonly startSeconds: number } | undefined;
+  /** The files of ended instances that wait for a successor. See `kept-files.ts`. */
+  readonly keptFiles?: readonly KeptFiles[] | undefined;
   /** The ids of the agents that fetch its images beforehand. See `standbys.ts`. */
   readonly standbys?: readonly string[] | undefined;
   /** How often instances have failed since the current hash was applied. */

@@ -4,6 +4,7 @@ import type { Want } from '../engine/core.js';
 import { launchObstacle } from './absent.js';
 import { inKeepingOrder } from './balance.js';
 import { giveUpLost } from './host-loss.js';
+import { handsOverFiles, nearKeptFiles } from './kept-files.js';
 import { instanceWant } from './launches.js';
 import { isActive, type ServiceMember } from './pass.js';
 import { settleMove } from './rebalance.js';
@@ -115,7 +116,8 @@ function retire(rollout: Rollout, old: readonly ServiceMember[], current: readon
   const { status, count, spec } = rollout;
   if (old.length > 0 && lacksAgentForSuccessor(rollout)) return;
   // The writer of a shared volume stops before its successor starts.
-  const stopsFirst = writesSharedVolume(spec) || isSoleUser(spec);
+  const stopsFirst =
+    writesSharedVolume(spec) || isSoleUser(spec) || old.some((one) => handsOverFiles(rollout, one));
   const minHealthy = Math.min(rollout.minHealthy, stopsFirst ? Math.max(0, count - 1) : count);
   const serving = [...old, ...current].filter((one) => rollout.isServing(one)).length;
   const replacements = current.filter((one) => rollout.isServing(one)).length;
@@ -127,6 +129,8 @@ function retire(rollout: Rollout, old: readonly ServiceMember[], current: readon
   for (const member of old) if (isOut(member)) rollout.stop(member);
   // An old instance that fails its check for a moment may be needed again, so it holds a place too.
   const holding = old.filter((one) => !isOut(one));
+  const passing = holding.find((one) => one.passing);
+  if (minHealthy === 0 && current.length === 0 && passing && !rollout.pull.pullBeside(passing)) return;
   const places = Math.max(0, minHealthy - replacements);
   rollout.stopWithin(surplus(rollout, holding, places), serving - minHealthy);
 }
@@ -138,6 +142,7 @@ function headroom(rollout: Rollout): number {
   const settled =
     present.every((one) => rollout.isCurrent(one)) && rollout.status.deployment.state === 'complete';
   if (spec.update.strategy === 'blue-green' || settled) return Infinity;
+  if (present.some((one) => handsOverFiles(rollout, one))) return count - present.length;
   // With no surge and no instance to spare, nothing could ever be replaced.
   const surge = Math.max(rollout.maxSurge, minHealthy >= count ? 1 : 0);
   return count + surge - present.length;
@@ -165,7 +170,8 @@ function spawn(rollout: Rollout, version: VersionRecord, vacant: number, most: n
     wants.length === 0
       ? 0
       : Math.min(most, placesForWriters(rollout, version.spec), placesForSoleUser(rollout, version.spec));
-  for (const want of pins.admit(version, wants.slice(0, Math.max(0, places)))) pass.wants.push(want);
+  const placeable = nearKeptFiles(rollout, version, wants.slice(0, Math.max(0, places)));
+  for (const want of pins.admit(version, placeable)) pass.wants.push(want);
 }
 
 function isFailing({ instance, phase, tasks, culprit }: ServiceMember): boolean {

@@ -7,6 +7,7 @@ import {
 import { locateShared, volumeOwners } from '../volumes/core/lookup.js';
 import { absentCount } from './absent.js';
 import { constraintTest } from './constraints.js';
+import { EarlyPull } from './early-pull.js';
 import { exposedTo } from './exposure.js';
 import type { Inputs } from './inputs.js';
 import { isActive, isDeferred, type ServiceMember, type Pass } from './pass.js';
@@ -41,6 +42,7 @@ export class Rollout {
   /** Instances that have outdated inputs are replaced as if they were of an old version, but only between deployments. */
   private readonly replacesStale: boolean;
   readonly pins: PinGate;
+  readonly pull: EarlyPull;
 
   constructor(
     pass: Pass,
@@ -62,6 +64,7 @@ export class Rollout {
     this.obstacle = count > 0 && !isHeld(deployment) ? this.obstacleTo(desired) : null;
     if (this.obstacle !== null) pass.notes.push(this.obstacle);
     this.pins = new PinGate(pass, status);
+    this.pull = new EarlyPull(pass, desired, status);
     this.absent = absentCount(pass, spec, status);
     const previous = stable !== null && stable.hash !== hash ? pass.records.version(stable.version) : null;
     const asked = cause === 'apply' || cause === 'restart';

@@ -8,7 +8,10 @@ import type { Changes } from '../engine/world.js';
 export interface WorkerCalls {
   write(writes: readonly EncodedWrite[]): Promise<number>;
   containers(agentId: string): Promise<readonly agent.ResponseGetContainersContainer[]>;
-  rewrite(request: { readonly agentId: string; readonly call: api.RewriteCall }): Promise<object>;
+  rewrite(request: {
+    readonly agentId: string;
+    readonly call: api.RewriteCall;
+  }): Promise<Pick<api.AgentReply, 'busy'>>;
   survey(waiting: readonly string[]): Promise<Survey | null>;
   obtain(call: {
     readonly waiting: readonly string[];

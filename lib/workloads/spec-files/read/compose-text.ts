@@ -1,11 +1,14 @@
-/** Compose in an editor. None of the steps of `tepui apply` is taken, so the text must need none. */
+/** Compose in an editor. Of the steps of `tepui apply`, only the reading of images is taken, so the text must need no other. */
 import { loadProjectText } from '../compose/load/index.js';
+import type { Answers } from '../compose/map/index.js';
 import { composeLines, composeSpecs, refuseUploads } from './compose.js';
 import type { LoadedSpec } from './loaded.js';
 import { refusal } from './refusal.js';
 
+export type ImageAnswers = Pick<Answers, 'imageVolumes' | 'pathsInContainers' | 'imageStartSeconds'>;
+
 /** The first spec carries the project's warnings. */
-export function loadComposeText(name: string, text: string): LoadedSpec[] {
+export function loadComposeText(name: string, text: string, answers: ImageAnswers): LoadedSpec[] {
   const source = loadProjectText(name, text);
   const { project, inactiveServices } = source;
   const ownSecrets = Object.entries(project.secrets).filter(([, { external }]) => external !== true);
@@ -22,7 +25,7 @@ export function loadComposeText(name: string, text: string): LoadedSpec[] {
       : [
           `services with \`profiles\` are left out: ${inactiveServices.join(', ')}. Remove that key to run one`,
         ];
-  const specs = composeSpecs(source);
+  const specs = composeSpecs(source, answers);
   refuseUploads(specs);
   const passwords = specs.needs.secrets.flatMap(({ at, value }) =>
     value === null
@@ -33,8 +36,14 @@ export function loadComposeText(name: string, text: string): LoadedSpec[] {
         },
   );
   if (passwords.length > 0) throw refusal(composeLines(source, passwords));
-  const { loaded, warnings } = specs;
-  const [first, ...rest] = loaded;
+  const { loaded, warnings, needs, notes } = specs;
+  const isUnread = (service: string): boolean =>
+    needs.imageVolumes.includes(service) && answers.imageVolumes?.[service] === undefined;
+  const [first, ...rest] = loaded.map((one) =>
+    isUnread(one.spec.name) ? { ...one, hasUnreadImage: true } : one,
+  );
+  const otherNotes = answers.imageVolumes === undefined ? notes : composeSpecs(source).notes;
+  const ofImages = notes.filter((note) => !otherNotes.includes(note));
   if (first === undefined) throw refusal(['the project has no active service', ...leftOut]);
-  return [{ ...first, warnings: [...warnings, ...leftOut] }, ...rest];
+  return [{ ...first, warnings: [...warnings, ...ofImages, ...leftOut] }, ...rest];
 }

@@ -29,7 +29,7 @@ import {
 } from '../../spec/index.js';
 import { groupExpander } from '../../spec/marathon/index.js';
 import { namesComposeProject } from './compose-paths.js';
-import { loadComposeText } from './compose-text.js';
+import { loadComposeText, type ImageAnswers } from './compose-text.js';
 import { storedKind } from '../../spec/stored/index.js';
 import { composeNames, composeSpecs, type ComposeSpecs } from './compose.js';
 import { foreignText } from './foreign.js';
@@ -256,8 +256,8 @@ function loadNative(names: readonly string[], options: SpecLoadOptions): SpecFil
 }
 
 /** As `loadSpecs`, for a text that a client sent. It must not make the master read a file. */
-export function loadText(name: string, text: string): LoadedSpec[] {
-  if (isComposeText(text)) return loadComposeText(name, text);
+export function loadText(name: string, text: string, answers: ImageAnswers = {}): LoadedSpec[] {
+  if (isComposeText(text)) return loadComposeText(name, text, answers);
   const read = (): never => {
     throw new TepuiError(
       'BAD_SPEC',
@@ -318,3 +318,4 @@ export { readNative } from './native.js';
 export type { VariableSources } from './variable-sources.js';
 export { asWritten, escapeVariables } from './variables.js';
 export { localImageName } from '../compose/map/build.js';
+export type { ImageAnswers } from './compose-text.js';

@@ -2,6 +2,8 @@ import type { KeyPath } from '../../../base/documents/index.js';
 import type { Spec } from '../../spec/index.js';
 
 export interface LoadedSpec {
+  /** Of a Compose file in an editor: the spec lacks the volumes that its image declares. */
+  readonly hasUnreadImage?: boolean;
   readonly spec: Spec;
   /** In a Compose project, the key that a key of the spec comes from. */
   readonly originOf?: (key: KeyPath) => KeyPath;

@@ -4,8 +4,9 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import { keyPathOf } from '../../../base/documents/index.js';
 import { specWarnings, withoutDefaults, type Spec } from '../../spec/index.js';
 import { encodeSpec } from '../../spec/stored/index.js';
-import { asWritten, loadText, withPlaces, type LoadedSpec } from '../read/index.js';
+import { asWritten, loadText, withPlaces, type ImageAnswers, type LoadedSpec } from '../read/index.js';
 
+export type { ImageAnswers } from '../read/index.js';
 export { splitAtHiddenValues } from './hidden-parts.js';
 
 /** Stands for the file's name in messages. */
@@ -52,19 +53,26 @@ function warningsOf(loaded: readonly LoadedSpec[], { warnings }: DryRunVerdict):
   });
 }
 
-export function parseText(text: string, verdict: DryRunVerdict): { specs: Spec[]; problems: TextProblem[] } {
+/** There are no `specs` until `answers` has the image of each service in `unread`. */
+export function parseText(
+  text: string,
+  verdict: DryRunVerdict,
+  answers: ImageAnswers = {},
+): { specs: Spec[]; problems: TextProblem[]; unread: Spec[] } {
   let loaded: LoadedSpec[];
   try {
-    loaded = loadText(NAME, text);
+    loaded = loadText(NAME, text, answers);
   } catch (error) {
-    return { specs: [], problems: faultsOf(error) };
+    return { specs: [], problems: faultsOf(error), unread: [] };
   }
   const refused = new TepuiError('INVALID_ARGUMENT', verdict.refusal);
   const problems = [
     ...(verdict.refusal === '' ? [] : faultsOf(withPlaces(refused, loaded))),
     ...[...new Set(warningsOf(loaded, verdict))].map((one) => atLine(one, true)),
   ];
-  return { specs: loaded.map(({ spec }) => spec), problems: problems.slice(0, MAX_PROBLEMS) };
+  const unread = loaded.flatMap(({ spec, hasUnreadImage }) => (hasUnreadImage === true ? spec : []));
+  const specs = unread.length > 0 ? [] : loaded.map(({ spec }) => spec);
+  return { specs, problems: problems.slice(0, MAX_PROBLEMS), unread };
 }
 
 function readsAs(text: string, spec: Spec): boolean {

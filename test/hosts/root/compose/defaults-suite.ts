@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { specsService } from '../../../../lib/protocol/wire/index.js';
 import { until } from '../../../support/network-site.js';
 import { DataSite } from './data-site.js';
 
@@ -28,6 +30,26 @@ describe('a Compose project with no settings for Tepui', () => {
     assert.deepEqual((await site.operator.services.list({ prefix: 'outage/' })).items, []);
     await site.succeed('apply', '-f', project);
     assert.equal((await service('outage/db')).spec!.sharedVolumes.length, 1);
+  });
+
+  it("gets its image's volumes from convert and from the editor too, or is refused", async () => {
+    const project = site.writeProject('other', {
+      name: 'other',
+      services: { db: { ...idle, image: `${site.env['REGISTRY']}/later:1` } },
+    });
+    const text = fs.readFileSync(`${project}/compose.yaml`, 'utf8');
+    const parse = (skip_images: boolean) =>
+      site.operator.invoke(specsService.methods.parse, { text, skip_images });
+    assert.match(await site.fail(['convert', '-f', project]), /other\/db .*--no-image-volumes/s);
+    const { specs, problems } = await parse(false);
+    assert.deepEqual([specs, /cannot read the image's VOLUME/.test(problems[0]!.message)], [[], true]);
+    site.registry.push('later', '--config.volume=/srv/seed');
+    assert.match(await site.succeed('convert', '-f', project), /^name: other\/volumes\/db\/srv-seed$/m);
+    assert.deepEqual((await parse(false)).specs.map(({ name }) => name).sort(), [
+      'other/db',
+      'other/volumes/db/srv-seed',
+    ]);
+    assert.deepEqual((await parse(true)).specs, []);
   });
 
   describe('with writable binds of a file and of a directory under /etc', () => {
@@ -63,6 +85,31 @@ describe('a Compose project with no settings for Tepui', () => {
     });
   });
 
+  it('refuses a local edit of a file that a container changes as it stops, or while a job has the file', async () => {
+    const volumes = ['./state.json:/state.json'];
+    const command = ['sh', '-c', 'trap "printf ,last >> /state.json; exit" TERM; sleep 1000 & wait'];
+    const project = site.writeProject('late', {
+      services: {
+        web: { ...idle, command, volumes, stop_grace_period: '10s' },
+        once: { ...idle, volumes, 'x-tepui': { manual: true } },
+      },
+    });
+    site.write('late/state.json', 'first');
+    await site.succeed('apply', '-f', project);
+    site.write('late/state.json', 'edited');
+    assert.match(await site.fail(['apply', '-f', project]), /a container has just changed .\/state.json/);
+    await until('web runs again', async () => (await service('late/web')).ready === 1);
+    assert.equal(await site.inside('late/web', 'cat /state.json'), 'first,last');
+    await site.inside('late/web', 'printf first > /state.json');
+    await site.succeed('jobs', 'run', 'late/once');
+    await until('the job has the volume', async () =>
+      (await site.operator.namedVolumes.list()).some(({ users }) =>
+        users.some(({ name, running }) => name === 'late/once' && running > 0),
+      ),
+    );
+    assert.match(await site.fail(['apply', '-f', project]), /the job late\/once uses the volume/);
+  });
+
   it("keeps a container's own files through its crashes, and restarts it as often as the file says", async () => {
     const command = ['sh', '-c', 'printf . >> /starts; cp /starts /out/$$NAME; exit 1'];
     const crashing = (NAME: string, restart: string) => ({
@@ -89,6 +136,76 @@ describe('a Compose project with no settings for Tepui', () => {
       );
     await until('the reader runs', async () => (await service('crash/reader')).ready === 1);
     assert.equal(await site.inside('crash/reader', 'cat /out/never; echo; cat /out/often'), '.\n.....');
+  });
+
+  describe('with a container that writes over its image', () => {
+    const write = (keys: object): string =>
+      site.writeProject('own', {
+        services: {
+          app: {
+            ...idle,
+            command: ['sh', '-c', 'printf . >> /starts; exec sleep 1000'],
+            volumes: ['anchor:/anchor'],
+            ...keys,
+          },
+        },
+        volumes: { anchor: {} },
+      });
+    const starts = () => site.inside('own/app', 'cat /starts');
+
+    it('keeps those files through a restart, a stop and a power failure', async () => {
+      await site.succeed('apply', '-f', write({}));
+      await site.succeed('services', 'restart', 'own/app');
+      for (const verb of ['stop', 'start']) await site.succeed('services', verb, 'own/app');
+      await site.inside('own/app', 'sync');
+      await site.reboot('own/app');
+      assert.equal(await starts(), '....');
+    });
+
+    it('keeps the container through an update whose pull fails, and starts a new image without its files', async () => {
+      site.registry.push('next');
+      const project = write({ image: '${REGISTRY}/next:1', 'x-tepui': { stateful: false } });
+      const { id } = (await service('own/app')).instances[0]!;
+      site.isRegistryDown = true;
+      try {
+        await site.fail(['apply', '-f', project]);
+      } finally {
+        site.isRegistryDown = false;
+      }
+      const { instances, deployment } = await service('own/app');
+      assert.deepEqual([instances[0]!.id, /cannot pull .*503/s.test(deployment!.message)], [id, true]);
+      await site.succeed('apply', '-f', project);
+      assert.equal(await starts(), '.');
+    });
+  });
+
+  it('fails a change of routes to a port on which nothing listens', async () => {
+    const deploy = async (routed: string): Promise<void> => {
+      const ports = [80, 81].map((port) => ({
+        name: `p${port}`,
+        containerPort: port,
+        ...(routed === `p${port}` && { lb: { hosts: ['a.test'] } }),
+      }));
+      const image = `${site.env['REGISTRY']}/base:1`;
+      await site.operator.services.apply([
+        {
+          name: 'routed',
+          image,
+          network: 'cluster',
+          command: 'exec httpd -f -p 80',
+          ports,
+          update: { stableFor: 0.2 },
+        },
+      ]);
+    };
+    for (const routed of ['', 'p80']) {
+      await deploy(routed);
+      await until('it is deployed', async () => (await service('routed')).state === 'healthy');
+    }
+    await deploy('p81');
+    await until('the port is found closed', async () =>
+      JSON.stringify(await service('routed')).includes('does not listen on port p81'),
+    );
   });
 
   it('rolls back an update that listens on only one of its two published ports', async () => {

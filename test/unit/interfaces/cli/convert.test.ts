@@ -49,7 +49,7 @@ describe('tepui convert', () => {
 
   async function convert(file: string): Promise<{ exitCode: number; out: string; err: string }> {
     const harness = new Harness();
-    const exitCode = await main(['convert', '-f', file], harness.io, CLIENT_SET);
+    const exitCode = await main(['convert', '--no-image-volumes', '-f', file], harness.io, CLIENT_SET);
     return { exitCode, out: harness.out, err: harness.err };
   }
 
@@ -91,6 +91,20 @@ volumes: {nas: {driver_opts: {type: cifs, device: //nas/x, o: "username=u,pass=h
       );
     });
   }
+
+  it('prints no Compose service without the volumes of its image while no cluster answers', async () => {
+    const harness = new Harness();
+    harness.env['TEPUI_MASTERS'] = 'absent.test:1';
+    const { exitCode, out, err } = await harness.run(
+      'convert',
+      '-f',
+      write('compose.yaml', 'services: {db: {image: db}}'),
+    );
+    assert.deepEqual([exitCode > 0, out], [true, '']);
+    assert.match(err, /pass --no-image-volumes/);
+    const file = write('compose.yaml', 'services: {db: {image: db, x-tepui: {stateful: false}}}');
+    assert.match((await harness.run('convert', '-f', file)).out, /^image: db$/m);
+  });
 
   it('keeps warnings out of the specs, and prints none after a fault', async () => {
     const warned = await convert(write('compose.yaml', 'services: {web: {image: "nginx$TAG"}}'));

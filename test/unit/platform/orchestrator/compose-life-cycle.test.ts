@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { must } from '../../../../lib/base/primitives/index.js';
 import { shownServiceState } from '../../../../lib/workloads/display/index.js';
 import { restartWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
 import { planStart, planStop } from '../../../../lib/platform/orchestrator/api/stop-start.js';
-import { AGENT_PROTOCOL } from '../../../../lib/protocol/wire/index.js';
+import { StandbyImageFeed, type OrchestratorView } from '../../../../lib/platform/orchestrator/index.js';
+import { AGENT_PROTOCOL, STANDBY_IMAGES } from '../../../../lib/protocol/wire/index.js';
 import { loadProjectText } from '../../../../lib/workloads/spec-files/compose/load/index.js';
 import type { ServiceInput } from '../../../../lib/workloads/spec/index.js';
 import { composeSpecs } from '../../../../lib/workloads/spec-files/read/index.js';
@@ -92,6 +94,94 @@ describe('the services of a Compose project', () => {
       await restart('web');
       assert.equal(live('web').length, 1);
     });
+
+  const filesOf = (name: string): string[] =>
+    live(name)
+      .map(({ info, facts }) => `${facts.agentId} ${must(info.launch?.restart?.files_id, 'files')}`)
+      .sort();
+
+  for (const scale of [1, 3])
+    it(`keep the files and hosts of ${scale} through a reboot, a restart, and a stop`, async () => {
+      await up({ app: `scale: ${scale}` });
+      const first = filesOf('app');
+      assert.equal(new Set(first).size, scale);
+      cluster.apply({ name: 'load', command: 'x', instances: 3, constraints: ['hostname IS a0.test'] });
+      for (const task of live('app')) {
+        cluster.update(task, { reason: 'REASON_AGENT_RESTARTED' });
+        cluster.end(task, 'TASK_FAILED');
+      }
+      await cluster.run(20_000);
+      assert.deepEqual(filesOf('app'), first);
+      await restart('app');
+      assert.deepEqual(filesOf('app'), first);
+      for (const plan of [planStop, planStart]) {
+        cluster.call((situation) => plan(situation, { names: ['p/app'] }).writes);
+        await cluster.run(20_000);
+        cluster.failOver();
+      }
+      assert.deepEqual([filesOf('app'), launched('app').length], [first, 4 * scale]);
+    });
+
+  it('get new files after a change, a full disk, and a time on another host', async () => {
+    const seen = new Set<string>();
+    const note = (): void => void seen.add(filesOf('app')[0]!);
+    for (const version of [1, 2, 1]) await up({ app: `environment: {V: "${version}"}` }).then(note);
+    cluster.update(live('app')[0]!, { reason: 'REASON_CONTAINER_LIMITATION_DISK' });
+    cluster.end(live('app')[0]!, 'TASK_FAILED');
+    await cluster.run(20_000).then(note);
+    for (let move = 0; move < 2; move++) {
+      const { agentId } = live('app')[0]!.facts;
+      cluster.changeAgent(agentId, { mode: 'draining' });
+      await cluster.run(60_000).then(note);
+      cluster.changeAgent(agentId, { mode: 'active' });
+    }
+    assert.equal(seen.size, 6);
+  });
+
+  it('have their agent keep their files while they run or are stopped, and not once they have moved', async () => {
+    const listed = async (agentId: string): Promise<number> => {
+      const view = { world: () => cluster.truth, listen: () => {} } as unknown as OrchestratorView;
+      return STANDBY_IMAGES.decode(await new StandbyImageFeed(view).listAfter(agentId, '?')).kept_files
+        .length;
+    };
+    await up({ app: '' });
+    const { agentId } = live('app')[0]!.facts;
+    const counts = [await listed(agentId)];
+    for (const plan of [planStop, planStart]) {
+      cluster.call((situation) => plan(situation, { names: ['p/app'] }).writes);
+      await cluster.run(20_000);
+      counts.push(await listed(agentId));
+    }
+    cluster.changeAgent(agentId, { mode: 'draining' });
+    await cluster.run(60_000);
+    assert.deepEqual([...counts, await listed(agentId)], [1, 1, 1, 0]);
+  });
+
+  it('leave their files behind on an agent that can no longer start them', async () => {
+    await up({ app: SICK });
+    const { agentId } = live('app')[0]!.facts;
+    for (let launch = 0; launch < 2 && live('app')[0]!.facts.agentId === agentId; launch++) {
+      cluster.end(live('app')[0]!, 'TASK_FAILED');
+      await cluster.run(20_000);
+    }
+    assert.notEqual(live('app')[0]!.facts.agentId, agentId);
+  });
+
+  it('keep their files when they finish and are restarted', async () => {
+    await up({ work: '' });
+    const first = filesOf('work');
+    await finish('work');
+    await restart('work');
+    assert.deepEqual(filesOf('work'), first);
+  });
+
+  it('get their files back when an update is rolled back', async () => {
+    await up({ app: '' });
+    const first = filesOf('app');
+    await up({ app: 'environment: {FAULT: crash}' });
+    await cluster.healthy('p/app');
+    assert.deepEqual(filesOf('app'), first);
+  });
 
   it('fail their deployment at the first failure with restart: "no"', async () => {
     await up({ web: `${WEB}, restart: "no", environment: {FAULT: sick}` });

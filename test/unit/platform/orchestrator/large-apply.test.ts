@@ -21,7 +21,7 @@ describe('one apply', () => {
       await cluster.apply('admin', specs(1000, 'one'));
       await cluster.apply('admin', specs(1000, 'two'));
       assert.deepEqual(versions(cluster), Array(1000).fill(2));
-      await cluster.apply('admin', [], { prune: true });
+      await cluster.apply('admin', [], { prune: true, prune_without_manager: true });
       await cluster.time.sleep(SETTLE_MS);
       assert.deepEqual(versions(cluster), []);
     }),

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { TepuiError } from '../../../../lib/base/primitives/index.js';
+import { ServiceRecords } from '../../../../lib/platform/orchestrator/index.js';
 import { AGENT_PROTOCOL } from '../../../../lib/protocol/wire/index.js';
 import type { ServiceInput } from '../../../../lib/workloads/spec/index.js';
 import { ModelCluster, type ModelTask } from './support/model-cluster.js';
@@ -41,6 +43,44 @@ describe('a service with a routed port and no check', () => {
     await cluster.run(1_000);
     cluster.failOver();
     assert.deepEqual(checkedPorts(await deploy({ env: { V: '2' } })), ['http', 'api!']);
+  });
+
+  describe('whose routes alone change', () => {
+    const withRoutesOn = (...names: string[]) => ({
+      ports: ['admin', 'http', 'api'].map((name) => (names.includes(name) ? routed(name) : name)),
+    });
+    const routes = (): string[] => {
+      const { ports } = new ServiceRecords(cluster.truth, 'web').desired()!.spec;
+      return ports.flatMap(({ name, lb }) => (lb === undefined ? [] : name));
+    };
+
+    for (const [before, after, isKept] of [
+      [[], ['http'], true],
+      [[], ['admin'], false],
+      [['http'], ['http', 'admin'], true],
+      [['http', 'api'], ['admin', 'api'], false],
+      [['http'], ['api'], true],
+    ] as const)
+      it(`${isKept ? 'keeps' : 'takes back'} a change from [${before.join()}] to [${after.join()}] if admin is closed`, async () => {
+        const task = await deploy(withRoutesOn(...before));
+        const admin = task.info.discovery!.ports!.ports!.find(({ name }) => name === 'admin')!.number;
+        cluster.rewrite = ({ probe }) =>
+          probe!.ports.some((port) => port !== admin) ? undefined : new TepuiError('BAD_SPEC', 'closed');
+        await cluster.run(60_000);
+        cluster.apply({ ...WEB, ...withRoutesOn(...after) });
+        await cluster.run(20_000);
+        const { state, deployment } = cluster.service('web');
+        assert.deepEqual([state, cluster.live()], ['healthy', [task]]);
+        assert.deepEqual(routes().sort(), [...(isKept ? after : before)].sort());
+        assert.match(deployment!.rollback_reason, isKept ? /^$/ : /does not listen on port admin/);
+      });
+
+    it('is not probed if it has a check of its own', async () => {
+      cluster.rewrite = () => new TepuiError('BAD_SPEC', 'closed');
+      for (const names of [[], ['admin']])
+        await deploy({ ready: { command: 'true' }, ...withRoutesOn(...names) });
+      assert.deepEqual(routes(), ['admin']);
+    });
   });
 
   it('still has the trial of a program without a check', async () => {

@@ -16,9 +16,20 @@ describe("an editor's text", () => {
     assert.deepEqual([specs.map(({ kind }) => kind), specs[0]!.mem, none], [['service', 'job'], 1024, []]);
   });
 
+  it('gives no spec of a Compose file until its images are read, and then keeps their volumes', () => {
+    const { specs, unread } = parseText(COMPOSE, NO_VERDICT);
+    assert.deepEqual([specs, unread.map(({ name }) => name)], [[], ['shop/web']]);
+    const imageVolumes = { 'shop/web': ['/data'] };
+    const read = parseText(COMPOSE, NO_VERDICT, { imageVolumes });
+    assert.deepEqual(read.specs.map(({ name }) => name).sort(), ['shop/volumes/web/data', 'shop/web']);
+    const running = parseText(COMPOSE, NO_VERDICT, { imageVolumes, pathsInContainers: imageVolumes });
+    assert.equal(running.specs.length, 1);
+    assert.match(running.problems[0]!.message, /VOLUME \/data has no volume/);
+  });
+
   it('may be a Compose file, whose warnings have their lines', () => {
     const text = `${COMPOSE}    environment: {V: 3.10}\n  debug: {image: x, profiles: [a]}\n`;
-    const { specs, problems: found } = parseText(text, NO_VERDICT);
+    const { specs, problems: found } = parseText(text, NO_VERDICT, { imageVolumes: { 'shop/web': [] } });
     assert.deepEqual(
       specs.map(({ name, env }) => [name, env['V']]),
       [['shop/web', '3.1']],

@@ -81,7 +81,7 @@ function Form({ id, first, mount, reread }: FormProps) {
   const schemas = useQuery('Specs/GetSchemas', {}, ONCE).data;
   useEffect(() => void (schemas && editor.current!.setSchemas(schemas)), [schemas]);
   const settled = useSettled(text, TYPING_MS);
-  const parsed = useQuery('Specs/Parse', { text: settled }, ONCE);
+  const parsed = useQuery('Specs/Parse', { text: settled, skip_images: true }, ONCE);
   const reviewed = outcome?.text === text ? outcome : null;
   const problems = (reviewed ?? parsed.data)?.problems;
   useEffect(() => editor.current!.mark(problems ?? []), [problems]);

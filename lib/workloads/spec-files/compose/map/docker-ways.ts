@@ -1,22 +1,17 @@
 /** Makes a service end, wait, roll back and name itself as a container of Compose does. It reads what the other passes have drafted. */
+import { DEFAULT_DEADLINE } from '../../../spec/index.js';
 import type { ComposeFrame, ComposeWorkload } from './frame.js';
 import { restartOf } from './lifecycle.js';
 import { choosesUpdateOrder } from './overrides.js';
 import { isNeverRestarted } from './workloads.js';
-
-const USUAL_DEADLINE_SECONDS = 600;
 
 export function mapDockerWays(frame: ComposeFrame, workload: ComposeWorkload): void {
   const { service, at, kind, draft } = workload;
   if (kind === 'job' || frame.answers.hasOldMasters === true) return;
   const ofImage = draft.get('imageCheck') && frame.answers.imageStartSeconds?.[workload.name];
   const startPeriod = service.healthcheck?.start_period || ofImage || 0;
-  if (startPeriod > USUAL_DEADLINE_SECONDS / 2)
-    draft.put('update', 'deadline', startPeriod + USUAL_DEADLINE_SECONDS, [
-      ...at,
-      'healthcheck',
-      'start_period',
-    ]);
+  if (startPeriod > DEFAULT_DEADLINE / 2)
+    draft.put('update', 'deadline', startPeriod + DEFAULT_DEADLINE, [...at, 'healthcheck', 'start_period']);
   // The failed version may have migrated the data.
   if (writesData(workload) && draft.get('update')?.autoRollback === undefined)
     draft.put('update', 'autoRollback', false, [...at, 'volumes']);

@@ -42,6 +42,7 @@ export async function startContainer(
   const config = { user: '', env: ['PATH=/bin'], entrypoint: [], cmd: [], workingDir: '/' };
   const bundles = new Bundles(path.join(directory, 'bundles'), pino());
   const isolator = new RuntimeIsolator({
+    keptLayers: { pathOf: (id) => path.join(directory, 'kept', id, 'layer') },
     bundles,
     settings: CONTAINER_SETTINGS,
     provisionOf: () => ({

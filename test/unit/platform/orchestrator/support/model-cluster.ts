@@ -49,8 +49,8 @@ export class ModelCluster {
   readonly agents: Map<string, EngineAgent> = new Map();
   readonly secrets: Set<string> = new Set();
   readonly secretVersions: Map<string, number> = new Map();
-  /** An agent is asked to rewrite a task's files. */
-  rewrite: (call: api.RewriteCall) => TepuiError | void = () => {};
+  /** An agent is asked to rewrite a task's files, or to pull images. */
+  rewrite: (call: api.RewriteCall) => TepuiError | 'busy' | void = () => {};
   /** Called after each change of the state. */
   observers: (() => void)[] = [];
   /** Called before the engine makes a launch. */

@@ -150,7 +150,15 @@ export class ModelLeader {
             resolve(requests.map((request) => this.obtain(request)));
           }),
         ),
-      rewrite: (_, call) => this.remote(() => cluster.rewrite(call)),
+      rewrite: async (_, call) => {
+        let busy = false;
+        await this.remote(() => {
+          const answer = cluster.rewrite(call);
+          if (answer !== 'busy') return answer;
+          busy = true;
+        });
+        return { busy };
+      },
       containers: async (agentId) => this.containers(agentId),
     };
   }

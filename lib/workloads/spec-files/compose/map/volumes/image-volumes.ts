@@ -83,7 +83,7 @@ function ownVolumes(
 
 function adviceForContainerFiles(name: string, target: string): string {
   const command = shellLine(['tepui', 'exec', name, '--', 'tar', '-cC', target, '.']);
-  return `has no volume, so its files are lost when the container restarts or is replaced. None is added now, since that would replace the container. To keep the files, run \`${command} | sudo tar --numeric-owner -xC DIRECTORY\` while nothing writes them, and bind ./DIRECTORY there with \`x-tepui: {kind: data}\`. To start empty, mount a named volume there`;
+  return `has no volume, so its files are lost when the container is replaced. None is added now, since that would replace the container. To keep the files, run \`${command} | sudo tar --numeric-owner -xC DIRECTORY\` while nothing writes them, and bind ./DIRECTORY there with \`x-tepui: {kind: data}\`. To start empty, mount a named volume there`;
 }
 
 function findObstacle({ instances, overrides, service }: ComposeWorkload): string | undefined {

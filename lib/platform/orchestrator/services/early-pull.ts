@@ -1,0 +1,67 @@
+// An update that leaves a service without instances pulls its images first, so the old instance serves during the pull.
+import { PROTOCOL_OF_EARLY_PULLS } from '../../../protocol/wire/index.js';
+import { containersOf } from '../../../workloads/spec/index.js';
+import { NO_REWRITE, type Delivery } from '../engine/core.js';
+import { takesTasks } from '../engine/world.js';
+import { pinned } from '../launch/container.js';
+import type { ServiceMember, Pass } from './pass.js';
+import type { DesiredService, ServiceStatusRecord } from './records.js';
+import { suitabilityTest } from './standbys.js';
+
+/** The pull of one step. It is not stored, since an agent that has the images answers a new leader at once. */
+export class EarlyPull {
+  readonly deliveries: Delivery[] = [];
+  /** `pulling` also while the agent has yet to answer. The agent gives up a pull that makes no progress. */
+  state:
+    | { readonly kind: 'none' | 'pulling' | 'unanswered' }
+    | { readonly kind: 'pulled'; readonly agentId: string }
+    | { readonly kind: 'failed'; readonly message: string } = { kind: 'none' };
+  private readonly pass: Pass;
+  private readonly desired: DesiredService;
+  private readonly status: ServiceStatusRecord;
+
+  constructor(pass: Pass, desired: DesiredService, status: ServiceStatusRecord) {
+    this.pass = pass;
+    this.desired = desired;
+    this.status = status;
+  }
+
+  /** Has the agent of an old instance pull the new version's images. Returns whether the instance may stop now. */
+  pullBeside({ instance, passing }: ServiceMember): boolean {
+    const { pass, desired, status } = this;
+    const { agentId, taskIds } = instance;
+    const agent = pass.world.agent(agentId);
+    if (!passing || instance.hash === desired.hash) return true;
+    if (status.count === 0 || status.deployment.pulledOn === agentId) return true;
+    if (!takesTasks(agent) || (agent!.protocol ?? 0) < PROTOCOL_OF_EARLY_PULLS) return true;
+    const pulls = this.pullsAfter(instance.version);
+    if (pulls.length === 0 || !suitabilityTest(desired)(agent!)) return true;
+    const [instanceId, id] = [`${instance.id} pull`, String(desired.version)];
+    const outcome = pass.world.delivery(instanceId);
+    const { fault, code } = outcome?.id === id ? outcome : { fault: undefined, code: undefined };
+    if (fault === null) this.state = { kind: 'pulled', agentId };
+    else if (code === 'BAD_SPEC') this.state = { kind: 'failed', message: fault };
+    else {
+      this.state = { kind: fault === undefined ? 'pulling' : 'unanswered' };
+      const rewrites: Delivery['rewrites'] = () =>
+        pulls.map((pull) => ({ ...NO_REWRITE, task_id: taskIds[0]!, pull }));
+      this.deliveries.push({ instanceId, id, agentId, rewrites });
+      const why = fault === undefined ? '' : `: ${fault}`;
+      pass.notes.push(`the old instance runs until ${instance.host} has pulled the new image${why}`);
+    }
+    return fault === null;
+  }
+
+  private pullsAfter(oldVersion: number): { image: string; role: string; force: boolean }[] {
+    const { spec, hash } = this.desired;
+    const old = this.pass.records.version(oldVersion)?.spec;
+    const present = new Set(old && containersOf(old).map(({ image }) => image));
+    return containersOf(spec).flatMap((one) => {
+      const { image, pull } = pinned(one, this.status.pins?.[hash] ?? {});
+      const force = pull === 'always';
+      return image === undefined || (present.has(one.image) && !force)
+        ? []
+        : { image, role: spec.role, force };
+    });
+  }
+}

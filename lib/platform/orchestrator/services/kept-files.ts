@@ -1,0 +1,82 @@
+// With `restart.keepFiles`, an instance takes over its predecessor's files if it has the same spec and the same agent.
+import { remembered } from '../../../base/primitives/index.js';
+import type { Want } from '../engine/core.js';
+import { isActive, type Pass, type ServiceMember } from './pass.js';
+import type { DesiredService, Instance, KeptFiles, ServiceStatusRecord, VersionRecord } from './records.js';
+import type { Rollout } from './rollout.js';
+
+/** Whether two hashes differ at most by a restart. See `hashOf`. */
+function isSameSpec(a: string, b: string | undefined): boolean {
+  return a.split('.')[0] === b?.split('.')[0];
+}
+
+/** The status with the files that wait for a successor. Files whose place another instance has taken are outdated. */
+export function withKeptFiles(
+  pass: Pass,
+  { spec, hash, stopped }: DesiredService,
+  status: ServiceStatusRecord,
+): ServiceStatusRecord {
+  if (!spec.restart.keepFiles && status.keptFiles === undefined) return status;
+  const present = new Set(pass.members);
+  const left = pass.found.flatMap((member) => (present.has(member) ? [] : filesLeftBy(member)));
+  const taken = new Set(pass.found.map(({ instance }) => instance.filesId));
+  const waiting = [...left, ...(status.keptFiles ?? []).filter(({ filesId }) => !taken.has(filesId))];
+  const running = pass.members.filter((one) => isActive(one) && one.phase !== 'unreachable');
+  const places = spec.instances === 'per-agent' || stopped ? Infinity : status.count;
+  // The files of the last deployed version wait for a rollback.
+  const hashes = isSameSpec(hash, status.stable?.hash) ? [hash] : [hash, status.stable?.hash];
+  const keptFiles = hashes.flatMap((one) => {
+    const instances = running.map(({ instance }) => instance).filter((it) => isSameSpec(it.hash, one));
+    const occupied = new Set(spec.instances === 'per-agent' ? instances.map(({ agentId }) => agentId) : []);
+    return waiting
+      .filter((it) => isSameSpec(it.hash, one) && !occupied.has(it.agentId) && pass.world.agent(it.agentId))
+      .slice(0, Math.max(0, places - instances.length));
+  });
+  return { ...status, keptFiles: keptFiles.length === 0 ? undefined : keptFiles };
+}
+
+/** Files that have filled the disk would do so again. */
+function filesLeftBy({
+  instance: { filesId, agentId, hash, ordinal, readyMs },
+  tasks,
+}: ServiceMember): KeptFiles[] {
+  if (filesId === undefined || tasks.some(({ reason }) => reason === 'REASON_CONTAINER_LIMITATION_DISK'))
+    return [];
+  return [
+    { filesId, agentId, hash, wasReady: readyMs !== undefined, ...(ordinal !== undefined && { ordinal }) },
+  ];
+}
+
+/** The kept files that no launch of this step has taken yet. */
+const untakenFiles = remembered((rollout: Rollout): Set<KeptFiles> => new Set(rollout.status.keptFiles));
+
+/** The `filesId` of a new instance. Undefined if its spec keeps no files. */
+export function takeFiles(
+  rollout: Rollout,
+  { spec, hash }: VersionRecord,
+  { id, agentId, ordinal }: Pick<Instance, 'id' | 'agentId'> & { readonly ordinal: number | undefined },
+): string | undefined {
+  if (!spec.restart.keepFiles || spec.image === undefined) return undefined;
+  const untaken = untakenFiles(rollout);
+  const kept = [...untaken].find(
+    (one) => one.agentId === agentId && one.ordinal === ordinal && isSameSpec(one.hash, hash),
+  );
+  if (kept !== undefined) untaken.delete(kept);
+  return kept?.filesId ?? id;
+}
+
+/** Makes each of the first wants prefer an agent that has files for it, even if a reboot has failed that agent's tasks. */
+export function nearKeptFiles({ status }: Rollout, { hash }: VersionRecord, wants: readonly Want[]): Want[] {
+  const kept = (status.keptFiles ?? []).filter((one) => isSameSpec(one.hash, hash));
+  return wants.map((want, i) => {
+    if (kept[i] === undefined) return want;
+    const prefer = { agentIds: new Set([kept[i].agentId]), strongly: true };
+    return { ...want, ignoresFailures: kept[i].wasReady, request: { ...want.request, prefer } };
+  });
+}
+
+/** Whether the instance stops before its successor starts, so that a restart keeps its files. */
+export function handsOverFiles({ spec, desired }: Rollout, { instance }: ServiceMember): boolean {
+  const isRestarted = instance.hash !== desired.hash && isSameSpec(instance.hash, desired.hash);
+  return isRestarted && instance.filesId !== undefined && spec.update.stopFirst;
+}

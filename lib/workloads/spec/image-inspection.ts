@@ -1,0 +1,46 @@
+/** Asks one agent after another what a spec's image declares. See `Volumes.ListImageVolumes` in volumes.proto. */
+import { TepuiError } from '../../base/primitives/index.js';
+import type { Spec } from './parse.js';
+
+export type ImageInspection =
+  { readonly paths: readonly string[]; readonly startSeconds: number } | { readonly failure: string };
+
+type ListImageVolumes = (request: { image: string; role: string; user: string; attempt: number }) => Promise<{
+  readonly done: boolean;
+  readonly paths: readonly string[];
+  readonly failure: string;
+  readonly has_more_agents: boolean;
+  readonly start_period_seconds: number;
+}>;
+
+const LIMITS = { agents: 3, calls: 12 } as const;
+
+export async function inspectImage(
+  { image = '', role, user = '', constraints }: Spec,
+  list: ListImageVolumes,
+): Promise<ImageInspection> {
+  // With constraints, only the agents that meet them need to reach the registry.
+  const mostAgents = constraints.length === 0 ? LIMITS.agents : Infinity;
+  let attempt = 0;
+  try {
+    for (let call = 0; call < LIMITS.calls + attempt; call++) {
+      const reply = await list({ image, role, user, attempt });
+      if (!reply.done) continue;
+      if (reply.failure === '') return { paths: reply.paths, startSeconds: reply.start_period_seconds };
+      if (!reply.has_more_agents || ++attempt === mostAgents) return { failure: reply.failure };
+    }
+    return { failure: 'the registry did not answer' };
+  } catch (error) {
+    if (!(error instanceof TepuiError)) throw error;
+    if (error.code === 'UNSUPPORTED') return { failure: 'the masters are not upgraded yet' };
+    if (!['PERMISSION_DENIED', 'INVALID_ARGUMENT'].includes(error.code)) throw error;
+    return { failure: error.message };
+  }
+}
+
+export function unreadImageText(name: string, failure: string): string {
+  return `${name}: cannot read the image's VOLUME lines: ${failure}`;
+}
+
+export const UNREAD_IMAGE_REMEDY: string =
+  'Without them its data could be lost, so try again when an agent can read the image. If the image has no VOLUME, or the file mounts each, write `x-tepui: {stateful: false}` instead';
