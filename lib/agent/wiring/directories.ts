@@ -1,4 +1,11 @@
 // The sandboxes, volumes and disks that an agent finds when it starts.
+import path from 'node:path';
+import { isPathWithin } from '../../base/primitives/index.js';
+import { COPIES } from '../data/copies/store/layout.js';
+import { withoutGate } from '../data/volumes/gates.js';
+import { VOLUME_SETTINGS } from '../data/volumes/settings.js';
+import type { ParentDirectoryOptions } from '../tasks/isolation/parent-directories.js';
+import type { Container } from '../tasks/isolation/types.js';
 import type { AgentCheckpoint } from '../tasks/checkpoint/checkpoint.js';
 import type { AccessOptions } from '../tasks/isolation/access.js';
 import {
@@ -49,6 +56,29 @@ export function privateDirectories(
       ...(settings.private ? listSandboxes(directory) : []),
       ...volumes.privateDirectories(disksOf(options)),
     ],
+  };
+}
+
+export function parentDirectories(
+  options: AgentOptions,
+  { root, tasks }: AgentDirectory,
+  volumes: VolumeStore,
+  sharedWith: (container: Container) => readonly string[],
+): Pick<ParentDirectoryOptions, 'ofSandboxes' | 'ofVolumes' | 'usedBy' | 'accountsFor'> {
+  const sandboxes = { ...SANDBOX_SETTINGS, ...options.sandboxes };
+  const { private: hasPrivateVolumes } = { ...VOLUME_SETTINGS, ...options.volumes };
+  const switchUsers = options.isolation?.switchUsers ?? [];
+  const copies = path.join(root, COPIES);
+  const parentOf = (used: string): string =>
+    [tasks, copies].find((one) => isPathWithin(one, used)) ?? path.dirname(withoutGate(used));
+  return {
+    ofSandboxes: tasks,
+    ofVolumes: () => [copies, ...volumes.allParents(disksOf(options))],
+    usedBy: (container) => [tasks, ...sharedWith(container).map(parentOf)],
+    accountsFor: (parent) => {
+      if (parent !== tasks) return hasPrivateVolumes ? switchUsers : ['*'];
+      return sandboxes.private ? [...switchUsers, ...sandboxes.readers] : ['*'];
+    },
   };
 }
 

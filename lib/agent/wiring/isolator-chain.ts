@@ -15,14 +15,15 @@ import { MemoryProtection } from '../tasks/isolation/cgroups/protection.js';
 import { DevicesIsolator } from '../tasks/isolation/devices.js';
 import { DirectPortIsolator } from '../tasks/isolation/direct-ports.js';
 import { DiskIsolator } from '../tasks/isolation/disk.js';
+import { ParentDirectories } from '../tasks/isolation/parent-directories.js';
 import { processLimitsIsolator } from '../tasks/isolation/process-limits.js';
 import { SavedOrders } from '../tasks/isolation/saved-orders.js';
 import { ISOLATION_SETTINGS } from '../tasks/isolation/settings.js';
-import type { Isolator } from '../tasks/isolation/types.js';
+import type { Container, Isolator } from '../tasks/isolation/types.js';
 import { UsageIsolator } from '../tasks/isolation/usage.js';
 import { rotationIsolator } from '../tasks/logs/rotation.js';
 import type { WiringContext } from './context.js';
-import { disksOf, privateDirectories } from './directories.js';
+import { disksOf, parentDirectories, privateDirectories } from './directories.js';
 import type { GangParts } from './gangs.js';
 import { imageIsolators, type ImageIsolatorParts } from './image-isolators.js';
 
@@ -52,6 +53,10 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     path.join(directory.meta, 'devices.json'),
   );
   const images = imageIsolators(context, parts, devices);
+  const sharedWith = (one: Container): string[] => [
+    ...data.volumeIsolator.directoriesOf(one),
+    ...data.pods.directoriesOf(one),
+  ];
   return [
     net.network,
     rotationIsolator(options.logs),
@@ -79,8 +84,14 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     new AccessIsolator({
       ...privateDirectories(options, directory, data.volumes),
       platform,
-      sharedWith: (one) => [...data.volumeIsolator.directoriesOf(one), ...data.pods.directoriesOf(one)],
+      sharedWith,
       accountsOf: images.accountsOf,
+      logger,
+    }),
+    new ParentDirectories({
+      ...parentDirectories(options, directory, data.volumes, sharedWith),
+      platform,
+      runsImages: () => images.image.imageObstacle?.() === undefined,
       logger,
     }),
     tasks.secrets,

@@ -12,6 +12,7 @@ import { launch, type LaunchOptions } from '../../support/agent/launches.js';
 import { WAIT_MS, ending, written } from '../../support/agent/limited-tasks.js';
 import { whileSwapping } from '../../support/agent/link-swapper.js';
 import { markedDirectory } from '../../support/agent/markers.js';
+import { debianPackages } from '../../support/debian-packages.js';
 import { eventually } from '../../support/eventually.js';
 
 const USERS = { daemon: 1, bin: 2, nobody: 65_534 };
@@ -22,6 +23,7 @@ let rig: AgentRig;
 async function startRig(options: RigOptions = {}): Promise<void> {
   // Without a trash, the agent walks a destroyed volume at once.
   rig = new AgentRig({
+    ...options,
     options: { http: { listen: '127.0.0.1:0' }, volumes: { trashMs: 0 }, ...options.options },
   });
   fs.chmodSync(path.dirname(rig.directory), 0o755);
@@ -111,9 +113,9 @@ describe('an agent that runs as root', () => {
   });
 
   it("keeps a task's volume and sandbox from other users", async () => {
-    await succeeds(
-      start('owner', 'bin', 'echo x > data/file; cat "$MESOS_SANDBOX/data/file"', { volumes: [use('own')] }),
-    );
+    const script = 'echo x > data/file; cat "$MESOS_SANDBOX/data/file"; exec sleep 600';
+    start('owner', 'bin', script, { volumes: [use('own')] });
+    await written(rig, 'owner');
     for (const file of [`${volumeDirectory('own')}/file`, rig.sandbox('owner', 'stdout')])
       assert.deepEqual([mayRead('bin', file), mayRead('daemon', file)], [true, false], file);
   });
@@ -167,7 +169,10 @@ describe('an agent that runs as root', () => {
       ...['idle', 'busy'].map(volumeDirectory),
       ...['ended', 'guest', 'dropped'].map((id) => rig.sandbox(id)),
     ];
-    for (const directory of directories) {
+    for (const directory of [
+      ...directories,
+      ...['tasks', 'volumes/A1'].map((one) => path.join(rig.directory, one)),
+    ]) {
       removeAcl(directory);
       fs.chmodSync(directory, 0o755);
     }
@@ -199,6 +204,57 @@ describe('an agent that runs as root, and is told who else may read', () => {
     await rig.signal('SIGKILL');
     await rig.start();
     await succeeds(start('u', 'daemon', `cat ../t/stdout ${volumeDirectory('v')}/file`));
+  });
+});
+
+describe('an agent that can run images', () => {
+  const asBin = 'chown bin . data/; exec setpriv --reuid=bin --regid=bin --clear-groups';
+  const switching = (id: string, script: string): LaunchOrder =>
+    launch(rig.master, id, {
+      task: { command: { value: `${asBin} sh -c '${script}'` } },
+      volumes: [use('v')],
+    });
+  const WRITE = 'echo x > data/file && echo x > "$MESOS_SANDBOX/file"';
+
+  before(function () {
+    this.timeout(600_000);
+    debianPackages('runc', 'skopeo');
+  });
+  afterEach(() => rig.stop());
+
+  it('lets an account through to sandboxes and volumes only while a task runs as it, also after a restart', async () => {
+    await startRig();
+    const waiting = `${WRITE}; echo up; until [ -e go ]; do sleep 0.05; done; ${WRITE}`;
+    const first = start('first', 'bin', waiting, { volumes: [use('v')] });
+    await written(rig, 'first');
+    await succeeds(start('second', 'bin', WRITE, { volumes: [use('w')] }));
+    const files = [`${volumeDirectory('v')}/file`, rig.sandbox('first', 'file')];
+    assert.ok(files.every((file) => mayRead('bin', file)));
+    await rig.signal('SIGKILL');
+    await rig.start();
+    fs.writeFileSync(rig.sandbox('first', 'go'), '');
+    await succeeds(first);
+    await eventually(() => !files.some((file) => mayRead('bin', file)), WAIT_MS);
+  });
+
+  it('lets a task switch from root to the users of isolation.switchUsers, and a running one keeps its way', async () => {
+    const isolation = { switchUsers: [] as string[] };
+    await startRig({ isolation });
+    assert.equal((await ending(rig, switching('unlisted', WRITE))).state, 'FAILED');
+    const restartWith = async (...users: string[]): Promise<void> => {
+      isolation.switchUsers = users;
+      await rig.signal('SIGKILL');
+      await rig.start();
+    };
+    await restartWith('bin');
+    await succeeds(switching('listed', WRITE));
+    await restartWith('*');
+    const running = switching('running', `${WRITE}; echo up; until [ -e go ]; do sleep 0.05; done; ${WRITE}`);
+    await written(rig, 'running');
+    await restartWith();
+    await eventually(() => (fs.statSync(path.dirname(volumeDirectory('v'))).mode & 0o007) === 0, WAIT_MS);
+    fs.writeFileSync(rig.sandbox('running', 'go'), '');
+    await succeeds(running);
   });
 });
 

@@ -138,6 +138,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     openToAll: () => confined.openToAll(tree),
     closeToOthers: () => confined.closeToOthers(tree),
     admit: () => confined.admit(tree, [2]),
+    admitOnly: () => confined.admitOnly(tree, [2]),
     dismiss: () => confined.dismiss(tree, 2),
     // `chown` fails on an entry that vanishes.
     giveFiles: () =>

@@ -30,6 +30,19 @@ export function admit(root: string, uids: readonly number[]): boolean {
   ]);
 }
 
+/** Lets these users list and enter `root`, and nobody else but its owner. Returns false if that needs a list which `root` cannot have. */
+export function admitOnly(root: string, uids: readonly number[]): boolean {
+  const guests = [...new Set(uids)].map((id) => ({ tag: TAG.USER, permissions: READ_AND_SEARCH, id }));
+  const entries = [
+    { tag: TAG.OWNER, permissions: 7, id: NO_ID },
+    ...[TAG.OWNING_GROUP, TAG.OTHER].map((tag) => ({ tag, permissions: 0, id: NO_ID })),
+    ...(guests.length === 0 ? [] : [...guests, { tag: TAG.MASK, permissions: READ_AND_SEARCH, id: NO_ID }]),
+  ];
+  if (HAS_XATTRS && writeAcl(root, entries)) return true;
+  if (guests.length === 0) fs.chmodSync(root, 0o700);
+  return guests.length === 0;
+}
+
 /** Undoes `admit` for this user. */
 export function dismiss(root: string, uid: number): void {
   const entries = readAcl(root, fs.statSync(root).mode) ?? [];

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TepuiError, afterAbout, repeat, type TimerHandle } from '../../../base/primitives/index.js';
 import { COPY_PLAN, type api } from '../../../protocol/wire/index.js';
-import { makeRoot, openToAll } from '../../common/confined/index.js';
+import { makeRoot } from '../../common/confined/index.js';
 import { directoriesIn } from '../../common/names.js';
 import type { Questions } from '../../common/questions.js';
 import { LocalCopySet } from './copy-set.js';
@@ -255,7 +255,6 @@ export class CopySets {
         host.fault = await findObstacle(dataDir);
         if (host.fault === '' && this.isRunning) {
           makeRoot(this.directory);
-          openToAll(this.directory);
           host.key = this.identity.fingerprint();
           await this.listener.choosePort();
           if (this.sets.size > 0) await this.listener.start();

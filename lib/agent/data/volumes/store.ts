@@ -106,6 +106,11 @@ export class VolumeStore {
     return this.parents(disks).flatMap(directoriesIn);
   }
 
+  /** The directories that have the volumes of this agent, under its present and former ids. They need not exist. */
+  allParents(disks: readonly string[]): string[] {
+    return this.parents(disks, this.descriptions.agentIds());
+  }
+
   private parents(disks: readonly string[], formerIds: readonly string[] = []): string[] {
     const agentId = this.agentId();
     const ids = agentId === null ? formerIds : [...formerIds, fileName(agentId)];
@@ -115,7 +120,7 @@ export class VolumeStore {
 
   /** Undoes the imports that the previous agent process did not finish, and completes its fills. */
   recover(disks: readonly string[]): void {
-    this.trash.load(this.parents(disks, this.descriptions.agentIds()));
+    this.trash.load(this.allParents(disks));
     for (const parent of this.parents(disks)) this.recoverIn(parent);
   }
 
@@ -156,7 +161,8 @@ export class VolumeStore {
     this.checkRoot(volume);
     const directory = this.pathOf(volume);
     const staging = stagingOf(directory);
-    for (const one of [findGate(directory) ?? [], staging].flat()) makeRoot(one);
+    for (const one of [path.dirname(withoutGate(directory)), findGate(directory) ?? [], staging].flat())
+      makeRoot(one);
     return staging;
   }
 
@@ -265,11 +271,12 @@ export class VolumeStore {
         `${directory} of volume ${volume.id} is missing; fail over to a copy, or restore a backup`,
       );
     const top = findGate(directory) ?? directory;
+    makeRoot(path.dirname(top));
     if (top !== directory) makeRoot(top);
     if (mayBeFilled) markFresh(directory);
     makeRoot(directory);
-    // Whatever the umask, tasks of other users must be able to reach it.
-    for (const made of ['..', '../..']) openToAll(path.join(top, made));
+    // Whatever the umask, tasks of other users must be able to reach it. `ParentDirectories` lets them through its parent.
+    openToAll(path.join(top, '../..'));
     if (top !== directory) openToAll(directory);
     if (!this.settings.private) openToAll(top);
     // What a task syncs inside the volume must not vanish with the volume's own entry.

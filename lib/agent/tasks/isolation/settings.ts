@@ -9,6 +9,8 @@ export interface IsolationSettings {
   readonly maxPids: number;
   /** Whether tasks of limited callers may gain privileges through setuid programs. */
   readonly allowNewPrivileges: boolean;
+  /** The host's accounts to which tasks without an image switch after they start as root. */
+  readonly switchUsers: readonly string[];
   readonly diskCheckMs: number;
   /** Device files by the name of the resource that they are offered as. */
   readonly devices: Readonly<Record<string, readonly string[]>>;
@@ -19,6 +21,7 @@ export const ISOLATION_SETTINGS: IsolationSettings = {
   cpuQuota: true,
   maxPids: 4096,
   allowNewPrivileges: false,
+  switchUsers: [],
   diskCheckMs: 5000,
   devices: {},
 };

@@ -38,6 +38,13 @@ export const isolationSchema: z.ZodType<IsolationSettings, object> = z.strictObj
     .describe(
       'Lets tasks without an image use setuid programs such as `sudo`, even if their policy allows neither root nor `privileged`.',
     ),
+  switchUsers: z
+    .array(z.string().min(1))
+    .max(64)
+    .default([])
+    .describe(
+      'Unix users to which tasks without an image switch after they start as root. An agent that can run images lets them through the directories above sandboxes and volumes. `*` means all.',
+    ),
   diskCheckMs: z
     .number()
     .int()

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
@@ -420,7 +420,7 @@ describe('an agent with images', () => {
       assert.equal(await written(rig, 'limited'), '2 2 NoNewPrivs: 1');
     });
 
-    it("lets an image that starts as root switch to a service account, while the host's users stay out", async () => {
+    it('lets an image that starts as root switch to a service account', async () => {
       const volumes = [
         { volume: { id: 'site', instance: 1, root: '' }, containerPath: 'data', readOnly: false },
       ];
@@ -429,8 +429,29 @@ describe('an agent with images', () => {
       const task = { container: docker(plain), command: { value }, resources: resources('cpus:1;mem:64') };
       await ending(rig, launch(rig.master, 'switches', { task, volumes }));
       assert.equal(rig.read('switches', 'stdout'), '1\n2\n', rig.read('switches', 'stderr'));
-      for (const directory of [rig.sandbox('switches'), path.join(rig.directory, 'volumes/A1/site@1')])
-        assert.equal(fs.statSync(directory).mode & 0o007, 0);
+    });
+
+    it("keeps a container's files from the host's accounts, whichever uids and modes the container gives them", async () => {
+      const volume = (id: string) => [
+        { volume: { id, instance: 1, root: '' }, containerPath: 'data', readOnly: false },
+      ];
+      const web = Number((await output(docker(plain), 'id -u web'))[0]);
+      fs.chmodSync(path.dirname(rig.directory), 0o755);
+      const readers: string[] = [];
+      for (const [id, change, uid] of [
+        ['account', 'true', web],
+        ['owner', 'chown 1000 . data', 1000],
+        ['opened', 'chmod 755 . data', 61_234],
+      ] as const) {
+        const command = { value: `cd $MESOS_SANDBOX; echo x | tee file > data/file; ${change}` };
+        const task = { container: docker(plain), command, resources: resources('cpus:1;mem:64') };
+        await ending(rig, launch(rig.master, id, { task, volumes: volume(id) }));
+        for (const file of [rig.sandbox(id, 'file'), path.join(rig.directory, `volumes/A1/${id}@1/file`)]) {
+          assert.equal(fs.readFileSync(file, 'utf8'), 'x\n');
+          if (spawnSync('cat', [file], { uid, gid: uid }).status === 0) readers.push(`${uid} ${file}`);
+        }
+      }
+      assert.deepEqual(readers, []);
     });
 
     it("keeps a persistent volume between containers, for the image's user", async () => {

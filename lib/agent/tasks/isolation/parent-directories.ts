@@ -1,0 +1,143 @@
+// A container chooses the owners and modes of its sandbox and volumes, and its uids are also those of accounts on the host.
+// Only a directory above them can keep those accounts out. A container gets its files by mounts, and so needs no way through it.
+import fs from 'node:fs';
+import type { Logger } from '../../../base/primitives/index.js';
+import { hasImage } from '../../../protocol/wire/index.js';
+import { admitOnly, makeRoot, openToAll } from '../../common/confined/index.js';
+import type { Platform } from '../../common/platform/index.js';
+import { usersBelow } from '../../common/platform/process-users.js';
+import type { SpawnOrder } from '../supervisor/port.js';
+import type { Container, Isolator } from './types.js';
+
+export interface ParentDirectoryOptions {
+  readonly platform: Pick<Platform, 'liveProcesses' | 'userIds'>;
+  /** The directory above all sandboxes. */
+  readonly ofSandboxes: string;
+  /** The directories above the volumes that the agent has at its start. They need not exist. */
+  readonly ofVolumes: () => readonly string[];
+  /** The directories above a container's sandbox and volumes. */
+  readonly usedBy: (container: Container) => readonly string[];
+  /** The accounts that may always pass through a directory. `*` opens it to all. */
+  readonly accountsFor: (parent: string) => readonly string[];
+  /** An agent that cannot run images has no container's data, and leaves the directories open. */
+  readonly runsImages: () => boolean;
+  readonly logger: Logger;
+}
+
+/** The users with which a task without an image passes through these directories. */
+interface Passage {
+  readonly uids: readonly number[];
+  readonly parents: readonly string[];
+}
+
+/** Closes the directories above sandboxes and volumes to all but root and the users of running tasks without an image. */
+export class ParentDirectories implements Isolator {
+  private readonly options: ParentDirectoryOptions;
+  private readonly passages: Map<Container, Passage> = new Map();
+  /** For each directory, how many passages each uid has. */
+  private readonly counts: Map<string, Map<number, number>> = new Map();
+  private runsImages = false;
+  private hasWarned = false;
+
+  constructor(options: ParentDirectoryOptions) {
+    this.options = options;
+  }
+
+  /** A running task that has switched from root to another user keeps its way. */
+  recover(containers: readonly Container[]): void {
+    const { platform, ofSandboxes, ofVolumes, usedBy } = this.options;
+    this.runsImages = this.options.runsImages();
+    const onHost = containers.filter((one) => !isInImage(one));
+    const processes = this.runsImages && onHost.length > 0 ? platform.liveProcesses() : [];
+    for (const container of onHost) {
+      const owner = fs.statSync(container.sandbox, { throwIfNoEntry: false })?.uid ?? 0;
+      const running = container.pid === null ? [] : usersBelow(container.pid, processes);
+      this.replace(container, { uids: [owner, ...running], parents: usedBy(container) });
+    }
+    this.attempt(ofSandboxes, () => makeRoot(ofSandboxes));
+    for (const parent of [ofSandboxes, ...ofVolumes()]) if (fs.existsSync(parent)) this.tryApply(parent);
+  }
+
+  prepare(container: Container, order: SpawnOrder): SpawnOrder {
+    const parents = this.options.usedBy(container);
+    if (!isInImage(container)) this.replace(container, { uids: [order.uid ?? 0], parents });
+    else if (!this.runsImages) {
+      // The tools for images were installed after the agent's start.
+      this.runsImages = true;
+      for (const parent of this.counts.keys()) this.tryApply(parent);
+    }
+    for (const parent of new Set(parents)) this.apply(parent);
+    return order;
+  }
+
+  /** The tasks of a running executor bring volumes with them. */
+  update(container: Container): void {
+    const before = this.passages.get(container);
+    if (container.executor === undefined || before === undefined) return;
+    const added = this.options.usedBy(container).filter((parent) => !before.parents.includes(parent));
+    if (added.length === 0) return;
+    this.replace(container, { uids: before.uids, parents: [...before.parents, ...added] });
+    for (const parent of added) this.tryApply(parent);
+  }
+
+  vacate(container: Container): void {
+    for (const parent of this.replace(container, undefined)) this.tryApply(parent);
+  }
+
+  /** Returns the directories that have lost a user. */
+  private replace(container: Container, passage: Passage | undefined): Set<string> {
+    const before = this.passages.get(container);
+    if (passage === undefined) this.passages.delete(container);
+    else this.passages.set(container, passage);
+    this.count(passage, 1);
+    return this.count(before, -1);
+  }
+
+  private count(passage: Passage | undefined, change: 1 | -1): Set<string> {
+    const lost = new Set<string>();
+    for (const parent of passage?.parents ?? []) {
+      const counts = this.countsOf(parent);
+      for (const uid of passage!.uids.filter((one) => one !== 0)) {
+        counts.set(uid, (counts.get(uid) ?? 0) + change);
+        if (counts.get(uid) === 0 && counts.delete(uid)) lost.add(parent);
+      }
+    }
+    return lost;
+  }
+
+  private countsOf(parent: string): Map<number, number> {
+    if (!this.counts.has(parent)) this.counts.set(parent, new Map());
+    return this.counts.get(parent)!;
+  }
+
+  private apply(parent: string): void {
+    const { platform, accountsFor, logger } = this.options;
+    const [accounts, ofTasks] = [accountsFor(parent), this.countsOf(parent).keys()];
+    if (!this.runsImages || accounts.includes('*')) return openToAll(parent);
+    if (admitOnly(parent, [...ofTasks, ...accounts.flatMap((name) => platform.userIds(name)?.uid ?? [])]))
+      return;
+    openToAll(parent);
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    logger.warn(
+      { directory: parent },
+      "the file system has no POSIX ACLs, so the host's accounts can reach containers' files while a task without an image runs",
+    );
+  }
+
+  private tryApply(parent: string): void {
+    this.attempt(parent, () => this.apply(parent));
+  }
+
+  private attempt(directory: string, change: () => void): void {
+    try {
+      change();
+    } catch (error) {
+      this.options.logger.warn({ directory, error: String(error) }, 'cannot set who may enter a directory');
+    }
+  }
+}
+
+function isInImage({ task, executor }: Container): boolean {
+  return hasImage((task ?? executor)?.container);
+}
