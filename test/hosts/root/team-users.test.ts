@@ -103,6 +103,7 @@ describe('the Unix users of teams and installations, on a root agent of a secure
       `${uids.ann} ${uids.ann} ${name} ${name} ${name}`,
     );
     assert.equal(await printed(tokens.amy, 'unnamed', 'id -u'), uids.ann);
+    assert.equal(fs.statSync(`/run/userdb/${name}.user`).mode & 0o777, 0o644);
   });
 
   it("refuse an account of the host until a policy names it, and never allow another team's user", async () => {
@@ -135,7 +136,8 @@ describe('the Unix users of teams and installations, on a root agent of a secure
       await printed(tokens.admin, 'plain', script, spec),
     ].map((line) => line.split(' '));
     const attempts = lines.map(
-      ([, pid, volume]) => `grep -ac hush /proc/${pid}/environ; touch ${volume}/f && echo wrote`,
+      ([, pid, volume]) =>
+        `grep -ac hush /proc/${pid}/environ; touch ${volume}/f && echo wrote; kill -0 ${pid} && echo signalled`,
     );
     assert.equal(await run(tokens.bob, `${attempts.join('; ')}; true`, '--user', 'nobody'), '');
     const pretender = await printed(tokens.olga, 'db/pretender', 'id -u', {}, 'package:db');

@@ -1,6 +1,7 @@
 // `npm test -- [DIRECTORY|FILE…] [--tag TAG] [--without TAG] [--share K/N] [MOCHA FLAGS]`, or `npm test -- --list`.
 import { spawnSync } from 'node:child_process';
 import { PROGRAMS, testCommands } from './commands.js';
+import { ownUserRecords } from './user-records.js';
 import { SelectionError, readTestFiles } from './select.js';
 
 function main(args: readonly string[]): number {
@@ -14,7 +15,9 @@ function main(args: readonly string[]): number {
   let exitCode = 0;
   // Ctrl-C reaches the command too, which may still have to clean up.
   process.on('SIGINT', () => {});
-  for (const [program, ...words] of testCommands(files, args)) {
+  const wrapper = ownUserRecords();
+  for (const command of testCommands(files, args)) {
+    const [program, ...words] = [...wrapper, ...command];
     if (isInterrupted) break;
     const { status, signal, error } = spawnSync(program!, words, { stdio: 'inherit' });
     if (error !== undefined) console.error(`Cannot run ${program}: ${error.message}`);

@@ -81,8 +81,14 @@ function writeRecord(kind: 'user' | 'group', name: string, id: number, record: o
   for (const key of [name, id]) {
     const file = path.join(USER_RECORDS, `${key}.${kind}`);
     const draft = `${file}.${process.pid}`;
-    fs.writeFileSync(draft, JSON.stringify({ ...record, disposition: 'system' }));
-    openToAll(draft);
+    const fd = fs.openSync(draft, 'w');
+    try {
+      // Every user must read it, whatever the umask.
+      fs.fchmodSync(fd, 0o644);
+      fs.writeFileSync(fd, JSON.stringify({ ...record, disposition: 'system' }));
+    } finally {
+      fs.closeSync(fd);
+    }
     fs.renameSync(draft, file);
   }
 }
