@@ -13,10 +13,11 @@ import { planApply } from '../../../../lib/platform/orchestrator/api/apply.js';
 import { undoWrites } from '../../../../lib/platform/orchestrator/api/changes.js';
 import { dumpTimeoutMs } from '../../../../lib/platform/backups/volume-run.js';
 import { encodeRecord } from '../../../../lib/platform/orchestrator/engine/records.js';
+import type { JobTaskRecord } from '../../../../lib/platform/orchestrator/jobs/records.js';
 import { usedRights } from '../../../../lib/platform/orchestrator/launch/index.js';
 import { drillGrant } from '../../../../lib/platform/orchestrator/rights/drills.js';
 import { checkDump, type DumpVerdict } from '../../../../lib/platform/orchestrator/rights/dumps.js';
-import { checkMayReplaceFiles } from '../../../../lib/platform/orchestrator/rights/reach.js';
+import { checkMayReplaceFiles, reachFinder } from '../../../../lib/platform/orchestrator/rights/reach.js';
 import { plannedRights } from '../../../../lib/platform/orchestrator/rights/task-targets.js';
 import { ServiceRecords } from '../../../../lib/platform/orchestrator/services/records.js';
 import { volumesOf } from '../../../../lib/platform/orchestrator/volumes/stored.js';
@@ -103,6 +104,41 @@ describe('what reaches a task', () => {
     assert.throws(() => importsAs(olga), REFUSED);
     assert.throws(() => apply(olga, { ...VOLUME, backup: { dump: 'env' } }), REFUSED);
     apply(ann, { ...VOLUME, backup: { dump: 'env' } });
+  });
+
+  describe("a team's own user", () => {
+    const ANN = accessOf('ann', {});
+    const OF_ANN = { ...USER, user: 'nobody', command: 'serve' };
+    const reached = (role = 'a'): string[] =>
+      reachFinder(cluster.truth)({ name: 'rows', role })
+        .filter(({ owner }) => owner.endsWith('/db'))
+        .map(({ source, uses }) => `${source} ${uses[0]!.uidOwner ?? uses[0]!.user}`);
+
+    beforeEach(() => cluster.changeAgent('a0', { protocol: 6 }));
+
+    it("is that of a service's task and of its version for a rollback, after an admin has changed the spec", async () => {
+      await deploy(ANN, OF_ANN);
+      await cluster.run(600_000);
+      apply(FULL_ACCESS, ON_HOST);
+      assert.deepEqual(reached(), ['spec svc', 'rollback principal:ann', 'task principal:ann']);
+      assert.deepEqual(reached('b'), []);
+      cluster.call(() => [{ key: 'service/db', value: { ...records().desired(), deleted: true } }]);
+      assert.deepEqual(reached(), ['task principal:ann']);
+    });
+
+    it("is that of a job's task as it was launched, or else as the job now has it", async () => {
+      apply(ANN, { ...OF_ANN, kind: 'job' });
+      await cluster.until(() => cluster.live().length > 0);
+      apply(FULL_ACCESS, { ...ON_HOST, kind: 'job' });
+      assert.deepEqual(reached(), ['spec svc', 'task principal:ann']);
+      apply(accessOf('cid', { users: ['svc', 'principal:ann'] }), { ...OF_ANN, kind: 'job' });
+      // Release 0.3.0 did not record what a task was launched with.
+      const { key, value } = cluster.truth.parts<JobTaskRecord>('job/db', 'task/')[0]!;
+      cluster.call(() => [{ key, value: { ...value, uses: undefined } }]);
+      assert.deepEqual(reached(), ['spec principal:cid', 'task principal:cid']);
+      cluster.call(() => [{ key, value: { ...value, taskIds: [] } }]);
+      assert.deepEqual(reached(), ['spec principal:cid']);
+    });
   });
 
   it("is not an admin's version that ran as root, when a team undoes a change", () => {
