@@ -202,8 +202,6 @@ async function create(
     ...base,
     network: chooseNetwork(flags.portOffset),
     auth: { mode: 'enforce', bootstrapToken: admin.digest },
-    // A rebuilt cluster answers the clients that it answered before.
-    ...(backup === undefined && { dns: { clients: 'cluster' } }),
   };
   const chosen = withAssignments(withSections(own, backup?.settings ?? {}), flags.set);
   const isEncrypted = startsEncrypted(flags, checked(masterSchema, chosen, io));

@@ -63,7 +63,7 @@ async function create(flags: Flags, layout: SetupLayout, contact: Contact, io: C
     token === ''
       ? { members: { ...others, [config.id]: ownPeer } }
       : { join: { token, masters: Object.values(others) } };
-  const inherited = clients === 'cluster' ? { dns: { clients, ...(allow.length > 0 && { allow }) } } : {};
+  const inherited = clients === '' ? {} : { dns: { clients, ...(allow.length > 0 && { allow }) } };
   writeConfig(layout, { ...withSections(inherited, settings), ...finding });
   return config;
 }

@@ -45,9 +45,9 @@ export const dnsSchema: z.ZodType<DnsConfig> = z.strictObject({
   ...zone,
   clients: z
     .enum(['any', 'cluster'])
-    .default('any')
+    .default('cluster')
     .describe(
-      'Who is answered: `any` client, or only the hosts and tasks of the `cluster`. `tepui init` sets `cluster`, and `tepui join` copies the setting.',
+      'Who is answered: `any` client, or only the hosts and tasks of the `cluster`. `tepui join` copies the setting.',
     ),
   allow: subnets.describe('Further subnets that are answered with `clients: cluster`.'),
   maxStaleSeconds: z

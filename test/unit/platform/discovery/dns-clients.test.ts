@@ -3,8 +3,8 @@ import { clusterClients } from '../../../../lib/platform/discovery/dns/clients.j
 import { dnsSchema } from '../../../../lib/programs/node/config/dns.js';
 
 describe("the clients of a master's DNS", () => {
-  it('are anyone, in a configuration without dns.clients', () => {
-    assert.equal(dnsSchema.parse({}).clients, 'any');
+  it('are only the cluster, in a configuration without dns.clients', () => {
+    assert.equal(dnsSchema.parse({}).clients, 'cluster');
   });
 
   it('are the hosts, the cluster network and dns.allow, with dns.clients: cluster', () => {

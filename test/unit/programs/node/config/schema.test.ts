@@ -31,7 +31,7 @@ describe("a master's configuration", () => {
         domains: ['tepui', 'mesos', 'consul'],
         ttlSeconds: 1,
         maxStaleSeconds: 30,
-        clients: 'any',
+        clients: 'cluster',
         allow: [],
       },
       insecure: false,
