@@ -273,7 +273,7 @@ export class Agent {
     if (!fs.existsSync(removalMark)) return this.state.session.start();
     this.options.logger.warn(
       {},
-      `this agent was removed, and stays out: run \`tepui leave\`, or delete ${removalMark} and restart it`,
+      `this agent was removed, and stays out: run \`tepui leave\`, or \`tepui join agent\` with a new token. If it was set up by hand, delete ${removalMark}, give it a new certificate if it has one, and restart it`,
     );
   }
 

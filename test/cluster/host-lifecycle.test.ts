@@ -1,7 +1,7 @@
 // Tags: slow
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -233,7 +233,7 @@ describe('`tepui upgrade-host` and `tepui leave`', function () {
     assert.deepEqual(await agents(), ['a2 active']);
   });
 
-  it('keeps a removed agent out across a restart, until its mark is deleted', async () => {
+  it('keeps a removed agent out across a restart, until it joins with a token', async () => {
     await join('a4');
     const staysOut = () =>
       cluster.waitFor('a4 stays out', () =>
@@ -244,8 +244,8 @@ describe('`tepui upgrade-host` and `tepui leave`', function () {
     await restart('a4');
     await staysOut();
     assert.deepEqual(await agents(), ['a2 active']);
-    rmSync(at('a4/agent/meta/removed'));
-    await restart('a4');
+    await cluster.end('a4');
+    await join('a4');
     await cluster.agentState('a4', 'registered');
   });
 

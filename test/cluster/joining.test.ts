@@ -7,7 +7,7 @@ import path from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { DAY_MS, KeyFile, issueToFiles, renewalProof } from '../../lib/cluster/pki/index.js';
 import { GrpcChannel, channelCredentials, type TlsMaterial } from '../../lib/protocol/net/index.js';
-import { keysService, peerKeysService } from '../../lib/protocol/wire/index.js';
+import { keysService, operatorService, peerKeysService } from '../../lib/protocol/wire/index.js';
 import { eventually } from '../support/eventually.js';
 import { InitCluster, TIMEOUT_MS } from '../support/init-cluster.js';
 import { TepuiProcess, logTail, tepui, type Ending } from '../support/tepui-process.js';
@@ -234,11 +234,47 @@ describe('a cluster of `tepui init`', function () {
       await cluster.waitFor('a1 stays out', () => Promise.resolve(removed.stderr.includes('stays out')));
       assert.equal(await registeredId(), undefined);
       await cluster.end('a1');
-      await cluster.json('certificates', 'remove', 'a1');
       await cluster.join('agent', 'a1');
       cluster.start('agent', 'a1');
       await eventually(async () => ((await registeredId()) ?? before) !== before, TIMEOUT_MS);
     });
+
+    const removals: Record<string, (id: string) => Promise<unknown>> = {
+      'agents remove': (id) => cluster.json('agents', 'remove', id, '--yes'),
+      'agents drain --mark-gone': (id) => cluster.json('agents', 'drain', id, '--mark-gone'),
+      MARK_AGENT_GONE: (value) =>
+        cluster.asAdmin((operator) =>
+          operator.call({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value } } }),
+        ),
+    };
+    for (const [way, remove] of Object.entries(removals))
+      it(`opens nothing after ${way}`, async () => {
+        const name = `gone-${way.length}`;
+        await cluster.join('agent', name);
+        const agent = cluster.start('agent', name);
+        await cluster.agentState(name, 'registered');
+        const old = cluster.material('agent', name);
+        const status = () =>
+          callAs(old, 5060, (channel) =>
+            channel.call(operatorService.methods.status, { member: '' }, { deadlineMs: TIMEOUT_MS }),
+          );
+        await status();
+        await remove((await agentId(name))!);
+        await cluster.waitFor('it stays out', () => Promise.resolve(agent.stderr.includes('stays out')));
+        await assert.rejects(status(), /was revoked/);
+        await cluster.asAdmin((operator) =>
+          assert.rejects(
+            operator.invoke(keysService.methods.renewAgent, renewalProof(old.cert, old.key)),
+            /was revoked/,
+          ),
+        );
+        await cluster.end(name);
+        rmSync(at(name, 'agent/meta/removed'));
+        const again = cluster.start('agent', name);
+        await cluster.waitFor('it is refused', () => Promise.resolve(again.stderr.includes('was revoked')));
+        assert.equal(await agentId(name), undefined);
+        await cluster.end(name);
+      });
 
     it('stops working at once when it is revoked; a token lets the same agent back in with a new key', async () => {
       const [id, old] = [await agentId('a1'), cluster.material('agent', 'a1')];

@@ -63,7 +63,7 @@ describe('a host whose name goes to a replacement', function () {
     await assert.rejects(cluster.join('agent', 'h3', ...on('new')), /agents remove h3.*certificates remove/);
     assert.match(
       await output(0, 'members', 'replace', 'h3'),
-      new RegExp(`agents remove ${oldAgent}\n +tepui certificates remove h3\n[^]*tepui join host .* --id h3`),
+      new RegExp(`agents remove ${oldAgent}\n[^]*tepui join host .* --id h3`),
     );
     assert.match(await output(0, 'certificates', 'remove', 'h3'), /join again, run `tepui agents remove/);
   });

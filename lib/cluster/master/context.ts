@@ -14,6 +14,7 @@ import type { ResourceConversion, Resources } from '../../base/resources/index.j
 import {
   encodeCommand,
   type Command,
+  type PlainCommand,
   type StateMachine,
   type RecordWrite,
   type StateEvent,
@@ -48,6 +49,8 @@ export interface MasterContext {
    */
   readonly unreservedDiskMb?: ((role: string) => number) | undefined;
   readonly isMovedByFramework?: IsMovedByFramework | undefined;
+  /** Returns the writes that revoke the certificate of an agent that the operator removes. Absent if removals revoke nothing. */
+  readonly revocationOf?: ((agentId: AgentId) => RecordWrite[]) | undefined;
   readonly agentGate?: AgentOfferGate | undefined;
   /**
    * Returns further record writes that follow from an agent's report about its host. They are committed together with
@@ -87,6 +90,15 @@ export interface MasterProbes {
     taskIds: readonly TaskId[],
     access: Access,
   ) => (refusal: string | null) => void;
+}
+
+/** Puts the revocation of an agent's certificate before the command that removes it, so that it cannot register again in between. */
+export function withRevocation(
+  { revocationOf }: Pick<MasterContext, 'revocationOf'>,
+  command: PlainCommand,
+): PlainCommand[] {
+  const writes = command.kind === 'agent-remove' ? (revocationOf?.(command.agentId) ?? []) : [];
+  return writes.length === 0 ? [command] : [{ kind: 'records-write', term: 0, writes }, command];
 }
 
 export function proposeCommand(

@@ -4,7 +4,13 @@ export { parseMinimum } from './allocator/minimum.js';
 export type { SortCandidate, Sorter } from './allocator/sorter.js';
 export { extraZooKeeperPorts, type ExtraZooKeeperPorts } from './cluster/zookeeper-ports.js';
 export { masterPorts } from './cluster/listener-ports.js';
-export { proposeCommand, type AgentOfferGate, type MasterContext, type MasterProbes } from './context.js';
+export {
+  proposeCommand,
+  withRevocation,
+  type AgentOfferGate,
+  type MasterContext,
+  type MasterProbes,
+} from './context.js';
 export { LeaderTimer, whileLeading } from './leader-loop.js';
 export { WRITES_PER_COMMAND } from './maintenance/inverse-offers.js';
 export { httpAddressOf, schedulerMasters } from './master-znodes/index.js';

@@ -42,6 +42,7 @@ export interface MasterOptions extends MasterContext {
   readonly auth?: AuthSettings;
   /** Throws a TepuiError if these volumes must not be destroyed now. */
   readonly checkDestroy?: (volumes: Resources) => void;
+  readonly revocationOf?: MasterContext['revocationOf'];
   readonly checkReserve?: MasterContext['checkReserve'];
   readonly unreservedDiskMb?: MasterContext['unreservedDiskMb'];
 }
@@ -114,6 +115,7 @@ class LocalMaster implements Master {
       unreservedDiskMb: options.unreservedDiskMb,
       isMovedByFramework: options.isMovedByFramework,
       agentGate: options.agentGate,
+      revocationOf: options.revocationOf,
     };
     this.authority = new Authority(this.context, options.auth ?? { mode: 'off' });
     this.streams = new StreamNumbers(replica);

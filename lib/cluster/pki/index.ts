@@ -13,7 +13,12 @@ export { newRegistryCredentials } from './certificates/registry-credentials.js';
 export { renewalProof } from './certificates/renewal-proof.js';
 export { makePrivateDirectory, replaceFile } from './files.js';
 export { AgentCertificateGate } from './joining/agent-gate.js';
-export { changedAgent as changedAgentKey, isRevokedAgent } from './joining/agent-keys.js';
+export {
+  agentCertificateError,
+  changedAgent as changedAgentKey,
+  isRevokedAgent,
+  revocationOnRemoval,
+} from './joining/agent-keys.js';
 export {
   JOIN_TTL_MS,
   newJoinToken,

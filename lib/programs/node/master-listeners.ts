@@ -29,6 +29,7 @@ import { generatedServices, type ServiceSource } from './services.js';
 import type { Secrets } from './secrets.js';
 import { unreservedDiskMb } from '../../platform/orchestrator/index.js';
 import { RegistryServers } from '../../platform/packages/controllers/index.js';
+import { agentRevocation } from './agent-revocation.js';
 import { every } from './every.js';
 
 export interface ListenerSource extends ServiceSource {
@@ -52,6 +53,7 @@ export function makeGrpcListener(source: ListenerSource): GrpcListener {
     replica,
     authority: master.authority,
     changes: master.operator.changes,
+    revocationOf: agentRevocation(source.config, replica),
     coordination: new CoordinationService(replica, SYSTEM.random, master.liveness),
     znodes: new ZnodeServices({
       ...SYSTEM,

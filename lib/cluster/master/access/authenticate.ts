@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { identityOf } from '../../../protocol/net/index.js';
+import { agentCertificateError } from '../../pki/index.js';
 import type { MasterContext } from '../context.js';
 import { OidcVerifier } from './oidc.js';
 import type { TokenFreshness, TokenVerifier } from './token-verifier.js';
@@ -45,15 +46,22 @@ export class Authenticators {
    * Returns the caller's identity. Rejects with UNAUTHENTICATED if the credentials are invalid, or with another code if
    * they cannot be verified at the moment.
    */
-  async identify({ credentials, isGrpc }: CallRequest, freshness: TokenFreshness): Promise<CallerIdentity> {
+  async identify(
+    { credentials, isGrpc, action }: CallRequest,
+    freshness: TokenFreshness,
+  ): Promise<CallerIdentity> {
     const { authorization, certificate } = credentials;
     if (authorization !== null && this.isSystem(authorization)) {
       return { principal: SYSTEM_PRINCIPAL, policies: ['admin'], expiresMs: null };
     }
     const found = this.settings.authenticator && (await this.askModule(credentials));
     if (found !== undefined) return found;
-    if (authorization === null)
-      return certificate === null ? this.anonymous : certificateIdentity(certificate, this.settings, isGrpc);
+    if (authorization === null) {
+      if (certificate === null) return this.anonymous;
+      // The agent service checks the certificate itself, since it must still tell a removed agent to kill its tasks.
+      if (action !== 'agent.register') this.checkNotRevoked(certificate);
+      return certificateIdentity(certificate, this.settings, isGrpc);
+    }
     const presented = parseAuthorization(authorization);
     if (presented.scheme === 'basic') return this.basic(presented.user, presented.password, freshness);
     const { token } = presented;
@@ -63,6 +71,13 @@ export class Authenticators {
     throw unauthenticated(
       'the bearer token does not have the form tepui_ID_SECRET; check that it is complete',
     );
+  }
+
+  private checkNotRevoked(certificate: PeerCertificate): void {
+    const identity = identityOf(certificate);
+    if (identity?.kind !== 'agent') return;
+    const revocation = agentCertificateError(this.context.replica.stateMachine, identity.name, certificate);
+    if (revocation !== null) throw revocation;
   }
 
   private isSystem(authorization: string): boolean {

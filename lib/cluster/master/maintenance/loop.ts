@@ -5,7 +5,7 @@ import {
   type PlainCommand,
   type StateEvent,
 } from '../../../consensus/state/index.js';
-import type { MasterContext } from '../context.js';
+import { withRevocation, type MasterContext } from '../context.js';
 import type { LeaderLoop } from '../leader-loop.js';
 import { drainSteps } from './drain.js';
 import { WRITES_PER_COMMAND, inverseOfferWrites } from './inverse-offers.js';
@@ -182,7 +182,7 @@ export class MaintenanceLoop implements LeaderLoop {
             agent,
             drain.sinceMs + clock.monotonicMs() - drain.monotonicMs,
             isMovedByFramework,
-          ),
+          ).flatMap((one) => withRevocation(this.context, one)),
         );
     }
     const writes = inverseOfferWrites(stateMachine, scheduled, nowMs).slice(0, WRITES_PER_COMMAND);

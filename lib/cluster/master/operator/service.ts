@@ -5,7 +5,7 @@ import { destroyVolumes, reserve } from '../../../base/resources/index.js';
 import { LEVEL_OF_ACCEPT, type PlainCommand, type StateEvent } from '../../../consensus/state/index.js';
 import type { PeerHello } from '../../../consensus/transport/index.js';
 import { mesosVersion, type Lazy, type master, type mesos } from '../../../protocol/wire/index.js';
-import { proposeCommand, type MasterContext } from '../context.js';
+import { proposeCommand, withRevocation, type MasterContext } from '../context.js';
 import { maintenanceSchedule, maintenanceStatus } from '../maintenance/index.js';
 import { CALL_METHODS } from '../numbers.js';
 import { decodeOfferPush } from '../offers/push-codec.js';
@@ -183,7 +183,9 @@ export class OperatorService implements MesosOperator {
           `${call.type} works once every master is running and upgraded; see \`tepui status\``,
         );
       checkChange(replica.stateMachine, access, call);
-      const commands = operatorCommands(replica.stateMachine, call, this.context.isMovedByFramework);
+      const commands = operatorCommands(replica.stateMachine, call, this.context.isMovedByFramework).flatMap(
+        (one) => withRevocation(this.context, one),
+      );
       checkCommands(access, call, commands);
       if (call.type === 'DESTROY_VOLUMES')
         this.context.checkDestroy?.(destroyVolumes(call.destroy_volumes.volumes).consumed);

@@ -1,9 +1,8 @@
-import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
-import { TepuiError } from '../../../base/primitives/index.js';
+import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { identityOf } from '../../../protocol/net/index.js';
-import { changedAgent, keyHashOf, agentKeyError } from './agent-keys.js';
+import { agentCertificateError, changedAgent } from './agent-keys.js';
 
 /**
  * The result of admitting an agent's connection. Call `release` when the connection ends, to stop watching for a
@@ -44,10 +43,9 @@ export class AgentCertificateGate {
     const { kind, name } = identity;
     if (kind !== 'agent')
       throw new TepuiError('UNAUTHENTICATED', `the certificate of ${kind} ${name} is not an agent's`);
-    const key = keyHashOf(new X509Certificate(certificate.raw).publicKey);
-    const revocation = agentKeyError(this.replica.stateMachine, name, key);
+    const revocation = agentCertificateError(this.replica.stateMachine, name, certificate);
     if (revocation !== null) throw revocation;
-    return { name, release: this.watch(name, key, onRevoked) };
+    return { name, release: this.watch(name, certificate, onRevoked) };
   }
 
   /**
@@ -60,9 +58,25 @@ export class AgentCertificateGate {
     return pass.name;
   }
 
-  private watch(name: string, key: string, onRevoked: (error: TepuiError) => void): () => void {
+  /** Returns why an agent's certificate is revoked, or null if it is not, or is no agent's. */
+  revocationOf(certificate: PeerCertificate): TepuiError | null {
+    const identity = identityOf(certificate);
+    return identity?.kind === 'agent'
+      ? agentCertificateError(this.replica.stateMachine, identity.name, certificate)
+      : null;
+  }
+
+  isRemoved(agentId: AgentId): boolean {
+    return this.replica.stateMachine.agents.get(agentId)?.status.kind === 'removed';
+  }
+
+  private watch(
+    name: string,
+    certificate: PeerCertificate,
+    onRevoked: (error: TepuiError) => void,
+  ): () => void {
     const check = (): void => {
-      const revocation = agentKeyError(this.replica.stateMachine, name, key);
+      const revocation = agentCertificateError(this.replica.stateMachine, name, certificate);
       if (revocation !== null) onRevoked(revocation);
     };
     const ofName = this.checks.get(name) ?? new Set();

@@ -1,13 +1,26 @@
 // The record store's namespace that binds each agent name to one public key. The binding keeps a host with a shared
 // join token from taking another agent's name.
-import { createHash, type KeyObject } from 'node:crypto';
+import { X509Certificate, createHash, type KeyObject } from 'node:crypto';
+import type { PeerCertificate } from 'node:tls';
 import { TepuiError, type AgentId } from '../../../base/primitives/index.js';
 import { updateRecords, type Replica } from '../../../consensus/replica/index.js';
-import type { AgentView, StateMachine, RecordWrite, StateEvent } from '../../../consensus/state/index.js';
+import {
+  ANY_VERSION,
+  type AgentView,
+  type StateMachine,
+  type RecordWrite,
+  type StateEvent,
+} from '../../../consensus/state/index.js';
 import { ownCodec, type MessageCodec, type api } from '../../../protocol/wire/index.js';
 
 export const AGENT_KEYS = 'agent-keys';
 export const STORED_AGENT_KEY: MessageCodec<api.StoredAgentKey> = ownCodec('tepui.v1.StoredAgentKey');
+
+/**
+ * Stands for the key of a removed agent whose certificate the masters have not issued. Its record refuses every
+ * certificate of that name that was valid at `former_registration_ms`, the time of the removal.
+ */
+const UNKNOWN_KEY = '';
 
 export function keyHashOf(publicKey: KeyObject): string {
   return createHash('sha256')
@@ -38,6 +51,46 @@ export function agentKeyError(stateMachine: StateMachine, name: string, key: str
   );
 }
 
+/** Returns the error with which to refuse this certificate of the agent `name`, or null if it is accepted. */
+export function agentCertificateError(
+  stateMachine: StateMachine,
+  name: string,
+  { raw }: Pick<PeerCertificate, 'raw'>,
+): TepuiError | null {
+  const known = storedAgentKey(stateMachine, name);
+  if (known === null) return null;
+  const { publicKey, validFrom } = new X509Certificate(raw);
+  if (known.key !== UNKNOWN_KEY) return agentKeyError(stateMachine, name, keyHashOf(publicKey));
+  const removedMs = known.former_registration_ms ?? 0;
+  if (Date.parse(validFrom) > removedMs) return null;
+  return new TepuiError(
+    'UNAUTHENTICATED',
+    `agent ${name} was removed, which revoked its certificate: give it one whose validity begins after ${new Date(removedMs).toISOString()}`,
+  );
+}
+
+/**
+ * Returns the writes that revoke the certificate of an agent that is being removed. There are none if the name has passed
+ * to another agent, as when a host has registered under a new id, or its replacement has joined.
+ */
+export function revocationOnRemoval(
+  stateMachine: StateMachine,
+  agentId: AgentId,
+  nowMs: number,
+): RecordWrite[] {
+  const agent = stateMachine.agents.get(agentId);
+  const name = agent === null ? '' : agentName(agent);
+  const hasName = (other: AgentView): boolean => other.agentId !== agentId && agentName(other) === name;
+  if (name === '' || isRevokedAgent(stateMachine, agentId) || stateMachine.agents.list().some(hasName))
+    return [];
+  const known = storedAgentKey(stateMachine, name);
+  const revoked =
+    known === null || known.key === UNKNOWN_KEY
+      ? { key: UNKNOWN_KEY, authority: '', revoked: true, former_registration_ms: nowMs }
+      : { ...known, revoked: true };
+  return [{ ...write(stateMachine, name, revoked)[0]!, expectedVersion: ANY_VERSION }];
+}
+
 /**
  * Returns whether the agent last registered with a certificate that is now revoked. If so, other hosts must no longer
  * trust the agent's keys or address.
@@ -46,7 +99,10 @@ export function isRevokedAgent(stateMachine: StateMachine, agentId: string): boo
   const agent = stateMachine.agents.get(agentId as AgentId);
   const known = agent && storedAgentKey(stateMachine, agentName(agent));
   if (agent === null || known === null) return false;
-  return known.revoked || agent.reregisteredMs <= (known.former_registration_ms ?? -1);
+  return (
+    (known.revoked && known.key !== UNKNOWN_KEY) ||
+    agent.reregisteredMs <= (known.former_registration_ms ?? -1)
+  );
 }
 
 function agentName({ attributes }: AgentView): string {
@@ -80,7 +136,7 @@ export async function claimName(
       if (!known.revoked) {
         const remedy = isConnected()
           ? ', and is connected: choose another --id'
-          : `: choose another --id. If its host is gone for good, free the name with \`tepui agents remove ${name}\` and \`tepui certificates remove ${name}\``;
+          : `: choose another --id. If its host is gone for good, free the name with \`tepui agents remove ${name}\`, or with \`tepui certificates remove ${name}\` if \`tepui agents\` does not list it`;
         throw new TepuiError('INVALID_ARGUMENT', `another agent has joined as ${name}${remedy}`);
       }
     } else {

@@ -18,6 +18,8 @@ export function agentHandlers(
           `agent ${stream.caller.peer} presented no certificate from the CA of this cluster`,
         );
       }
+      const revoked = gate?.revocationOf(certificate!) ?? null;
+      if (revoked !== null) return refuseRevoked(stream, gate!, revoked);
       const pass = gate?.admit(certificate!, (revocation) => stream.fail(revocation));
       const write = (message: WireMasterMessage): void => {
         try {
@@ -51,6 +53,25 @@ export function agentHandlers(
       });
     },
   };
+}
+
+/** An agent kills its tasks only when it hears of its removal, so a revoked certificate still gets that one answer. */
+function refuseRevoked(
+  stream: Parameters<Handlers<AgentMethods>['connect']>[0],
+  gate: AgentCertificateGate,
+  revocation: TepuiError,
+): void {
+  stream.listen({
+    message: (first) => {
+      if (first.kind !== 'register' || first.agentId === null || !gate.isRemoved(first.agentId))
+        return stream.fail(revocation);
+      const message = `agent ${first.agentId} was removed`;
+      stream.write({ kind: 'refused', code: 'AGENT_REMOVED', message, outcomeUnknown: false });
+      stream.end();
+    },
+    ended: () => stream.fail(revocation),
+    closed: () => undefined,
+  });
 }
 
 /** gRPC gives `address:port`, and an IPv4 address in IPv6 form on a listener for both. */

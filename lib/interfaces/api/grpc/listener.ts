@@ -2,7 +2,7 @@ import { HealthImplementation, type ServingStatus } from 'grpc-health-check';
 import { ACTIONS } from '../../../protocol/auth/index.js';
 import type { CoordinationService, ZnodeServices } from '../../../cluster/coordination/index.js';
 import type { TreeGuard } from '../../../cluster/master/access/index.js';
-import type { Authority, ChangeRecord } from '../../../cluster/master/index.js';
+import type { Authority, ChangeRecord, MasterContext } from '../../../cluster/master/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import {
   GrpcServer,
@@ -45,6 +45,7 @@ export interface GrpcListenerOptions {
   readonly authority?: Authority;
   /** Stopped with this listener, so that its event streams end with a reason. */
   readonly changes: ChangeRecord;
+  readonly revocationOf?: MasterContext['revocationOf'];
   readonly coordination: CoordinationService;
   /** Started and stopped with this listener. */
   readonly znodes: ZnodeServices;

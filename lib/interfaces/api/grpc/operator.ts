@@ -30,7 +30,9 @@ import {
   seesTask,
   type ChangedObject,
   type ChangeRecord,
+  type MasterContext,
   extraZooKeeperPorts,
+  withRevocation,
 } from '../../../cluster/master/index.js';
 import { OperatorEventStream } from './event-stream.js';
 import { encodeAgents, encodeFrameworks, encodeTasks } from './listing.js';
@@ -50,7 +52,7 @@ export interface StatusRelay {
   ask(master: string): Promise<api.StatusReply>;
 }
 
-export interface OperatorSource {
+export interface OperatorSource extends Pick<MasterContext, 'revocationOf'> {
   readonly replica: Replica;
   readonly changes: ChangeRecord;
   readonly backups: Backups;
@@ -119,7 +121,11 @@ export function operatorHandlers(listener: OperatorSource, relay?: StatusRelay):
     },
     removeAgent: async ({ agent_id }, { access }) => {
       access.check('agent.remove', { id: agent_id });
-      return change(replica, { kind: 'agent-remove', agentId: agent_id as AgentId, cause: 'gone' });
+      if (listener.revocationOf !== undefined) await currentState(replica);
+      const removal = { kind: 'agent-remove', agentId: agent_id as AgentId, cause: 'gone' } as const;
+      for (const revocation of withRevocation(listener, removal).slice(0, -1))
+        await commit(replica, revocation);
+      return change(replica, removal);
     },
     transferLeadership: ({ to }) => transfer(replica, (to as MemberId) || null),
     restore: (request) => restoreStep(replica, request, listener.wallMs()),

@@ -35,7 +35,7 @@ export function addAgents(program: Command, run: CommandRunner): void {
   addDrainVerbs(command, run);
   const verb = command
     .command('remove')
-    .description('Remove an agent that is gone for good, and mark its tasks as gone')
+    .description('Remove an agent that is gone for good, revoke its certificate, and mark its tasks as gone')
     .argument('<agent>', 'its id, name or host name')
     .option('--yes', YES_HELP);
   addClientFlags(verb).action(asAction(run, usingOperator(remove)));

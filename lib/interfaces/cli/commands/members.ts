@@ -150,7 +150,6 @@ function wholeHostSteps(masterCommand: string, lostAgent: AgentSummary | undefin
 The agent ${lostAgent.name} is not connected either. If its host is gone for good, fail over or restore its volumes, and then run:
 
   tepui agents remove ${lostAgent.id}
-  tepui certificates remove ${shellWord(lostAgent.name)}
 `;
   return `${removal}
 To set up an agent too, and start both from the package, run this on the new host instead of \`join master\`:

@@ -44,7 +44,7 @@ function describeStep(step: RemedyStep): string {
   switch (step.kind) {
     case 'start-agent':
       return step.agent.state === 'removed'
-        ? `let the removed agent ${step.agent.name} join again (start it, and if it stays out, delete \`meta/removed\` in its data directory and restart it)`
+        ? `let the removed agent ${step.agent.name} join again (run \`tepui join agent\` there with a new token, or see docs/operations/maintenance.md)`
         : `start agent ${step.agent.name} again`;
     case 'repair-agent':
       return `repair the host of agent ${step.agent.name}`;

@@ -10,6 +10,7 @@ export interface MasterTlsConfig extends AgentTlsConfig {
   /** A file with the authority of agents' certificates, if that is not `ca`. */
   readonly agentCa?: string | undefined;
   readonly allowUnnamed?: boolean | undefined;
+  readonly revokeOnRemoval?: boolean | undefined;
   readonly lifetimeMs?: number | undefined;
   readonly names?: readonly string[] | undefined;
 }
@@ -41,6 +42,12 @@ export const masterTlsSchema: z.ZodType<MasterTlsConfig> = files.extend({
     .optional()
     .describe(
       'Lets a certificate of `tls.ca` that has no `tepui://` name act as any master or agent. Set it only if that CA signs for no client.',
+    ),
+  revokeOnRemoval: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether removing an agent revokes its certificate. Default: `true`. With `false`, which `tepui dev` sets, the agent can register again.',
     ),
   lifetimeMs: z
     .number()
