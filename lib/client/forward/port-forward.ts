@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import { ORCHESTRATOR_ID, TepuiError } from '../../base/primitives/index.js';
-import { abortSocket } from '../../protocol/net/index.js';
+import { LocalUserGate, resolveLocalUsers } from '../../base/tools/index.js';
+import { abortSocket, isLoopbackAddress } from '../../protocol/net/index.js';
 import type { ClientPorts } from '../connection.js';
 import { pickInstance } from '../instances.js';
 import type { Services } from '../services.js';
@@ -23,12 +24,10 @@ export interface ForwardOptions {
   readonly port: string | number;
   /** The local port to listen on. Default: any free port, which `PortForward.local` shows. */
   readonly localPort?: number;
-  /**
-   * The local address to listen on. Whoever connects to it reaches the task without a token. Default: 127.0.0.1.
-   */
+  /** The local address to listen on. Beyond loopback, whoever connects reaches the task without a token. Default: 127.0.0.1. */
   readonly localAddress?: string;
-  /** Called with each accepted connection. If it rejects, the connection is reset, and `onError` gets the error. */
-  readonly checkClient?: (socket: net.Socket) => Promise<void>;
+  /** On loopback, the Unix users who may connect besides root and this process's user, by name or uid. `*` means all. */
+  readonly localUsers?: readonly string[];
   /** Called when new connections start going to another task. */
   readonly onMoved?: (taskId: string) => void;
   /** Called when connections were refused or broken. The listener stays open, and tries again for later connections. */
@@ -60,6 +59,8 @@ export class PortForward {
   private readonly parts: Parts;
   private readonly server: net.Server;
   private readonly tunnels: Set<ClientTunnel> = new Set();
+  /** Null if everybody may connect. */
+  private readonly gate: LocalUserGate | null;
   private route: Route | null = null;
   private routing: Promise<Route> | null = null;
   private chosenAtMs = -Infinity;
@@ -68,6 +69,8 @@ export class PortForward {
   private constructor(options: ForwardOptions, parts: Parts) {
     this.options = options;
     this.parts = parts;
+    const uids = resolveLocalUsers(options.localUsers ?? []);
+    this.gate = uids && new LocalUserGate({ uids, refusal: describeRefusal });
     this.server = net.createServer(
       { allowHalfOpen: true, pauseOnConnect: true },
       (socket) => void this.serve(socket),
@@ -84,6 +87,8 @@ export class PortForward {
     try {
       await forward.currentRoute();
       await forward.listen();
+      if (options.localUsers !== undefined && !isLoopbackAddress(forward.local.address))
+        throw new TepuiError('USAGE', 'localUsers works only on loopback; leave it or localAddress out');
       return forward;
     } catch (error) {
       await forward.close();
@@ -127,7 +132,9 @@ export class PortForward {
   private async serve(socket: net.Socket): Promise<void> {
     socket.on('error', () => {});
     try {
-      await this.options.checkClient?.(socket);
+      // The forward uses this user's token, so the host's other users and their tasks must not get through it.
+      const refusal = isLoopbackAddress(this.local.address) ? await this.gate?.check(socket) : null;
+      if (typeof refusal === 'string') throw new TepuiError('PERMISSION_DENIED', refusal);
       const first = await this.currentRoute();
       await first.tunnel.connect(socket).catch(async (error: unknown) => {
         // The instance may just have been replaced, or its agent restarted, so choose again and retry once.
@@ -177,4 +184,12 @@ export class PortForward {
     if (service === null) return route!.task;
     return { frameworkId: ORCHESTRATOR_ID, taskId: pickInstance(service, route?.task.taskId).taskIds[0]! };
   }
+}
+
+function describeRefusal(uid: number | undefined): string {
+  const why =
+    uid === undefined
+      ? "its client has already closed it, or its client's user is unknown"
+      : `its client has the uid ${uid}`;
+  return `${why}; \`localUsers\` (--local-users) admits other users`;
 }

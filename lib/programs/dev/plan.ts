@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { resolveLocalUsers } from '../../agent/control/local-users/index.js';
+import { resolveLocalUsers } from '../../base/tools/index.js';
 import type { Operator, Spec, SpecChange, SpecWarning } from '../../client/index.js';
 import { literalPath, OFF } from '../node/config/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
@@ -218,7 +218,10 @@ export function configFiles(plan: DevPlan): Map<string, unknown> {
       mesos,
       ...(localUsers.length > 0 && { localUsers }),
       ...(plan.network && { network: plan.network }),
-      ...(security && { tls: tls(directory), auth: { bootstrapToken: security.bootstrapToken } }),
+      ...(security && {
+        tls: { ...tls(directory), revokeOnRemoval: false },
+        auth: { bootstrapToken: security.bootstrapToken },
+      }),
     });
   }
   const masters = plan.masters.map(({ grpc }) => grpc);

@@ -9,7 +9,8 @@ import {
   type AgentAccess,
   type AgentOptions,
 } from '../../agent/index.js';
-import { LocalUserGate, resolveLocalUsers } from '../../agent/control/local-users/index.js';
+import { localUserCheck, socketsOfTasks } from '../../agent/control/local-users/index.js';
+import { resolveLocalUsers } from '../../base/tools/index.js';
 import { protectWithoutChildren } from '../../agent/control/settings/index.js';
 import { SYSTEM } from '../../client/internal/index.js';
 import { release } from '../../interfaces/cli/index.js';
@@ -126,7 +127,10 @@ function httpAccessOf({ listen, http, localUsers, dataDir }: AgentConfig, logger
   const uids = resolveLocalUsers(localUsers);
   if (uids === null) return { ...access, open: true };
   const isOwnAgent = async (directory: string): Promise<boolean> => directory === realpathSync(dataDir);
-  return { ...access, check: new LocalUserGate({ uids, isOwnAgent, logger }).check };
+  return {
+    ...access,
+    check: localUserCheck({ uids, ofTasks: (sockets) => socketsOfTasks(sockets, isOwnAgent), logger }),
+  };
 }
 
 function estimatorOf({ oversubscription }: AgentConfig): AgentOptions['estimator'] {

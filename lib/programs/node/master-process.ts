@@ -32,6 +32,7 @@ import { NetworkTransport, type TransportHandlers } from '../../consensus/transp
 import type { ConnectionCheck } from '../../protocol/net/index.js';
 import { peerSoftwareService } from '../../protocol/wire/index.js';
 import { ENCRYPTION_GATE, NetworkFeed } from '../../platform/network/index.js';
+import { agentRevocation } from './agent-revocation.js';
 import { authSettingsOf } from './auth-settings.js';
 import { startBackups } from './backups/index.js';
 import { writeClusterFiles } from './backups/cluster-files.js';
@@ -124,7 +125,11 @@ export class MasterProcess {
     await space.check();
     this.stops.push(every(SPACE_INTERVAL_MS, () => this.checkSpace(space)));
     const peers = new KnownPeers(config, logger);
-    const checks = localUserChecks(config, () => replica.stateMachine, logger);
+    const checks = localUserChecks(
+      config,
+      () => ({ stateMachine: replica.stateMachine, relay: agents.relay }),
+      logger,
+    );
     const replica: RaftReplica = makeMember({
       config,
       listen,
@@ -170,6 +175,7 @@ export class MasterProcess {
       unreservedDiskMb: (role): number => cachedUnreservedDiskMb(orchestrator.view, role),
       isMovedByFramework: isMovedByOrchestrator,
       agentGate: ENCRYPTION_GATE,
+      revocationOf: agentRevocation(config, replica),
       ...loadMasterModules(config.modules),
       domain: domainInfoOf(config.domain),
       uids: config.uids,

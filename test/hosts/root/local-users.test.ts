@@ -1,7 +1,7 @@
 // Tags: ci
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { chmodSync, statSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { freePort } from '../../../chaos/cluster/ports.js';
@@ -14,7 +14,7 @@ import { DevCluster } from '../../support/dev-cluster.js';
 import { httpGet } from '../../support/http-get.js';
 import { LoopbackCluster, freeListeners } from '../../support/loopback-cluster.js';
 import { Program, TIMEOUT_MS } from '../../support/program.js';
-import { TepuiProcess } from '../../support/tepui-process.js';
+import { TEPUI, TepuiProcess } from '../../support/tepui-process.js';
 
 const [STRANGER, FRIEND, NOBODY] = [61_234, 61_235, 65_534];
 
@@ -48,7 +48,10 @@ async function asUser<T extends Targets>(uid: number, targets: T): Promise<T> {
   return relayed;
 }
 
-async function asTask<T extends Targets>(cluster: DevCluster, targets: T): Promise<T> {
+async function asTask<T extends Targets>(
+  cluster: Pick<DevCluster, 'connection' | 'waitFor'>,
+  targets: T,
+): Promise<T> {
   const { args, relayed } = await relayPorts(targets);
   lastScheduler = `relay-${args[0]}`;
   const scheduler = await Scheduler.start({ ...cluster.connection, name: lastScheduler, user: 'nobody' });
@@ -178,7 +181,7 @@ describe('a dev cluster without auth', function () {
     }
   });
 
-  it("forwards a task's port only for the user who asked, and for --local-users", async () => {
+  it("forwards a task's port only for the user who asked, also in the SDK, and for --local-users", async () => {
     const operator = new Operator(cluster.connection);
     cleanUp.push(async () => operator.close());
     const server =
@@ -192,7 +195,9 @@ describe('a dev cluster without auth', function () {
       const masters = ['--masters', listeners.grpc];
       const forward = new TepuiProcess(['port-forward', ...masters, 'web', ':http', ...flags]);
       cleanUp.push(() => forward.end());
-      const address = /127\.0\.0\.1:\d+/.exec(await forward.line(/^Forwarding .*/))![0];
+      return servedAt(/127\.0\.0\.1:\d+/.exec(await forward.line(/^Forwarding .*/))![0]);
+    }
+    async function servedAt(address: string): Promise<number[]> {
       const uids: number[] = [];
       for (const uid of [0, FRIEND, STRANGER]) {
         const relayed = await asUser(uid, { address });
@@ -200,6 +205,9 @@ describe('a dev cluster without auth', function () {
       }
       return uids;
     }
+    const ofSdk = await operator.portForward({ to: { service: 'web' }, port: 'http' });
+    cleanUp.unshift(() => ofSdk.close());
+    assert.deepEqual(await servedAt(`127.0.0.1:${ofSdk.local.port}`), [0]);
     assert.deepEqual(await servedUids(), [0]);
     assert.deepEqual(await servedUids('--local-users', String(FRIEND)), [0, FRIEND]);
     assert.deepEqual(await servedUids('--local-users', '*'), [0, FRIEND, STRANGER]);
@@ -236,6 +244,30 @@ describe('a master without auth', function () {
     assert.equal(await grpcAnswer(friend.grpc), 'served');
     assert.match(await grpcAnswer(stranger.grpc), /uid 61234/);
     assert.equal(await answerTo(stranger.zookeeper, 'ruok'), 'imok');
+  });
+
+  it('under a service account, serves its own task of nobody, and no other process of nobody', async () => {
+    const listen = await freeListeners();
+    const [installation, dataDir] = [path.join(cluster.dir, 'tepui'), cluster.dataDir('m1')];
+    for (const directory of [installation, dataDir]) mkdirSync(directory);
+    chownSync(dataDir, FRIEND, FRIEND);
+    // The account may be unable to enter the directories above the repository.
+    const script = `mount --bind "${path.join(TEPUI, '../..')}" ${installation} && exec setpriv --reuid=${FRIEND} --regid=${FRIEND} --clear-groups "$@"`;
+    cluster.launch(
+      'master',
+      { id: 'm1', listen, members: { m1: listen.peer } },
+      {
+        program: path.join(installation, 'bin/tepui'),
+        cwd: '/',
+        before: `set -- unshare --mount sh -c '${script}' sh "$@"`,
+      },
+    );
+    cluster.launch('agent', { id: 'a1', masters: [listen.grpc] });
+    const own = { connection: { addresses: [listen.grpc] }, waitFor: cluster.waitFor.bind(cluster) };
+    await cluster.waitFor('the master serves', async () => (await grpcAnswer(listen.grpc)) === 'served');
+    assert.equal(statSync(path.join(dataDir, 'pid')).uid, FRIEND);
+    assert.equal(await grpcAnswer((await asTask(own, { grpc: listen.grpc })).grpc), 'served');
+    assert.match(await grpcAnswer((await asUser(NOBODY, listen)).grpc), /^PERMISSION_DENIED: .*uid 65534/);
   });
 
   it('serves the user who started it with sudo', async () => {

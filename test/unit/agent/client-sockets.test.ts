@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { askKernel, searchSockets } from '../../../lib/agent/control/local-users/client-sockets.js';
-import { LocalUserGate } from '../../../lib/agent/control/local-users/index.js';
+import { askKernel } from '../../../lib/agent/control/local-users/client-sockets.js';
+import { localUserCheck } from '../../../lib/agent/control/local-users/index.js';
+import { searchSockets } from '../../../lib/base/tools/client-sockets.js';
 import { findTool } from '../../../lib/base/tools/index.js';
 import { quiet } from '../../support/quiet.js';
 
@@ -39,8 +40,8 @@ describe("the owner of a loopback connection's other end", () => {
     const [client, accepted] = await connected('127.0.0.1');
     await once(client.destroy(), 'close');
     assert.equal(askKernel(accepted), undefined);
-    const gate = new LocalUserGate({ uids: new Set(), logger: quiet });
-    assert.match((await gate.check(accepted)) ?? '', /cannot be determined/);
+    const check = localUserCheck({ uids: new Set(), logger: quiet });
+    assert.match((await check(accepted)) ?? '', /cannot be determined/);
   });
 
   it("is not the owner of a listener on the client's port", async () => {

@@ -1,6 +1,6 @@
 import os from 'node:os';
-import { runToolSync } from '../../../base/tools/index.js';
-import type { AcceptedConnection, Kinship, Platform, TaskMark } from './types.js';
+import { lsofAddress, runToolSync, type AcceptedConnection } from '../../../base/tools/index.js';
+import type { Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
 /**
@@ -52,11 +52,6 @@ function ownerOfOtherEnd(leaders: readonly number[], connection: AcceptedConnect
     const names = run('lsof', ['-nP', '-a', '-g', String(leader), '-iTCP', '-Fn']) ?? '';
     return names.split('\n').includes(`n${client}->${server}`);
   });
-}
-
-export function lsofAddress(address: string = '', port: number = 0): string {
-  const plain = address.replace(/^::ffff:(?=\d+\.)/, '');
-  return plain.includes(':') ? `[${plain}]:${port}` : `${plain}:${port}`;
 }
 
 function liveProcesses(): Kinship[] {

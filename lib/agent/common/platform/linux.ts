@@ -1,7 +1,8 @@
 import fs from 'node:fs';
-import { clientSocket, holdsSocket } from './linux-sockets.js';
+import { clientSocket, type AcceptedConnection } from '../../../base/tools/index.js';
+import { holdsSocket } from './linux-sockets.js';
 import { markIn } from './rlimits.js';
-import type { AcceptedConnection, Kinship, Platform, TaskMark } from './types.js';
+import type { Kinship, Platform, TaskMark } from './types.js';
 import { unixUser } from './unix-user.js';
 
 export interface ProcessStat extends Kinship {

@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import type { AcceptedConnection } from '../../../base/tools/index.js';
 
 /**
  * A process as more than a number: the pid alone may have been given to another one. `startTime` is opaque, and
@@ -39,9 +39,6 @@ export interface TaskMark {
   /** See `markProcess`. */
   readonly mark?: number | undefined;
 }
-
-/** A TCP connection that this process accepted. */
-export type AcceptedConnection = Pick<Socket, 'localAddress' | 'localPort' | 'remoteAddress' | 'remotePort'>;
 
 /** All knowledge of /proc, cgroups and their likes. */
 export interface Platform {

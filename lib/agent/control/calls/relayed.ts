@@ -24,6 +24,7 @@ import {
 } from '../../../protocol/wire/index.js';
 import { initObstacle } from '../../images/runtime/options.js';
 import { exposeAgent } from '../host/metrics.js';
+import { answerSocketQuestion, isSocketQuestion } from '../local-users/socket-question.js';
 import { noSandbox } from '../../tasks/logs/locator.js';
 import { noOutput, readOutput } from '../../tasks/logs/output.js';
 import type { CallContext } from './context.js';
@@ -167,6 +168,8 @@ async function diagnose(question: string, context: CallContext): Promise<api.Age
   if (question === IMAGE_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify(context.containers.imageObstacle() ?? '')));
   if (question === INIT_PROBE) return wholeOutput(Buffer.from(JSON.stringify(initObstacle() ?? '')));
+  if (isSocketQuestion(question))
+    return wholeOutput(Buffer.from(await answerSocketQuestion(question, context.directory.root)));
   if (question === NETWORK_PROBE)
     return wholeOutput(Buffer.from(JSON.stringify((await context.network?.probe()) ?? null)));
   if (question === ENCRYPTION_PROBE) {

@@ -1,11 +1,7 @@
-// Finds the client's socket of a loopback connection. The socket has the uid of the process that created it.
+// Asks Linux for the client's socket of a loopback connection, over netlink.
 import { isIPv4 } from 'node:net';
-import { mapInSlices } from '../../../base/offload/index.js';
-import { runTool } from '../../../base/tools/index.js';
-import { lsofAddress } from '../../common/platform/generic.js';
-import { clientSocket, readSocketTables, type LocalSocket } from '../../common/platform/linux-sockets.js';
+import type { AcceptedConnection, LocalSocket } from '../../../base/tools/index.js';
 import { NETLINK, ask } from '../../common/platform/netlink.js';
-import type { AcceptedConnection } from '../../common/platform/types.js';
 
 const [AF_INET, AF_INET6, TCP, SOCK_DIAG_BY_FAMILY] = [2, 10, 6, 20];
 /** Offsets in `inet_diag_req_v2` and `inet_diag_msg`; see sock_diag(7). */
@@ -44,29 +40,4 @@ export function askKernel(connection: AcceptedConnection): LocalSocket | undefin
 function addressBytes(address = ''): Buffer | undefined {
   if (isIPv4(address)) return Buffer.from(address.split('.').map(Number));
   return address === '::1' ? IPV6_LOOPBACK : undefined;
-}
-
-/** Reads the list of all sockets, once for all `connections`: from /proc, or else from `lsof`. */
-export async function searchSockets(
-  connections: readonly AcceptedConnection[],
-  hasProc: boolean = process.platform === 'linux',
-): Promise<Map<AcceptedConnection, LocalSocket | undefined>> {
-  if (connections.length === 0) return new Map();
-  const tables = hasProc ? await readSocketTables() : null;
-  const find =
-    tables === null ? await listWithLsof() : (one: AcceptedConnection) => clientSocket(one, tables);
-  return new Map(await mapInSlices(connections, (one) => [one, find(one)] as const));
-}
-
-/** Unless this process is root, `lsof` lists only the sockets of its user. */
-async function listWithLsof(): Promise<(connection: AcceptedConnection) => LocalSocket | undefined> {
-  const sockets = new Map<string, LocalSocket>();
-  let uid = NaN;
-  // Each process has a line `uUID`, which a line `nFROM->TO` follows for each of its connections.
-  for (const line of String(await runTool('lsof', ['-nPw', '-iTCP', '-Fun'])).split('\n')) {
-    if (line.startsWith('u')) uid = Number(line.slice(1));
-    else if (line.startsWith('n')) sockets.set(line.slice(1), { inode: '', uid });
-  }
-  return ({ remoteAddress, remotePort, localAddress, localPort }) =>
-    sockets.get(`${lsofAddress(remoteAddress, remotePort)}->${lsofAddress(localAddress, localPort)}`);
 }

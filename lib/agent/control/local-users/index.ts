@@ -1,3 +1,4 @@
-/** Admits the connections of a loopback listener by their Unix users. Masters and `tepui port-forward` use it too, without loading the agent. */
-export { LocalUserGate, resolveLocalUsers, type LocalUserOptions } from './gate.js';
-export { hasSandboxIn } from './task-processes.js';
+/** Admits the connections of a loopback listener by their Unix users. Masters use it too, without loading the agent. */
+export { localUserCheck } from './gate.js';
+export { socketQuestion } from './socket-question.js';
+export { hasSandboxIn, socketsOfTasks } from './task-processes.js';

@@ -1,10 +1,11 @@
-// Recognises the processes of tasks from outside their agent. It uses only what every user can read in /proc, because a
-// master may run under a service account. Only an agent that is root runs tasks as other users, so only such agents count.
+// Recognises the processes of tasks from outside their agent. Only root sees which sockets another user's process
+// holds, so a master under a service account asks its agents. Only an agent that is root runs tasks as other users, so only such agents count.
 import fs from 'node:fs';
 import path from 'node:path';
 import { mapInSlices } from '../../../base/offload/index.js';
-import { agentDirectory, sandboxOf } from '../../common/names.js';
-import { holdsSocket, type LocalSocket } from '../../common/platform/linux-sockets.js';
+import type { LocalSocket } from '../../../base/tools/index.js';
+import { agentDirectory, fileName, sandboxOf } from '../../common/names.js';
+import { holdsSocket } from '../../common/platform/linux-sockets.js';
 import { readStat, type ProcessStat } from '../../common/platform/linux.js';
 import type { TaskRef } from '../../common/types.js';
 
@@ -90,9 +91,12 @@ export async function hasSandboxIn(
 ): Promise<boolean> {
   for (const task of tasks) {
     const sandbox = sandboxOf(agentDirectory(dataDir), task);
-    // The name of an executor's sandbox has a revision, so the directory of its framework stands for it.
-    const evidence = task.executorId === null ? sandbox : path.dirname(sandbox);
-    if ((await fs.promises.stat(evidence).catch(() => null)) !== null) return true;
+    if ((await fs.promises.stat(sandbox).catch(() => null)) !== null) return true;
+    if (task.executorId === null) continue;
+    // The name of an executor's sandbox ends with a revision.
+    const start = `${fileName(task.executorId)}@`;
+    const names = await fs.promises.readdir(path.dirname(sandbox)).catch((): string[] => []);
+    if (names.some((name) => name.startsWith(start))) return true;
   }
   return false;
 }

@@ -1,6 +1,5 @@
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
-import { LocalUserGate, resolveLocalUsers } from '../../../agent/control/local-users/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { ForwardOptions, Operator, PortForward } from '../../../client/index.js';
 import { addClientFlags, type Context, type CommandRunner } from '../context.js';
@@ -48,7 +47,8 @@ function portForward(context: Context<ForwardFlags>, name: string, all: readonly
   const { localUsers } = context.flags;
   if (!isLoopback && localUsers !== undefined)
     throw new TepuiError('USAGE', '--local-users works only on loopback; leave it or --address out');
-  const check = isLoopback ? localUserCheck(localUsers?.split(',').map((user) => user.trim()) ?? []) : {};
+  const users =
+    localUsers === undefined ? {} : { localUsers: localUsers.split(',').map((user) => user.trim()) };
   return withOperator(context, async (operator) => {
     const forwards: PortForward[] = [];
     try {
@@ -59,7 +59,7 @@ function portForward(context: Context<ForwardFlags>, name: string, all: readonly
             ? { service: found.name }
             : { frameworkId: found.frameworkId, taskId: found.id };
         for (const ports of all) {
-          const forward = await start(context, operator, { to, localAddress, ...check, ...ports });
+          const forward = await start(context, operator, { to, localAddress, ...users, ...ports });
           if (signal.aborted) await forward.close();
           else forwards.push(forward);
         }
@@ -72,21 +72,6 @@ function portForward(context: Context<ForwardFlags>, name: string, all: readonly
       await Promise.all(forwards.map((forward) => forward.close()));
     }
   });
-}
-
-/** The forward uses this user's token, so the host's other users and their tasks must not get through it. */
-function localUserCheck(users: readonly string[]): Pick<ForwardOptions, 'checkClient'> {
-  const uids = resolveLocalUsers(users);
-  if (uids === null) return {};
-  const gate = new LocalUserGate({ uids, logger: { warn: () => {} } });
-  return {
-    async checkClient(socket): Promise<void> {
-      if ((await gate.check(socket)) === null) return;
-      const why =
-        "its client is another Unix user's, or has already closed it; --local-users admits other users";
-      throw new TepuiError('PERMISSION_DENIED', why);
-    },
-  };
 }
 
 function start({ io }: Context, operator: Operator, options: ForwardOptions): Promise<PortForward> {

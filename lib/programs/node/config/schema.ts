@@ -275,7 +275,7 @@ const masterKeys = z.strictObject({
     .array(z.enum(LISTENERS))
     .default([])
     .describe(
-      'The keys of `listen` that serve whoever reaches them while `auth` is not set; for `peer`, while `tls` is not set. Any other such listener must be on loopback.',
+      'The keys of `listen` that serve whoever reaches them while `auth` is not enforced; for `peer`, while `tls` is not set. Any other such listener must be on loopback.',
     ),
   localUsers: localUsers
     .default([])

@@ -40,6 +40,12 @@ describe("the check of a master's listeners", () => {
     assert.throws(() => check({ insecure: true, listen: { grpc: '[::]:4000' } }), /openListeners: \[grpc\]/);
   });
 
+  it('does not let auth.mode: log open a listener', () => {
+    const logging = { tls, listen: { grpc: '10.0.0.1:4000' }, auth: { mode: 'log' } };
+    assert.throws(() => check(logging), /set auth\.mode to enforce.*openListeners: \[grpc\]/);
+    assert.match(check({ ...logging, openListeners: ['grpc'] }), /openListeners: .* 10\.0\.0\.1:4000/);
+  });
+
   it('counts http.open as opening listen.http', () => {
     assert.match(check({ tls, listen: { http: '10.0.0.1:4000' }, http: { open: true } }), /10\.0\.0\.1:4000/);
   });
