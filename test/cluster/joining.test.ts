@@ -212,7 +212,7 @@ describe('a cluster of `tepui init`', function () {
         at('a1/agent'),
       );
       await refusedWith(
-        /the certificate is for agent a2, but the agent id \w+ belongs to another/,
+        /the certificate is for agent a2, but the agent id \w+ belongs to an agent with another name/,
         '--data-dir',
         at('a1/agent'),
       );
