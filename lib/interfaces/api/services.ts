@@ -139,9 +139,13 @@ export const SERVICES: readonly ServiceRow[] = [
   row(registriesService, {
     listRegistries: 'cluster.read',
     trustRegistry: 'registry.trust',
-    getRegistryLogin: 'registry.push',
+    getRegistryLogin: 'registry.login',
     removeRegistry: 'registry.trust',
-    findRegistryServer: 'registry.push',
+    findRegistryServer: 'registry.login',
+    openRepository: 'registry.push',
+    // Each part of a layer needs `registry.push` too, but only a manifest belongs in the audit log.
+    callRepository: 'agent.call',
+    assignRepository: 'registry.push',
     addPullLogin: 'registry.trust',
     removePullLogins: 'registry.trust',
   }),

@@ -64,6 +64,14 @@ export type { VolumeParts } from './volumes/agent-calls.js';
 export type { CopySet } from './volumes/core/copies/records.js';
 export { WHY_DECLINED } from './volumes/core/copies/leases.js';
 export { failoverDemand } from './volumes/core/copies/capacity.js';
+export { mayUseFile } from './rights/content.js';
+export {
+  checkMayReplaceImages,
+  isDeployedByOwner,
+  mayPushIn,
+  repositoryRoles,
+  type ContentContext,
+} from './rights/repositories.js';
 export { findOwnCopy } from './rights/one-off-copies.js';
 export { answerShutdown } from './shutdown/answer.js';
 export { keptHostName } from './services/host-names.js';

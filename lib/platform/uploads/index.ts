@@ -1,6 +1,5 @@
 export { UploadStore } from './store.js';
 export {
-  SOFTWARE_NAMESPACE,
   checkSoftwareOutlives,
   connectedMasterIds,
   findSoftware,

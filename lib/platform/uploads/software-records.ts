@@ -1,10 +1,10 @@
 // What the replicated state knows of the packages' archives. `lib/platform/packages/software` keeps the files.
 import { TepuiError } from '../../base/primitives/index.js';
+import { SOFTWARE_NAMESPACE } from '../../cluster/master/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
 import type { StateMachine, RecordWrite } from '../../consensus/state/index.js';
 import { ownCodec, type api } from '../../protocol/wire/index.js';
 
-export const SOFTWARE_NAMESPACE = 'software';
 const STORED = ownCodec<api.StoredSoftware>('tepui.v1.StoredSoftware');
 
 export interface SoftwareRecord extends api.StoredSoftware {

@@ -7,9 +7,8 @@ import {
   type StateEvent,
 } from '../../consensus/state/index.js';
 import { UPLOAD_ID, UPLOAD_LIMITS, ownCodec, type api } from '../../protocol/wire/index.js';
-import type { MasterContext } from '../../cluster/master/index.js';
+import { UPLOAD_NAMESPACE as HEADS, type MasterContext } from '../../cluster/master/index.js';
 
-const HEADS = 'uploads';
 const PARTS = 'upload-parts';
 const LEVEL_OF_UPLOADS = 13;
 const MIB = 2 ** 20;
@@ -60,7 +59,7 @@ export class UploadStore {
     };
   }
 
-  async write(request: api.WriteUploadRequest, principal: string): Promise<void> {
+  async write(request: api.WriteUploadRequest, principal: string, team = ''): Promise<void> {
     const { replica, clock } = this.context;
     const { id, size, offset, data } = request;
     checkPart(request);
@@ -82,6 +81,7 @@ export class UploadStore {
         stored: stored + added,
         expires_ms: clock.wallMs() + UPLOAD_LIMITS.leaseMs,
         principal,
+        team,
       };
       return [
         { namespace: HEADS, key: id, expectedVersion: version, value: STORED.encode(head) },

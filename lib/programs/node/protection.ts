@@ -7,7 +7,7 @@ import {
   passwordWarnings,
   type ServiceDirectory,
 } from '../../platform/discovery/index.js';
-import { TreeGuard, checkAgentClient } from '../../cluster/master/access/index.js';
+import { TreeGuard, checkAgentClient, teamOf } from '../../cluster/master/access/index.js';
 import { AuditLog, AuditRecorder } from '../../cluster/master/audit/index.js';
 import type { MasterContext, Authority } from '../../cluster/master/index.js';
 import {
@@ -41,7 +41,7 @@ import {
   type Question,
 } from '../../protocol/wire/index.js';
 import type { MasterConfig } from './config/schema.js';
-import { RegistryServers } from '../../platform/packages/controllers/index.js';
+import { RegistryServers, ImageRepositories } from '../../platform/packages/controllers/index.js';
 
 /** A master's secrets, uploads, audit log and limits per principal, and its checks for znodes and for the clients of agents. */
 export class Protection {
@@ -87,6 +87,7 @@ export class Protection {
   }
 
   services(view: OrchestratorView): ServedService[] {
+    const repositories = new ImageRepositories(this.registries, this.context.replica, view);
     return [
       serve(
         secretsService,
@@ -109,13 +110,17 @@ export class Protection {
         getRegistryLogin: ({ address }) => this.registries.login(address),
         removeRegistry: ({ address }) => this.registries.remove(address).then(() => ({})),
         findRegistryServer: ({ address }) => new RegistryServers(this.registries, view).find(address),
+        openRepository: (request, { access }) => repositories.open(request, access),
+        callRepository: (request, { access }) => repositories.call(request, access),
+        assignRepository: (request, { access }) => repositories.assign(request, access).then(() => ({})),
         addPullLogin: (request, { access }) => this.pullLogins.add(request, access.principal.name),
         removePullLogins: (request, { access }) =>
           this.pullLogins.remove(request, access.principal.name).then(() => ({})),
       }),
       serve(notificationsService, notificationsHandlers(this.context, this.secrets)),
       serve(uploadsService, {
-        writeUpload: (part, { access }) => this.uploads.write(part, access.principal.name).then(() => ({})),
+        writeUpload: (part, { access }) =>
+          this.uploads.write(part, access.principal.name, teamOf(access)).then(() => ({})),
         deleteUpload: ({ id }, { access }) => this.uploads.delete(id, access.principal.name).then(() => ({})),
       }),
       serve(auditService, { listEntries: (request) => this.audit.list(request) }),

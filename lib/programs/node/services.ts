@@ -10,7 +10,12 @@ import { authHandlers, type Master } from '../../cluster/master/index.js';
 import { encryptionHandlers } from '../../platform/network/index.js';
 import { listSoftware } from '../../platform/uploads/index.js';
 import type { MasterObserver } from '../../platform/observe/index.js';
-import { jobsHandlers, orchestratorHandlers, volumesHandlers } from '../../platform/orchestrator/index.js';
+import {
+  jobsHandlers,
+  mayUseFile,
+  orchestratorHandlers,
+  volumesHandlers,
+} from '../../platform/orchestrator/index.js';
 import { restoresHandlers } from '../../platform/backups/index.js';
 import { catalogHandlers } from '../../platform/packages/form/index.js';
 import type { Replica } from '../../consensus/replica/index.js';
@@ -88,7 +93,15 @@ export function generatedServices(source: ServiceSource): ServedService[] {
     ),
     serve(volumesService, volumes),
     source.backups,
-    serve(softwareService, source.software.handlers()),
+    serve(
+      softwareService,
+      source.software.handlers((access, id) =>
+        mayUseFile(
+          { stateMachine: source.replica.stateMachine, world: source.orchestrator.view.world(), access },
+          { kind: 'software', id },
+        ),
+      ),
+    ),
     serve(encryptionService, encryptionHandlers(replica, source.agents.relay)),
     serve(viewsService, viewsHandlers({ ...SYSTEM, replica, operator: master.operator })),
     serve(keysService, keysServiceOf(source)),

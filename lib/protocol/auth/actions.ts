@@ -104,7 +104,8 @@ const ROWS = {
   'secret.list': { grant: 'operator', on: 'secret', does: 'See the name and version of a secret' },
   'secret.write': { grant: 'admin', on: 'secret', audited: true, does: 'Create, change and delete secrets' },
   'secret.use': { grant: 'admin', on: 'secret', does: 'Hand a secret to a task' },
-  'registry.push': { grant: 'operator', on: 'none', audited: true, does: "Read the password of the cluster's registry, which pulls and pushes all its images, and reach it through the masters" },
+  'registry.push': { grant: 'operator', on: 'role', audited: true, does: "Look up and push builds in the cluster's registry, for the services and jobs that the caller may write" },
+  'registry.login': { grant: 'admin', on: 'none', audited: true, does: "Read the password of the cluster's registry, which pulls and pushes all its images, and reach it through the masters" },
   'registry.trust': { grant: 'admin', on: 'none', audited: true, does: 'Make all agents trust a registry and log in to it, or undo that' },
 
   'leader.transfer': { grant: 'operator', on: 'none', audited: true, does: 'Transfer leadership' },

@@ -245,6 +245,8 @@ export {
   softwareChecksum,
   softwareUri,
 } from './mesos/software-uri.js';
+export { REPOSITORY_PART_BYTES } from './services/repository-parts.js';
+export { storedFileOf, type StoredFile } from './mesos/stored-file.js';
 export { UPLOAD_DIRECTORY, UPLOAD_ID, UPLOAD_LIMITS, hasUpload, uploadUri } from './mesos/upload-uri.js';
 export type { NamesQuestion } from './services/agent-questions.js';
 export { CATALOGUE_CHANGE, NAME_RECORDS } from './services/names.js';

@@ -74,6 +74,10 @@ export class Pull {
     this.signal = signal;
   }
 
+  get scope(): string {
+    return this.source.scope;
+  }
+
   /** Asks the registry which manifest the name stands for now. That also proves the right to use a stored image. */
   async digest(): Promise<string> {
     const { name, pinned } = this.source;

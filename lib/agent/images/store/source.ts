@@ -75,7 +75,7 @@ export function isConfigured({ registry }: ImageSource, { registries }: Containe
 }
 
 /** The login of a registry that has moved has its present address. The keys in the cache stay those of the image's name. */
-export function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
+function withLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
   if (login === undefined) return source;
   const { address, ca, username, password } = login;
   const auth = source.auth ?? Buffer.from(`${username}:${password}`).toString('base64');
@@ -88,6 +88,13 @@ export function withLogin(source: ImageSource, login: api.RegistryLogin | undefi
     auth,
     ...(ca !== '' && { ca }),
   };
+}
+
+/** The cluster's own registry has the images of all teams, so only images that one role runs share their layers. */
+export function withClusterLogin(source: ImageSource, login: api.RegistryLogin | undefined): ImageSource {
+  if (login === undefined) return source;
+  const scope = sha256(source.role ? `role\0${source.role}` : source.repository);
+  return { ...withLogin(source, login), scope };
 }
 
 /**

@@ -13,7 +13,7 @@ import { PullProgress } from './progress.js';
 import type { PullReport } from '../../common/types.js';
 import { Pull, type ImageConfig, type ImageFacts } from './pull.js';
 import { SharedWork } from './shared-work.js';
-import { isConfigured, mayHaveExpired, withLogin, withRoleLogin, type ImageSource } from './source.js';
+import { isConfigured, mayHaveExpired, withClusterLogin, withRoleLogin, type ImageSource } from './source.js';
 
 export interface Image extends ImageFacts {
   /** Its merged files, which only this process can read. */
@@ -163,7 +163,7 @@ export class ImageStore {
       this.prefetched.set(wanted.key, directory);
     } finally {
       // The image is no longer wanted, or it fills the disk.
-      if (signal.aborted) void this.directories.storage(source.scope).collect('delete');
+      if (signal.aborted) void this.directories.collectLayers('delete');
     }
   }
 
@@ -226,7 +226,7 @@ export class ImageStore {
 
   private async loggedIn(source: ImageSource, signal: AbortSignal): Promise<ImageSource> {
     if (source.loginUser !== undefined || isConfigured(source, this.settings)) return source;
-    return withLogin(source, await this.logins?.find(source.registry, signal));
+    return withClusterLogin(source, await this.logins?.find(source.registry, signal));
   }
 
   /** A role's expired token gives way to the host's own login or credential helper, which roles without a login use too. */
@@ -270,7 +270,7 @@ export class ImageStore {
   private async pull(source: ImageSource, pull: Pull, digest: string, scratch: string): Promise<string> {
     const directory = this.directories.directoryOf(source, digest);
     if (!fs.existsSync(directory)) {
-      const storage = this.directories.storage(source.scope);
+      const storage = this.directories.storage(pull.scope);
       await storage.use(() => pull.store(digest, storage, directory));
       const warning = architectureWarning(factsOf(directory).config.architecture);
       this.logger[warning ? 'warn' : 'info']({ image: source.name, digest, warning }, 'pulled an image');

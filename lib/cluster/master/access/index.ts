@@ -22,6 +22,14 @@ export {
 } from './targets.js';
 export { seesFrameworkRole, visibleShare } from './framework-roles.js';
 export { VisibleState, mapListing, type TaskSelection } from './visible-state.js';
+export { SOFTWARE_NAMESPACE, UPLOAD_NAMESPACE, fileRefusal, teamOf, holdsFile } from './holdings.js';
+export {
+  imageRefusal,
+  mayRunFrom,
+  ownRepositoryOf,
+  recordedRole,
+  repositoryRoleWrite,
+} from './repositories.js';
 export { hostOf } from './host.js';
 export { ACCESS_NAMESPACES, POLICY_NAMESPACE, TOKEN_NAMESPACE, storedToken } from './records.js';
 export { keepRevokedTokens } from './restored-tokens.js';

@@ -11,6 +11,7 @@ import {
   type mesos,
 } from '../../../protocol/wire/index.js';
 import { randomBytes16, type MasterContext } from '../context.js';
+import type { ContentCheck } from './authorize-content.js';
 import { authorizeStep } from './authorize.js';
 import type { SchedulerCallJob } from './job.js';
 import { convertOperationOf } from './operations.js';
@@ -38,6 +39,7 @@ export function validateStep(
   context: MasterContext,
   { frameworkId, access }: SchedulerCallJob,
   step: AcceptStep,
+  content: ContentCheck,
 ): AcceptOperation | TepuiError {
   try {
     const format = context.replica.allKnow(LEVEL_OF_TYPED_LAUNCHES) ? 'typed' : 'release-0.2';
@@ -50,6 +52,7 @@ export function validateStep(
       operation,
       format,
       (owner, agentId) => uidForLaunch(context, owner, agentId),
+      content,
     );
     if (allowed.type === 'convert' && step.kind === 'operation' && step.operation.type === 'DESTROY')
       context.checkDestroy?.(allowed.consumed);

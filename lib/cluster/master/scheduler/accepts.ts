@@ -23,6 +23,7 @@ import { CALL_METHODS } from '../numbers.js';
 import { decodeRejected, encodeAcceptCall, encodeDeclineCall } from '../offers/call-codec.js';
 import { termOfOffer } from '../offers/offer-id.js';
 import { stepsOf, taskInfosOf, validateStep } from './accept-steps.js';
+import { ContentCheck } from './authorize-content.js';
 import {
   checkCallSize,
   checkedStamp,
@@ -158,8 +159,9 @@ export class Accepts {
     call: AcceptCall,
     steps: readonly AcceptStep[],
   ): void {
+    const content = new ContentCheck(this.host.context.replica.stateMachine, job.access, job.frameworkId);
     const operations = steps.map((step) => {
-      const operation = validateStep(this.host.context, job, step);
+      const operation = validateStep(this.host.context, job, step, content);
       if (!(operation instanceof TepuiError)) return operation;
       if (step.kind !== 'task') throw new TepuiError(operation.code, operation.message);
       const task = step.info.task_id.value;
@@ -213,8 +215,9 @@ export class Accepts {
     const valid: AcceptStep[] = [];
     const operations: AcceptOperation[] = [];
     const errors: StepError[] = [];
+    const content = new ContentCheck(this.host.context.replica.stateMachine, job.access, job.frameworkId);
     for (const step of steps) {
-      const operation = validateStep(this.host.context, job, step);
+      const operation = validateStep(this.host.context, job, step, content);
       if (operation instanceof TepuiError)
         errors.push({ step, message: operation.message, code: operation.code });
       else {

@@ -40,6 +40,7 @@ import { checkInRoles } from '../access/framework-roles.js';
 import { rightsOf, runsInImage, staysInImage } from '../access/launch-rights.js';
 import { frameworkTarget } from '../access/targets.js';
 import { frameworkInfoOf } from '../mesos/index.js';
+import type { ContentCheck } from './authorize-content.js';
 import type { AcceptStep } from './step.js';
 
 /** Returns whether the caller may act for every framework, so that a framework's owner does not affect any check. */
@@ -144,6 +145,7 @@ export function authorizeStep(
   operation: AcceptOperation,
   format: LaunchFormat,
   uidOf: (owner: string, agentId: AgentId) => number,
+  content: ContentCheck,
 ): AcceptOperation {
   // If the framework is unknown, `checkOwnFramework` has already refused the call, unless the caller may act for all
   // frameworks.
@@ -155,7 +157,7 @@ export function authorizeStep(
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
   const tasks = operation.tasks.map((task, i) => {
-    const launch = authorizeTask(access, framework, infos[i]!);
+    const launch = authorizeTask(access, framework, infos[i]!, content);
     const { uidOwner } = launch;
     const complete = uidOwner === undefined ? launch : { ...launch, uid: uidOf(uidOwner, task.agentId) };
     return recordLaunch(task, complete, step.kind !== 'task', format);
@@ -189,6 +191,7 @@ function authorizeTask(
   access: Access,
   framework: FrameworkView | null,
   task: Delegated<mesos.TaskInfo>,
+  content: ContentCheck,
 ): AuthorizedLaunch {
   const frameworkUser = framework === null ? '' : namedUser(access, framework, frameworkInfoOf(framework));
   const { user, privileged } = rightsOf(task, frameworkUser);
@@ -205,6 +208,7 @@ function authorizeTask(
     secrets: secretNamesOf(task),
   };
   const own = checkLaunch(access, rights);
+  content.check(task, rights);
   // Only the built-in framework launches on behalf of others, and passes their rights in `task.grant`. For any other
   // framework, the caller's own rights apply.
   const grant = task.grant === undefined ? own : intersectGrants(own, task.grant);

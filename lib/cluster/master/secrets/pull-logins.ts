@@ -15,7 +15,7 @@ type Login = api.StoredPullLogins['logins'][number];
 
 /**
  * The name prefix of the secrets that hold pull logins. They are kept apart from the trusted registries, because builds
- * push to those, and callers with `registry.push` can read their passwords.
+ * push to those, and callers with `registry.login` can read their passwords.
  */
 export const PREFIX = '@pull-logins/';
 const STORED = ownCodec<api.StoredPullLogins>('tepui.v1.StoredPullLogins');

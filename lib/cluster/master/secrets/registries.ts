@@ -5,7 +5,7 @@ import { updateRecords, type Replica } from '../../../consensus/replica/index.js
 import { ANY_VERSION, type StateMachine, type RecordWrite } from '../../../consensus/state/index.js';
 import { ownCodec, type api } from '../../../protocol/wire/index.js';
 import { openSecret } from './offline.js';
-import { NAMESPACE, type SecretStore } from './store.js';
+import { NAMESPACE, hasSecret, type SecretStore } from './store.js';
 
 /**
  * The name prefix of the secrets that hold the trusted registries' logins. A user's secret cannot have such a name, so
@@ -20,6 +20,8 @@ const MOST_REGISTRIES = 64;
  * Image names still contain the former address.
  */
 const FORMER_ADDRESSES = 'former-registries';
+/** Stands in for the manager of a registry that was removed, so that no pull is redirected. */
+const REMOVED = 'removed';
 
 /**
  * Stores the registries that agents trust. Each registry's login is stored as a secret, so it is encrypted, backed up
@@ -87,6 +89,7 @@ export class RegistryStore {
     const { manager } = await this.login(address);
     const own = manager === '' ? [] : (await this.list()).filter((one) => one.manager === manager);
     if (own.length > 1) await this.retire({ address, manager });
+    else if (own.length === 1) await this.retire({ address, manager: REMOVED });
     else await this.secrets.delete(REGISTRY_PREFIX + address);
   }
 
@@ -105,6 +108,14 @@ export class RegistryStore {
     const former = formerAddresses(this.replica.stateMachine, manager).filter((one) => one !== address);
     return { address, manager, updated_ms, updated_by, former_addresses: former };
   }
+}
+
+/** A former address counts, and so does that of a removed package, since agents still have images with those names. */
+export function isOwnRegistry(stateMachine: StateMachine, address: string): boolean {
+  return (
+    hasSecret(stateMachine, REGISTRY_PREFIX + address) ||
+    stateMachine.store.get(FORMER_ADDRESSES, address) !== null
+  );
 }
 
 function formerAddresses({ store }: StateMachine, manager: string): string[] {

@@ -79,10 +79,10 @@ export async function checkAgentRequest(
       if (copy !== null)
         return launches ? access.check('service.write', { ...copy, id: ids.taskId }) : undefined;
     }
-    if (found !== null && !isAllowed && action === 'task.forward' && access.allowsAll('registry.push')) {
+    if (found !== null && !isAllowed && action === 'task.forward' && access.allowsAll('registry.login')) {
       const { service } = readTaskLaunch(ids.frameworkId, decodeTaskSpec(found.spec) ?? undefined);
       if (service && (await registries.isServer(service, tunnel?.open)))
-        return launches ? access.check('registry.push', { id: ids.taskId }) : undefined;
+        return launches ? access.check('registry.login', { id: ids.taskId }) : undefined;
     }
     return checkTask(replica, access, action, ids);
   }

@@ -2,14 +2,15 @@
 import path from 'node:path';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
-import { registriesService } from '../../../protocol/wire/index.js';
+import { registriesService, type api } from '../../../protocol/wire/index.js';
 import type { ClientFlags, Context } from '../context.js';
 import type { CliIo } from '../io.js';
 import { runTool, type Builder } from './builder.js';
 import { pushArchive } from './push-archive.js';
-import { digestOf, type RegistryClient } from './registry-client.js';
+import { digestOf, type RepositoryClient } from './registry-client.js';
 import { checkRegistryName, repositoryName } from './registry-name.js';
 import { RegistryRoute } from './registry-route.js';
+import { RelayedClient } from './relayed-client.js';
 import { LATEST } from './tags.js';
 
 export interface Destination {
@@ -19,8 +20,11 @@ export interface Destination {
   readonly isOwn: boolean;
   /** The repository's full name, with the registry. */
   nameOf(repository: string): string;
-  use<T>(repository: string, work: (repository: ImageRepository) => Promise<T>): Promise<T>;
+  use<T>(wanted: RepositoryUse, work: (repository: ImageRepository) => Promise<T>): Promise<T>;
 }
+
+/** In the cluster's own registry, a repository belongs to the role of its service or job. */
+export type RepositoryUse = Omit<api.OpenRepositoryRequest, 'address'>;
 
 export interface ImageRepository {
   /** The tag's digest; null if there is no such tag. */
@@ -57,25 +61,43 @@ export async function findDestination(
     registries.find((one) => one.address === address) ??
     registries.find((one) => one.former_addresses.includes(address));
   if (own === undefined) return otherRegistry(name, context.io);
-  const login = await operator.invoke(methods.getRegistryLogin, { address: own.address });
-  return ownRegistry(own.address, name.slice(address.length), new RegistryRoute(operator, login));
+  return ownRegistry(operator, own.address, name.slice(address.length));
+}
+
+/** Resolves with the registry's login, if the caller may have it. Masters of release 0.5.0 give it to all who may push. */
+async function openRepository(
+  operator: Operator,
+  request: api.OpenRepositoryRequest,
+): Promise<api.RegistryLogin | undefined> {
+  const { methods } = registriesService;
+  try {
+    return (await operator.invoke(methods.openRepository, request)).login;
+  } catch (error) {
+    if (!(error instanceof TepuiError) || error.code !== 'UNSUPPORTED') throw error;
+    return operator.invoke(methods.getRegistryLogin, { address: request.address });
+  }
 }
 
 /** Its password stays in this process. */
-function ownRegistry(address: string, prefix: string, route: RegistryRoute): Destination {
+function ownRegistry(operator: Operator, address: string, prefix: string): Destination {
   const name = address + prefix;
+  let route: RegistryRoute | undefined;
   return {
     name,
     isOwn: true,
     nameOf: (repository) => `${name}/${repository}`,
-    use: (repository, work) =>
-      route.use(`${prefix}/${repository}`.slice(1), (client) =>
-        work(ownRepository(`${name}/${repository}`, client)),
-      ),
+    async use({ repository, role, claim }, work) {
+      const target = { address, repository: `${prefix}/${repository}`.slice(1), role };
+      const run = (client: RepositoryClient) => work(ownRepository(`${name}/${repository}`, client));
+      const login = await openRepository(operator, { ...target, claim });
+      if (login === undefined) return run(new RelayedClient(operator, target));
+      route ??= new RegistryRoute(operator, login);
+      return route.use(target.repository, run);
+    },
   };
 }
 
-function ownRepository(name: string, client: RegistryClient): ImageRepository {
+function ownRepository(name: string, client: RepositoryClient): ImageRepository {
   const setTag = async (tag: string, digest: string): Promise<void> => {
     const manifest = await client.manifest(digest);
     if (manifest === null)
@@ -106,7 +128,7 @@ function otherRegistry(name: string, io: CliIo): Destination {
     name,
     isOwn: false,
     nameOf,
-    use: (repository, work) => work(otherRepository(nameOf(repository), io)),
+    use: ({ repository }, work) => work(otherRepository(nameOf(repository), io)),
   };
 }
 

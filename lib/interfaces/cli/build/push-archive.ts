@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { extract } from 'tar';
-import { MANIFEST_TYPE, digestOf, type Blob, type RegistryClient } from './registry-client.js';
+import { MANIFEST_TYPE, digestOf, type Blob, type RepositoryClient } from './registry-client.js';
 
 const CONFIG_TYPE = 'application/vnd.oci.image.config.v1+json';
 const LAYER_TYPE = 'application/vnd.oci.image.layer.v1.tar';
@@ -24,7 +24,7 @@ function layerIds(config: Buffer): string[] {
 
 /** Resolves with the digest, which is the same for the same image. `scratch` is a directory of its own. */
 export async function pushArchive(
-  registry: RegistryClient,
+  registry: RepositoryClient,
   tag: string,
   archive: string,
   scratch: string,
@@ -52,7 +52,10 @@ export async function pushArchive(
 }
 
 /** Those of the last push, by the digest of their uncompressed content. They need not be compressed again. */
-async function pushedLayers(registry: RegistryClient, tag: string): Promise<Map<string | undefined, Layer>> {
+async function pushedLayers(
+  registry: RepositoryClient,
+  tag: string,
+): Promise<Map<string | undefined, Layer>> {
   const bytes = await registry.manifest(tag);
   const { config, layers = [] } = JSON.parse(bytes?.toString() ?? '{}') as {
     config?: Layer;
@@ -63,7 +66,7 @@ async function pushedLayers(registry: RegistryClient, tag: string): Promise<Map<
   return new Map(layers.map((layer, i) => [ids[i] ?? '', layer]));
 }
 
-async function pushLayer(registry: RegistryClient, saved: string, scratch: string): Promise<Layer> {
+async function pushLayer(registry: RepositoryClient, saved: string, scratch: string): Promise<Layer> {
   const compression = COMPRESSIONS[(await buffer(createReadStream(saved, { end: 1 }))).toString('hex')];
   const file = compression === undefined ? path.join(scratch, 'layer.gz') : saved;
   if (file !== saved) await pipeline(createReadStream(saved), createGzip(), createWriteStream(file));

@@ -98,10 +98,14 @@ async function keepUnnamed(repository: ImageRepository): Promise<void> {
   if (unnamed !== null) await repository.setTag(UNNAMED, unnamed.digest);
 }
 
-/** For what an apply can do without: a host may have no tool that reads a registry, and a full registry takes no tag. */
+/**
+ * For what an apply can do without: a host may have no tool that reads a registry, a full registry takes no tag, and
+ * another role's repository is closed.
+ */
 export function ifPossible<T>(work: Promise<T>): Promise<T | null> {
   return work.catch((error: unknown) => {
-    if (error instanceof TepuiError && error.code === 'BUILD_FAILED') return null;
+    if (error instanceof TepuiError && ['BUILD_FAILED', 'PERMISSION_DENIED'].includes(error.code))
+      return null;
     throw error;
   });
 }

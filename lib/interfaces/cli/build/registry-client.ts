@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
@@ -23,9 +23,9 @@ export interface Blob {
   readonly size: number;
 }
 
-interface Reply {
+export interface Reply {
   readonly status: number;
-  readonly headers: IncomingHttpHeaders;
+  readonly location: string;
   readonly body: Buffer;
 }
 
@@ -33,22 +33,17 @@ export function digestOf(bytes: Uint8Array): string {
   return `sha256:${createHash('sha256').update(bytes).digest('hex')}`;
 }
 
-/** One repository. Every method rejects with BUILD_FAILED. */
-export class RegistryClient {
-  private readonly login: api.RegistryLogin;
-  private readonly base: URL;
-  private readonly tunnelPort: number | undefined;
+/** One repository. Every method rejects with BUILD_FAILED, or with a refusal of the masters. */
+export abstract class RepositoryClient {
+  private readonly address: string;
 
-  /** `tunnelPort` is a port on loopback that leads to the registry. */
-  constructor(login: api.RegistryLogin, repository: string, tunnelPort?: number) {
-    this.tunnelPort = tunnelPort;
-    this.login = login;
-    this.base = new URL(`https://${login.address}/v2/${repository}/`);
+  constructor(address: string) {
+    this.address = address;
   }
 
   /** Null if there is none. */
   async manifest(tag: string): Promise<Buffer | null> {
-    const { status, body } = await this.call('GET', `manifests/${tag}`, [200, 404], { accept: ACCEPTED });
+    const { status, body } = await this.call('GET', `manifests/${tag}`, [200, 404], ACCEPTED);
     return status === 200 ? body : null;
   }
 
@@ -61,46 +56,82 @@ export class RegistryClient {
     return (await this.call('GET', `blobs/${digest}`, [200])).body;
   }
 
-  async putBlob({ digest, size }: Blob, file: string): Promise<void> {
-    if ((await this.call('HEAD', `blobs/${digest}`, [200, 404])).status === 200) return;
-    const { headers } = await this.call('POST', 'blobs/uploads/', [202]);
-    // Only the path is taken, so the password goes to no other host.
-    const { pathname, searchParams } = new URL(headers.location ?? '', this.base);
-    searchParams.set('digest', digest);
-    const sent = { 'content-type': 'application/octet-stream', 'content-length': size };
-    await this.call('PUT', `${this.base.origin}${pathname}?${searchParams.toString()}`, [201], sent, file);
+  async putBlob(blob: Blob, file: string): Promise<void> {
+    if ((await this.call('HEAD', `blobs/${blob.digest}`, [200, 404])).status === 200) return;
+    await this.upload((await this.call('POST', 'blobs/uploads/', [202])).location, blob, file);
   }
 
   async putManifest(tag: string, manifest: Buffer): Promise<void> {
     const { mediaType = MANIFEST_TYPE } = JSON.parse(manifest.toString()) as { mediaType?: string };
-    await this.call('PUT', `manifests/${tag}`, [201], { 'content-type': mediaType }, manifest);
+    await this.call('PUT', `manifests/${tag}`, [201], mediaType, manifest);
   }
 
-  /** `body` is bytes, or the name of a file. */
-  private async call(
+  /** Sends the file to the upload that has begun at `location`, and completes it. */
+  protected abstract upload(location: string, blob: Blob, file: string): Promise<void>;
+
+  /** `mediaType` is that of the body, or else the accepted ones. */
+  protected abstract send(method: string, url: string, mediaType: string, body?: Buffer): Promise<Reply>;
+
+  protected async call(
     method: string,
     url: string,
     expected: readonly number[],
-    headers: object = {},
-    body?: Buffer | string,
+    mediaType = '',
+    body?: Buffer,
   ): Promise<Reply> {
-    const { address } = this.login;
-    const reply = await this.send(method, new URL(url, this.base), headers, body).catch((cause: Error) => {
-      throw new TepuiError(
-        'BUILD_FAILED',
-        `the registry ${address} cannot be used from this host: ${cause.message}; see \`tepui catalog status\``,
-        { cause },
-      );
-    });
+    return this.expect(method, expected, await this.send(method, url, mediaType, body));
+  }
+
+  protected expect(method: string, expected: readonly number[], reply: Reply): Reply {
     if (expected.includes(reply.status)) return reply;
     const hint = reply.status >= 500 ? '; its volume may be full' : '';
     throw new TepuiError(
       'BUILD_FAILED',
-      `the registry ${address} answered ${method} with ${reply.status} ${reply.body.toString().trim().slice(0, 300)}${hint}`,
+      `the registry ${this.address} answered ${method} with ${reply.status} ${reply.body.toString().trim().slice(0, 300)}${hint}`,
     );
   }
+}
 
-  private async send(method: string, url: URL, headers: object, body?: Buffer | string): Promise<Reply> {
+/** Reaches the registry itself, with its password. */
+export class RegistryClient extends RepositoryClient {
+  private readonly login: api.RegistryLogin;
+  private readonly base: URL;
+  private readonly tunnelPort: number | undefined;
+
+  /** `tunnelPort` is a port on loopback that leads to the registry. */
+  constructor(login: api.RegistryLogin, repository: string, tunnelPort?: number) {
+    super(login.address);
+    this.tunnelPort = tunnelPort;
+    this.login = login;
+    this.base = new URL(`https://${login.address}/v2/${repository}/`);
+  }
+
+  protected async upload(location: string, { digest, size }: Blob, file: string): Promise<void> {
+    // Only the path is taken, so the password goes to no other host.
+    const { pathname, searchParams } = new URL(location, this.base);
+    searchParams.set('digest', digest);
+    const url = new URL(`${this.base.origin}${pathname}?${searchParams.toString()}`);
+    const headers = { 'content-type': 'application/octet-stream', 'content-length': size };
+    this.expect('PUT', [201], await this.exchange('PUT', url, headers, file));
+  }
+
+  protected send(method: string, url: string, mediaType: string, body?: Buffer): Promise<Reply> {
+    const headers = mediaType === '' ? {} : { [body === undefined ? 'accept' : 'content-type']: mediaType };
+    return this.exchange(method, new URL(url, this.base), headers, body);
+  }
+
+  /** `body` is bytes, or the name of a file. */
+  private exchange(method: string, url: URL, headers: object, body?: Buffer | string): Promise<Reply> {
+    return this.request(method, url, headers, body).catch((cause: Error) => {
+      throw new TepuiError(
+        'BUILD_FAILED',
+        `the registry ${this.login.address} cannot be used from this host: ${cause.message}; see \`tepui catalog status\``,
+        { cause },
+      );
+    });
+  }
+
+  private async request(method: string, url: URL, headers: object, body?: Buffer | string): Promise<Reply> {
     const { ca, username, password } = this.login;
     const sent = request(url, {
       method,
@@ -125,6 +156,10 @@ export class RegistryClient {
         .pipe(sent);
     else sent.end(body);
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
-    return { status: response.statusCode ?? 0, headers: response.headers, body: await buffer(response) };
+    return {
+      status: response.statusCode ?? 0,
+      location: response.headers.location ?? '',
+      body: await buffer(response),
+    };
   }
 }

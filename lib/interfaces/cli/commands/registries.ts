@@ -63,6 +63,12 @@ export function addRegistries(program: Command, run: CommandRunner): void {
     use,
   );
   verb(
+    'assign',
+    "Give a repository of the cluster's registry, with all its images, to a role",
+    'the registry with the repository, such as 10.0.0.7:31000/shop/web',
+    assign,
+  ).requiredOption('--role <role>', 'the role that may run and replace its images', (text: string) => [text]);
+  verb(
     'remove',
     "End the agents' trust in a registry, and forget its passwords",
     'its address',
@@ -197,6 +203,21 @@ async function use(context: Context, registry: string): Promise<number> {
     );
   context.print({ name, registry }, () => `context ${name} names the registry ${registry}\n`);
   return EXIT.done;
+}
+
+async function assign(context: Context<LoginFlags>, name: string): Promise<number> {
+  const [role = ''] = context.flags.role ?? [];
+  const { registry: address, path: repository } = imageReferenceOf(name) ?? {};
+  if (address === undefined || name !== `${address}/${repository}`)
+    throw new TepuiError(
+      'USAGE',
+      'name the registry and the repository without a tag, such as 10.0.0.7:31000/shop/web',
+    );
+  return withOperator(context, async (operator) => {
+    await operator.invoke(methods.assignRepository, { address, repository: repository!, role });
+    context.print({ address, repository, role }, () => `${repository} belongs to the role ${role}\n`);
+    return EXIT.done;
+  });
 }
 
 /** The names of the services and jobs that have an image of the registry, as far as the caller may read them. */

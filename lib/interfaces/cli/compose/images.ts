@@ -13,6 +13,7 @@ import { buildOrder } from '../build/order.js';
 import { findPush, findTag, ifPossible, pushBuild, recordUse, type Push } from '../build/pushes.js';
 import { LATEST, registryTag } from '../build/tags.js';
 import { printable } from '../table.js';
+import { buildsOf } from './builds-of.js';
 import { describeOtherBuilds } from './other-builds.js';
 import type { ComposeFindings, StepRun } from './steps.js';
 
@@ -66,7 +67,7 @@ async function findImages(
   for (const need of project.needs.builds) {
     const borrowers = need.borrowers.filter(({ name }) => !willBuild || !need.names.includes(name));
     if (willBuild && borrowers.length === 0) continue;
-    const lookUp = destination.use(need.repository, async (repository) => {
+    const lookUp = destination.use(buildsOf(project, need, performs), async (repository) => {
       const deployed = project.answers.deployed?.get(need.name)?.image;
       const pushes = new Map([[need.key, willBuild ? null : await findPush(repository, need, deployed)]]);
       for (const { key, name } of borrowers) pushes.set(key, await findTag(repository, registryTag(name)));
@@ -163,7 +164,9 @@ async function build(
       environment: context.io.env,
     });
     await builder.run(args, { env, shown: !context.json });
-    const digest = await destination.use(need.repository, (one) => pushBuild(one, need, builder, scratch));
+    const digest = await destination.use(buildsOf(project, need, true), (one) =>
+      pushBuild(one, need, builder, scratch),
+    );
     return `${repository}@${digest}`;
   } catch (cause) {
     if (!(cause instanceof TepuiError)) throw cause;

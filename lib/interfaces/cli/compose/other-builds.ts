@@ -3,6 +3,7 @@ import type { BuildNeed } from '../../../workloads/spec-files/read/index.js';
 import type { Destination } from '../build/destination.js';
 import { ifPossible } from '../build/pushes.js';
 import { UNNAMED, builtNames, registryTag } from '../build/tags.js';
+import { buildsOf } from './builds-of.js';
 import type { StepRun } from './steps.js';
 
 const MOST_NAMES = 10;
@@ -15,20 +16,23 @@ export async function describeOtherBuilds(
   need: BuildNeed,
 ): Promise<string> {
   if (destination === null) return '';
-  const find = async (repository: string, tag: string): Promise<string | null> => {
-    const digest = await ifPossible(destination.use(repository, (one) => one.find(tag)));
+  const find = async (repository: string, role: string, tag: string): Promise<string | null> => {
+    const digest = await ifPossible(
+      destination.use({ repository, role, claim: false }, (one) => one.find(tag)),
+    );
     return digest && `${destination.nameOf(repository)}@${digest}`;
   };
   const [name = ''] = need.names;
+  const own = buildsOf(project, need, false);
   const sentences: string[] = [];
-  const tags = await ifPossible(destination.use(need.repository, async (one) => one.listTags?.()));
+  const tags = await ifPossible(destination.use(own, async (one) => one.listTags?.()));
   const built = builtNames(name, tags ?? []).slice(-MOST_NAMES);
   sentences.push(
     built.length > 0
       ? `Its builds include ${built.join(', ')}`
       : `Tepui looked in ${destination.name}, and --registry names another`,
   );
-  const old = await find(need.repository, UNNAMED);
+  const old = await find(need.repository, own.role, UNNAMED);
   if (old !== null)
     sentences.push(
       `To go back to the last image that Tepui 0.3.0 pushed, use \`tepui rollout undo\`, or set image to ${old}`,
@@ -41,7 +45,7 @@ export async function describeOtherBuilds(
       !project.loaded.some(({ spec }) => spec.name === one.name),
   );
   for (const twin of twins.slice(0, MOST_PROJECTS)) {
-    const image = await find(twin.name, registryTag(name));
+    const image = await find(twin.name, twin.role, registryTag(name));
     if (image !== null)
       sentences.push(
         `Builds belong to one service of one project; to run that of ${twin.name}, set image to ${image}`,

@@ -114,6 +114,7 @@ export const EXAMPLES: readonly string[] = [
   'tepui registries show 10.0.0.7:31000',
   'tepui registries add ghcr.io --username deploy --password @token.txt',
   'tepui registries use ghcr.io/acme',
+  'tepui registries assign 10.0.0.7:31000/shop/web --role shop',
   'tepui registries remove 10.0.0.7:31000',
   'tepui lb --listen 0.0.0.0:80',
   'tepui lb --listen 0.0.0.0:80 --group external',

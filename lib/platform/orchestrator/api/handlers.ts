@@ -8,6 +8,7 @@ import { storedConflicts } from '../claims/conflicts.js';
 import type { Desired, Write } from '../engine/core.js';
 import { ownerOf } from '../engine/records.js';
 import { grantWarning } from '../rights/grants.js';
+import { checkContent } from '../rights/content.js';
 import { ServiceRecords } from '../services/records.js';
 import { refusalsOf, serviceView, versionVerdicts, waitingOf } from '../services/view.js';
 import type { Spec } from '../../../workloads/spec/index.js';
@@ -164,6 +165,8 @@ async function apply(
   let advice: api.SpecWarning[] = [];
   const plan = (situation: ApplyContext): Write[] => {
     planned = planApply(situation, { ...application, requestId });
+    const context = { ...situation, stateMachine: parts.replica.stateMachine };
+    for (const { spec } of application.specs) checkContent(context, spec, request.dry_run);
     const find = warningFinder(situation);
     warnings = [
       ...planned.flatMap((one) => one.warnings.map((problem) => toWarning(one.change, problem))),

@@ -6,7 +6,7 @@ import { softwareNamedBy } from '../launch/software.js';
 import { ServiceRecords } from '../services/records.js';
 
 /** They include the versions to which a service can go back. */
-function storedSpecs(world: World): Spec[] {
+export function storedSpecs(world: World): Spec[] {
   return world.owners().flatMap((owner): Spec[] => {
     const { kind, name } = splitOwner(owner);
     const current = world.record<Desired<Spec>>(owner)?.value;

@@ -2,6 +2,7 @@ import { checkLaunch, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError, imageReferenceOf } from '../../../base/primitives/index.js';
 import { currentState } from '../../../consensus/replica/index.js';
 import type { api } from '../../../protocol/wire/index.js';
+import { checkImage } from '../rights/content.js';
 import { callVolumes, type VolumeParts } from './agent-calls.js';
 
 const PROTOCOL_OF_IMAGE_VOLUMES = 3;
@@ -13,10 +14,13 @@ export async function listImageVolumes(
   access: Access,
   { image, role, user, attempt }: api.ListImageVolumesRequest,
 ): Promise<api.ImageVolumes> {
-  checkLaunch(access, { role, user, privileged: false, imageOnly: true, secrets: [] });
+  const rights = { role, user, privileged: false, imageOnly: true, secrets: [] };
+  checkLaunch(access, rights);
   if (image.length > LONGEST_IMAGE || !imageReferenceOf(image))
     throw new TepuiError('INVALID_ARGUMENT', 'image must be the name of an image, such as redis:7');
-  const agents = (await currentState(parts.replica)).agents
+  const stateMachine = await currentState(parts.replica);
+  checkImage({ stateMachine, world: parts.view.world(), access }, image, rights);
+  const agents = stateMachine.agents
     .list()
     .filter(({ status, protocol }) => status.kind === 'connected' && protocol >= PROTOCOL_OF_IMAGE_VOLUMES);
   const has_more_agents = attempt + 1 < agents.length;

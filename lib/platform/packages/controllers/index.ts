@@ -2,3 +2,4 @@
 export { PackageSecrets } from './package-secrets.js';
 export { RegistryFollower } from './registry-follower.js';
 export { RegistryServers } from './registry-servers.js';
+export { ImageRepositories } from './repositories.js';

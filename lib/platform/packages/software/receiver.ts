@@ -1,6 +1,6 @@
 import type { Access } from '../../../protocol/auth/index.js';
 import { TepuiError, formatSize } from '../../../base/primitives/index.js';
-import type { MasterContext } from '../../../cluster/master/index.js';
+import { teamOf, type MasterContext } from '../../../cluster/master/index.js';
 import { connectedMasterIds, findSoftware, listSoftware, softwareWrite } from '../../uploads/index.js';
 import { currentState, requireLevel, updateRecords } from '../../../consensus/replica/index.js';
 import {
@@ -41,8 +41,8 @@ export class SoftwareReceiver {
     this.files = files;
   }
 
-  /** Resolves with the offset of the next part. */
-  async write(request: api.WriteSoftwareRequest, access: Access): Promise<number> {
+  /** Resolves with the offset of the next part. Only a caller who may use a stored archive need not send it again. */
+  async write(request: api.WriteSoftwareRequest, access: Access, mayUse: () => boolean): Promise<number> {
     checkPart(request);
     const { replica, clock } = this.context;
     const { sha256, size, offset, data } = request;
@@ -52,8 +52,10 @@ export class SoftwareReceiver {
       await this.dropAbandoned();
       const known = findSoftware(await currentState(replica), sha256);
       requireLevel(replica, LEVEL_OF_SOFTWARE, 'keeping software needs all masters to be upgraded');
-      if (known?.size === size && connectedMasterIds(replica).some((id) => known.holders.includes(id))) {
-        await this.record(transfer, access, []);
+      const isStored =
+        known?.size === size && connectedMasterIds(replica).some((id) => known.holders.includes(id));
+      if (isStored && mayUse()) {
+        await this.record(transfer, access, 'kept');
         return size;
       }
       this.checkLimits(transfer, access);
@@ -68,7 +70,7 @@ export class SoftwareReceiver {
     const written = arrival.lastWrite.then(async () => {
       const stored = await this.files.append(transfer, offset, data);
       if (stored < size) return stored;
-      await this.record(transfer, access, [replica.memberId]);
+      await this.record(transfer, access, 'received');
       this.arrivals.delete(name);
       return size;
     });
@@ -92,17 +94,28 @@ export class SoftwareReceiver {
   private async record(
     transfer: SoftwareTransfer,
     access: Access,
-    newHolders: readonly string[],
+    event: 'received' | 'kept',
   ): Promise<void> {
     const { replica, clock } = this.context;
     const { sha256, size } = transfer;
     await updateRecords(replica, (stateMachine) => {
       // Other masters may have taken archives meanwhile.
       this.checkLimits(transfer, access);
-      const { principal = access.principal.name, holders = [] } = findSoftware(stateMachine, sha256) ?? {};
-      const all = [...new Set([...holders, ...newHolders])];
+      const {
+        principal = access.principal.name,
+        holders = [],
+        teams = [],
+      } = findSoftware(stateMachine, sha256) ?? {};
+      const adding = (list: readonly string[], item: string | undefined): readonly string[] =>
+        event === 'kept' || item === undefined || list.includes(item) ? list : [...list, item];
       return [
-        softwareWrite(stateMachine, sha256, { size, principal, wanted_ms: clock.wallMs(), holders: all }),
+        softwareWrite(stateMachine, sha256, {
+          size,
+          principal,
+          wanted_ms: clock.wallMs(),
+          holders: adding(holders, replica.memberId),
+          teams: adding(teams, teamOf(access)),
+        }),
       ];
     });
   }

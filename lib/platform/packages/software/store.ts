@@ -1,7 +1,6 @@
 import { exactBackoffMs, type TimerHandle } from '../../../base/primitives/index.js';
-import type { MasterContext } from '../../../cluster/master/index.js';
+import { SOFTWARE_NAMESPACE, type MasterContext } from '../../../cluster/master/index.js';
 import {
-  SOFTWARE_NAMESPACE,
   connectedMasterIds,
   findSoftware,
   listSoftware,
@@ -9,6 +8,7 @@ import {
   softwareWrite,
   type SoftwareRecord,
 } from '../../uploads/index.js';
+import type { Access } from '../../../protocol/auth/index.js';
 import type { Handlers } from '../../../protocol/net/index.js';
 import { currentState, requireLevelReports, updateRecords } from '../../../consensus/replica/index.js';
 import type { StateEvent } from '../../../consensus/state/index.js';
@@ -75,14 +75,18 @@ export class SoftwareStore {
     };
   }
 
-  handlers(): Handlers<SoftwareMethods> {
+  /** An archive that the caller may not use is unknown to it, until it has sent all the bytes. */
+  handlers(mayUse: (access: Access, sha256: string) => boolean): Handlers<SoftwareMethods> {
     return {
-      getSoftware: ({ sha256 }) => this.status(sha256),
+      getSoftware: async ({ sha256 }, { access }) => {
+        await currentState(this.context.replica);
+        return this.status(mayUse(access, sha256) ? sha256 : '');
+      },
       writeSoftware: async (request, { access }) => {
         this.reviewIn(ABANDONED_MS);
         // An uninstalled package frees its space for the next one at once.
         if (request.data.length === 0) await this.forgetUnused(request.sha256);
-        return { stored: await this.receiver.write(request, access) };
+        return { stored: await this.receiver.write(request, access, () => mayUse(access, request.sha256)) };
       },
     };
   }
@@ -106,7 +110,7 @@ export class SoftwareStore {
 
   private async status(sha256: string): Promise<api.SoftwareStatus> {
     const { replica } = this.context;
-    const stateMachine = await currentState(replica);
+    const { stateMachine } = replica;
     requireLevelReports(replica, LEVEL_OF_SOFTWARE);
     if (
       findSoftware(stateMachine, sha256)?.holders.includes(replica.memberId) &&

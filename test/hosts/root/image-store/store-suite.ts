@@ -7,10 +7,12 @@ import {
   CONTAINER_SETTINGS,
   type ContainerSettings,
 } from '../../../../lib/agent/common/container-settings.js';
+import { Questions } from '../../../../lib/agent/common/questions.js';
+import { RegistryLogins } from '../../../../lib/agent/images/store/logins.js';
 import { sourceOf, type ImageSource } from '../../../../lib/agent/images/store/source.js';
 import { ImageStore } from '../../../../lib/agent/images/store/store.js';
 import { directoriesIn } from '../../../../lib/agent/common/names.js';
-import { parseContainerSpec } from '../../../../lib/protocol/wire/index.js';
+import { ownCodec, parseContainerSpec, type AgentAnswer, type api } from '../../../../lib/protocol/wire/index.js';
 import { runTool } from '../../../compat/frameworks/install.js';
 import { eventually } from '../../../support/eventually.js';
 import { quiet } from '../../../support/quiet.js';
@@ -167,6 +169,28 @@ describe('an image store', () => {
       store.acquire('other', source('other', PROXY, { [PROXY]: AUTH }), false, NEVER),
       /reading blob/,
     );
+  });
+
+  it("shares the layers of the cluster's own registry only within a role", async () => {
+    const secret = randomLayer('secret');
+    for (const name of ['built', 'next', 'named']) await pushLayers(name, [secret, randomLayer(name)]);
+    const login = { address: PROXY, manager: 'package:registry', ca: '', ...ACCOUNT };
+    const questions = new Questions();
+    questions.connected(({ id }) => {
+      const bytes = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin').encode(login);
+      questions.answered({ id, refused: null, secret: bytes } as AgentAnswer);
+    });
+    const logins = new RegistryLogins(questions);
+    logins.connected(true);
+    const withLogins = new ImageStore(root, CONTAINER_SETTINGS, quiet, logins);
+    withLogins.recover([]);
+    const pullFor = (role: string, name: string) =>
+      withLogins.acquire(name, { ...source(name), auth: undefined, role }, false, NEVER);
+    await pullFor('a', 'built');
+    withhold(secret);
+    await pullFor('a', 'next');
+    await assert.rejects(pullFor('b', 'named'), /reading blob/);
+    await assert.rejects(pull('named'), /reading blob/);
   });
 
   it('goes on with a slow pull beyond its time limit', async () => {

@@ -237,10 +237,10 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     assert.match(await asAdmin('exec large/app -- wc -c /data'), new RegExp(`${80 << 20} /data`));
   });
 
-  it("opens only the registry's port, and only to those who may push", async () => {
+  it("opens only the registry's port, and only to those who may have its password", async () => {
     const forward = (token: string, taskId: string, port: string) =>
       cluster.operator(token).portForward({ to: { frameworkId: ORCHESTRATOR_ID, taskId }, port });
-    await cluster.put({ name: 'pusher', rules: [{ actions: ['registry.push'] }] });
+    await cluster.put({ name: 'pusher', rules: [{ actions: ['registry.login'] }] });
     const pusher = await cluster.token('pusher', ['pusher']);
     const { task_id: server, port } = await cluster
       .operator(pusher)
@@ -248,15 +248,16 @@ describe("apply --build, with CI's token and the registry's port closed", () => 
     await (await forward(pusher, server, port)).close();
     const [app = ''] = (await cluster.admin.services.get('shop/app')).instances[0]!.taskIds;
     const denied = { code: 'PERMISSION_DENIED' };
-    await assert.rejects(forward(ci, app, port), denied);
-    await assert.rejects(forward(ci, server, 'other'), denied);
+    await assert.rejects(forward(pusher, app, port), { code: 'UNKNOWN_TASK' });
+    await assert.rejects(forward(pusher, server, 'other'), { code: 'UNKNOWN_TASK' });
+    await assert.rejects(forward(ci, server, port), denied);
     await assert.rejects(forward(await cluster.token('reader', ['read-only']), server, port), denied);
   });
 
   it('says so if the registry is not running', async () => {
     await asAdmin('services scale registry/server 0');
     writeProject('late', { app: TAGGED });
-    await assert.rejects(apply('late', '1'), /has no instance that is ready/);
+    await assert.rejects(apply('late', '1'), /cannot use the registry .* see `tepui catalog status`/);
   });
 
   it('finds its builds when the registry returns on another port', async () => {

@@ -45,8 +45,8 @@ describe("the agents' trust in a registry", () => {
     }
   });
 
-  it('gives the password to an operator, and only the address to a reader', async () => {
-    const pusher = cluster.operator(await cluster.token('pusher', ['operator']));
+  it('gives the password to a caller with registry.login, and only the address to a reader', async () => {
+    const pusher = await holder('pusher', { actions: ['registry.login'] });
     const reader = cluster.operator(await cluster.token('reader', ['read-only']));
     assert.deepEqual(await pusher.invoke(methods.getRegistryLogin, { address }), login);
     await assert.rejects(reader.invoke(methods.getRegistryLogin, { address }), DENIED);

@@ -60,7 +60,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
       acme: 'status configure renew disable',
       'dns-zones': 'list show add remove',
       notifications: 'list show add test remove',
-      registries: 'list show add use remove',
+      registries: 'list show add use assign remove',
       agents: 'list show deactivate remove',
       members: 'list show add replace remove promote demote policy transfer',
       network: 'encryption',
@@ -85,7 +85,7 @@ export const OTHER_ENTRIES: Readonly<Record<string, readonly string[]>> = {
     'Encryption setEncryption',
     ...entries(
       'Registries',
-      'trustRegistry getRegistryLogin findRegistryServer removeRegistry addPullLogin removePullLogins',
+      'trustRegistry getRegistryLogin findRegistryServer openRepository callRepository assignRepository removeRegistry addPullLogin removePullLogins',
     ),
     ...entries('Notifications', 'addReceiver testReceiver removeReceiver'),
     ...entries('Acme', 'configureAcme disableAcme renewAcmeHost announceAcmeHosts addDnsZone removeDnsZone'),

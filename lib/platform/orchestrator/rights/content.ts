@@ -1,0 +1,63 @@
+// Who may name an image of the cluster's registry, an archive or an upload in a spec. What a stored spec names is open to
+// whoever may write that spec, so a team can change what an admin or an earlier release has stored for it.
+import { SELF, type LaunchRights } from '../../../protocol/auth/index.js';
+import {
+  fileRefusal,
+  holdsFile,
+  imageRefusal,
+  mayRunFrom,
+  ownRepositoryOf,
+} from '../../../cluster/master/index.js';
+import { storedFileOf, type StoredFile } from '../../../protocol/wire/index.js';
+import { containersOf, type Spec } from '../../../workloads/spec/index.js';
+import { mayWrite } from '../api/rights.js';
+import { storedSpecs } from '../api/upload-users.js';
+import type { World } from '../engine/world.js';
+import { containerRights } from '../launch/index.js';
+import { ServiceRecords } from '../services/records.js';
+import { withPackageTargets } from './packages.js';
+import { repositoryRoles, type ContentContext } from './repositories.js';
+
+function filesOf(spec: Spec): StoredFile[] {
+  const uploads = [spec.bundle?.upload, spec.kind === 'job' ? spec.upload : undefined];
+  return [
+    ...uploads.flatMap((id) => (id === undefined ? [] : ({ kind: 'upload', id } as const))),
+    ...containersOf(spec).flatMap(({ uris }) => uris.flatMap(({ uri }) => storedFileOf(uri) ?? [])),
+  ];
+}
+
+function mayWriteSome({ world, access }: ContentContext, names: (spec: Spec) => boolean): boolean {
+  const writer = withPackageTargets(world, access);
+  return storedSpecs(world).some((spec) => names(spec) && mayWrite(writer, spec));
+}
+
+export function mayUseFile(context: ContentContext, file: StoredFile): boolean {
+  return (
+    holdsFile(context.stateMachine, context.access, file) ||
+    mayWriteSome(context, (spec) => filesOf(spec).some(({ id }) => id === file.id))
+  );
+}
+
+/** Whether the spec names the image, or its instances are pinned to it, as the copy of `tepui run --like` is. */
+function runsImage(world: World, spec: Spec, wanted: string): boolean {
+  const isPinned = (image: string): boolean =>
+    wanted.startsWith(`${image}@`) &&
+    Object.values(new ServiceRecords(world, spec.name).status()?.pins ?? {}).some(
+      (digests) => wanted === `${image}@${digests[image]}`,
+    );
+  return containersOf(spec).some(({ image }) => image !== undefined && (image === wanted || isPinned(image)));
+}
+
+export function checkImage(context: ContentContext, image: string, rights: LaunchRights): void {
+  const { stateMachine, world, access } = context;
+  const repository = ownRepositoryOf(stateMachine, image);
+  if (repository === undefined || mayRunFrom(access, repositoryRoles(context, repository), rights)) return;
+  if (!mayWriteSome(context, (spec) => runsImage(world, spec, image))) throw imageRefusal(access, image);
+}
+
+/** A dry run comes before the archives are sent, and stores nothing. */
+export function checkContent(context: ContentContext, spec: Spec, isDryRun: boolean): void {
+  for (const one of containersOf(spec))
+    if (one.image !== undefined) checkImage(context, one.image, containerRights(spec.role, one, SELF));
+  for (const file of isDryRun ? [] : filesOf(spec)) if (!mayUseFile(context, file)) throw fileRefusal(file);
+}

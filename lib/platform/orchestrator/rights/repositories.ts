@@ -1,0 +1,76 @@
+// Who may look up and push the builds in a repository of the cluster's registry.
+import { mayLaunch, type Access } from '../../../protocol/auth/index.js';
+import { TepuiError } from '../../../base/primitives/index.js';
+import { ownRepositoryOf, recordedRole } from '../../../cluster/master/index.js';
+import type { StateMachine } from '../../../consensus/state/index.js';
+import { containersOf, type Spec } from '../../../workloads/spec/index.js';
+import { mayWrite } from '../api/rights.js';
+import type { Desired } from '../engine/core.js';
+import type { World } from '../engine/world.js';
+import { grantedRights } from '../launch/index.js';
+import { withPackageTargets } from './packages.js';
+
+export interface ContentContext {
+  readonly stateMachine: StateMachine;
+  readonly world: World;
+  readonly access: Access;
+}
+
+/** A build's repository ends with `PROJECT/SERVICE`, which is the name of its service or job. */
+function workloadOf(repository: string): string {
+  return repository.split('/').slice(-2).join('/');
+}
+
+function isOfProject({ name }: Spec, repository: string): boolean {
+  return name.split('/')[0] === workloadOf(repository).split('/')[0];
+}
+
+/** The services and jobs that a push can reach: those that name a tag, and those of the repository's own project. */
+function followers({ stateMachine, world }: ContentContext, repository: string): Desired<Spec>[] {
+  const follows = (spec: Spec, image: string): boolean =>
+    image.includes(repository) &&
+    ownRepositoryOf(stateMachine, image) === repository &&
+    (!image.includes('@') || isOfProject(spec, repository));
+  return world
+    .owners()
+    .flatMap((owner) => world.record<Desired<Spec>>(owner)?.value ?? [])
+    .filter(({ spec }) => containersOf(spec).some(({ image = '' }) => follows(spec, image)));
+}
+
+/** A repository that nobody has claimed belongs to the roles that deploy from it, with its own project first. */
+export function repositoryRoles(context: ContentContext, repository: string): string[] {
+  const recorded = recordedRole(context.stateMachine, repository);
+  if (recorded !== undefined) return [recorded];
+  const specs = followers(context, repository).map(({ spec }) => spec);
+  const own = specs.filter((spec) => isOfProject(spec, repository));
+  return [...new Set((own.length > 0 ? own : specs).map(({ role }) => role))];
+}
+
+/** Without roles, the caller needs every role. A policy may allow `registry.push` everywhere, and confine only the writes. */
+export function mayPushIn(access: Access, roles: readonly string[], repository: string): boolean {
+  const target = { role: roles, name: workloadOf(repository) };
+  return (
+    access.allows('registry.push', target) &&
+    (access.allows('service.write', target) || access.allows('job.write', target))
+  );
+}
+
+/** Whether the repository's own service or job runs from it, so that a build for another role is a move of that spec. */
+export function isDeployedByOwner(context: ContentContext, repository: string): boolean {
+  return followers(context, repository).some(({ spec }) => spec.name === workloadOf(repository));
+}
+
+/** A push puts code into the repository's followers, so the caller must be able to deploy each of them. */
+export function checkMayReplaceImages(context: ContentContext, repository: string): void {
+  const access = withPackageTargets(context.world, context.access);
+  const barred = followers(context, repository).find(
+    (one) => !mayWrite(access, one.spec) || !mayLaunch(access, grantedRights(one)),
+  );
+  if (barred === undefined) return;
+  const { kind, role, name } = barred.spec;
+  const which = access.allows(`${kind}.read`, { role, name }) ? `the ${kind} ${name}` : 'a service or job';
+  throw new TepuiError(
+    'PERMISSION_DENIED',
+    `${which} gets its image from ${repository}, and ${access.principal.name} may not deploy it; ask someone who may to build the image`,
+  );
+}
