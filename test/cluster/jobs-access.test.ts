@@ -7,6 +7,7 @@ import { authService, jobsService } from '../../lib/protocol/wire/index.js';
 import { DevCluster } from '../support/dev-cluster.js';
 
 const DENIED = { code: 'PERMISSION_DENIED' };
+const UNKNOWN = { code: 'UNKNOWN_SERVICE' };
 
 describe('the jobs of two teams on a secure cluster', () => {
   let dev: DevCluster;
@@ -58,8 +59,8 @@ describe('the jobs of two teams on a secure cluster', () => {
     );
     assert.equal(await jobs.run('of-a'), 1);
     for (const verb of ['get', 'history', 'getRun', 'run', 'markSucceeded', 'stop', 'remove'] as const)
-      await assert.rejects(jobs[verb]('of-b'), DENIED, verb);
-    await assert.rejects(jobs.setPaused('of-b', true), DENIED);
+      await assert.rejects(jobs[verb]('of-b'), UNKNOWN, verb);
+    await assert.rejects(jobs.setPaused('of-b', true), UNKNOWN);
   });
 
   it('arguments need the right to launch', async () => {
@@ -74,12 +75,12 @@ describe('the jobs of two teams on a secure cluster', () => {
       assert.match((await chronos('GET', `${base}/graph/csv`)).body, /^node,of-a,[^\n]*\n$/);
       const job = JSON.stringify({ name: 'new', command: 'true', schedule: 'R//P1D' });
       for (const [method, path, body] of [
-        ['GET', '/job/of-b'],
-        ['PUT', '/job/of-b'],
         ['PUT', '/job/of-a?arguments=x'],
         ['POST', '/iso8601', job],
       ] as const)
         assert.equal((await chronos(method, base + path, body)).status, 403, path);
+      for (const method of ['GET', 'PUT'])
+        assert.match((await chronos(method, `${base}/job/of-b`)).body, /there is no job/);
       assert.equal((await chronos('PUT', `${base}/job/of-a`)).status, 204);
     });
   }

@@ -1,5 +1,5 @@
 import type { Access } from '../../protocol/auth/index.js';
-import { TepuiError } from '../../base/primitives/index.js';
+import { TepuiError, withHiddenLabels } from '../../base/primitives/index.js';
 import { ACME_CERTIFICATES } from '../../workloads/spec/ingress/index.js';
 import {
   acmeHosts,
@@ -34,9 +34,27 @@ export function wantedBy(access: Access, only: string): Wanted {
   return ({ name, role }) => (only === '' || name === only) && access.allows('service.read', { role, name });
 }
 
-export function catalogueOf({ index, services }: ServiceDirectory, wanted: Wanted): api.DiscoveryReply {
-  const shown = [...services.values()].filter(wanted).sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { index, complete: true, services: shown, removed: [] };
+/** The labels that Compose has filled in need the same rights as in the service's spec. */
+function shownTo(access: Access, service: Service): Service {
+  const { name, role, labels, earlier } = service;
+  if (access.allows('env.read', { role, name }) || access.allows('service.write', { role, name }))
+    return service;
+  return {
+    ...service,
+    labels: withHiddenLabels(labels),
+    ...(earlier && { earlier: earlier.map((one) => ({ ...one, labels: withHiddenLabels(one.labels) })) }),
+  };
+}
+
+export function catalogueOf(
+  { index, services }: ServiceDirectory,
+  access: Access,
+  only: string,
+): api.DiscoveryReply {
+  const wanted = [...services.values()]
+    .filter(wantedBy(access, only))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { index, complete: true, services: wanted.map((one) => shownTo(access, one)), removed: [] };
 }
 
 export function discoveryHandlers(
@@ -48,7 +66,7 @@ export function discoveryHandlers(
   return {
     list: async ({ service }, { access }) => {
       await directory.refresh();
-      return catalogueOf(directory, wantedBy(access, service));
+      return catalogueOf(directory, access, service);
     },
     listHosts: async () => {
       await currentState(replica);
@@ -119,7 +137,7 @@ async function watch(
   // A watcher that comes from another master must not go back in time.
   await currentState(replica);
   await directory.refreshFully();
-  const first = catalogueOf(directory, wanted);
+  const first = catalogueOf(directory, access, service);
   const shown = new Set(first.services.map(({ name }) => name));
   stream.write({ ...first, services: adapted(first.services) });
   const send = (
@@ -133,7 +151,7 @@ async function watch(
       stream.write({
         index: directory.index,
         complete: false,
-        services: adapted(services),
+        services: adapted(services.map((one) => shownTo(access, one))),
         removed,
         ...more,
       });

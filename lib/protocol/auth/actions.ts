@@ -95,7 +95,7 @@ const ROWS = {
   'service.write': { grant: 'operator', on: 'workload', audited: true, does: 'Create, change, scale and delete services' },
   'job.read': { grant: 'read-only', on: 'workload', does: 'See a job with its spec and runs' },
   'job.write': { grant: 'operator', on: 'workload', audited: true, does: 'Create, change, start and delete jobs' },
-  'env.read': { grant: 'operator', on: 'workload', does: 'See the values of variables, and the files, of a service, job or executor; whoever may write a spec sees its own' },
+  'env.read': { grant: 'operator', on: 'workload', does: 'See the variables, files, commands and filled labels of a service, job or executor; whoever may write a spec sees its own' },
 
   'session.open': { grant: 'operator', on: 'none', does: 'Open a client session; `framework.call` and `tree.write` include it' },
   'tree.read': { grant: 'read-only', on: 'path', does: 'Read and watch znodes' },

@@ -69,4 +69,4 @@ export {
   teamBehind,
   type UidRange,
 } from './uid-owners.js';
-export { describeUnknownTarget, knowsTarget } from './disclosure.js';
+export { checkIfVisible, describeUnknownTarget, knowsTarget } from './disclosure.js';

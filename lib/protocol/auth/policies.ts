@@ -35,7 +35,7 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
   {
     name: 'read-only',
     description:
-      'See everything but sandboxes, the variables and files of specs, tokens, policies and snapshots.',
+      'See everything but sandboxes, the variables, files and commands of specs, tokens, policies and snapshots.',
     rules: [{ actions: ['read-only'] }],
   },
   {

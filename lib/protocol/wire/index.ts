@@ -261,4 +261,9 @@ export {
   taskRecordCodec,
 } from './services/scheduler-records.js';
 export { retryAdviceOf, schedulerRetryAdviceOf, type RetryAdvice } from './services/retry.js';
-export { withHiddenCommandValues, withHiddenSecrets } from './mesos/hidden-values.js';
+export {
+  withHiddenCommandValues,
+  withHiddenProgram,
+  withHiddenSecrets,
+  withHiddenTaskLabels,
+} from './mesos/hidden-values.js';

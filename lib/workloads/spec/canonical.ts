@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { FILLED_LABEL } from '../../base/primitives/index.js';
 import type { ServiceSpec } from './service.js';
 import { withoutLaterDefaults } from './stored/defaults.js';
 
@@ -51,10 +52,12 @@ export function instanceHash(service: ServiceSpec): string {
     failover: undefined,
     maxLoss: undefined,
   }));
+  // The mark only says which labels readers do not see.
+  const { [FILLED_LABEL]: _, ...labels } = spec.labels;
   // Another version of zlib compresses the same files to other bytes.
   const bundle = spec.bundle?.sha256;
   return createHash('sha256')
-    .update(canonicalJson({ ...Object.fromEntries(kept), ports, volumes, bundle }))
+    .update(canonicalJson({ ...Object.fromEntries(kept), ports, volumes, bundle, labels }))
     .digest('hex')
     .slice(0, 16);
 }

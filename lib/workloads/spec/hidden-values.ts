@@ -1,9 +1,10 @@
-// A spec for a caller who may not see its variables and files. A stored spec does not say which variables came from an
+// A spec for a caller who may not see its variables, files and commands. A stored spec does not say which variables came from an
 // `env_file`, so all values are hidden.
 import type { KeyPath, Problem } from '../../base/documents/index.js';
-import { HIDDEN_VALUE } from '../../base/primitives/index.js';
+import { HIDDEN_VALUE, withHiddenLabels } from '../../base/primitives/index.js';
 import { withoutKeptVariables } from './chronos/kept-fields.js';
 import type { ContainerSpec } from './container.js';
+import { hiddenCommandPaths, withHiddenCommands } from './hidden-commands.js';
 import { PACKAGE_ANNOTATION, hasHiddenSettings, withHiddenSettings } from './hidden-settings.js';
 import { withoutWrittenVariables } from './marathon/written.js';
 import type { Spec } from './parse.js';
@@ -26,7 +27,9 @@ function hiddenProcess<Process extends Omit<ContainerSpec, 'name'>>(one: Process
   };
 }
 
-export function withHiddenValues(spec: Spec): Spec {
+export function withHiddenValues(stored: Spec): Spec {
+  const [labels, annotations] = [withHiddenLabels(stored.labels), withHiddenLabels(stored.annotations)];
+  const spec = { ...withHiddenCommands(stored), labels, annotations };
   const bundle = spec.bundle && { bundle: { sha256: spec.bundle.sha256, data: HIDDEN_DATA } };
   if (spec.kind === 'job') {
     const upload = spec.upload !== undefined && { upload: HIDDEN_UPLOAD };
@@ -49,6 +52,10 @@ export function hiddenValueRefusals(spec: Spec): Problem[] {
       content === HIDDEN_VALUE ? [[...containerPath(i), 'files', n, 'content']] : [],
     ),
   ]);
+  paths.push(...hiddenCommandPaths(spec));
+  for (const key of ['labels', 'annotations'] as const)
+    for (const [name, value] of Object.entries(spec[key]))
+      if (value === HIDDEN_VALUE) paths.push([key, name]);
   if (spec.bundle?.data === HIDDEN_DATA) paths.push(['bundle']);
   if (spec.kind === 'job' && spec.upload === HIDDEN_UPLOAD) paths.push(['upload']);
   if (hasHiddenSettings(spec.annotations)) paths.push(['annotations', PACKAGE_ANNOTATION]);

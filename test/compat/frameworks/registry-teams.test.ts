@@ -95,7 +95,11 @@ describe("teams that push to the cluster's registry", function () {
     await push(own);
     const call = (method: string, path: string, more: object = {}) =>
       callers['b']!.invoke(methods.callRepository, {
-        ...{ address: login.address, repository: 'own/app', role: 'b', method, path },
+        address: login.address,
+        repository: 'own/app',
+        role: 'b',
+        method,
+        path,
         ...more,
       });
     const mount = `mount=${layer.digest}&from=private/app`;
@@ -136,7 +140,7 @@ describe("teams that push to the cluster's registry", function () {
           push(relayed(caller, 'tools/app', 'a')),
           new RegExp(`service ${name} gets its image`),
         );
-      await cluster.admin.services.apply([{ ...admins, name, image: 'busybox' }]);
+      await cluster.admin.services.apply([{ ...admins, name, image: '127.0.0.1:1/none' }]);
     }
   });
 

@@ -212,8 +212,11 @@ describe('the requests of routes, with one load balancer for each version of HAP
       items.map(({ service }) => service),
       twice('red/shop'),
     );
-    const denied = { code: 'PERMISSION_DENIED' };
-    for (const operator of [cluster.operator(tokens.red), cluster.operator(tokens.viewer)]) {
+    for (const [token, code] of [
+      [tokens.red, 'UNKNOWN_SERVICE'],
+      [tokens.viewer, 'PERMISSION_DENIED'],
+    ] as const) {
+      const [operator, denied] = [cluster.operator(token), { code }];
       await assert.rejects(
         operator.invoke(routesService.methods.readAccessLog, { service: 'blue/empty' }),
         denied,

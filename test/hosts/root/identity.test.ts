@@ -355,7 +355,7 @@ describe('the identity of tasks, on a root agent of a secure cluster', () => {
     await stdout(ORCHESTRATOR, id);
     const logs = await cluster.cli(tokens.cid, 'jobs', 'logs', 'report');
     assert.equal(logs.stdout, 'of cid\n', logs.stderr);
-    await assert.rejects(bob.taskFiles(ORCHESTRATOR, id).read('stdout'), { code: 'PERMISSION_DENIED' });
+    await assert.rejects(bob.taskFiles(ORCHESTRATOR, id).read('stdout'), { code: 'UNKNOWN_TASK' });
   });
 
   describe("a team's pod", () => {

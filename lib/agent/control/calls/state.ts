@@ -2,6 +2,7 @@ import {
   mesosCodecs,
   systemMetrics,
   withHiddenCommandValues,
+  withHiddenTaskLabels,
   type agent,
   type mesos,
 } from '../../../protocol/wire/index.js';
@@ -34,7 +35,7 @@ export function taskOf({ model }: CallContext, { task, lastState }: AgentTaskRec
     ...(task.executor === undefined ? {} : { executor_id: { value: task.executor.run.executorId } }),
     state: `TASK_${lastState ?? 'STAGING'}`,
     resources: info?.resources ?? scalars,
-    ...(info?.labels === undefined ? {} : { labels: info.labels }),
+    ...(info?.labels === undefined ? {} : { labels: withHiddenTaskLabels(info.labels) }),
   };
 }
 

@@ -1,5 +1,5 @@
 // An agent has no tokens or policies, so it asks its master to authorize each request to its HTTP listener.
-import { isAction, type Target } from '../../../protocol/auth/index.js';
+import { checkIfVisible, isAction, type Target } from '../../../protocol/auth/index.js';
 import {
   TepuiError,
   type AgentId,
@@ -43,7 +43,15 @@ export async function checkAgentClient(
   });
   try {
     const target = subject === null ? undefined : targetOf(replica.stateMachine, agentId, subject);
-    if (!again || !access.allows(action, target)) access.check(action, target);
+    if (target === undefined) {
+      if (!again || !access.allows(action)) access.check(action);
+    } else if ((!again || !access.allows(action, target)) && !checkIfVisible(access, action, target)) {
+      // The agent asks about a path or container that it does not have too, and that refusal must read the same.
+      throw new TepuiError(
+        'PERMISSION_DENIED',
+        `${access.principal.name} has no policy that allows ${action} for that task`,
+      );
+    }
     const seesAll = access.allowsAll('task.read');
     const seesExecutor = executorFilter(access, replica.stateMachine);
     const sees = (one: TaskOrExecutor): boolean => {

@@ -1,5 +1,5 @@
 // The part of a framework that one caller may see. A framework can serve the roles of several teams.
-import type { Access, Action, Target } from '../../../protocol/auth/index.js';
+import { checkIfVisible, type Access, type Action, type Target } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Resources } from '../../../base/resources/index.js';
 import type { FrameworkView, StateMachine } from '../../../consensus/state/index.js';
@@ -47,7 +47,7 @@ export function visibleShare(
 }
 
 /**
- * Like `access.check`, for a target that has the roles of a stored framework. The error names no role that the caller
+ * Like `checkIfVisible`, for a target that has the roles of a stored framework. The error names no role that the caller
  * may not see, but the audit log records all of them.
  */
 export function checkInRoles(
@@ -55,9 +55,10 @@ export function checkInRoles(
   action: Action,
   framework: FrameworkView,
   target: Target & { readonly role: readonly string[] },
-): void {
+  isVisible: () => boolean,
+): boolean {
   try {
-    access.check(action, target);
+    return checkIfVisible(access, action, target, isVisible);
   } catch (error) {
     const isRefusal = error instanceof TepuiError && error.code === 'PERMISSION_DENIED';
     if (!isRefusal || target.role.every((role) => seesFrameworkRole(access, framework, role))) throw error;

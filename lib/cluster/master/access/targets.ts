@@ -1,5 +1,11 @@
 // Describes frameworks, tasks and executors as the targets that the rules of policies match against.
-import { countsAsRoot, type Access, type Action, type Target } from '../../../protocol/auth/index.js';
+import {
+  checkIfVisible,
+  countsAsRoot,
+  type Access,
+  type Action,
+  type Target,
+} from '../../../protocol/auth/index.js';
 import { TepuiError, type AgentId, type FrameworkId, type TaskId } from '../../../base/primitives/index.js';
 import { currentState, type Replica } from '../../../consensus/replica/index.js';
 import type { ExecutorView, FrameworkView, StateMachine, TaskView } from '../../../consensus/state/index.js';
@@ -105,8 +111,8 @@ export function mayExecAsRoot(access: Pick<Access, 'allows'>, task: Target): boo
 }
 
 /**
- * Checks that the caller may perform the action on the task. If the task does not exist, rejects with UNKNOWN_TASK,
- * unless the caller may perform the action on all tasks.
+ * Checks that the caller may perform the action on the task. Rejects with UNKNOWN_TASK if the caller may not see the
+ * task, or if it does not exist and the caller may not perform the action on all tasks.
  */
 export async function checkTask(
   replica: Replica,
@@ -118,16 +124,14 @@ export async function checkTask(
     tasks.get(frameworkId as FrameworkId, taskId as TaskId);
   const task =
     find(replica.stateMachine) ?? (access.allowsAll(action) ? null : find(await currentState(replica)));
-  if (task !== null) return access.check(action, taskTarget(replica.stateMachine, task));
-  if (!access.allowsAll(action))
+  if (task === null && access.allowsAll(action)) return access.check(action, { id: taskId, frameworkId });
+  if (task === null || !checkIfVisible(access, action, taskTarget(replica.stateMachine, task)))
     throw new TepuiError('UNKNOWN_TASK', `framework ${frameworkId} has no task ${taskId}`);
-  access.check(action, { id: taskId, frameworkId });
 }
 
 /**
- * Checks that the caller may perform the action on the framework. If the framework does not exist, throws
- * UNKNOWN_FRAMEWORK, unless the caller may perform the action on all frameworks. `stateMachine` must have caught up with the
- * leader.
+ * Checks that the caller may perform the action on the framework. Throws UNKNOWN_FRAMEWORK as `checkTask`
+ * rejects with UNKNOWN_TASK. `stateMachine` must have caught up with the leader.
  */
 export function checkFramework(
   stateMachine: StateMachine,
@@ -136,11 +140,18 @@ export function checkFramework(
   frameworkId: string,
 ): void {
   const framework = stateMachine.frameworks.get(frameworkId as FrameworkId);
-  if (framework !== null)
-    return checkInRoles(access, action, framework, frameworkTarget(stateMachine, framework));
-  if (!access.allowsAll(action))
-    throw new TepuiError('UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
-  access.check(action, { id: frameworkId, frameworkId });
+  if (framework === null && access.allowsAll(action))
+    return access.check(action, { id: frameworkId, frameworkId });
+  const isAllowed =
+    framework !== null &&
+    checkInRoles(access, action, framework, frameworkTarget(stateMachine, framework), () =>
+      seesFramework(access, stateMachine, framework),
+    );
+  if (!isAllowed) throw unknownFramework(frameworkId);
+}
+
+export function unknownFramework(frameworkId: string): TepuiError {
+  return new TepuiError('UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
 }
 
 /**

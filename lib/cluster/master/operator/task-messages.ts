@@ -5,14 +5,16 @@ import { TASK_STATE, type TaskView } from '../../../consensus/state/index.js';
 import {
   decodeTaskSpec,
   mesosCodecs,
+  withHiddenProgram,
   withHiddenSecrets,
+  withHiddenTaskLabels,
   type MessageCodec,
   type mesos,
 } from '../../../protocol/wire/index.js';
 import { reasonName, taskStateName } from '../mesos/index.js';
 
 /** The fields that are copied unchanged from a TaskInfo to a Task message. */
-const SHOWN = ['labels', 'discovery', 'health_check', 'kill_policy', 'limits'] as const;
+const SHOWN = ['discovery', 'kill_policy', 'limits'] as const;
 
 /**
  * Returns the Task message as it was at launch, in TASK_STAGING. A completed task in the history no longer has a spec,
@@ -32,6 +34,12 @@ export function launchedTask(task: TaskView): mesos.Task {
   const user = (info?.command ?? info?.executor?.command)?.user;
   if (user !== undefined) message.user = user;
   if (info?.container !== undefined) message.container = withHiddenSecrets(info.container);
+  if (info?.labels !== undefined) message.labels = withHiddenTaskLabels(info.labels);
+  const check = info?.health_check;
+  if (check !== undefined)
+    message.health_check = check.command
+      ? { ...check, command: withHiddenProgram(task.frameworkId, check.command) }
+      : check;
   for (const name of SHOWN) if (info?.[name] !== undefined) Object.assign(message, { [name]: info[name] });
   return message;
 }

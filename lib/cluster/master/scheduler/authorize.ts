@@ -38,7 +38,7 @@ import {
 import { checkConversion, checkNamedPrincipal, type ConversionKind } from '../access/conversions.js';
 import { checkInRoles } from '../access/framework-roles.js';
 import { rightsOf, runsInImage, staysInImage } from '../access/launch-rights.js';
-import { frameworkTarget } from '../access/targets.js';
+import { frameworkTarget, seesFramework, unknownFramework } from '../access/targets.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import type { ContentCheck } from './authorize-content.js';
 import type { AcceptStep } from './step.js';
@@ -75,15 +75,13 @@ export function checkOwnFramework(
   const framework = stateMachine.frameworks.get(frameworkId);
   if (framework === null) {
     if (actsForAll(access)) return;
-    throw new TepuiError('UNKNOWN_FRAMEWORK', `framework ${frameworkId} is not known`);
+    throw unknownFramework(frameworkId);
   }
   const { name, principal, roles } = framework;
-  checkInRoles(access, 'framework.call', framework, {
-    frameworkId,
-    framework: name,
-    owner: principal,
-    role: roles,
-  });
+  const target = { frameworkId, framework: name, owner: principal, role: roles };
+  const isVisible = (): boolean => seesFramework(access, stateMachine, framework);
+  if (!checkInRoles(access, 'framework.call', framework, target, isVisible))
+    throw unknownFramework(frameworkId);
   checkNamedPrincipal(access, framework.principal);
 }
 
@@ -104,7 +102,8 @@ export function checkFacts(stateMachine: StateMachine, access: Access, facts: Fr
   const before = stateMachine.frameworks.get(frameworkId);
   if (before === null) return;
   const target = frameworkTarget(stateMachine, before);
-  checkInRoles(access, 'framework.call', before, target);
+  // An unknown id would create a framework, so the caller learns that this one is taken.
+  checkInRoles(access, 'framework.call', before, target, () => true);
   // A framework that subscribed before `auth` was configured may have no principal. The first caller that is allowed
   // its roles can take it over.
   checkNamedPrincipal(access, before.principal);

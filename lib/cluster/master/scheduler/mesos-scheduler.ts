@@ -2,12 +2,18 @@ import { FULL_ACCESS, type Access } from '../../../protocol/auth/index.js';
 import type { ErrorCode, FrameworkId } from '../../../base/primitives/index.js';
 import { LEVEL_OF_ACCEPT, type Refusal } from '../../../consensus/state/index.js';
 import type { mesos } from '../../../protocol/wire/index.js';
+import { frameworkTarget, seesFramework } from '../access/targets.js';
 import { randomBytes16, type MasterContext } from '../context.js';
 import type { CallOf } from './job.js';
 import type { MesosRefusal, MesosScheduler, MesosSink, MesosStream } from './mesos-types.js';
 import type { CallAnswer } from './replies.js';
 import type { LocalScheduler } from './service.js';
 import type { SchedulerSink } from './types.js';
+
+const NOT_FOUND: MesosRefusal = {
+  status: 400,
+  message: 'Framework cannot be found: framework_id is unknown or was removed',
+};
 
 const NO_STREAM: MesosStream = { drained: () => {}, closed: () => {} };
 
@@ -102,8 +108,17 @@ export class MesosCalls implements MesosScheduler {
     this.context.replica.read((unread) => {
       const refusal = unread === null ? this.streamFault(frameworkId, streamId) : refusalOf(unread);
       if (refusal === null) run();
-      else done(refusal);
+      else done(unread === null && this.isHidden(frameworkId, access) ? NOT_FOUND : refusal);
     });
+  }
+
+  /** Returns whether the framework exists, but the caller may neither see it nor act for it. */
+  private isHidden(frameworkId: FrameworkId, access: Access): boolean {
+    const { stateMachine } = this.context.replica;
+    const framework = stateMachine.frameworks.get(frameworkId);
+    if (framework === null || framework.principal === access.principal.name) return false;
+    const mayCall = access.allows('framework.call', frameworkTarget(stateMachine, framework));
+    return !mayCall && !seesFramework(access, stateMachine, framework);
   }
 
   /**
@@ -113,8 +128,7 @@ export class MesosCalls implements MesosScheduler {
   private streamFault(frameworkId: FrameworkId, streamId: string | null): MesosRefusal | null {
     const framework = this.context.replica.stateMachine.frameworks.get(frameworkId);
     const kind = framework?.status.kind;
-    if (framework === null || kind === 'tearing-down' || kind === 'completed')
-      return { status: 400, message: 'Framework cannot be found: framework_id is unknown or was removed' };
+    if (framework === null || kind === 'tearing-down' || kind === 'completed') return NOT_FOUND;
     if (kind !== 'connected')
       return { status: 403, message: 'Framework is not subscribed: send SUBSCRIBE first' };
     if (framework.streamId === '')

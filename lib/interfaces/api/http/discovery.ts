@@ -50,7 +50,7 @@ async function serveServices(exchange: HttpExchange, directory: ServiceDirectory
   const seen = exchange.count('index');
   const waitSeconds = Math.min(exchange.count('wait') ?? DEFAULT_WAIT_SECONDS, WAIT_LIMIT_SECONDS);
   if (seen !== null && seen >= directory.index) await nextChange(exchange, directory, wanted, waitSeconds);
-  const { index, services } = catalogueOf(directory, wanted);
+  const { index, services } = catalogueOf(directory, exchange.access, name);
   sendJsonText(exchange, 200, JSON.stringify({ index, services }), { 'x-tepui-index': index });
 }
 
@@ -79,6 +79,6 @@ function nextChange(
 
 async function servePrometheus(exchange: HttpExchange, directory: ServiceDirectory): Promise<void> {
   const { query } = exchange;
-  const { services } = catalogueOf(directory, wantedBy(exchange.access, query.get('service') ?? ''));
+  const { services } = catalogueOf(directory, exchange.access, query.get('service') ?? '');
   sendJsonText(exchange, 200, JSON.stringify(prometheusTargets(services, query.get('port'))));
 }

@@ -1,4 +1,4 @@
-import { FULL_ACCESS, type Access, type Target } from '../../../protocol/auth/index.js';
+import { checkIfVisible, FULL_ACCESS, type Access, type Target } from '../../../protocol/auth/index.js';
 import {
   TepuiError,
   shellLine,
@@ -10,6 +10,7 @@ import {
   VisibleState,
   mapListing,
   seesTask,
+  seesCommandValues,
   taskMessage,
   taskTarget,
 } from '../../../cluster/master/index.js';
@@ -18,6 +19,7 @@ import type { FrameworkView, StateMachine, TaskView } from '../../../consensus/s
 import {
   decodeTaskSpec,
   readTaskLaunch,
+  withHiddenProgram,
   type Listing,
   type api,
   type mesos,
@@ -88,13 +90,18 @@ export class TaskViews {
   get({ framework_id: frameworkId, task_id: taskId }: api.GetTaskRequest, access: Access): api.TaskDetails {
     const { stateMachine } = this.source.replica;
     const task = stateMachine.tasks.get(frameworkId as FrameworkId, taskId as TaskId);
-    if (task === null || !checkRead(access, taskTarget(stateMachine, task)))
+    if (task === null || !checkIfVisible(access, 'task.read', taskTarget(stateMachine, task)))
       throw new TepuiError(
         'UNKNOWN_TASK',
         'the framework has no such task that you may see; old tasks leave the history',
       );
     const { statuses: [status] = [], labels, container, user = '' } = taskMessage(task);
-    const { service = '', job = '' } = readTaskLaunch(frameworkId, decodeTaskSpec(task.spec));
+    const info = decodeTaskSpec(task.spec);
+    const { service = '', job = '' } = readTaskLaunch(frameworkId, info);
+    const seesValues =
+      seesCommandValues(access, taskTarget(stateMachine, task)) ||
+      access.allows('env.read', { role: task.role, name: service || job });
+    const command = commandOf(task);
     const ports = task.resources.filter(({ name }) => name === 'ports');
     return {
       task: taskRow(stateMachine, task),
@@ -104,24 +111,16 @@ export class TaskViews {
       kill_requested: task.kill !== null,
       ...(status?.healthy === undefined ? {} : { healthy: status.healthy }),
       ports: ports.map(({ amount }) => formatAmount(amount)).join(' '),
-      command: commandLine(commandOf(task)),
+      command: commandLine(command && !seesValues ? withHiddenProgram(frameworkId, command) : command),
       image: container?.docker?.image ?? container?.mesos?.image?.docker?.name ?? '',
       user,
-      labels: (labels?.labels ?? []).map(({ key, value = '' }) => ({ name: key, value })),
+      labels: ((seesValues ? info?.labels : labels)?.labels ?? []).map(({ key, value = '' }) => ({
+        name: key,
+        value,
+      })),
       service,
       job,
     };
-  }
-}
-
-/** Unlike `Access.allows`, it has the audit log record a refusal. */
-function checkRead(access: Access, task: Target): boolean {
-  try {
-    access.check('task.read', task);
-    return true;
-  } catch (error) {
-    if (error instanceof TepuiError && error.code === 'PERMISSION_DENIED') return false;
-    throw error;
   }
 }
 

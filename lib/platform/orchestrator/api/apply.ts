@@ -1,5 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { LEVEL_OF_UID_OWNERS, UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
+import {
+  LEVEL_OF_UID_OWNERS,
+  UNRESTRICTED,
+  checkIfVisible,
+  type Access,
+} from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import type { Desired, SpecGrant, Write } from '../engine/core.js';
@@ -233,9 +238,12 @@ function removals(
     if (desired?.manager !== manager || given.has(owner)) return false;
     return mayWrite(access, desired.spec);
   });
-  const owners = [...new Set([...named, ...pruned])].filter((owner) => liveRecord(world, owner) !== null);
-  for (const owner of owners) checkWrite(access, liveRecord(world, owner)!.spec);
-  return owners;
+  return [...new Set([...named, ...pruned])].filter((owner) => {
+    const { spec } = liveRecord(world, owner) ?? {};
+    return (
+      spec !== undefined && checkIfVisible(access, `${spec.kind}.write`, { role: spec.role, name: spec.name })
+    );
+  });
 }
 
 function abandonments(

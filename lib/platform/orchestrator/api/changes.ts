@@ -1,5 +1,5 @@
 // The calls that change one service. Each gives the writes for the state as it is.
-import { checkLaunch } from '../../../protocol/auth/index.js';
+import { checkIfVisible, checkLaunch } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { encodeSpec, kindOf, mostInstances, rebalanceObstacle } from '../../../workloads/spec/index.js';
 import type { api } from '../../../protocol/wire/index.js';
@@ -46,7 +46,7 @@ export function deleteWrites(situation: ApplyContext, request: api.DeleteService
   const desired = name.includes('#') ? null : records.desired();
   if (desired === null && slots.length + held.length === 0) throw unknownService(name);
   for (const { role } of [...slots, ...held, ...(desired === null ? [] : [desired.spec])])
-    access.check('service.write', { role, name });
+    if (!checkIfVisible(access, 'service.write', { role, name })) throw unknownService(name);
   if (request.delete_volumes) checkNoSharers(world, name);
   const removal = planApply(situation, {
     specs: [],

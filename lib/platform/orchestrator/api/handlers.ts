@@ -1,3 +1,4 @@
+import { checkIfVisible } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { askSilentAgents } from '../../../cluster/master/index.js';
 import { currentState } from '../../../consensus/replica/index.js';
@@ -135,7 +136,7 @@ export function orchestratorHandlers(parts: ApiParts): Handlers<OrchestratorMeth
         const owner = ownerOf(kind, name);
         const desired = name.includes('#') ? null : world.record<Desired<Spec>>(owner);
         if (desired === null || ![kind, ''].includes(request.kind)) continue;
-        access.check(`${kind}.read`, { role: desired.value.spec.role, name });
+        if (!checkIfVisible(access, `${kind}.read`, { role: desired.value.spec.role, name })) continue;
         return {
           kind,
           waiting: waitingOf(world, owner),

@@ -1,6 +1,7 @@
 import {
   SELF,
   UNRESTRICTED,
+  checkIfVisible,
   checkLaunch,
   combinedGrant,
   intersectGrants,
@@ -131,8 +132,8 @@ export function findService(
 ): { readonly records: ServiceRecords; readonly desired: DesiredService } {
   const records = new ServiceRecords(world, name.replace(/^\//, ''));
   const desired = name.includes('#') ? null : records.desired();
-  if (desired === null) throw unknownService(name);
-  access.check(action, { role: desired.spec.role, name: records.name });
+  if (desired === null || !checkIfVisible(access, action, { role: desired.spec.role, name: records.name }))
+    throw unknownService(name);
   if (action === 'service.write' && desired.deleted === true)
     throw new TepuiError(
       'UNKNOWN_SERVICE',

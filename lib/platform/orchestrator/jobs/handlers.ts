@@ -1,5 +1,5 @@
 // The gRPC service Jobs.
-import { UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
+import { UNRESTRICTED, checkIfVisible, type Access } from '../../../protocol/auth/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { currentState } from '../../../consensus/replica/index.js';
 import type { Caller, Handlers } from '../../../protocol/net/index.js';
@@ -114,9 +114,8 @@ function findJob(
 ): Desired<JobSpec> {
   const name = given.replace(/^\//, '');
   const desired = name.includes('#') ? null : desiredOf(world, name);
-  if (desired === null)
+  if (desired === null || !checkIfVisible(access, action, { role: desired.spec.role, name }))
     throw new TepuiError('UNKNOWN_SERVICE', `there is no job ${JSON.stringify(name.slice(0, 200))}`);
-  access.check(action, { role: desired.spec.role, name });
   if (action === 'job.write' && desired.deleted === true)
     throw new TepuiError('UNKNOWN_SERVICE', `job ${name} is being deleted`);
   return desired;

@@ -1,4 +1,4 @@
-import { HIDDEN_VALUE } from '../../../base/primitives/index.js';
+import { FILLED_LABEL, HIDDEN_VALUE, ORCHESTRATOR_ID, shownLabel } from '../../../base/primitives/index.js';
 import type * as mesos from './index.js';
 
 function hiddenSecret(secret: mesos.Secret): mesos.Secret {
@@ -18,7 +18,31 @@ export function withHiddenSecrets(container: mesos.ContainerInfo): mesos.Contain
   return { ...shown, mesos: { ...container.mesos, image: { ...image, docker } } };
 }
 
-/** The executor without the values of its variables and secrets, its inline files and the ids of its uploads. */
+/** Compose fills variables into the commands of services and jobs. Those of other frameworks stay as they are. */
+export function withHiddenProgram(
+  frameworkId: string | undefined,
+  command: mesos.CommandInfo,
+): mesos.CommandInfo {
+  if (frameworkId !== ORCHESTRATOR_ID) return command;
+  return {
+    ...command,
+    ...(command.value !== undefined && { value: HIDDEN_VALUE }),
+    ...(command.arguments?.length && { arguments: [HIDDEN_VALUE] }),
+  };
+}
+
+/** A task's labels, without the values that Compose has filled in. */
+export function withHiddenTaskLabels(given: mesos.Labels): mesos.Labels {
+  const { labels = [] } = given;
+  const filled = labels.find(({ key }) => key === FILLED_LABEL)?.value;
+  if (filled === undefined) return given;
+  return { labels: labels.map(({ key, value = '' }) => ({ key, value: shownLabel(filled, key, value) })) };
+}
+
+/**
+ * The executor without the values of its variables and secrets, its inline files, the ids of its uploads, and the command
+ * of a service or job.
+ */
 export function withHiddenCommandValues(given: mesos.ExecutorInfo): mesos.ExecutorInfo {
   const executor = given.container ? { ...given, container: withHiddenSecrets(given.container) } : given;
   const { command } = executor;
@@ -31,6 +55,10 @@ export function withHiddenCommandValues(given: mesos.ExecutorInfo): mesos.Execut
   );
   return {
     ...executor,
-    command: { ...command, ...(variables && { environment: { variables } }), ...(uris && { uris }) },
+    command: {
+      ...withHiddenProgram(executor.framework_id?.value, command),
+      ...(variables && { environment: { variables } }),
+      ...(uris && { uris }),
+    },
   };
 }

@@ -12,7 +12,7 @@ import { RegistryLogins } from '../../../../lib/agent/images/store/logins.js';
 import { sourceOf, type ImageSource } from '../../../../lib/agent/images/store/source.js';
 import { ImageStore } from '../../../../lib/agent/images/store/store.js';
 import { directoriesIn } from '../../../../lib/agent/common/names.js';
-import { ownCodec, parseContainerSpec, type AgentAnswer, type api } from '../../../../lib/protocol/wire/index.js';
+import { ownCodec, parseContainerSpec, type api } from '../../../../lib/protocol/wire/index.js';
 import { runTool } from '../../../compat/frameworks/install.js';
 import { eventually } from '../../../support/eventually.js';
 import { quiet } from '../../../support/quiet.js';
@@ -178,7 +178,7 @@ describe('an image store', () => {
     const questions = new Questions();
     questions.connected(({ id }) => {
       const bytes = ownCodec<api.RegistryLogin>('tepui.v1.RegistryLogin').encode(login);
-      questions.answered({ id, refused: null, secret: bytes } as AgentAnswer);
+      questions.answered({ id, refused: null, secret: bytes, visible: new Uint8Array(0) });
     });
     const logins = new RegistryLogins(questions);
     logins.connected(true);

@@ -214,10 +214,9 @@ describe('a team with rootInImages on a secure cluster', () => {
   it('cannot enter a container that an admin launched in its role', async () => {
     await succeed(admin, ...applying({ name: 'of-admin' }));
     const { id } = await taskOf('of-admin');
-    await assert.rejects(
-      cluster.operator(team).exec('tepui-orchestrator', id, { command: ['id'] }),
-      /no policy that allows task\.exec for id "of-admin[^"]*"$/,
-    );
+    await assert.rejects(cluster.operator(team).exec('tepui-orchestrator', id, { command: ['id'] }), {
+      code: 'UNKNOWN_TASK',
+    });
   });
 
   it('starts executors in images, and joins none that was launched as root of the host', async () => {

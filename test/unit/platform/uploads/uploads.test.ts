@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { UploadStore } from '../../../../lib/platform/uploads/index.js';
 import { COMMAND_LEVEL, encodeCommand } from '../../../../lib/consensus/state/index.js';
-import { UPLOAD_LIMITS } from '../../../../lib/protocol/wire/index.js';
+import { holdsFile } from '../../../../lib/cluster/master/index.js';
+import { FULL_ACCESS } from '../../../../lib/protocol/auth/index.js';
+import { UPLOAD_LIMITS, type StoredFile } from '../../../../lib/protocol/wire/index.js';
 import { quiet } from '../../../support/quiet.js';
 import { FakeGroup } from '../../cluster/master/fake-group.js';
 
@@ -102,5 +104,32 @@ describe('uploads on the masters', () => {
     await settled(write(1, MOST));
     for (const offset of [7, 2 * partBytes])
       await assert.rejects(settled(write(1, MOST, offset)), { code: 'INVALID_ARGUMENT' });
+  });
+
+  it('and archives that release 0.5.0 stored are held by the principal that sent them', () => {
+    const records = [
+      { kind: 'software', namespace: 'software', id: 'a'.repeat(64), hex: '08401203616e6e180122026d31' },
+      { kind: 'upload', namespace: 'uploads', id: idOf(1), hex: '0804100418012203616e6e' },
+    ] as const;
+    const writes = records.map(({ namespace, id, hex }) => ({
+      namespace,
+      key: id,
+      expectedVersion: 0,
+      value: Buffer.from(hex, 'hex'),
+    }));
+    group.member(1).propose(encodeCommand({ kind: 'records-write', term: 0, writes }), () => {});
+    group.settle();
+    const holds = (name: string, file: StoredFile): boolean =>
+      holdsFile(
+        group.member(1).stateMachine,
+        {
+          ...FULL_ACCESS,
+          principal: { name, kind: 'token', groups: [] },
+          allows: () => false,
+          uidOwnerIn: () => `principal:${name}`,
+        },
+        file,
+      );
+    for (const file of records) assert.deepEqual([holds('ann', file), holds('bob', file)], [true, false]);
   });
 });

@@ -1,5 +1,6 @@
 // Tags: slow, ci
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { freePort } from '../../../../chaos/cluster/ports.js';
 import { TepuiError } from '../../../../lib/base/primitives/index.js';
 import {
@@ -8,6 +9,8 @@ import {
   orchestratorService,
   viewsService,
 } from '../../../../lib/protocol/wire/index.js';
+import { LOCAL_FILES, loadProject } from '../../../../lib/workloads/spec-files/compose/load/index.js';
+import { composeSpecs } from '../../../../lib/workloads/spec-files/read/index.js';
 import { SecuredCluster } from './support/secured-cluster.js';
 import { TASK_USER } from './support/team.js';
 
@@ -15,7 +18,7 @@ const PASSWORD = 'hunter2hunter2';
 const KEY = 'key-of-the-server';
 const OWN = { role: 'payroll', user: TASK_USER };
 const PROCESS = {
-  command: 'exec sleep 600',
+  command: `: ${PASSWORD}; exec sleep 600`,
   env: { PASSWORD },
   envTemplates: { URL: `db://${PASSWORD}@{{ host }}` },
   files: [{ path: 'server.key', content: KEY }],
@@ -128,6 +131,90 @@ describe('what callers may not see of a team', function () {
     assert.deepEqual(await revealing(tokens.viewer), []);
   });
 
+  describe('a Compose project with values from .env and from the shell', () => {
+    const [FROM_FILE, FROM_SHELL] = ['value-of-the-file', 'value-of-the-shell'];
+    let composed: typeof task;
+
+    before(async () => {
+      const filled = '${FROM_FILE} ${FROM_SHELL}';
+      const labelled = { labels: [`token=${filled}`, 'tier=${TIER:-front}'], annotations: { note: filled } };
+      const services = {
+        idle: {
+          image: '127.0.0.1:1/none',
+          network_mode: 'host',
+          ...labelled,
+          command: ['serve', filled],
+          healthcheck: { test: `ping ${filled}` },
+          deploy: { replicas: 0, labels: { deployed: filled } },
+        },
+      };
+      cluster.write('.env', `FROM_FILE=${FROM_FILE}\n`);
+      const file = cluster.write('compose.yaml', JSON.stringify({ name: 'shop', services }));
+      const options = { paths: [file], workingDirectory: cluster.dir, environment: { FROM_SHELL } };
+      const { loaded } = composeSpecs(loadProject(options, LOCAL_FILES), {});
+      await cluster.admin.services.apply(loaded.map((one) => one.spec));
+      // Only a task without an image runs on every host that runs this test.
+      const { spec } = await cluster.admin.services.get('shop/idle');
+      const command = `: ${FROM_FILE}; exec sleep 600`;
+      const health = { command: `: ${FROM_SHELL}` };
+      const ports = [{ name: 'http' }];
+      await cluster.admin.services.apply([
+        { name: 'shop/run', ...OWN, command, health, ports, labels: spec!.labels },
+      ]);
+      const { frameworkId, id } = await cluster.waitFor('the task', async () =>
+        (await cluster.admin.tasks()).items.find(
+          ({ name, state }) => name === 'shop/run' && state === 'TASK_RUNNING',
+        ),
+      );
+      composed = { framework_id: frameworkId, task_id: id };
+    });
+
+    async function showing(token: string): Promise<string[]> {
+      const api = '/api/tepui/v1';
+      const requests: [string, object?][] = [
+        [`${api}/Orchestrator/ListServices`, { details: true }],
+        [`${api}/Orchestrator/ListVersions`, { name: 'shop/idle' }],
+        [`${api}/Views/GetTask`, composed],
+        [`${api}/Discovery/List`, {}],
+        [`${api}/Diagnostics/Doctor`, {}],
+        [`${api}/Diagnostics/Timeline`, {}],
+        [`${api}/Relay/CallAgent`, { agent_id: agentId, call: { type: 'GET_STATE' } }],
+        ['/api/v1', { type: 'GET_STATE' }],
+        ...['/state', '/tasks', '/v2/apps', '/v2/pods', '/discovery/services'].map((one): [string] => [one]),
+      ];
+      const shown: string[] = [];
+      for (const [route, body] of requests)
+        if (/value-of-the/.test(await succeeds(route, token, body))) shown.push(route.replace(api, ''));
+      const watch = await cluster.open(`${api}/Discovery/Watch`, { token, body: { service: 'shop/run' } });
+      const [first] = (await once(watch, 'data')) as [Buffer];
+      watch.destroy();
+      assert.match(String(first), /"front"/);
+      return /value-of-the/.test(String(first)) ? [...shown, '/Discovery/Watch'] : shown;
+    }
+
+    it('shows them to read-only in no command, argument, check or label, but shows its other labels', async () => {
+      assert.deepEqual(await showing(tokens.viewer), []);
+      const { spec } = await cluster.operator(tokens.viewer).services.get('shop/idle');
+      assert.deepEqual([spec!.labels['token'], spec!.labels['tier']], ['(hidden)', 'front']);
+      await assert.rejects(
+        cluster.admin.services.apply([spec!]),
+        /args.*was hidden[^]*labels.token.*was hidden/,
+      );
+    });
+
+    it('shows them with env.read', async () => {
+      await cluster.put({ name: 'filled', rules: [{ actions: ['read-only', 'env.read'] }] });
+      const shown = await showing(await cluster.token('auditor', ['filled']));
+      for (const route of [
+        '/Orchestrator/ListVersions',
+        '/Views/GetTask',
+        '/Discovery/List',
+        '/Discovery/Watch',
+      ])
+        assert.ok(shown.includes(route), route);
+    });
+  });
+
   it('read-only sees the names, and a spec that it has read cannot be applied', async () => {
     const shown = await cluster.cli(tokens.viewer, 'services', 'show', 'web', '--at', '1');
     assert.match(shown.stdout, /PASSWORD: .?\(hidden\)/, shown.stderr);
@@ -144,7 +231,7 @@ describe('what callers may not see of a team', function () {
   it('a caller with env.read gets the values, and so does the team that may write the spec', async () => {
     await cluster.put({ name: 'values', rules: [{ actions: ['read-only', 'env.read'] }] });
     const routes = await revealing(await cluster.token('auditor', ['values']));
-    assert.equal(routes.length, 14, routes.join('\n'));
+    assert.equal(routes.length, 15, routes.join('\n'));
     const team = cluster.operator(tokens.team);
     assert.equal((await team.services.get('web')).spec!.env['PASSWORD'], PASSWORD);
     assert.equal((await team.jobs.get('report')).spec!.files[0]!.content, KEY);
@@ -180,7 +267,7 @@ describe('what callers may not see of a team', function () {
       ].map(refusal),
     );
     for (const text of refusals) {
-      assert.match(text, /^PERMISSION_DENIED/);
+      assert.match(text, /^(?:UNKNOWN_|PERMISSION_DENIED)/);
       assert.doesNotMatch(text, new RegExp(`${OWN.role}|${TASK_USER}|owner|tepui:orchestrator`));
     }
     const asked = other.services.apply([{ name: 'new', ...OWN, command: 'true' }]);

@@ -186,13 +186,18 @@ describe("another team's archives, uploads and images", () => {
   });
 
   describe('a registry that has moved or is removed', () => {
-  it('still has the images in the agents\' caches closed', async () => {
-    const moved = { address: '127.0.0.1:2', manager: 'package:registry', username: 'tepui', password: 'new' };
-    await cluster.admin.invoke(trustRegistry, moved);
-    for (const address of [REGISTRY, moved.address]) {
-      await cluster.admin.invoke(removeRegistry, { address });
-      await assert.rejects(apply(bob, 'b', { image: `${address}/batch:3` }), DENIED);
-    }
+    it("still has the images in the agents' caches closed", async () => {
+      const moved = {
+        address: '127.0.0.1:2',
+        manager: 'package:registry',
+        username: 'tepui',
+        password: 'new',
+      };
+      await cluster.admin.invoke(trustRegistry, moved);
+      for (const address of [REGISTRY, moved.address]) {
+        await cluster.admin.invoke(removeRegistry, { address });
+        await assert.rejects(apply(bob, 'b', { image: `${address}/batch:3` }), DENIED);
+      }
+    });
   });
-});
 });

@@ -21,6 +21,7 @@ import { TIMEOUT_MS, SecuredCluster, basic } from './support/secured-cluster.js'
 import { TASK_USER, TeamFramework } from './support/team.js';
 
 const DENIED = { code: 'PERMISSION_DENIED' };
+const UNKNOWN = { code: /^UNKNOWN_(?:TASK|FRAMEWORK|SERVICE)$/ };
 const { revokeToken, whoAmI } = authService.methods;
 
 function teamPolicy(role: string): Policy {
@@ -190,16 +191,16 @@ describe('two teams on three masters', () => {
     });
 
     it("cannot kill B's task or tear down B's framework, by any API", async () => {
-      await assert.rejects(asA.killTask(idB, 'task-of-b'), DENIED);
-      await assert.rejects(asA.teardownFramework(idB), DENIED);
+      await assert.rejects(asA.killTask(idB, 'task-of-b'), UNKNOWN);
+      await assert.rejects(asA.teardownFramework(idB), UNKNOWN);
       await assert.rejects(
         asA.call({ type: 'TEARDOWN', teardown: { framework_id: { value: idB } } }),
-        DENIED,
+        UNKNOWN,
       );
       assert.equal(
         (await cluster.request('/teardown', { token: tokenA, at: follower, body: `frameworkId=${idB}` }))
           .status,
-        403,
+        400,
       );
       const ca = cluster.ca.cert;
       const channel = new GrpcChannel(cluster.grpc[follower]!, {
@@ -218,7 +219,7 @@ describe('two teams on three masters', () => {
         call,
       });
       channel.close();
-      assert.equal(reply.kind === 'refused' && reply.refusal.code, 'PERMISSION_DENIED');
+      assert.equal(reply.kind === 'refused' && reply.refusal.code, 'UNKNOWN_FRAMEWORK');
       assert.equal((await cluster.admin.tasks({ frameworkId: idB })).items[0]?.state, 'TASK_RUNNING');
     });
 
@@ -233,9 +234,9 @@ describe('two teams on three masters', () => {
       let printed = '';
       for await (const { data } of session.output()) printed += Buffer.from(data).toString();
       assert.match(printed.trim(), process.getuid!() === 0 ? /^tepui-\d+$/ : new RegExp(`^${TASK_USER}$`));
-      await assert.rejects(output(asA.taskFiles(idB, 'task-of-b')), DENIED);
-      await assert.rejects(asA.taskFiles(idB, 'task-of-b').logs().next(), DENIED);
-      await assert.rejects(asA.exec(idB, 'task-of-b', { command: ['true'] }), DENIED);
+      await assert.rejects(output(asA.taskFiles(idB, 'task-of-b')), UNKNOWN);
+      await assert.rejects(asA.taskFiles(idB, 'task-of-b').logs().next(), UNKNOWN);
+      await assert.rejects(asA.exec(idB, 'task-of-b', { command: ['true'] }), UNKNOWN);
     });
 
     it("cannot reach B's task through its agent by a path or a container id", async () => {
@@ -374,10 +375,10 @@ describe('two teams on three masters', () => {
       await assert.rejects(apply(tokenA, { name: 'x', role: 'b' }), DENIED);
       await assert.rejects(apply(tokenA, { name: 'x', role: 'a', user: 'root' }), DENIED);
       await assert.rejects(apply(tokenA, { name: 'service-of-b', role: 'a' }), DENIED);
-      await assert.rejects(asA.invoke(jobsService.methods.runJob, { name: 'job-of-b' }), DENIED);
+      await assert.rejects(asA.invoke(jobsService.methods.runJob, { name: 'job-of-b' }), UNKNOWN);
       await assert.rejects(
         asA.invoke(orchestratorService.methods.scaleService, { name: 'service-of-b' }),
-        DENIED,
+        UNKNOWN,
       );
       const status = async (route: string, body: object): Promise<number> =>
         (await cluster.request(route, { token: tokenA, body })).status;
@@ -510,7 +511,7 @@ describe('two teams on three masters', () => {
         asA.invoke(operatorService.methods.teardownFramework, { framework_id: id }),
         withoutB,
       );
-      await assert.rejects(asA.explain('framework', idB), withoutB);
+      await assert.rejects(asA.explain('framework', idB), UNKNOWN);
       await assert.rejects(framework(tokenA, 'x', { id: idB, roles: ['a'] }).framework.start(), withoutB);
       await asA.explain('role', 'a');
     });

@@ -28,7 +28,7 @@ describe('hidden values', () => {
     assert.ok(!json.includes(UPLOAD), json);
     assert.deepEqual(
       specRefusals(parseSpec(json)).map(({ path }) => path.join('.')),
-      ['env.A', 'envTemplates.B', 'files.0.content', 'bundle', 'upload'],
+      ['env.A', 'envTemplates.B', 'files.0.content', 'command', 'bundle', 'upload'],
     );
     assert.deepEqual(specRefusals(job), []);
   });
@@ -55,7 +55,7 @@ describe('hidden values', () => {
     });
     assert.deepEqual(
       specRefusals(hidden).map(({ path }) => path),
-      [['annotations', 'tepui.package']],
+      [['command'], ['annotations', 'tepui.package']],
     );
     assert.deepEqual(specRefusals(installed(JSON.stringify(record))), []);
   });

@@ -130,6 +130,7 @@ function finish(
     locate: (key) => ({ file: originAt(key).scope.file, line: originAt(key).line }),
     writtenPath: (key) => childAt(tree, ...key)?.written,
     startsWithPwd: (key) => originAt(key).startsWithPwd === true,
+    isFilled: (key) => originAt(key).isFilled === true,
     directoryAt: (key) => originAt(key).scope.directory,
     variableAt: (key, name) => originAt(key).scope.variables(name),
   };

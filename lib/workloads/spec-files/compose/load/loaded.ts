@@ -50,6 +50,8 @@ export interface LoadedProject {
   writtenPath(key: KeyPath): string | undefined;
   /** Whether the value was written as `${PWD}/…`. */
   startsWithPwd(key: KeyPath): boolean;
+  /** Whether the value uses a variable that `.env` or the caller has set. */
+  isFilled(key: KeyPath): boolean;
   /** The absolute directory from which relative paths start in the file that has this key, as in `x-tepui`. */
   directoryAt(key: KeyPath): string;
   /** A variable as the file that has this key sees it: an included project has a `.env` of its own. */

@@ -18,6 +18,8 @@ export interface YamlOrigin {
   readonly path: KeyPath;
   /** The value begins with the variable PWD. */
   readonly startsWithPwd?: boolean;
+  /** The value uses a variable that `.env` or the caller has set. */
+  readonly isFilled?: boolean;
 }
 
 export type Entries = ReadonlyMap<string, YamlTree>;

@@ -155,7 +155,7 @@ export function interpolateTree(tree: YamlTree, loading: Loading): YamlTree {
         `${mayBePassword(value, name) ? 'a $NAME in the value' : `the variable ${name}`} is not set, and counts as empty. Set it in .env or in your environment, or write $$ for a $ that is to stay`,
       );
   }
-  if (startsWithPwd(text, used, origin.scope.variables))
-    return { ...tree, value: text, origin: { ...origin, startsWithPwd: true } };
-  return { ...tree, value: text };
+  const isFilled = used.some((name) => Boolean(origin.scope.variables(name)));
+  const isPwd = startsWithPwd(text, used, origin.scope.variables);
+  return { ...tree, value: text, origin: { ...origin, isFilled, startsWithPwd: isPwd } };
 }

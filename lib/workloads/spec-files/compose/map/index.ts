@@ -15,6 +15,7 @@ import {
   type ComposeNeeds,
   type ComposeWorkload,
 } from './frame.js';
+import { mapLabels } from './labels.js';
 import { mapLifecycle } from './lifecycle.js';
 import { asLabel } from './names.js';
 import { mapNetworks } from './networks.js';
@@ -68,7 +69,7 @@ const PASSES: readonly ((frame: ComposeFrame) => void)[] = [
   checkOverrides,
   mapIdentities,
   mapNetworks,
-  ...[mapProcess, mapContainer, mapResources, mapLifecycle, mapDeploy].map(each),
+  ...[mapProcess, mapLabels, mapContainer, mapResources, mapLifecycle, mapDeploy].map(each),
   mapDependencies,
   mapSecrets,
   checkEmptyGuards,

@@ -16,12 +16,6 @@ export function mapProcess(frame: ComposeFrame, workload: ComposeWorkload): void
   draft.set('workingDir', service.working_dir || undefined, [...at, 'working_dir']);
   draft.set('stopSignal', service.stop_signal || undefined, [...at, 'stop_signal']);
   draft.set('stopGrace', service.stop_grace_period, [...at, 'stop_grace_period']);
-  for (const [name, value] of Object.entries(service.labels ?? {}))
-    draft.put('labels', name, value, [...at, 'labels', name]);
-  for (const [name, value] of Object.entries(service.deploy?.labels ?? {}))
-    draft.put('annotations', name, value, [...at, 'deploy', 'labels', name]);
-  for (const [name, value] of Object.entries(service.annotations ?? {}))
-    draft.put('annotations', name, value, [...at, 'annotations', name]);
 }
 
 function mapPull({ service, at, draft }: ComposeWorkload): void {
