@@ -184,8 +184,9 @@ export class Truth extends Checker implements Observer {
     if (toldMs > sinceMs - (agent.silentMs === Infinity ? NOTICED_MS[isAlone ? 'alone' : 'together'] : 0))
       return true;
     const blindMs = isChecked(task.release!.spec as ServiceSpec) && program.flapMs < Infinity ? CHECK_MS : 0;
+    // Times have fractions, so rounding could put the exact end of a start just before the first answer.
     return processes.some((one) =>
-      [sinceMs - blindMs, sinceMs, nowMs, one.startedMs + program.startMs].some(
+      [sinceMs - blindMs, sinceMs, nowMs, one.startedMs + program.startMs + 0.001].some(
         (atMs) => atMs >= sinceMs - blindMs && atMs <= nowMs && one.answers(atMs),
       ),
     );
