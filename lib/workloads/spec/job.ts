@@ -45,7 +45,11 @@ const fields = z.strictObject({
   oncePerApply: z
     .boolean()
     .default(false)
-    .describe('Whether services that are applied together, and depend on this job, share one run of it.'),
+    .describe('Has no effect: services that are applied together share one run by default.'),
+  oncePerService: z
+    .boolean()
+    .default(false)
+    .describe('Each service that depends on this job gets a run of its own, also within one apply.'),
   manual: z.boolean().default(false).describe('The job runs only when it is started by hand.'),
   paused: z.boolean().default(false).describe('The schedule and the parents start no runs.'),
   count: z

@@ -33,7 +33,7 @@ import { hashOf, jsonOf, launchFaultsOf, newRefusals } from './digest.js';
 import { faultsOf } from './faults.js';
 import { gangFaultFinder } from './gang-faults.js';
 import { hostAccessFaults } from './host-access-faults.js';
-import { jobEffects, leftToService } from './job-changes.js';
+import { jobEffects, leftToService, lostTriggerFaults } from './job-changes.js';
 import { authorizeJobs, jobDependencyFaults, jobsRunFor, retryWrites } from './job-dependencies.js';
 import { jobWaitFaults } from './job-waits.js';
 import { withKeptPrivileges } from './kept-privileges.js';
@@ -155,6 +155,9 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     faults.push(...abandonments(world, given, removed, application.undoTo));
   const proposal = { world, access, given, removed };
   checkDumpRights(proposal);
+  const runForServices = new Set(
+    [...given.values()].flatMap((spec) => (spec.kind === 'service' ? jobsRunFor(world, spec) : [])),
+  );
   faults.push(
     // Chronos stores a job whatever its agents allow.
     ...(sent.manager === 'chronos' ? [] : hostAccessFaults(world, agents, grants)),
@@ -163,14 +166,16 @@ export function planApply(situation: ApplyContext, sent: ApplyInput): PlannedCha
     ...sharingFaults(proposal, application),
     ...jobDependencyFaults(proposal),
     ...jobWaitFaults(proposal),
+    ...[...given].flatMap(([owner, spec]) =>
+      spec.kind === 'job' && !runForServices.has(spec.name)
+        ? lostTriggerFaults(world, spec, liveRecord(world, owner))
+        : [],
+    ),
     ...lookupFaults(proposal),
     ...servicePortFaults(proposal),
   );
   checkWritableMounts(proposal);
   if (faults.length > 0) throw new TepuiError('INVALID_ARGUMENT', faults.slice(0, FAULTS_SHOWN).join('\n'));
-  const runForServices = new Set(
-    [...given.values()].flatMap((spec) => (spec.kind === 'service' ? jobsRunFor(world, spec) : [])),
-  );
   const dependents = dependentsAmong(removed.map((owner) => liveRecord(world, owner)!.spec));
   const planned = [
     ...application.specs.map((one) =>

@@ -1,5 +1,12 @@
 // What an apply does to a job, beyond storing its spec.
-import { isOneOff, type JobSpec, type Problem, type Spec } from '../../../workloads/spec/index.js';
+import {
+  faultLine,
+  isOneOff,
+  keyed,
+  type JobSpec,
+  type Problem,
+  type Spec,
+} from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
 import type { World } from '../engine/world.js';
 import { desiredOf, stateOf } from '../jobs/records.js';
@@ -46,15 +53,23 @@ export function jobEffects(
   const started =
     isOneOff(before) && !(state.paused ?? before.paused) ? workHash(before, createdMs) : state.onceHash;
   const isDue = workHash(spec, createdMs) !== started;
-  const warnings = isDue && !isOneOff(before) ? [lostTrigger(before, paused)] : [];
+  const warnings = isDue && before.manual ? [lostTrigger('manual', paused)] : [];
   return { paused, runs: isDue && !paused, warnings };
 }
 
-function lostTrigger({ schedule, parents }: JobSpec, paused: boolean): Problem {
-  const key = schedule !== undefined ? 'schedule' : parents.length > 0 ? 'parents' : 'manual';
+/** Whoever comments out a schedule wants the job to stop running. A schedule without repetitions is Chronos's form of a one-off job. */
+export function lostTriggerFaults(world: World, spec: JobSpec, before: Desired<Spec> | null): string[] {
+  if (before?.spec.kind !== 'job' || !isOneOff(spec)) return [];
+  const { schedule, parents } = before.spec;
+  const key = parents.length > 0 ? 'parents' : schedule?.startsWith('R0/') === false ? 'schedule' : null;
+  if (key === null) return [];
+  return [faultLine(spec, keyed(lostTrigger(key, stateOf(world, spec.name).paused ?? spec.paused)))];
+}
+
+function lostTrigger(key: string, paused: boolean): Problem {
   const when = paused ? 'as soon as it is resumed' : 'at once';
   return {
     path: [key],
-    text: `without this key the job becomes a one-off job, which runs ${when}. To keep it from running, set \`manual: true\``,
+    text: `without this key the job becomes a one-off job, which runs ${when}. Set \`manual: true\`, and start it with \`tepui jobs run\` when it should run`,
   };
 }

@@ -89,7 +89,7 @@ function sharedRun(
   { spec, version }: DesiredJob,
   { updatedMs }: DesiredService,
 ): RunRecord | undefined {
-  if (!spec.oncePerApply) return undefined;
+  if (spec.oncePerService) return undefined;
   return runsOf(world, spec.name).findLast(
     (run) =>
       run.service?.appliedMs === updatedMs &&

@@ -208,4 +208,5 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['update', 'stopFirst'], default: false, level: 17 },
   { kind: 'service', path: ['restart', 'maxRestarts'], level: 17 },
   { kind: 'service', path: ['restart', 'keepFiles'], default: false, level: 17 },
+  { kind: 'job', path: ['oncePerService'], default: false, level: 17 },
 ];

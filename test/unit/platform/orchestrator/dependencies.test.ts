@@ -179,9 +179,9 @@ describe('the dependencies of a service', () => {
       assert.deepEqual(migrations(), [1, 2, 9]);
     });
 
-    it('with oncePerApply, the services of one apply share a run, and the next apply has its own', async () => {
+    it('the services of one apply share a run, and the next apply has its own', async () => {
       const worker = service('worker', { dependsOn: ['db', 'job:migrate'] });
-      apply([migrate(1, { oncePerApply: true }), web(1), service('db', SICK), worker]);
+      apply([migrate(1), web(1), service('db', SICK), worker]);
       await cluster.until(() => cluster.live().some(isJob));
       cluster.end(cluster.live().find(isJob)!, 'TASK_FINISHED');
       await cluster.healthy(name);
@@ -191,6 +191,36 @@ describe('the dependencies of a service', () => {
       apply([web(2)]);
       await migration();
       assert.deepEqual(migrations(), [1, 1]);
+    });
+
+    it('with oncePerService, each service of one apply has its own run', async () => {
+      const worker = service('worker', { dependsOn: ['job:migrate'] });
+      apply([migrate(1, { oncePerService: true }), web(1), worker]);
+      await migration();
+      await cluster.until(() => migrations().length === 2);
+      const jobs = started().filter(isJob);
+      assert.deepEqual(jobs.map(({ env }) => env['TEPUI_JOB_SERVICE']).sort(), ['web', 'worker']);
+    });
+
+    it('an apply refuses a job that would run because it loses its schedule or parents', async () => {
+      const triggers = { schedule: '0 2 1 1 *', parents: ['migrate'] };
+      for (const [key, value] of Object.entries(triggers)) {
+        apply([migrate(1, { manual: true }), seed({ [key]: value })]);
+        for (const more of [{}, { paused: true }, { mem: 17 }])
+          assert.throws(() => apply([seed(more)]), new RegExp(`job seed: ${key}: .*manual: true`));
+        apply([seed({ manual: true })]);
+      }
+      await cluster.run(5_000);
+      assert.deepEqual(migrations(), []);
+    });
+
+    it('a job may lose a schedule that has no repetitions, or one for which a deployment takes over', () => {
+      apply([migrate(1, { schedule: '0 2 1 1 *' }), seed({ schedule: 'R0//P1D' })]);
+      const changes = apply([migrate(1), web(1), seed({})]);
+      assert.deepEqual(
+        changes.map(({ runs }) => runs),
+        [false, false, true],
+      );
     });
 
     it('a job whose deployment has yet to start it is waiting', async () => {
