@@ -147,6 +147,15 @@ describe('jobs on a cluster', () => {
     assert.deepEqual(listed, { ...listed, ...job, errorCount: 2, successCount: 0 });
   });
 
+  it("an update through Chronos's API keeps the keys that Chronos lacks", async () => {
+    const own = { count: 2, gang: true, overlap: 'queue' as const, files: [{ path: 'a', content: 'b' }] };
+    await apply({ name: 'own', command: 'true', manual: true, ...own });
+    const before = await jobs.get('own');
+    const listed = JSON.parse((await chronos('GET', '/job/own')).text) as object;
+    assert.equal((await chronos('POST', '/iso8601', { ...listed, role: '*', mem: 77 })).status, 204);
+    assert.deepEqual((await jobs.get('own')).spec, { ...before.spec, mem: 77 });
+  });
+
   it("Chronos's API adds, runs and lists jobs, and refuses by name", async () => {
     const job = {
       name: 'Sum',

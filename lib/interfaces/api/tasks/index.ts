@@ -1,6 +1,6 @@
 /** What the listeners have worker threads do. It has an entry of its own, so that a master loads the adapters only when they are used. */
 import type { OffloadTask } from '../../../base/offload/index.js';
-import { CHRONOS_JOB } from '../http/chronos/translate.js';
+import { CHRONOS_JOB, CHRONOS_UPDATE } from '../http/chronos/translate.js';
 import { JSON_REPLY, JSON_REQUEST, MESOS_JSON } from '../http/large-json.js';
 import { LEGACY_CALL } from '../http/legacy/calls.js';
 import * as marathon from '../http/marathon/translate.js';
@@ -9,6 +9,7 @@ import { OPENAPI_DOCUMENT } from '../http/openapi/document.js';
 
 export const API_TASKS: readonly OffloadTask<never, unknown>[] = [
   CHRONOS_JOB,
+  CHRONOS_UPDATE,
   FORMAT_SPEC,
   JSON_REPLY,
   JSON_REQUEST,

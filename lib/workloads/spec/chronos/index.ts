@@ -1,4 +1,5 @@
 /** Chronos's JSON, to and from jobs. */
 export { isChronosJob, toChronos, translateChronos } from './convert.js';
 export { chronosVariables } from './environment.js';
+export { updatedJob } from './update.js';
 export { CHRONOS_FIELDS, FieldsError } from './schema.js';

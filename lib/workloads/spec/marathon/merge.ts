@@ -1,36 +1,11 @@
-import { isRecord } from '../../../base/documents/index.js';
-import { canonicalJson, instanceHash } from '../canonical.js';
+import { instanceHash } from '../canonical.js';
 import { checkSpec } from '../parse.js';
 import type { ServiceSpec } from '../service.js';
+import { merged } from '../three-way-merge.js';
 import { isPod } from './from-pod.js';
 import { plainApp, plainPod } from './to-marathon.js';
 import { asWritten, type Translated } from './translate.js';
 import { differences, withoutWritten } from './written.js';
-
-function same(a: unknown, b: unknown): boolean {
-  return canonicalJson(a) === canonicalJson(b);
-}
-
-function named(list: unknown, item: unknown): unknown {
-  if (!Array.isArray(list) || !isRecord(item) || item['name'] === undefined) return undefined;
-  return list.find((one) => isRecord(one) && one['name'] === item['name']);
-}
-
-function merged(current: unknown, shown: unknown, sent: unknown): unknown {
-  if (same(shown, sent)) return current;
-  if (Array.isArray(sent)) return sent.map((item) => merged(named(current, item), named(shown, item), item));
-  if (!isRecord(current) || !isRecord(shown) || !isRecord(sent)) return sent;
-  const own = (from: Record<string, unknown>, key: string): unknown =>
-    Object.hasOwn(from, key) ? from[key] : undefined;
-  // A list of arguments shows as `args`, whether it is the spec's `command` or its `args`.
-  const start = ({ command, args }: Record<string, unknown>): object => ({ command, args });
-  const restarted = 'cpus' in sent && !same(start(shown), start(sent));
-  const entries = Object.keys({ ...current, ...sent }).map((key) => {
-    const replaced = restarted && (key === 'command' || key === 'args');
-    return [key, replaced ? sent[key] : merged(own(current, key), own(shown, key), own(sent, key))];
-  });
-  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
-}
 
 /**
  * Makes in `current` the changes that lead from `shown`, which is what Marathon's format says of it, to `sent`.

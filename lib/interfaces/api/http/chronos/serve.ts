@@ -141,7 +141,7 @@ async function put({ exchange, call, name: endpoint, body, warnings }: Request):
   const [field, needed] = job.trigger === 'parents' ? ['parents', 'dependency'] : ['a schedule', 'iso8601'];
   if (endpoint !== needed)
     throw new TepuiError('INVALID_ARGUMENT', `a job with ${field} goes to /v1/scheduler/${needed}`);
-  await storeJob(call, job);
+  await storeJob(call, client.principal, job);
   warnings.push(...job.warnings);
   // `disabled` also undoes `tepui jobs pause` and `resume`, which it shows.
   await call(jobs.pauseJob, { name: job.name, paused: job.paused });

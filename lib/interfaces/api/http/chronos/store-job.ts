@@ -1,21 +1,25 @@
 import { TepuiError } from '../../../../base/primitives/index.js';
-import { identityOf } from '../../../../workloads/spec/index.js';
+import { parserThread } from '../../../../base/offload/index.js';
 import { jobsService, orchestratorService } from '../../../../protocol/wire/index.js';
 import type { LocalCall } from '../../local-calls.js';
-import type { TranslatedJob } from './translate.js';
+import { CHRONOS_UPDATE, type TranslatedJob } from './translate.js';
 
 const { apply } = orchestratorService.methods;
 const MANAGER = 'chronos';
 /** An attempt fails only if another change of the same job succeeds meanwhile. */
 const ATTEMPTS = 20;
+const NO_JOB = { stored: '', version: 0 } as const;
 
-/** Adds or replaces a job. One that names no role keeps the role of the job that it replaces. */
-export async function storeJob(call: LocalCall, job: TranslatedJob): Promise<void> {
+/** Adds or updates a job. An update keeps the keys that Chronos lacks, and the role unless it names one. */
+export async function storeJob(call: LocalCall, principal: string, job: TranslatedJob): Promise<void> {
   if (job.trigger === null) await refuseLostTrigger(call, job.name);
   for (let attempt = 1; ; attempt++) {
-    const { role, version } = job.hasRole ? {} : await storedJob(call, job);
-    // The spec may be large, so it is not parsed again.
-    const json = role === undefined ? job.json : `{"role":${JSON.stringify(role)},${job.json.slice(1)}`;
+    const { stored, version } = await storedJob(call, job);
+    const client = { principal, sizeBytes: stored.length + job.json.length };
+    const json =
+      stored === ''
+        ? job.json
+        : (await parserThread.map(client, CHRONOS_UPDATE, [{ stored, sent: job.json }]))[0]!;
     try {
       await call(apply, {
         specs: [{ json, expected_version: version, keep_manager: true }],
@@ -44,17 +48,17 @@ async function refuseLostTrigger(call: LocalCall, name: string): Promise<void> {
     );
 }
 
-/** The version is 0 if there is no such job. */
+/** The JSON of the job's spec. It is empty, and the version is 0, if there is no such job. */
 async function storedJob(
   call: LocalCall,
   { name, json }: TranslatedJob,
-): Promise<{ readonly role?: string | undefined; readonly version?: number }> {
+): Promise<{ readonly stored: string; readonly version: number }> {
   try {
-    const { state, role, version } = await call(jobsService.methods.getJob, { name });
-    return state === 'deleting' ? { version: 0 } : { role, version };
+    const { state, spec_json, version } = await call(jobsService.methods.getJob, { name });
+    return state === 'deleting' ? NO_JOB : { stored: spec_json, version };
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
-    if (error.code === 'UNKNOWN_SERVICE') return { version: 0 };
+    if (error.code === 'UNKNOWN_SERVICE') return NO_JOB;
     if (error.code !== 'PERMISSION_DENIED') throw error;
   }
   // Writing a job does not need job.read, and a plan shows its writer the stored spec.
@@ -64,6 +68,6 @@ async function storedJob(
     dry_run: true,
   });
   const { action, version, before_json } = changes[0]!;
-  if (before_json === '') return { version: 0 };
-  return { role: identityOf(before_json)?.role, version: action === 'none' ? version : version - 1 };
+  if (before_json === '') return NO_JOB;
+  return { stored: before_json, version: action === 'none' ? version : version - 1 };
 }

@@ -5,8 +5,9 @@ import {
   toChronos,
   translateChronos,
 } from '../../../../../lib/workloads/spec/chronos/convert.js';
+import { updatedJob } from '../../../../../lib/workloads/spec/chronos/update.js';
 import { covers } from '../../../../../lib/workloads/spec/chronos/kept-fields.js';
-import { parseSpec, type JobSpec } from '../../../../../lib/workloads/spec/index.js';
+import { isOneOff, parseSpec, type JobSpec } from '../../../../../lib/workloads/spec/index.js';
 import { JobRig } from './rig.js';
 
 const SMALL = { name: 'Nightly_report', command: 'make report', schedule: 'R/2030-01-01T02:00:00Z/P1D' };
@@ -49,6 +50,51 @@ function specOf(json: unknown): JobSpec {
 function assertHas(spec: JobSpec, expected: Partial<JobSpec>): void {
   assert.deepEqual(spec, { ...spec, ...expected });
 }
+
+describe("an update in Chronos's JSON", () => {
+  const own = (more: object): JobSpec =>
+    parseSpec({ kind: 'job', name: 'own', command: 'true', count: 3, role: 'a', ...more }) as JobSpec;
+  const updated = (stored: JobSpec, more: object): JobSpec =>
+    parseSpec(updatedJob(stored, fromChronos({ ...toChronos(stored), ...more }))) as JobSpec;
+
+  it('changes nothing if it sends back what was listed', () => {
+    const keys = { secrets: { A: 'b' }, missed: 'all', retryDelay: 3, priority: 60, env: { B: 'c' } };
+    for (const trigger of [{ schedule: '0 3 * * *' }, { parents: ['other'] }, { manual: true }]) {
+      const stored = own({ ...keys, ...trigger });
+      assert.deepEqual(updated(stored, {}), stored);
+    }
+  });
+
+  it('gives a job of Chronos the spec that a new job would get', () => {
+    for (const [before, after] of [
+      [SMALL, FULL],
+      [FULL, SMALL],
+    ])
+      assert.deepEqual(parseSpec(updatedJob(specOf(before), fromChronos(after))), specOf(after));
+  });
+
+  it('keeps the role unless it names one', () => {
+    const roles = [undefined, 'b'].map((role) => updated(own({ manual: true }), { role }).role);
+    assert.deepEqual(roles, ['a', 'b']);
+  });
+
+  it('can give a manual job a schedule or parents, or run it', () => {
+    const stored = own({ manual: true });
+    const { schedule } = SMALL;
+    assertHas(updated(stored, { schedule }), { schedule, manual: false, count: 3 });
+    assertHas(updated(stored, { schedule: undefined, parents: ['p'] }), { parents: ['p'], manual: false });
+    assert.ok(isOneOff(updated(stored, { schedule: undefined })));
+  });
+
+  it('does not run a one-off job again that it sends back without repetitions', () => {
+    assertHas(updated(own({}), { command: 'false' }), { schedule: 'R0//P1D', command: 'false', count: 3 });
+  });
+
+  it('is refused for a job whose listing Chronos could not read', () => {
+    const stored = own({ manual: true, constraints: ['hostname UNIQUE'] });
+    assert.throws(() => updatedJob(stored, fromChronos({ ...SMALL, name: 'own' })), /tepui apply/);
+  });
+});
 
 describe("Chronos's JSON", () => {
   it("a small job gets Chronos's defaults", () => {

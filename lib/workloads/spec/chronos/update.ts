@@ -1,0 +1,32 @@
+// An update in Chronos's format changes only what that format can express.
+import { TepuiError } from '../../../base/primitives/index.js';
+import type { JobInput, JobSpec } from '../job.js';
+import { checkSpec, parseSpec } from '../parse.js';
+import { merged } from '../three-way-merge.js';
+import { fromChronos, toChronos } from './convert.js';
+
+/** Returns the spec to store in place of `stored`, which the caller must validate. Throws INVALID_ARGUMENT. */
+export function updatedJob(stored: JobSpec, input: JobInput): unknown {
+  const withRole = { role: stored.role, ...input };
+  const sent = checkSpec(withRole).spec as JobSpec | undefined;
+  if (sent === undefined) return withRole;
+  const shown = asListed(stored);
+  // Manual and one-off jobs are listed with a schedule that has no repetitions.
+  const staysManual = stored.manual && sent.schedule === shown.schedule;
+  if (staysManual) return merged(stored, shown, sent);
+  const schedule = stored.schedule ?? shown.schedule;
+  return merged({ ...stored, manual: false, ...(schedule !== undefined && { schedule }) }, shown, sent);
+}
+
+function asListed(stored: JobSpec): JobSpec {
+  try {
+    return parseSpec({ ...fromChronos(toChronos(stored)), role: stored.role }) as JobSpec;
+  } catch (cause) {
+    if (!(cause instanceof TepuiError)) throw cause;
+    throw new TepuiError(
+      'INVALID_ARGUMENT',
+      `job ${stored.name} does not fit Chronos's format (${cause.message}); change it with \`tepui apply\`, or delete it first`,
+      { cause },
+    );
+  }
+}
