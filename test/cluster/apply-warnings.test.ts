@@ -260,7 +260,7 @@ describe("apply's warnings and guards on a cluster", () => {
     assert.equal((await tepui(['secrets', 'delete', 'shared', '--force'])).out, 'deleted secret shared\n');
     await tepui(['secrets', 'set', 'shared']);
     const former = await tepui(['secrets', 'delete', 'shared']);
-    assert.match(former.err + former.out, /^warning: secret shared is used by .*\ndeleted secret shared\n$/);
+    assert.deepEqual([former.exitCode, /is used by/.test(former.err)], [3, true]);
     await tepui(['secrets', 'set', 'unused']);
     assert.equal((await tepui(['secrets', 'delete', 'unused'])).out, 'deleted secret unused\n');
   });
@@ -327,12 +327,13 @@ describe("apply's warnings and guards on a cluster", () => {
   const job = (name: string, more: string): string => `kind: job\nname: ${name}\ncommand: 'true'\n${more}\n`;
   const YEARLY = "schedule: '0 2 1 1 *'";
 
-  it('a job that would run because it loses its schedule, parents or manual is a warning', async () => {
+  it('a job that would run because it loses its trigger is refused, and for manual a warning', async () => {
     const flags = ['--manager', 'triggers'];
     await apply(job('first', 'manual: true'), flags);
     for (const trigger of [YEARLY, 'parents: [first]', 'manual: true']) {
       assert.equal((await apply(job('loses', trigger), [...flags, '--strict'])).exitCode, 0);
-      const { exitCode, err } = await apply(job('loses', `# ${trigger}`), [...flags, '--strict']);
+      const strict = trigger === 'manual: true' ? ['--strict'] : [];
+      const { exitCode, err } = await apply(job('loses', `# ${trigger}`), [...flags, ...strict]);
       assert.equal(exitCode, 2);
       assert.match(err, new RegExp(`: ${trigger.split(':')[0]}: without this key .* runs at once`));
     }

@@ -177,6 +177,20 @@ describe('secrets', function () {
     });
   });
 
+  it('keep the final line break of a piped key or binary value', async () => {
+    const values = [
+      Buffer.from('-----BEGIN\nabc\n-----END\n'),
+      Buffer.from([0xef, 0xbb, 0xbf, 0xff, 0x0d, 0x0a]),
+    ];
+    for (const [i, value] of values.entries()) {
+      assert.equal((await set('team/db', value)).code, 0);
+      const sum = createHash('sha256').update(value).digest('hex');
+      const command = { value: `test "$(${HASH} < conf/password)" = ${sum}` };
+      const same = await run(`exact-${i}`, { ...using(''), command });
+      assert.equal(same.state, 'TASK_FINISHED');
+    }
+  });
+
   it('are deleted once, and refused when empty or too large', async () => {
     assert.equal((await cli('secrets delete', 'team/json')).stdout, 'deleted secret team/json\n');
     assert.match((await cli('secrets delete', 'team/json')).stderr, /there is no secret team\/json/);

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import type { Command } from 'commander';
 import { TepuiError } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
@@ -11,9 +12,8 @@ import {
   type CommandRunner,
 } from '../context.js';
 import { addList, addShow } from '../nouns.js';
-import { printable, table, type Column } from '../table.js';
+import { table, type Column } from '../table.js';
 import { asAction } from '../verb.js';
-import { askOnTerminal } from '../volumes/confirm.js';
 import { usingOperator, withOperator } from './with-operator.js';
 
 interface SetFlags extends ClientFlags {
@@ -37,7 +37,7 @@ export function addSecrets(program: Command, run: CommandRunner): void {
   const set = command
     .command('set')
     .description(
-      'Store a secret: from the terminal, from standard input without its final line break, or from a file',
+      'Store a secret: from the terminal, from standard input, or from a file; a single piped line loses its line break',
     )
     .argument('<name>', 'such as team-a/db-password')
     .option('--file <file>', 'take the exact bytes of this file; - is standard input');
@@ -48,11 +48,7 @@ export function addSecrets(program: Command, run: CommandRunner): void {
     .description('Delete a secret that no service or job uses; tasks that run keep its value')
     .argument('<name>', 'the name of the secret')
     .option('--force', 'delete it even if services or jobs use it');
-  addClientFlags(remove).action((name: string) =>
-    run(remove.optsWithGlobals<DeleteFlags>(), (context) =>
-      deleteSecret(context, name, command.args[0] === 'delete'),
-    ),
-  );
+  addClientFlags(remove).action(asAction(run, deleteSecret));
 }
 
 const COLUMNS: readonly Column[] = [
@@ -97,13 +93,7 @@ async function valueOf({ flags: { file }, io }: Context<SetFlags>, name: string)
   const typed = file === undefined ? await io.askHidden?.(`Value of ${name}: `) : null;
   const bytes = Buffer.from(typed ?? (await readFileFlag(io, file ?? '-', MAX_FILE_BYTES)));
   const text = utf16Text(bytes);
-  if (file === undefined)
-    return Buffer.from(
-      Buffer.from(text ?? bytes)
-        .toString('latin1')
-        .replace(/^\xef\xbb\xbf|\r?\n$/g, ''),
-      'latin1',
-    );
+  if (file === undefined) return pipedValue(Buffer.from(text ?? bytes));
   if (text !== undefined)
     io.err(
       'tepui: warning: the value is UTF-16 text, and --file keeps its exact bytes. To store it as UTF-8, give it on standard input without --file\n',
@@ -111,17 +101,18 @@ async function valueOf({ flags: { file }, io }: Context<SetFlags>, name: string)
   return bytes;
 }
 
-/** Scripts for 5dbb4db2 use the former verb `delete`, which deleted a secret in use. */
-function deleteSecret(context: Context<DeleteFlags>, name: string, isFormerVerb: boolean): Promise<void> {
+/** `echo` ends a password with a line break. A key in PEM's format needs its last one, and a binary value every byte. */
+function pipedValue(bytes: Buffer): Buffer {
+  if (!isUtf8(bytes)) return bytes;
+  const text = new TextDecoder().decode(bytes);
+  return Buffer.from(/^[^\n]*\n$/.test(text) ? text.replace(/\r?\n$/, '') : text);
+}
+
+function deleteSecret(context: Context<DeleteFlags>, name: string): Promise<void> {
   return withOperator(context, async (operator) => {
     const { index } = await (context.flags.force === true
       ? operator.invoke(methods.deleteSecret, { name })
-      : deleteUnused(operator, name).catch(async (error: unknown) => {
-          if (!isFormerVerb || !(error instanceof TepuiError) || error.code !== 'SECRET_IN_USE') throw error;
-          const warning = `warning: ${printable(error.message)}\n`;
-          if (!(await askOnTerminal(context, warning)) && !context.json) context.io.err(warning);
-          return operator.invoke(methods.deleteSecret, { name });
-        }));
+      : deleteUnused(operator, name));
     context.print({ name, index }, () => `deleted secret ${name}\n`);
   });
 }
