@@ -8,7 +8,7 @@ timeLimit: 10m
 ---
 name: store/web
 dependsOn: [job:store/migrate]
-command: exec python3 -m http.server -b 127.0.0.1 $PORT_HTTP
+command: exec python3 -m http.server -b $TEPUI_HOST_IP $PORT_HTTP
 env: { RELEASE: one }
 ports: [http]
 health: /

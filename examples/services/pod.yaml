@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../docs/reference/spec.schema.json
 # Two containers that start and stop together, and share the directory `site`.
 name: status-page
-command: exec python3 -m http.server -b 127.0.0.1 --directory site $PORT_HTTP
+command: exec python3 -m http.server -b $TEPUI_HOST_IP --directory site $PORT_HTTP
 ports: [http]
 ready: /index.html
 mounts: [site:site]

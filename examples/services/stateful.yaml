@@ -2,7 +2,7 @@
 # Each instance keeps its name, its ports and its volume, and finds the others in peers.conf.
 name: store
 instances: 2
-command: date >> data/starts && exec python3 -m http.server -b 127.0.0.1 --directory data $PORT_PEER
+command: date >> data/starts && exec python3 -m http.server -b $TEPUI_HOST_IP --directory data $PORT_PEER
 ports: [peer]
 ready: /starts
 volumes:

@@ -13,6 +13,7 @@ import type { AgentTaskStatus, TaskRef, TaskToRun } from '../../common/types.js'
 import { Checker } from './checker.js';
 import { FailedChecks } from './failures.js';
 import { withImageCheck, type ImageHealthcheck } from './image-check.js';
+import { LoopbackCheck } from './loopback.js';
 import { findOpenPorts, passesPortCheck } from './port-check.js';
 import type { CheckTarget } from './probes.js';
 import {
@@ -46,6 +47,7 @@ interface Checked {
   /** The health checks that have no result yet, or failed last. The task is healthy once there is none. */
   readonly notPassing: Set<mesos.HealthCheck>;
   readonly failed: FailedChecks;
+  readonly loopback: LoopbackCheck;
   /** As last reported. */
   results: NonNullable<AgentTaskStatus['results']>;
   /** As last reported. Absent while no port is open. */
@@ -78,6 +80,7 @@ export class Checks {
       checkers: [],
       notPassing: new Set(),
       failed: new FailedChecks(this.options.sandboxOf(task.record.task)),
+      loopback: new LoopbackCheck(launch.routed_ports?.ports),
       hurried: launch.service !== undefined,
       results: {
         ...(check && { check_status: emptyStatus(check.type) }),
@@ -155,9 +158,11 @@ export class Checks {
     scheme: 'http' | 'https',
   ): Checker<TaskCheckResult> {
     const probe = (signal: AbortSignal): Promise<TaskCheckResult> =>
-      this.probe(task, (target) => runCheck(check, target, signal, scheme)).catch((error: unknown) =>
-        unanswered(check.type, String(error)),
-      );
+      this.probe(task, async (target) => {
+        const result = await runCheck(check, target, signal, scheme);
+        const failure = await checked.loopback.findFailure(target, signal);
+        return failure === null ? result : unanswered(check.type, failure.reason);
+      }).catch((error: unknown) => unanswered(check.type, String(error)));
     const onResult = ({ status, failure }: TaskCheckResult): void => {
       checked.failed.note(check, 'readiness', failure);
       if (isDeepStrictEqual(status, checked.results.check_status)) return;
@@ -184,7 +189,12 @@ export class Checks {
     let endMs = Infinity;
     const probe = (signal: AbortSignal): Promise<readonly string[]> => {
       const known = checked.openPorts ?? [];
-      return this.probe(task, (target) => findOpenPorts(check, known, target, signal)).catch(() => known);
+      return this.probe(task, async (target) => {
+        const open = await findOpenPorts(check, known, target, signal);
+        const failure = await checked.loopback.findFailure(target, signal);
+        checked.failed.note(periods, 'readiness', failure);
+        return failure === null ? open : known;
+      }).catch(() => known);
     };
     const onResult = (open: readonly string[]): void => {
       if (task.record.pending.length >= BACKLOG) return;
@@ -239,10 +249,12 @@ export class Checks {
     let failures = 0;
     checked.notPassing.add(check);
     const probe = (signal: AbortSignal): Promise<CheckFailure | null> =>
-      this.probe(task, (target) => runHealthCheck(check, target, signal)).then(
-        ({ failure }) => failure,
-        (error: unknown) => ({ reason: String(error), output: '' }),
-      );
+      this.probe(
+        task,
+        async (target) =>
+          (await runHealthCheck(check, target, signal)).failure ??
+          checked.loopback.findFailure(target, signal),
+      ).catch((error: unknown) => ({ reason: String(error), output: '' }));
     const onResult = (fault: CheckFailure | null): void => {
       checked.failed.note(check, 'health', fault);
       if (fault !== null && clock.monotonicMs() < graceEndMs) return;

@@ -58,6 +58,8 @@ export interface TaskLaunchFacts {
   readonly portCheck?: PortCheck | undefined;
   /** For the main container. See `TaskLaunch.Restart.files_id`. */
   readonly filesId?: string | undefined;
+  /** The names of the ports on which the main container must not listen only on loopback. */
+  readonly routedPorts?: readonly string[] | undefined;
   /** What whoever wrote the spec may launch. */
   readonly allowed: AuthorGrant;
   /** See `Desired`. */
@@ -88,6 +90,7 @@ export function taskLaunch(
     portCheck,
     filesId,
     launcherPort,
+    routedPorts = [],
     networkOf,
     directPorts = [],
     allowed,
@@ -110,6 +113,7 @@ export function taskLaunch(
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
     ...(isMain && portCheck && { port_check: portCheckOf(portCheck, portOf) }),
+    ...(isMain && routedPorts.length > 0 && { routed_ports: { ports: routedPorts.map(portOf) } }),
     https_check: container.ready?.type === 'https',
     ...(imageCheck && { image_check: { own_command: imageCheck.command !== undefined } }),
     ...tuningLaunch(container),

@@ -18,7 +18,7 @@ import {
 } from '../../../workloads/spec/index.js';
 import { takeHostName } from './host-names.js';
 import { takeFiles } from './kept-files.js';
-import { portCheckFor } from './port-check.js';
+import { portCheckFor, unprovenPorts } from './port-check.js';
 import { flatName, type Instance, type VersionRecord } from './records.js';
 import type { Rollout } from './rollout.js';
 import { locateNetwork } from './shared-network.js';
@@ -148,6 +148,7 @@ export function launchInstance(
         portCheck,
         filesId,
         lookups: inputs.lookups(launched),
+        routedPorts: unprovenPorts(rollout, launched),
       }),
     ],
   };

@@ -48,6 +48,11 @@ export function portCheckFor(
   return { ports, required: required.filter((name) => ports.includes(name)) };
 }
 
+/** The routed ports of a version that has yet to run well. A version that has run well keeps passing its checks. */
+export function unprovenPorts(rollout: Rollout, { spec, hash }: VersionRecord): string[] {
+  return hash === rollout.status.stable?.hash || rollout.ranWell(hash) ? [] : routedPorts(spec);
+}
+
 function openPortsOf({ tasks, instance }: ServiceMember): readonly string[] | undefined {
   return tasks.find(({ id }) => id === instance.taskIds[0])?.openPorts;
 }

@@ -93,6 +93,19 @@ describe('a service with a routed port and no check', () => {
       assert.equal(checkedPorts(await deploy({ [key]: { command: 'true' } })), undefined);
   });
 
+  it('must not listen only on loopback, with or without a check, until its version has run well', async () => {
+    const task = await deploy({ health: { command: 'true' } });
+    const { ports } = cluster.service('web').instances[0]!;
+    assert.deepEqual(
+      task.info.launch!.routed_ports?.ports,
+      ports.slice(1).map(({ port }) => port),
+    );
+    await cluster.run(70_000);
+    cluster.end(task, 'TASK_FAILED');
+    await cluster.run(20_000);
+    assert.equal(cluster.live()[0]!.info.launch!.routed_ports, undefined);
+  });
+
   it('is checked after a crash, unless its version was deployed without the check', async () => {
     const replacement = async (): Promise<ModelTask> => {
       cluster.end(cluster.live()[0]!, 'TASK_FAILED');

@@ -1,0 +1,29 @@
+// Checks also connect over loopback, but load balancers do not. See `TaskLaunch.routed_ports` in launch.proto.
+import { probeTcp, type CheckTarget } from './probes.js';
+import type { CheckFailure } from './results.js';
+
+/** Finds a routed port on which a task in the host's network listens only on loopback. */
+export class LoopbackCheck {
+  /** A port that has accepted a connection at the host's address is not tried again. */
+  private readonly unreached: Set<number>;
+
+  constructor(ports: readonly number[] = []) {
+    this.unreached = new Set(ports);
+  }
+
+  async findFailure(target: CheckTarget, signal: AbortSignal): Promise<CheckFailure | null> {
+    const host = this.unreached.size > 0 && target.address === null ? target.hostAddress() : undefined;
+    if (host === undefined) return null;
+    for (const port of this.unreached) {
+      // In this order, a program that begins to listen on all addresses between the two probes does not fail.
+      const isOnLoopback = await probeTcp('127.0.0.1', port, signal);
+      if (await probeTcp(host, port, signal)) this.unreached.delete(port);
+      else if (isOnLoopback && !signal.aborted)
+        return {
+          reason: `it listens on port ${port} only on loopback, but clients connect to ${host}; listen on 0.0.0.0`,
+          output: '',
+        };
+    }
+    return null;
+  }
+}
