@@ -175,6 +175,10 @@ export class DeploymentTracker {
     nowMs: number,
   ): DeploymentProgress {
     if (service === undefined) return progress;
+    // The mark stays until the next deployment, so it fails only a command that has waited for this one.
+    const hasWaited = this.last !== undefined && this.last.outcome !== 'complete';
+    if (progress.outcome === 'complete' && hasWaited && service.deployment?.unconfirmedOn !== undefined)
+      return { ...progress, outcome: 'stalled' };
     if (progress.outcome === 'complete') return this.confirmed(progress, service, nowMs);
     const isRemoval = this.awaited.version === null;
     this.stall.note(isRemoval || service.stop !== undefined ? String(service.running) : null, nowMs);

@@ -66,6 +66,17 @@ describe('following a deployment', () => {
     assert.match(stop(), /^superseded 1: it was started again/);
   });
 
+  it('stalls if a load balancer did not confirm the deployment that it waited for, but not an earlier one', async () => {
+    cluster.apply(web());
+    const [waiting, later] = [0, 1].map(() => new DeploymentTracker({ name, version: 1 }, new Set([name])));
+    const service = (): Service => ({ ...camel(cluster.service(name)), spec: null });
+    waiting!.next(service(), 0);
+    await cluster.healthy(name);
+    const unconfirmed = { ...service(), deployment: { ...service().deployment!, unconfirmedOn: 'edge' } };
+    const outcomes = [waiting!, waiting!, later!, later!].map((one) => one.next(unconfirmed, 0).outcome);
+    assert.deepEqual(outcomes, ['stalled', 'stalled', 'complete', 'complete']);
+  });
+
   it('counts no instances for a volume', () => {
     cluster.apply({ name, shared: true, volumes: [{ path: 'data', size: 10 }] });
     assert.equal(follow({ version: 1 })(), 'pending 0: version 1');
