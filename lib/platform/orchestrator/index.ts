@@ -11,7 +11,7 @@ export { softwareInUse, uploadsInUse } from './api/upload-users.js';
 export { storedWarnings } from './api/warnings.js';
 export { BACKUPS_NAMESPACE, isRehearsal } from './volumes/backups/records.js';
 export { DRILL_PREFIX, drillDoubts, readDrill } from './volumes/backups/drill-records.js';
-export { Repositories } from './volumes/backups/repositories.js';
+export { BACKUP_CONFIGURATION, Repositories } from './volumes/backups/repositories.js';
 export { storedConflicts } from './claims/conflicts.js';
 export { ownerOf, splitOwner, type Owner } from './engine/records.js';
 export { isGone, type World } from './engine/world.js';

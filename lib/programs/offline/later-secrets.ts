@@ -15,7 +15,7 @@ export interface LaterSecrets {
 
 export const NO_LATER_SECRETS: LaterSecrets = { writes: [], changed: [], revived: [] };
 
-/** The cluster's other own secrets, whose names begin with `@`, belong to settings that go back to the snapshot. */
+/** The cluster's other own secrets, whose names begin with `@`, belong to settings, and follow those. */
 export function laterSecrets(restored: StateMachine, later: StateMachine): LaterSecrets {
   const all = laterChanges(restored, later, SECRETS_NAMESPACE).filter(
     ({ key }) => !key.startsWith('@') || key.startsWith(PULL_LOGIN_PREFIX),

@@ -10,6 +10,7 @@ import { keepAgentKeys, keepRevokedJoinTokens, hasJoinCredentials } from '../../
 import type { Command, StateMachine, RecordWrite } from '../../consensus/state/index.js';
 import { ENCRYPTION, NETWORK_NAMESPACE, isEncrypted } from '../../platform/network/index.js';
 import { RECEIVER_ADDRESS_PREFIX, receiverDeletions } from '../../platform/notify/index.js';
+import { BACKUP_CONFIGURATION } from '../../platform/orchestrator/index.js';
 import { laterAcls } from './later-acls.js';
 import { laterChanges } from './later-records.js';
 import { NO_LATER_SECRETS, laterSecrets } from './later-secrets.js';
@@ -93,6 +94,8 @@ export function revocationsFor(
       ...receivers.flatMap(receiverDeletions),
       ...registries,
       ...encryption,
+      // Otherwise backups would stop, or go to a repository that was given up.
+      ...BACKUP_CONFIGURATION.flatMap(({ namespace, key }) => laterChanges(restored, newest, namespace, key)),
     ],
     commands: [...acls.values()],
     json: {

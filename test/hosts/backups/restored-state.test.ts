@@ -13,12 +13,12 @@ describe('a cluster that goes back to a snapshot from before its backups', () =>
     assert.equal(code, 0, stderr);
   }
 
-  it('can use its repository again', async () => {
+  it('goes on with its backups, and can configure the same repository again', async () => {
     const file = path.join(cluster.dir, 'before.snapshot');
     await snapshot('save', file);
     await cluster.configure();
     await snapshot('restore', file, '--online', '--yes');
-    assert.match((await cluster.tepui('backups run')).err, /backups are off/);
+    await cluster.succeeds('backups run');
     await cluster.configure();
     await cluster.succeeds('backups run');
   });

@@ -125,11 +125,11 @@ describe('the revocations that a restore keeps', () => {
     };
     const spec = parseSpec({ name: 'web', command: 'x', secrets: { PASSWORD: 'needed' } });
     const before = [
-      ...['rotated', 'deleted', 'needed', 'resealed', '@backups/repository'].map((name) => secret(name, 1)),
+      ...['rotated', 'deleted', 'needed', 'resealed', '@receivers/chat'].map((name) => secret(name, 1)),
       record('orchestrator', 'service/web', encodeRecord({ spec, grant: UNRESTRICTED })),
     ];
     const since = [
-      ...['rotated', 'added', '@pull-logins/hub', '@backups/repository'].map((name) => secret(name, 2)),
+      ...['rotated', 'added', '@pull-logins/hub', '@receivers/chat'].map((name) => secret(name, 2)),
       ...['deleted', 'needed'].map((name) => secret(name, null)),
       secret('resealed', 1, 1),
     ];
@@ -142,8 +142,8 @@ describe('the revocations that a restore keeps', () => {
     it('are their newer values and their deletions, unless a restored spec needs the secret', () => {
       const { stateMachine, json } = restored(before, since);
       assert.deepEqual(versionsIn(stateMachine), [
-        '@backups/repository 1',
         '@pull-logins/hub 2',
+        '@receivers/chat 1',
         'added 2',
         'needed 1',
         'resealed 1',
@@ -292,6 +292,21 @@ describe('the revocations that a restore keeps', () => {
       ['progress/stays', 'settings/stays', '@receivers/stays', '@registries/stays'],
     );
     assert.deepEqual([json.receivers, json.registries], [['gone'], ['gone']]);
+  });
+
+  it('include the settings and the credentials of backups', () => {
+    const configure = (value: number): Step[] => [
+      record('backups', 'settings', Uint8Array.of(value)),
+      record('secrets', '@backups/repository', Uint8Array.of(value)),
+    ];
+    for (const before of [[], configure(1)]) {
+      const { store } = restored(before, configure(2)).stateMachine;
+      const kept = [store.get('backups', 'settings'), store.get('secrets', '@backups/repository')];
+      assert.deepEqual(
+        kept.map((one) => one?.value[0]),
+        [2, 2],
+      );
+    }
   });
 
   it('include the encryption between hosts, which a restore turns on but never off', () => {

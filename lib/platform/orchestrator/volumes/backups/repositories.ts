@@ -16,9 +16,15 @@ import {
 } from '../../../../workloads/restic/index.js';
 import type { StateMachine, RecordWrite } from '../../../../consensus/state/index.js';
 import { ownCodec, type api } from '../../../../protocol/wire/index.js';
+import { BACKUPS_NAMESPACE, SETTINGS_KEY } from './records.js';
 
 /** No secret of a user can have such a name, so neither a policy on secrets nor a task reaches it. */
 const ACCESS_SECRET = '@backups/repository';
+/** The records that `tepui backups configure` writes together. */
+export const BACKUP_CONFIGURATION: readonly Pick<RecordWrite, 'namespace' | 'key'>[] = [
+  { namespace: BACKUPS_NAMESPACE, key: SETTINGS_KEY },
+  { namespace: SECRETS_NAMESPACE, key: ACCESS_SECRET },
+];
 const ACCESS = ownCodec<api.RepositoryAccess>('tepui.v1.RepositoryAccess');
 /** A caller may name any role. */
 const QUEUED_LISTINGS = 1_000;
