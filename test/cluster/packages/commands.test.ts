@@ -137,6 +137,24 @@ commands:
     assert.doesNotMatch(await output(run('secrets', 'list')), /packages\/made/);
   });
 
+  it('refuse an upgrade that would remove stateful instances which `services scale` has added', async () => {
+    const yaml = `
+parameters:
+  nodes: {type: integer, default: 1, description: How many.}
+services:
+  - {name: node, instances: '\${{ params.nodes }}', command: exec sleep 1000, volumes: [{path: data, size: 1M}], ready: {command: 'true'}, update: {stableFor: 0}}
+`;
+    await output(run('install', writePackage(dir.path, yaml), '--name', 'grown'));
+    await output(run('services', 'scale', 'grown/node', '2'));
+    assert.match(
+      (await run('upgrade', 'grown')).stderr,
+      /grown\/node has 2 instances with volumes, .* leave 1/,
+    );
+    await output(run('upgrade', 'grown', '--set', 'nodes=2'));
+    await output(run('upgrade', 'grown', '--set', 'nodes=1'));
+    await output(run('uninstall', 'grown'));
+  });
+
   it("store a step's output as a secret, only if the step succeeds", async () => {
     const step = `{exec: app, secret: logins, command: 'echo "url-of-$1"; test "$1" != bad'}`;
     const yaml = `${GENERATING}  login: {description: Makes one, steps: [${step}]}\n`;

@@ -17,6 +17,7 @@ import { allServices, countHosts, installed, operationsIn } from './cluster.js';
 import { generateSecrets, generatedSecretNames } from './generated-secrets.js';
 import { checkDeployment, recordedOrigin } from './redeploy-checks.js';
 import { checkMayTrust, prepareRegistry, trustRegistry } from './registry.js';
+import { checkKeepsInstances } from './scaled.js';
 import { sendSoftware } from './send-software.js';
 import { planSoftware, type SoftwareFlags } from './software.js';
 import { runSteps } from './steps.js';
@@ -169,9 +170,14 @@ export async function deploy(deployment: Deployment, upgrading: boolean): Promis
   const author = before?.author ?? null;
   const { installation, needs, shipments } = await prepare(deployment);
   const services = await allServices(operator);
-  const preview = packages.previewOf(found, installation, packages.endpointsIn(services, name, true));
+  const render = (params: PackageInstallation['params']): Spec[] =>
+    packages.previewOf(found, { ...installation, params }, packages.endpointsIn(services, name, true));
+  const preview = render(installation.params);
   if (author !== null) checkDeployment(author, installation, needs, preview);
   await checkOwnership(operator, services, preview, name);
+  checkKeepsInstances(services, preview, () =>
+    render({ ...installation.params, ...before?.installation.params }),
+  );
   await checkBalancerAddresses(operator, installation);
   const { abandonVolumes } = context.flags;
   const options = { manager: packages.managerOf(name), prune: true, dryRun: true, abandonVolumes };
