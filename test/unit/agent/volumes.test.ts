@@ -41,6 +41,15 @@ describe('a persistent volume', () => {
     assert.ok(fs.existsSync(directory));
   });
 
+  it('fails a task that would get it read-only in an executor that runs already', async () => {
+    const { first, order } = await rig.running();
+    const volumes = [{ ...use('v', 'data'), readOnly: true }];
+    const late = rig.launch('late', {}, { executorRevision: first.revision, volumes });
+    await rig.states(late, ['FAILED']);
+    assert.match(await failureOf(late), /volume v is read-only/);
+    assert.equal(fs.existsSync(path.join(order.sandbox, 'data')), false);
+  });
+
   it('keeps an executor from starting, and a running one from getting its task, until its user is gone', async () => {
     const users = ['v', 'w'].map((id) => launch(rig.master, id, { volumes: [use(id, 'data')] }));
     const { first, order, client } = await rig.running();

@@ -108,7 +108,10 @@ export class AgentRunTable implements TaskRunner {
   assign(task: AgentTask): void {
     if (runOfTask(task.record.task) === undefined) return;
     const executor = this.executorOf(task);
-    const refusal = executor?.acceptsTasks === true ? this.refusal(executor, task) : executorGoneStatus();
+    const refusal =
+      executor?.acceptsTasks === true
+        ? (this.refusal(executor, task) ?? readOnlyRefusal(executor, task))
+        : executorGoneStatus();
     if (refusal !== null) return this.context.ledger.end(task, refusal);
     executor!.tasks.add(task, false);
     if (task.record.task.executor !== undefined) executor!.advance();
@@ -311,4 +314,26 @@ function executorKey({ frameworkId, executorId }: ExecutorRef): string {
 
 function isLiveCustom({ record }: Executor): boolean {
   return record.exit === null && !record.executor.builtin;
+}
+
+/** A read-only volume is a mount, which a custom executor gets only at its start. A later task would get a writable link. */
+function readOnlyRefusal(
+  { record, tasks }: Executor,
+  { record: { task } }: AgentTask,
+): AgentTaskStatus | null {
+  if (task.executor === undefined || task.launchRevision === record.executor.revision) return null;
+  const users = [
+    record.executor,
+    ...tasks.all.flatMap((one) => (one.phase === 'ended' ? [] : one.record.task)),
+  ];
+  const held = users.flatMap(({ volumes = [] }) => volumes);
+  const late = task.volumes?.find(
+    ({ readOnly, volume, containerPath }) =>
+      readOnly &&
+      !held.some((one) => one.readOnly && one.volume.id === volume.id && one.containerPath === containerPath),
+  );
+  if (late === undefined) return null;
+  return unauthorizedStatus(
+    `volume ${late.volume.id} is read-only, and a running executor gets no new mounts; put it among the executor's resources, or use a new executor`,
+  );
 }
