@@ -12,6 +12,7 @@ import { balancerSandboxIsolator } from '../tasks/isolation/balancer-sandbox.js'
 import { BalancerIsolator } from '../tasks/isolation/balancer.js';
 import { CgroupsIsolator, openParents } from '../tasks/isolation/cgroups/isolator.js';
 import { MemoryProtection } from '../tasks/isolation/cgroups/protection.js';
+import { ClosedParentIsolator } from '../tasks/isolation/closed-parent.js';
 import { DevicesIsolator } from '../tasks/isolation/devices.js';
 import { DirectPortIsolator } from '../tasks/isolation/direct-ports.js';
 import { DiskIsolator } from '../tasks/isolation/disk.js';
@@ -108,6 +109,7 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
     glooIsolator,
     new DirectPortIsolator(logger),
     ...images.network,
+    new ClosedParentIsolator(directory),
     gangs.launchers,
     gangs.barrier,
     parts.drills,

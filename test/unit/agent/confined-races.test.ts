@@ -140,6 +140,7 @@ describe('while a task swaps the entries of its tree for links, nothing outside 
     admit: () => confined.admit(tree, [2]),
     admitOnly: () => confined.admitOnly(tree, [2]),
     dismiss: () => confined.dismiss(tree, 2),
+    mayEnter: () => confined.mayEnter(tree, 2, []),
     // `chown` fails on an entry that vanishes.
     giveFiles: () =>
       confined.giveFiles(tree, process.getuid!(), OWNER, new AbortController().signal).catch(() => {}),

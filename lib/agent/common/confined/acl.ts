@@ -50,6 +50,17 @@ export function dismiss(root: string, uid: number): void {
   if (kept.length < entries.length) writeAcl(root, kept);
 }
 
+/** Whether a user other than root may pass through the directory. */
+export function mayEnter(directory: string, uid: number, groups: readonly number[]): boolean {
+  const { uid: owner, gid, mode } = fs.statSync(directory);
+  if (owner === uid || (mode & 0o001) !== 0) return true;
+  // With an access control list, the group's bits are its mask.
+  if ((mode & 0o010) === 0) return false;
+  const names = ({ tag, id }: PosixAclEntry): boolean =>
+    tag === TAG.USER ? id === uid : tag === TAG.GROUP && groups.includes(id);
+  return groups.includes(gid) || readAcl(directory, mode)?.some(names) === true;
+}
+
 /** Shuts out others, and the owning group unless it may write. Users that the list names keep their access. */
 export function closeToOthers(root: string): void {
   const { mode } = fs.statSync(root);

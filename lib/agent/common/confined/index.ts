@@ -1,4 +1,4 @@
-export { admit, admitOnly, closeToOthers, dismiss } from './acl.js';
+export { admit, admitOnly, closeToOthers, dismiss, mayEnter } from './acl.js';
 export {
   addEntry,
   continueFile,

@@ -12,7 +12,6 @@ import type { Platform } from '../../common/platform/index.js';
 import type { CommandToRun, ExecutorToRun, TaskRef, TaskToRun, Unrunnable } from '../../common/types.js';
 import { authorizationOf, identityFor, type IdentitySubject } from './identity.js';
 import { executorProcess, taskProcess } from './names.js';
-import { findClosedParent } from './reachable.js';
 
 /** An order for the task supervisor, and what to fetch first. With an image to pull or a barrier to wait at, `uris` is set even if it is empty. */
 export type StartOrder = SpawnOrder &
@@ -95,14 +94,6 @@ function startOrder(context: OrderContext, agentId: AgentId, program: Program): 
   const { platform, shutdownGraceMs } = context;
   const user = identityFor(platform, command.user, program.subject);
   if (user !== undefined && 'problem' in user) return user;
-  // A package's scripts use the full paths of their sandbox and volumes.
-  const isOfPackage =
-    user !== undefined && program.subject.authorized?.uidOwner?.startsWith('package:') === true;
-  const closed = isOfPackage ? findClosedParent(context.directory) : undefined;
-  if (closed !== undefined)
-    return {
-      problem: `the package's user cannot enter ${closed}; move the agent's data directory out of it, or run \`chmod o+x ${closed}\``,
-    };
   const limited = isLimited(authorizationOf(program.subject).grant);
   const host = user === undefined ? context.host : { ...context.host, home: user.home, user: user.name };
   const endpoint = context.endpoint();

@@ -1,0 +1,56 @@
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { hasImage } from '../../../protocol/wire/index.js';
+import { mayEnter } from '../../common/confined/index.js';
+import type { AgentDirectory } from '../../common/names.js';
+import { SYSTEM_PATH } from '../../common/platform/system-tools.js';
+import type { SpawnOrder } from '../supervisor/port.js';
+import type { Container, Isolator } from './types.js';
+
+/**
+ * Lets a task use the full paths of its sandbox and volumes where its user may not enter a directory above the agent's,
+ * such as /root. In the task's mount namespace, that directory contains only the agent's. The host's permissions stay.
+ */
+export class ClosedParentIsolator implements Isolator {
+  private readonly directory: Pick<AgentDirectory, 'root' | 'meta'>;
+  private mayMount: boolean | undefined;
+
+  constructor(directory: ClosedParentIsolator['directory']) {
+    this.directory = directory;
+  }
+
+  prepare(container: Container, order: SpawnOrder): SpawnOrder {
+    return this.enter(container, order);
+  }
+
+  enter({ task, executor }: Container, order: SpawnOrder): SpawnOrder {
+    if (process.platform !== 'linux' || process.getuid!() !== 0) return order;
+    const { uid = 0, groups = [] } = order;
+    if (uid === 0 || hasImage((task ?? executor)?.container)) return order;
+    const closed = parentsOf(this.directory.root).find((one) => !mayEnter(one, uid, groups));
+    if (closed === undefined) return order;
+    // Root in a container often may not mount. A task that uses only relative paths still works there.
+    this.mayMount ??= spawnSync('unshare', ['--mount', 'true'], { env: { PATH: SYSTEM_PATH } }).status === 0;
+    return this.mayMount ? this.withCover(closed, order) : order;
+  }
+
+  private withCover(closed: string, order: SpawnOrder): SpawnOrder {
+    const { root, meta } = this.directory;
+    const cover = path.join(meta, 'cover');
+    const inner = path.join(cover, path.relative(closed, root));
+    fs.mkdirSync(inner, { recursive: true });
+    for (const one of parentsOf(inner)) if (one.startsWith(cover)) fs.chmodSync(one, 0o755);
+    const mounts = [
+      { source: root, target: inner, readOnly: false },
+      { source: cover, target: closed, readOnly: false },
+    ];
+    return { ...order, mounts: [...(order.mounts ?? []), ...mounts] };
+  }
+}
+
+/** From the outermost one on. */
+function parentsOf(directory: string): string[] {
+  const parent = path.dirname(directory);
+  return parent === directory ? [] : [...parentsOf(parent), parent];
+}
