@@ -13,6 +13,7 @@ public final class Cql {
   /** Prints the rows of each statement, with tabs between the columns. */
   public static void main(String[] statements) {
     Cluster.Builder builder = Cluster.builder().withoutMetrics()
+        .withCredentials("cassandra", System.getenv().getOrDefault("PASSWORD", ""))
         .addContactPoint(System.getenv("TEPUI_HOST_IP"))
         .withPort(Integer.parseInt(System.getenv("PORT_CQL")));
     try (Cluster cluster = builder.build(); Session session = cluster.connect()) {

@@ -1,20 +1,31 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.datastax.driver.core.Cluster;
 import com.datastax.driver.core.Row;
 import com.datastax.driver.core.Session;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import org.apache.cassandra.auth.AllowAllAuthenticator;
+import org.apache.cassandra.auth.AuthenticatedUser;
+import org.apache.cassandra.auth.PasswordAuthenticator;
 import org.apache.cassandra.config.DatabaseDescriptor;
 import org.apache.cassandra.db.SystemKeyspace;
+import org.apache.cassandra.exceptions.AuthenticationException;
 import org.apache.cassandra.locator.InetAddressAndPort;
 import org.apache.cassandra.service.CassandraDaemon;
+import org.apache.cassandra.service.ClientState;
+import org.apache.cassandra.transport.messages.AuthenticateMessage;
 
 /** Runs a Cassandra node, which founds the ring, joins it, replaces a node of it, or returns. */
 public final class Node {
@@ -22,6 +33,9 @@ public final class Node {
   private static final String SELF = HOST + ":" + System.getenv("PORT_STORAGE");
   private static final Path JOINED = Path.of("data/joined");
   private static final String REPLACE = "cassandra.replace_address_first_boot";
+  private static final String USER = "cassandra";
+  /** Empty with auth=false. */
+  private static final String PASSWORD = System.getenv().getOrDefault("PASSWORD", "");
 
   private Node() {}
 
@@ -50,6 +64,9 @@ public final class Node {
     Files.writeString(Path.of("cassandra.yaml"), provider, StandardOpenOption.APPEND);
 
     DatabaseDescriptor.daemonInitialization();
+    if (!PASSWORD.isEmpty()) {
+      DatabaseDescriptor.setAuthenticator(new OnePassword());
+    }
     String lost = System.getProperty(REPLACE);
     if (lost != null) {
       // Cassandra also announces the lost node without its port, and then reads that back.
@@ -79,7 +96,8 @@ public final class Node {
 
   /** A node that owns tokens, but is none of the other instances, is this one's predecessor. */
   private static void replaceLostNode(InetSocketAddress member, List<String> others) {
-    Cluster.Builder builder = Cluster.builder().withoutMetrics().addContactPointsWithPorts(member);
+    Cluster.Builder builder = Cluster.builder().withoutMetrics()
+        .withCredentials(USER, PASSWORD).addContactPointsWithPorts(member);
     try (Cluster cluster = builder.build(); Session session = cluster.connect()) {
       for (Row row : session.execute("SELECT peer, peer_port, tokens FROM system.peers_v2")) {
         String address = row.getInet(0).getHostAddress() + ":" + row.getInt(1);
@@ -97,12 +115,70 @@ public final class Node {
         exchange.sendResponseHeaders(405, -1);
         return;
       }
+      if (!PASSWORD.isEmpty() && !isPassword(exchange.getRequestHeaders().getFirst("X-Password"))) {
+        exchange.sendResponseHeaders(403, 0);
+        return;
+      }
       Process nodetool = new ProcessBuilder(
           "sh", "nodetool.sh", "repair", "--full", "--partitioner-range")
           .redirectErrorStream(true).start();
       byte[] output = nodetool.getInputStream().readAllBytes();
       exchange.sendResponseHeaders(nodetool.onExit().join().exitValue() == 0 ? 200 : 500, 0);
       exchange.getResponseBody().write(output);
+    }
+  }
+
+  private static boolean isPassword(String given) {
+    return given != null && MessageDigest.isEqual(given.getBytes(UTF_8), PASSWORD.getBytes(UTF_8));
+  }
+
+  /**
+   * Admits the user with the generated password. Cassandra's PasswordAuthenticator starts with a
+   * known password, and keeps passwords in a table with one replica, which a lost host takes away.
+   */
+  private static final class OnePassword extends AllowAllAuthenticator {
+    @Override
+    public boolean requireAuthentication() {
+      return true;
+    }
+
+    /** Some drivers send a password only to the authenticators that they know. */
+    @Override
+    public AuthenticateMessage getAuthenticateMessage(ClientState client) {
+      return new AuthenticateMessage(PasswordAuthenticator.class.getName());
+    }
+
+    @Override
+    public AuthenticatedUser legacyAuthenticate(Map<String, String> login) {
+      if (!USER.equals(login.get("username")) || !isPassword(login.get("password"))) {
+        throw new AuthenticationException("The user name or the password is wrong");
+      }
+      return AuthenticatedUser.ANONYMOUS_USER;
+    }
+
+    @Override
+    public SaslNegotiator newSaslNegotiator(InetAddress client) {
+      return new SaslNegotiator() {
+        private Map<String, String> login = Map.of();
+
+        /** SASL PLAIN sends an identity, a user and a password, with NUL between them. */
+        @Override
+        public byte[] evaluateResponse(byte[] response) {
+          String[] parts = new String(response, UTF_8).split("\0", -1);
+          login = parts.length == 3 ? Map.of("username", parts[1], "password", parts[2]) : Map.of();
+          return null;
+        }
+
+        @Override
+        public boolean isComplete() {
+          return true;
+        }
+
+        @Override
+        public AuthenticatedUser getAuthenticatedUser() {
+          return legacyAuthenticate(login);
+        }
+      };
     }
   }
 }

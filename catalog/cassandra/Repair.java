@@ -13,6 +13,7 @@ public final class Repair {
       HttpURLConnection request =
           (HttpURLConnection) URI.create("http://" + node + "/repair").toURL().openConnection();
       request.setRequestMethod("POST");
+      request.setRequestProperty("X-Password", System.getenv().getOrDefault("PASSWORD", ""));
       boolean repaired = request.getResponseCode() == 200;
       (repaired ? request.getInputStream() : request.getErrorStream()).transferTo(System.out);
       if (!repaired) {

@@ -1,7 +1,6 @@
 name: cassandra
-version: 1.1.0
+version: 1.2.0
 description: An Apache Cassandra ring, with scheduled repairs
-unauthenticated: [cql, storage, admin]
 
 parameters:
   version: { default: 5.0.9, pattern: '5\.0\.\d+', description: The version of Cassandra. }
@@ -14,13 +13,19 @@ parameters:
     default: 30
     min: 1
     description: How many seconds a joining node waits for the others to learn of it.
+  auth:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    change: stopped
+    description: Whether clients need the generated password, and nodes the generated certificate. Off in older installations.
   repairSchedule:
     default: 0 2 * * 0
     pattern: '[\w*/,:. -]*'
     description: When all nodes are repaired, in UTC. Leave it empty to repair only by hand.
 
 java: { min: 17, max: 17 }
-generatedSecrets: { jmx: token }
+generatedSecrets: { jmx: token, password: token, tls: certificate }
 software:
   cassandra:
     maven: ['org.apache.cassandra:cassandra-all:${{ params.version }}']
@@ -34,7 +39,10 @@ services:
     env:
       HEAP_MB: ${{ params.heap }}
       RING_DELAY_MS: '${{ params.ringDelay | times: 1000 }}'
-    secrets: { JMX_PASSWORD: 'packages/${{ name }}/jmx' }
+    secrets:
+      JMX_PASSWORD: packages/${{ name }}/jmx
+      PASSWORD: '${% if params.auth %}packages/${{ name }}/password${% endif %}'
+    secretFiles: { when: params.auth, tls.pem: 'packages/${{ name }}/tls' }
     command: exec sh start.sh
     files:
       - { path: jmx.password, content: "cassandra ${{ 'JMX_PASSWORD' | secret }}" }
@@ -67,6 +75,7 @@ jobs:
     mem: 256M
     env:
       NODES: "${{ 'node' | endpoints: 'admin' }}"
+    secrets: { when: params.auth, PASSWORD: 'packages/${{ name }}/password' }
     command: exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC Repair.java
     files:
       - { path: Repair.java, from: Repair.java, template: false }
@@ -80,6 +89,11 @@ commands:
     description: Runs nodetool with your arguments on the first ready node
     steps:
       - { exec: node, command: 'exec sh nodetool.sh -pp "$@"' }
+  password:
+    when: params.auth
+    description: Prints the password of the user `cassandra`
+    steps:
+      - { exec: node, on: any, command: printenv PASSWORD }
   repair:
     description: Repairs one node after another
     steps:
@@ -95,5 +109,8 @@ commands:
 
 endpoints:
   cql: "${{ 'node' | endpoints: 'cql' }}"
+note: >-
+  ${% unless params.auth %}Warning: whoever reaches these servers can read and change all data.
+  catalog/cassandra/README.md#access says how to require a password.${% endunless %}
 client: |
   tepui catalog run ${{ name }} cql 'SELECT cluster_name, release_version FROM system.local'

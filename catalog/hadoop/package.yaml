@@ -1,5 +1,5 @@
 name: hadoop
-version: 1.1.0
+version: 1.2.0
 description: Apache Hadoop's HDFS and YARN
 unauthenticated: true
 
@@ -59,6 +59,7 @@ x-daemon: &daemon
   network: ${{ params.network }}
   allowFrom:
     when: params.network == 'cluster'
+    hostUsers: false
     roles: ${{ params.clientRoles }}
     services:
       - ${{ name }}/namenode

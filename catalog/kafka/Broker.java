@@ -5,6 +5,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
+import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import kafka.Kafka;
@@ -56,8 +57,10 @@ public final class Broker {
   private static String obstacle() throws IOException, ExecutionException, InterruptedException {
     new Socket(HOST, PORT).close();
     if (admin == null) {
-      admin = Admin.create(Map.of("bootstrap.servers", HOST + ":" + PORT,
+      Properties settings = Utils.loadProps("client.properties");
+      settings.putAll(Map.of("bootstrap.servers", HOST + ":" + PORT,
           "request.timeout.ms", 3000, "default.api.timeout.ms", 4000));
+      admin = Admin.create(settings);
     }
     Node self = admin.describeCluster().nodes().get().stream()
         .filter(one -> one.id() == ID).findAny().orElse(null);
@@ -68,7 +71,8 @@ public final class Broker {
     for (TopicDescription topic : admin.describeTopics(names).allTopicNames().get().values()) {
       for (TopicPartitionInfo partition : topic.partitions()) {
         if (partition.replicas().contains(self) && !partition.isr().contains(self)) {
-          return topic.name() + "-" + partition.partition() + " is not in sync";
+          // The port needs no password, so the answer names no topic.
+          return "a replica is not in sync";
         }
       }
     }

@@ -1,7 +1,6 @@
 name: kafka
-version: 1.0.0
+version: 1.1.0
 description: Apache Kafka brokers, with KRaft or on Tepui's ZooKeeper port
-unauthenticated: true
 
 parameters:
   version: { default: 3.9.1, pattern: '3\.9\.\d+', description: The version of Kafka. }
@@ -26,6 +25,12 @@ parameters:
   cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs of each broker. }
   heap: { type: size, default: 256M, min: 192, description: The Java heap of each broker. }
   disk: { type: size, default: 1G, min: 100, change: never, description: The volume of each broker. }
+  auth:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    change: stopped
+    description: Whether clients and other brokers need the generated password. Off in older installations.
   properties:
     type: list
     default: ''
@@ -38,6 +43,7 @@ assert:
 
 java: { min: 11, max: 21 }
 zookeeper: ${{ params.metadata == 'zookeeper' }}
+generatedSecrets: { when: params.auth, password: token }
 software:
   kafka:
     maven:
@@ -54,6 +60,7 @@ services:
     env:
       HEAP_MB: ${{ params.heap }}
       CLUSTER_ID: "${{ id | slice: 0, 21 | append: 'A' }}"
+    secrets: { when: params.auth, PASSWORD: 'packages/${{ name }}/password' }
     command: exec sh start.sh
     files:
       - { path: start.sh, from: start.sh, template: false }
@@ -62,6 +69,7 @@ services:
       - { path: Broker.java, from: Broker.java, template: false }
       - { path: log4j.properties, from: log4j.properties, template: false }
       - { path: server.properties, from: server.properties.liquid }
+      - { path: client.properties, from: client.properties.liquid }
     ports: [kafka, controller, ready]
     volumes:
       - path: data
@@ -90,6 +98,11 @@ commands:
     description: Spreads the partitions of the topics that you name, or of all, over all brokers
     steps:
       - { exec: broker, command: 'exec sh rebalance.sh ${{ params.brokers }} "$@"' }
+  password:
+    when: params.auth
+    description: Prints the password of the user `kafka`
+    steps:
+      - { exec: broker, on: any, command: printenv PASSWORD }
   restart:
     description: Restarts one broker at a time, each once all replicas are in sync
     steps:
@@ -97,6 +110,9 @@ commands:
 
 endpoints:
   bootstrap: "${{ 'broker' | endpoints: 'kafka' }}"
+note: >-
+  ${% unless params.auth %}Warning: whoever reaches these servers can read and change all data.
+  catalog/kafka/README.md#access says how to require a password.${% endunless %}
 client: |
   echo hello | tepui catalog run ${{ name }} produce -- --topic greetings
   tepui catalog run ${{ name }} consume -- --topic greetings --from-beginning --max-messages 1

@@ -18,6 +18,7 @@ import java.time.Instant;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -30,6 +31,8 @@ public final class Shipper {
   private static final Path SANDBOX = Path.of(System.getenv("MESOS_SANDBOX"));
   private static final String INDEX = System.getenv("INDEX");
   private static final String HOST = System.getenv("HOST");
+  private static final String LOGIN = "Basic " + Base64.getEncoder().encodeToString(
+      ("opensearch:" + System.getenv().getOrDefault("PASSWORD", "")).getBytes(UTF_8));
   /** The sandboxes of this service's instances, past and present. */
   private static final String OWN = System.getenv("TEPUI_SERVICE").replace('/', '_') + ".";
 
@@ -246,6 +249,7 @@ public final class Shipper {
     HttpURLConnection http =
         (HttpURLConnection) URI.create("http://" + address() + path).toURL().openConnection();
     http.setRequestMethod(method);
+    http.setRequestProperty("Authorization", LOGIN);
     http.setConnectTimeout(5000);
     http.setReadTimeout(90_000);
     if (body != null) {

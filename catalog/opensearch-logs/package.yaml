@@ -1,5 +1,5 @@
 name: opensearch-logs
-version: 1.2.0
+version: 1.3.0
 description: Ships the stdout and stderr of all tasks into OpenSearch
 
 parameters:
@@ -7,26 +7,32 @@ parameters:
     default: opensearch
     pattern: '[a-z][a-z0-9-]*'
     description: The name under which OpenSearch is installed.
+  opensearchAuth:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    description: The parameter `auth` of that OpenSearch. Off in older installations.
   index:
     default: task-logs
     pattern: '[a-z][a-z0-9_-]*'
     description: The name of each day's index, before the date.
   days: { type: integer, default: 7, min: 1, description: "How many days' indexes are kept before today's." }
-  user:
-    default: root
-    description: A Unix user that may read all sandboxes. On agents that are not root, `nobody` stands for the agent's user.
+  # An installation from before the default was empty has root, and must be able to leave it.
+  user: { default: '', description: "An account of the hosts. Default: the installation's own Unix user." }
 
 java: { min: 11 }
 
 services:
   - name: shipper
     instances: per-agent
+    readsSandboxes: true
     cpus: 0.1
     mem: 192M
     env:
       NODES: "${{ params.opensearch | prepend: '/' | append: '/node' | endpoints: 'http' }}"
       INDEX: ${{ params.index }}
       DAYS: ${{ params.days }}
+    secrets: { when: params.opensearchAuth, PASSWORD: 'packages/${{ params.opensearch }}/password' }
     command: rm -f connected && exec "$JAVA" -Xmx64m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError Shipper.java
     lookups:
       nodes: { service: '${{ params.opensearch }}/node', port: http, optional: true }
@@ -38,4 +44,4 @@ services:
     ready: { command: test -e connected }
 
 client: |
-  curl 'http://${{ params.opensearch | prepend: '/' | append: '/node' | endpoints: 'http' | split: ',' | first }}/${{ params.index }}-*/_search?q=message:error&pretty'
+  curl ${% if params.opensearchAuth %}-u "opensearch:$(tepui catalog run ${{ params.opensearch }} password)" ${% endif %}'http://${{ params.opensearch | prepend: '/' | append: '/node' | endpoints: 'http' | split: ',' | first }}/${{ params.index }}-*/_search?q=message:error&pretty'

@@ -1,7 +1,6 @@
 name: opensearch
-version: 1.0.0
+version: 1.1.0
 description: An OpenSearch cluster
-unauthenticated: true
 
 parameters:
   version: { default: 2.19.1, pattern: '2\.\d+\.\d+', description: The version of OpenSearch. }
@@ -15,6 +14,12 @@ parameters:
   cpus: { type: number, default: 0.5, min: 0.1, description: The CPUs of each node. }
   heap: { type: size, default: 256M, min: 200, description: The Java heap of each node. }
   disk: { type: size, default: 1G, min: 100, change: never, description: The volume of each node. }
+  auth:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    change: stopped
+    description: Whether clients and other nodes need the generated password. Off in older installations.
   mmap:
     type: boolean
     default: false
@@ -26,6 +31,7 @@ assert:
 
 java: { min: 11, max: 21 }
 allowRoot: false
+generatedSecrets: { when: params.auth, password: token }
 software:
   opensearch:
     conda: ['opensearch=${{ params.version }}']
@@ -41,10 +47,13 @@ services:
     mem: '${{ params.heap | times: 2 | plus: 384 }}'
     env:
       HEAP_MB: ${{ params.heap }}
+      VERSION: ${{ params.version }}
+    secrets: { when: params.auth, PASSWORD: 'packages/${{ name }}/password' }
     command: exec bash start.sh
     files:
       - { path: start.sh, from: start.sh, template: false }
       - { path: health.sh, from: health.sh, template: false }
+      - { path: PasswordPlugin.java, from: PasswordPlugin.java, template: false }
       - { path: config/log4j2.properties, from: log4j2.properties, template: false }
       - { path: config/opensearch.yml, from: opensearch.yml.liquid }
     ports: [http, transport]
@@ -64,6 +73,11 @@ services:
     update: { deadline: 30m }
 
 commands:
+  password:
+    when: params.auth
+    description: Prints the password of the user `opensearch`
+    steps:
+      - { exec: node, on: any, command: printenv PASSWORD }
   restart:
     description: Restarts one node at a time, each once all shards are assigned
     steps:
@@ -72,5 +86,8 @@ commands:
 
 endpoints:
   http: "${{ 'node' | endpoints: 'http' }}"
+note: >-
+  ${% unless params.auth %}Warning: whoever reaches these servers can read and change all data.
+  catalog/opensearch/README.md#access says how to require a password.${% endunless %}
 client: |
-  curl 'http://${{ 'node' | endpoints: 'http' | split: ',' | first }}/_cat/nodes?v'
+  curl ${% if params.auth %}-u "opensearch:$(tepui catalog run ${{ name }} password)" ${% endif %}'http://${{ 'node' | endpoints: 'http' | split: ',' | first }}/_cat/nodes?v'

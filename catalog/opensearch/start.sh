@@ -16,4 +16,12 @@ rm -f recovered
 } >config/jvm.options
 OPENSEARCH_JAVA_HOME=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v java)")")")}
 export OPENSEARCH_JAVA_HOME OPENSEARCH_PATH_CONF=$PWD/config OPENSEARCH_TMPDIR=$PWD/tmp
+if [ -n "${PASSWORD:-}" ]; then
+  tools=$OPENSEARCH_JAVA_HOME/bin plugin=$home/plugins/password
+  mkdir -p classes "$plugin"
+  "$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$home/lib/*" -d classes PasswordPlugin.java
+  "$tools/jar" cf "$plugin/password.jar" -C classes .
+  printf '%s\n' name=password 'description=Requires a password' version=1 classname=PasswordPlugin \
+    java.version=11 "opensearch.version=$VERSION" >"$plugin/plugin-descriptor.properties"
+fi
 exec bash "$home/bin/opensearch" "-Epath.data=$(readlink -f data)" "-Epath.logs=$PWD/logs"

@@ -1,5 +1,5 @@
 name: samza
-version: 1.0.0
+version: 1.1.0
 description: The processors of one Apache Samza job, which read Kafka and coordinate on Tepui's ZooKeeper port
 
 parameters:
@@ -8,6 +8,11 @@ parameters:
     description: The job's jar, as a URL or a path on every agent. It has the job's libraries, except Samza's.
   class: { pattern: '[\w.$]+', description: The job's StreamApplication or TaskApplication. }
   kafka: { default: kafka, change: never, description: The name of the installed kafka package. }
+  kafkaAuth:
+    type: boolean
+    default: true
+    upgradeDefault: false
+    description: The parameter `auth` of that Kafka. Off in older installations.
   processors:
     {
       type: integer,
@@ -50,6 +55,7 @@ services:
     cpus: ${{ params.cpus }}
     mem: '${{ params.heap | plus: 256 }}'
     env: { HEAP_MB: '${{ params.heap }}' }
+    secrets: { when: params.kafkaAuth, KAFKA_PASSWORD: 'packages/${{ params.kafka }}/password' }
     command: exec sh start.sh
     uris:
       - { uri: '${{ params.jar }}', path: job.jar, extract: false }
@@ -57,6 +63,14 @@ services:
       - { path: start.sh, from: start.sh, template: false }
       - { path: Processor.java, from: Processor.java, template: false }
       - { path: job.properties, from: job.properties.liquid }
+      # Samza logs its settings, so the password is not among them.
+      - when: params.kafkaAuth
+        path: kafka.jaas
+        content: |
+          KafkaClient {
+            org.apache.kafka.common.security.plain.PlainLoginModule required
+            username="kafka" password="${{ 'KAFKA_PASSWORD' | secret }}";
+          };
     volumes:
       - { path: data, size: '${{ params.disk }}' }
     startOrder: parallel

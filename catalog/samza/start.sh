@@ -5,7 +5,9 @@ rm -f running
 set -- "-Xmx${HEAP_MB}m" -XX:+ExitOnOutOfMemoryError
 # A small JVM starts sooner, and needs less memory, with the simplest compiler and collector.
 if [ "$HEAP_MB" -le 512 ]; then set -- "$@" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC; fi
-if [ -e zookeeper.jaas ]; then set -- "$@" -Djava.security.auth.login.config=zookeeper.jaas; fi
+# The JVM reads all logins from one file.
+(umask 077 && for file in *.jaas; do [ ! -e "$file" ] || cat "$file"; done >logins)
+if [ -s logins ]; then set -- "$@" -Djava.security.auth.login.config=logins; fi
 if [ -e zookeeper-ca.pem ]; then
   set -- "$@" -Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=zookeeper-ca.pem \
     -Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty

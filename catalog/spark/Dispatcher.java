@@ -1,9 +1,5 @@
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.io.IOException;
 import java.lang.reflect.Field;
-import java.security.MessageDigest;
-import java.util.Base64;
 import javax.servlet.ServletException;
 import javax.servlet.http.HttpServletRequest;
 import javax.servlet.http.HttpServletResponse;
@@ -42,11 +38,9 @@ public final class Dispatcher {
 
   private static void guard(RestSubmissionServer server)
       throws IOException, ReflectiveOperationException {
-    byte[] login = (Login.USER + ":" + Login.readPassword()).getBytes(UTF_8);
-    String expected = "Basic " + Base64.getEncoder().encodeToString(login);
     Map<String, RestServlet> servlets = server.contextToServlet();
     for (String path : JavaConverters.asJavaIterable(servlets.keys())) {
-      servlets = servlets.updated(path, new Guarded(servlets.apply(path), expected));
+      servlets = servlets.updated(path, new Guarded(servlets.apply(path)));
     }
     opened(RestSubmissionServer.class, "contextToServlet").set(server, servlets);
   }
@@ -57,26 +51,20 @@ public final class Dispatcher {
     return field;
   }
 
-  /** Passes on the requests that have the expected header Authorization. */
+  /** The submission server takes no filters, so each of its servlets calls one. */
   private static final class Guarded extends RestServlet {
+    private final Guard guard;
     private final RestServlet inner;
-    private final byte[] expected;
 
-    Guarded(RestServlet inner, String expected) {
+    Guarded(RestServlet inner) throws IOException {
+      this.guard = new Guard();
       this.inner = inner;
-      this.expected = expected.getBytes(UTF_8);
     }
 
     @Override
     protected void service(HttpServletRequest request, HttpServletResponse response)
         throws IOException, ServletException {
-      String given = request.getHeader("Authorization");
-      if (given != null && MessageDigest.isEqual(given.getBytes(UTF_8), expected)) {
-        inner.service(request, response);
-      } else {
-        response.setHeader("WWW-Authenticate", "Basic realm=\"Spark\"");
-        response.setStatus(HttpServletResponse.SC_UNAUTHORIZED);
-      }
+      guard.doFilter(request, response, inner::service);
     }
   }
 }

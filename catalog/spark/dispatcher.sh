@@ -6,7 +6,7 @@ sh logged.sh start $$
 tools=$(dirname "$(readlink -f "$(command -v "$JAVA")")")
 jars='spark/tepui-driver.jar:spark/pyspark/jars/*'
 mkdir -p classes
-"$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$jars" -d classes Dispatcher.java Login.java
+"$tools/javac" -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -cp "$jars" -d classes Dispatcher.java Guard.java Login.java
 echo 'Premain-Class: Login' >login.mf
 "$tools/jar" cfm login.jar login.mf -C classes Login.class
 

@@ -1,7 +1,6 @@
 name: spark
-version: 1.1.0
+version: 1.2.0
 description: The dispatcher and history server of Apache Spark 3.5
-unauthenticated: [http]
 
 parameters:
   masters:
@@ -20,7 +19,7 @@ parameters:
   history: { type: boolean, default: true, description: Whether jobs log their events for a history server. }
   eventLogs:
     default: ''
-    description: 'Where the event logs go. With several hosts, a shared directory or an hdfs:// URL. Default: /var/tmp/tepui-NAME-events.'
+    description: 'Where the event logs go. With several hosts, a shared directory or an hdfs:// URL. Default: a directory in /var/tmp.'
   openSubmit:
     type: boolean
     default: false
@@ -32,6 +31,12 @@ parameters:
   tokenSecret:
     default: spark/token
     description: On a cluster with auth, the secret with the token under which jobs run.
+  secrets:
+    type: list
+    default: ''
+    pattern: '\w+=[\w./-]+'
+    expected: VARIABLE=SECRET, such as KAFKA_PASSWORD=packages/kafka/password
+    description: Secrets that every job's driver gets in variables, as VARIABLE=SECRET.
   properties:
     type: list
     default: ''
@@ -58,6 +63,11 @@ software:
         if [ -n "$TEPUI_HOST_IP" ]; then export SPARK_LOCAL_IP=$TEPUI_HOST_IP SPARK_LOCAL_HOSTNAME=$TEPUI_HOST_IP; fi
         if [ -d libraries ]; then export SPARK_DIST_CLASSPATH="$PWD/libraries/*"; fi
         if [ -n "$EVENT_LOG_DIR" ]; then mkdir -p "$EVENT_LOG_DIR"; fi
+        # Anyone can take a name in /var/tmp, so only the owner identifies the history server's directory.
+        if [ -n "$MESOS_SANDBOX" ] && [ ! -e events ]; then
+          found=$([ -z "$EVENT_LOG_PREFIX" ] || find /var/tmp/ -maxdepth 1 -type d -name "$EVENT_LOG_PREFIX.*" -user "$HISTORY_UID" | sort | head -n 1)
+          if [ -n "$found" ]; then ln -s "$found" events; else mkdir events; fi
+        fi
         if [ -n "$CA_BASE64" ]; then base64 -d <<<"$CA_BASE64" >ca.pem && export TEPUI_TLS_CA=$PWD/ca.pem; fi
         # Only executors use the cache. A driver would get an old copy of its application from it.
         if [ -n "$MESOS_SANDBOX" ]; then SPARK_SUBMIT_OPTS="$SPARK_SUBMIT_OPTS -Dspark.mesos.fetcherCache.enable=true"; fi
@@ -86,6 +96,7 @@ services:
     files:
       - { path: dispatcher.sh, from: dispatcher.sh, template: false }
       - { path: Dispatcher.java, from: Dispatcher.java, template: false }
+      - { path: Guard.java, from: Guard.java, template: false }
       - { path: Login.java, from: Login.java, template: false }
       - { path: logged.sh, from: logged.sh, template: false }
       - { path: submit.sh, from: submit.sh, template: false }
@@ -108,22 +119,21 @@ services:
     env:
       SPARK_DAEMON_MEMORY: ${{ params.heap }}m
       SPARK_DAEMON_JAVA_OPTS: -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError
-      SPARK_DAEMON_CLASSPATH: spark/tepui-driver.jar
-    # Drivers run as another user. They may add logs to the directory, which gives the logs this task's group.
-    command: >-
-      ${% assign logs = name | prepend: '/var/tmp/tepui-' | append: '-events' %}${% assign logs = params.eventLogs | default: logs %}
-      ${% assign first = logs | slice: 0 %}${% if first == '/' %}mkdir -p -m 3773 ${{ logs }} && ${% endif %}
-      exec spark/pyspark/bin/spark-class org.apache.spark.deploy.history.HistoryServer
-      --properties-file history.properties
+      SPARK_DAEMON_CLASSPATH: classes:spark/tepui-driver.jar
+    secretFiles: { password: 'packages/${{ name }}/password' }
+    command: exec sh history.sh ${{ name }} ${{ params.eventLogs }}
     files:
+      - { path: history.sh, from: history.sh, template: false }
+      - { path: Guard.java, from: Guard.java, template: false }
+      - { path: Login.java, from: Login.java, template: false }
       - path: history.properties
         content: |
           spark.history.ui.port={{ ports.http }}
-          ${% assign logs = name | prepend: '/var/tmp/tepui-' | append: '-events' -%}
-          spark.history.fs.logDirectory=${{ params.eventLogs | default: logs }}
+          spark.history.fs.logDirectory=${{ params.eventLogs | default: 'events' }}
+          spark.ui.filters=Guard
     ports: [http]
     stateful: true
-    ready: { path: /api/v1/version, interval: 3s, timeout: 30s }
+    ready: { type: tcp, interval: 3s }
 
 frameworks: ['package-${{ name }}']
 
@@ -132,6 +142,10 @@ commands:
     description: Runs spark-submit in cluster mode. The application is a URL, or a path on every agent
     steps:
       - { exec: dispatcher, command: 'exec sh submit.sh --deploy-mode cluster "$@"' }
+  password:
+    description: Prints the password of the user `spark`, for the web pages
+    steps:
+      - { exec: dispatcher, on: any, command: 'echo "$(cat password)"' }
   status:
     description: Shows the state of the submission ID
     steps:

@@ -62,7 +62,7 @@ describe('the MPI launcher on a secure cluster', function () {
   before(async () => {
     dev = await DevCluster.start({ masters: 1, agents: 2, secure: true });
     operator = new Operator({ ...dev.connection, timeoutMs: WAIT_MS });
-    const job = { kind: 'job', cpus: 0.1, retries: 1, retryDelay: 0 } as const;
+    const job = { kind: 'job', cpus: 0.1, retries: 1, retryDelay: 0, network: 'host' } as const;
     await operator.services.apply([
       { ...job, name: 'first', count: 3, gang: { mpi: true }, command: command('first') },
       {

@@ -18,6 +18,7 @@ import { DirectPortIsolator } from '../tasks/isolation/direct-ports.js';
 import { DiskIsolator } from '../tasks/isolation/disk.js';
 import { ParentDirectories } from '../tasks/isolation/parent-directories.js';
 import { processLimitsIsolator } from '../tasks/isolation/process-limits.js';
+import { SandboxReaders } from '../tasks/isolation/sandbox-readers.js';
 import { SavedOrders } from '../tasks/isolation/saved-orders.js';
 import { ISOLATION_SETTINGS } from '../tasks/isolation/settings.js';
 import type { Container, Isolator } from '../tasks/isolation/types.js';
@@ -95,6 +96,7 @@ export function isolatorChain(context: WiringContext, parts: IsolatorParts): Iso
       runsImages: () => images.image.imageObstacle?.() === undefined,
       logger,
     }),
+    new SandboxReaders(directory),
     tasks.secrets,
     new UsageIsolator(clock, (container) => cgroups.contains(container)),
     cgroups,

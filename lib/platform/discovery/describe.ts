@@ -111,6 +111,7 @@ function networkOf(
         ? []
         : { ...subset, virtual_number: own, interval_ms: Math.round(interval * 1000) };
     }),
+    ...(last.allowFrom?.hostUsers === false && { refuses_host_users: true }),
     ...(last.earlyTraffic === true && { early_traffic: true }),
   };
 }

@@ -18,7 +18,7 @@ export {
   type PackageInstallation,
 } from './installation.js';
 export { catalogNames, loadPackage, type Package } from './package.js';
-export { dependsOnHosts, pairsOf, parametersOf, valuesOf } from './parameters.js';
+export { checkStopped, dependsOnHosts, pairsOf, parametersOf, valuesOf } from './parameters.js';
 export {
   entriesOf,
   needsOf,

@@ -140,3 +140,22 @@ export function valuesOf(
   }
   return params;
 }
+
+/** Throws USAGE if a parameter with `change: stopped` changes, and `running` names any of the installation's services. */
+export function checkStopped(
+  found: Package,
+  before: Values,
+  params: Values,
+  running: readonly string[],
+): void {
+  if (running.length === 0) return;
+  for (const [key, { change, upgradeDefault }] of Object.entries(found.parameters)) {
+    const old = before[key] ?? upgradeDefault;
+    if (change !== 'stopped' || old === undefined || String(old) === String(params[key])) continue;
+    const names = running.join(' ');
+    invalid(
+      key,
+      `cannot change in a rolling update. Run \`tepui services stop ${names}\`, repeat this command, and run \`tepui services start ${names}\``,
+    );
+  }
+}

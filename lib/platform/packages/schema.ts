@@ -22,7 +22,7 @@ const parameter = z.strictObject({
   pattern: z.string().refine(isPattern, 'must be a regular expression').optional(),
   min: z.number().optional(),
   max: z.number().optional(),
-  change: z.enum(['any', 'grow', 'never']).default('any'),
+  change: z.enum(['any', 'grow', 'stopped', 'never']).default('any'),
 });
 
 /** What is read without rendering. */

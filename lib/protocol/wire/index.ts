@@ -210,6 +210,7 @@ export {
   PROTOCOL_OF_EARLY_PULLS,
   PROTOCOL_OF_PORT_CHECKS,
   PROTOCOL_OF_RESTART_OPTIONS,
+  PROTOCOL_OF_SANDBOX_READERS,
   PROTOCOL_OF_UID_OWNERS,
 } from './launch/versions.js';
 export { splitPodTask } from './mesos/pod-volumes.js';

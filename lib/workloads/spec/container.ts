@@ -179,6 +179,12 @@ export const processFields = {
     .max(64)
     .optional()
     .describe("Linux capabilities, in place of a container's default ones."),
+  readsSandboxes: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether its `user` may enter every sandbox of its agent, as a log shipper must. It needs an admin.',
+    ),
   stopGrace: seconds.default(10).describe('The time between SIGTERM, or `stopSignal`, and SIGKILL.'),
   ...dockerFields,
 };

@@ -26,7 +26,7 @@ const section = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Gives rank 0 a host file, and a launcher with which `mpirun` needs no SSH. The other ranks only wait, unless there is both a `rankZeroCommand` and a `command`. `until` is then always `rankZero`.',
+      'Gives rank 0 a host file, and a launcher with which `mpirun` needs no SSH. The other ranks only wait, unless there is both a `rankZeroCommand` and a `command`. `until` is then always `rankZero`, and `network` defaults to `cluster`.',
     ),
 });
 

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { normalizeSchedule, scheduleFault } from './schedules/schedule.js';
 import { normalizeTimeZone, timeZoneFault } from './schedules/time-zones.js';
 import { checkWorkload, refuseRepeats, refusing, workloadFields } from './workload.js';
+import { CLUSTER_NETWORK } from './names.js';
 import { checkGang, gang } from './gang.js';
 import { JOB_PREFIX, dependency, jobName, line, seconds, serviceName } from './fields.js';
 import { checkDependsOnStart, dependsOnStart } from './depends-on-start.js';
@@ -125,7 +126,9 @@ export const jobSchema = fields.transform((spec, context) => {
   const hasShared = spec.sharedVolumes.length > 0;
   if (hasShared && spec.volumesFrom !== undefined)
     refuse(['volumesFrom'], 'does not go with sharedVolumes: remove one');
-  const network = checkWorkload(spec, refuse);
+  // MPI's daemons start programs for whoever connects, and only the cluster network has access rules.
+  const isGuarded = spec.gang?.mpi === true && spec.network === undefined;
+  const network = checkWorkload(isGuarded ? { ...spec, network: CLUSTER_NETWORK } : spec, refuse);
   checkGang(spec, network, refuse);
   return { ...spec, role: spec.role ?? defaultRole(hasShared), network };
 });

@@ -80,6 +80,12 @@ export const nameFields = {
         .describe(
           'Names of your choice. Of those roles, only `services` and the services that have one of these names too may connect.',
         ),
+      hostUsers: z
+        .boolean()
+        .optional()
+        .describe(
+          "With `false`, root is the only user of the agents' hosts who may connect from outside a task.",
+        ),
     })
     .optional()
     .describe('Who may connect in the cluster network. Default: the tasks of its own role.'),

@@ -4,7 +4,7 @@ import { DEFAULT_LOST_AFTER, type JobSpec } from './job.js';
 import type { ServiceSpec } from './service.js';
 import { DEFAULT_REPLACE_AFTER, hasReplicas } from './unreachable.js';
 
-type Container = Pick<ContainerSpec, 'networkShares' | 'devices'>;
+type Container = Pick<ContainerSpec, 'networkShares' | 'devices' | 'readsSandboxes'>;
 type Pod = Container & { readonly sidecars?: readonly Container[] };
 
 function containersIn(spec: Pod): Container[] {
@@ -26,6 +26,7 @@ export function exclusiveSources(spec: Pod): string[] {
 
 /** The first key that only an admin may use. */
 export function adminOnlyKey(spec: Pod): keyof Container | undefined {
+  if (containersIn(spec).some((one) => one.readsSandboxes === true)) return 'readsSandboxes';
   return (['networkShares', 'devices'] as const).find((key) =>
     containersIn(spec).some((one) => one[key].length > 0),
   );

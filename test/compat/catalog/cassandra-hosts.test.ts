@@ -33,7 +33,7 @@ describeHostLoss(site, {
       'CREATE TABLE shop.items (k int PRIMARY KEY)',
     );
     const nodes = (await site.status('cassandra')).endpoints['cql']!.split(',');
-    const main = [path.join(PROGRAMS, 'CqlWriter.java'), ...nodes];
+    const main = [path.join(PROGRAMS, 'CqlWriter.java'), await site.password('cassandra'), ...nodes];
     const writer = new Program('java', [...SMALL_JVM, '-cp', unpackJars(site.dir, 'cassandra'), ...main]);
     await writer.next('written');
     return {

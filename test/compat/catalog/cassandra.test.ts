@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:tls';
 import { PackageCluster } from './cluster.js';
 
 const SETTINGS = ['nodes=2', 'ringDelay=5', 'role=storage'];
@@ -76,4 +78,35 @@ describe('cassandra with two nodes', () => {
   });
 
   it('leaves no process or reservation when it is uninstalled', () => cluster.uninstallAll('cassandra'));
+});
+
+describe("release 0.5.0's cassandra", () => {
+  let cluster: PackageCluster;
+  before(async () => (cluster = await PackageCluster.start({ masters: 1, agents: 1 })));
+  after(() => cluster.stop());
+
+  it('keeps its rows when it gets a password, and then serves no stranger on any port', async () => {
+    await cluster.installRelease05('cassandra', 'nodes=1', 'ringDelay=1');
+    await cluster.run(
+      'cassandra',
+      'cql',
+      "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+      'CREATE TABLE shop.items (k int PRIMARY KEY)',
+      'INSERT INTO shop.items (k) VALUES (7)',
+    );
+    await cluster.turnAuthOn('cassandra/node');
+    assert.equal(await cluster.run('cassandra', 'cql', 'SELECT k FROM shop.items'), '7\n');
+
+    const query = "PASSWORD=cassandra sh tool.sh Cql.java 'SELECT k FROM shop.items'";
+    assert.match(await cluster.attempt('cassandra/node', query), /password is wrong/);
+    const { ports } = (await cluster.instances('cassandra/node'))[0]!;
+    const portOf = (wanted: string): number => ports.find(({ name }) => name === wanted)!.port;
+    assert.equal((await fetch(`http://127.0.0.1:${portOf('admin')}/repair`, { method: 'POST' })).status, 403);
+    const stranger = connect({
+      host: '127.0.0.1',
+      port: portOf('storage'),
+      rejectUnauthorized: false,
+    }).resume();
+    assert.match(String(await once(stranger, 'error')), /alert (certificate required|bad certificate)/);
+  });
 });

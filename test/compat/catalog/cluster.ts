@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { Service } from '../../../lib/client/index.js';
 import { DevCluster, type DevClusterOptions } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
+import { RELEASE_0_5, extractRelease } from '../upgrade/release.js';
 
 /** Not in a home directory, so that tasks of any user can read it. */
 export const SOFTWARE_DIR = `/var/tmp/tepui-test-software-${process.env['USER'] ?? 'root'}`;
@@ -24,7 +25,8 @@ export class PackageCluster extends DevCluster {
   /** Each agent has 4 CPUs and 4 GB. */
   protected override async setUp(options: DevClusterOptions): Promise<void> {
     await super.setUp({ respawn: true, ...options });
-    chmodSync(this.dir, 0o755);
+    // Only root may enter it, as with /root.
+    chmodSync(this.dir, 0o700);
     // On a crowded host, the JVMs can keep the masters from electing a leader for some seconds.
     this.env['TEPUI_TIMEOUT'] = '60';
   }
@@ -64,6 +66,32 @@ export class PackageCluster extends DevCluster {
   /** Runs a command of an installed package. */
   run(name: string, command: string, ...args: readonly string[]): Promise<string> {
     return this.tepui('catalog', 'run', name, command, '--', ...args);
+  }
+
+  async password(name: string): Promise<string> {
+    return (await this.run(name, 'password')).trim();
+  }
+
+  /** Installs a package as release 0.5.0 has it. */
+  installRelease05(name: string, ...settings: readonly string[]): Promise<string> {
+    extractRelease(RELEASE_0_5, this.dir, `catalog/${name}`);
+    return this.install(path.join(this.dir, 'catalog', name), ...settings);
+  }
+
+  /** Gives such an installation a password, as the manual says. */
+  async turnAuthOn(service: string): Promise<void> {
+    const name = service.split('/')[0]!;
+    const upgrade = ['upgrade', name, '--from', name, '--software-dir', SOFTWARE_DIR, '--set', 'auth=true'];
+    assert.match((await this.runCli(upgrade)).stderr, /auth cannot change in a rolling update/);
+    await this.tepui('services', 'stop', service);
+    await this.tepui(...upgrade);
+    await this.tepui('services', 'start', service);
+  }
+
+  /** Runs a shell command in the first instance, and returns all its output, also if it fails. */
+  async attempt(service: string, command: string): Promise<string> {
+    const { id } = (await this.instances(service))[0]!;
+    return this.tepui('exec', id, '--', 'sh', '-c', `${command} 2>&1 || true`);
   }
 
   async endpoints(name: string): Promise<Record<string, string>> {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { eventually } from '../../support/eventually.js';
@@ -54,6 +55,9 @@ describe('hadoop on a secure cluster', function () {
     assert.deepEqual(await reachedBy('friend', 'cluster'), targets);
     assert.deepEqual(await reachedBy('neighbour', 'cluster'), []);
     assert.deepEqual(await reachedBy('on-the-host', 'host'), []);
+    const isReachedBy = (uid: number) =>
+      spawnSync('bash', ['-c', `: </dev/tcp/${targets[0]}`], { uid }).status === 0;
+    assert.deepEqual([isReachedBy(0), isReachedBy(65_534)], [true, false]);
   });
 
   it('merges the edit log into a new image', async () => {

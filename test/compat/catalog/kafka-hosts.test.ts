@@ -13,7 +13,11 @@ describeHostLoss(site, {
   install: () => site.install('kafka', FEW_PARTITIONS),
 
   async startWriter() {
-    const producer = startProducer(site.dir, (await site.status('kafka')).endpoints['bootstrap']!);
+    const producer = startProducer(
+      site.dir,
+      (await site.status('kafka')).endpoints['bootstrap']!,
+      await site.password('kafka'),
+    );
     return { acknowledged: () => acknowledged(producer), stop: () => producer.kill() };
   },
 

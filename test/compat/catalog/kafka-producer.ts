@@ -7,9 +7,16 @@ import { SMALL_JVM, unpackJars } from './jar.js';
 export const FEW_PARTITIONS = 'properties=offsets.topic.num.partitions=3,num.partitions=3';
 
 /** Kafka's VerifiableProducer, which sends 0, 1, 2, … to `numbers` with acks=all, and prints what became of each. */
-export function startProducer(dir: string, bootstrap: string): Program {
+export function startProducer(dir: string, bootstrap: string, password: string): Program {
   const config = path.join(dir, 'producer.properties');
-  writeFileSync(config, 'retries=1000\nenable.idempotence=true\n');
+  const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username="kafka" password="${password}";`;
+  const settings = [
+    'retries=1000',
+    'enable.idempotence=true',
+    'security.protocol=SASL_PLAINTEXT',
+    'sasl.mechanism=PLAIN',
+  ];
+  writeFileSync(config, [...settings, `sasl.jaas.config=${login}`].join('\n'));
   const flags = `--bootstrap-server ${bootstrap} --topic numbers --acks -1 --throughput 10 --producer.config`;
   const main = ['org.apache.kafka.tools.VerifiableProducer', ...flags.split(' '), config];
   return new Program('java', [...SMALL_JVM, '-cp', unpackJars(dir, 'kafka'), ...main]);

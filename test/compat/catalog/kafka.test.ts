@@ -26,7 +26,11 @@ describe('kafka with three KRaft brokers', () => {
   it('installs, prints its endpoints, and takes messages', async () => {
     const output = await cluster.install('kafka', 'version=3.9.0', FEW_PARTITIONS);
     assert.match(output, /^bootstrap +(127\.0\.0\.1:\d+,?){3}$/m);
-    producer = startProducer(cluster.dir, (await cluster.endpoints('kafka'))['bootstrap']!);
+    producer = startProducer(
+      cluster.dir,
+      (await cluster.endpoints('kafka'))['bootstrap']!,
+      await cluster.password('kafka'),
+    );
     await moreAreAcknowledged();
   });
 
@@ -140,5 +144,30 @@ describe('kafka on the ZooKeeper port of a secure cluster', () => {
     assert.match(await cluster.tepui('tokens'), /package-kafka +package-kafka +revoked/);
     assert.doesNotMatch(await cluster.tepui('secrets'), /packages/);
     assert.doesNotMatch(await zk('ls', '/'), /package-kafka/);
+  });
+});
+
+describe("release 0.5.0's kafka", () => {
+  let cluster: PackageCluster;
+  before(async () => (cluster = await PackageCluster.start({ masters: 1, agents: 1 })));
+  after(() => cluster.stop());
+
+  it('keeps its messages when it gets a password, which both of its listeners then require', async () => {
+    await cluster.installRelease05('kafka', 'brokers=1', FEW_PARTITIONS);
+    const input = path.join(cluster.dir, 'words');
+    writeFileSync(input, 'kept\n');
+    await cluster.runWithInput(input, 'kafka', 'produce', '--topic', 'words');
+    await cluster.turnAuthOn('kafka/broker');
+    const flags = '--topic words --from-beginning --max-messages 1'.split(' ');
+    assert.equal(await cluster.run('kafka', 'consume', ...flags), 'kept\n');
+
+    const listWith = (edit: string) =>
+      cluster.attempt(
+        'kafka/broker',
+        `{ sed '${edit}' client.properties; echo request.timeout.ms=3000; echo default.api.timeout.ms=3000; } >other; sh tool.sh TopicCommand --command-config other --list`,
+      );
+    assert.match(await listWith('s/password="/&x/'), /Invalid username or password/);
+    assert.match(await listWith('d'), /TimeoutException/);
+    assert.match(await cluster.tepui('logs', 'kafka/broker', '--stderr'), /CONTROLLER:SASL_PLAINTEXT/);
   });
 });

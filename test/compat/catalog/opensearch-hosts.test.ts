@@ -49,13 +49,14 @@ class SiteWithRoutedLoopback extends PackageSite {
 
 const site = HAS_ENOUGH_FILES ? new PackageSite() : new SiteWithRoutedLoopback();
 let addresses: string[];
+let authorization: string;
 
 /** Tries the last node that answered, and then the next, as OpenSearch's clients do. */
 async function request(method: string, route: string, body?: object): Promise<string> {
   const [address] = addresses;
   const response = await fetch(`http://${address}${route}`, {
     method,
-    headers: { 'content-type': 'application/json' },
+    headers: { 'content-type': 'application/json', authorization },
     body: body ? JSON.stringify(body) : null,
     signal: AbortSignal.timeout(20_000),
   }).catch((error: unknown) => {
@@ -81,6 +82,7 @@ describeHostLoss(site, {
 
   async startWriter() {
     addresses = (await site.status('opensearch')).endpoints['http']!.split(',');
+    authorization = `Basic ${btoa(`opensearch:${await site.password('opensearch')}`)}`;
     await request('PUT', '/notes?wait_for_active_shards=all', { settings: { number_of_shards: 3 } });
     const written: string[] = [];
     const stopping = new AbortController();

@@ -11,12 +11,13 @@ interface Hits {
 describe('opensearch with two nodes', () => {
   let cluster: PackageCluster;
   let addresses: string[];
+  let authorization: string;
   before(async () => (cluster = await PackageCluster.start({ agents: 1 })));
   after(() => cluster.stop());
 
   async function request(method: string, path: string, body?: object): Promise<string> {
     // No `connection: close`: Node's fetch then drops the end of a large compressed answer, which has arrived whole.
-    const headers = { 'content-type': 'application/json' };
+    const headers = { 'content-type': 'application/json', authorization };
     const response = await fetch(`http://${addresses[1]}${path}`, {
       method,
       headers,
@@ -35,9 +36,16 @@ describe('opensearch with two nodes', () => {
   it('installs, forms one cluster, and finds what was indexed', async () => {
     await cluster.install('opensearch', 'nodes=2', 'user=nobody');
     addresses = (await cluster.endpoints('opensearch'))['http']!.split(',');
+    authorization = `Basic ${btoa(`opensearch:${await cluster.password('opensearch')}`)}`;
     assert.match(await nodes(), /^node-0 .*\nnode-1 /);
     for (let i = 0; i < 20; i++) await request('PUT', `/notes/_doc/${i}`, { text: `hello ${i}` });
     assert.equal(await found(), 20);
+  });
+
+  it('answers no client without the password', async () => {
+    for (const headers of [{}, { authorization: `Basic ${btoa('opensearch:')}` }] as Record<string, string>[])
+      for (const route of ['/', '/notes/_search'])
+        assert.equal((await fetch(`http://${addresses[0]}${route}`, { headers })).status, 401, route);
   });
 
   it('passes the checks that OpenSearch enforces on other addresses than loopback, if the host allows enough files', async () => {
@@ -92,6 +100,7 @@ describe('opensearch with two nodes', () => {
       assert.match(await request('GET', '/task-logs-*/_count?q=message:quoted'), /"count":1,/);
       assert.equal(await request('GET', '/_cat/indices/task-logs-2001*?h=index'), 'task-logs-2001-notes\n');
       await request('DELETE', '/task-logs-2001-notes');
+      assert.match(await cluster.attempt('opensearch-logs/shipper', 'id -u'), /^[1-9]/);
     });
 
     it('goes on where it stopped after a restart and a rotation, and follows no link', async () => {
@@ -107,5 +116,51 @@ describe('opensearch with two nodes', () => {
 
   describe('when it is uninstalled', () => {
     it('leaves no process or reservation', () => cluster.uninstallAll('opensearch-logs', 'opensearch'));
+  });
+});
+
+describe("release 0.5.0's opensearch", () => {
+  let cluster: PackageCluster;
+  before(async () => (cluster = await PackageCluster.start({ masters: 1, agents: 1 })));
+  after(() => cluster.stop());
+
+  it('keeps its documents when it gets a password, and then admits no node without it', async () => {
+    await cluster.installRelease05('opensearch', 'nodes=1');
+    const note = async () => `http://${(await cluster.endpoints('opensearch'))['http']}/notes/_doc/1`;
+    await fetch(await note(), {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: '{"a":"kept"}',
+    });
+    await cluster.turnAuthOn('opensearch/node');
+    const authorization = `Basic ${btoa(`opensearch:${await cluster.password('opensearch')}`)}`;
+    assert.match(await (await fetch(await note(), { headers: { authorization } })).text(), /kept/);
+    assert.equal((await fetch(await note())).status, 401);
+
+    const { id, ports } = (await cluster.instances('opensearch/node'))[0]!;
+    const transport = ports.find(({ name }) => name === 'transport')!.port;
+    const { spec } = await cluster.operator.services.get('opensearch/node');
+    const config = `{cluster.name: opensearch, node.roles: [data], http.port: {{ ports.http }}, transport.port: {{ ports.transport }}, discovery.seed_hosts: ['127.0.0.1:${transport}'], logger.org.opensearch.discovery: debug }`;
+    const { uris, env, mem, files } = spec!;
+    await cluster.operator.services.apply([
+      {
+        name: 'stranger',
+        user: 'nobody',
+        command: 'mkdir data && exec bash start.sh',
+        uris,
+        env,
+        mem,
+        ports: ['http', 'transport'],
+        files: files.map((one) => (one.path.endsWith('.yml') ? { ...one, content: config } : one)),
+      },
+    ]);
+    const isRefused = async () =>
+      /Log in as the user/.test(await cluster.tepui('logs', 'stranger', '--tail', '1000'));
+    await eventually(
+      async () => (await cluster.instances('stranger'))[0]?.ready && isRefused(),
+      TIMEOUT_MS,
+      `a refusal by ${id}`,
+      3000,
+    );
   });
 });

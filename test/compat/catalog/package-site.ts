@@ -45,6 +45,10 @@ export class PackageSite extends NetworkSite {
     return this.tepui('catalog', 'run', name, command, '--', ...args);
   }
 
+  async password(name: string): Promise<string> {
+    return (await this.run(name, 'password')).trim();
+  }
+
   async status(name: string): Promise<PackageStatus> {
     return JSON.parse(await this.tepui('catalog', 'status', name, '--json')) as PackageStatus;
   }

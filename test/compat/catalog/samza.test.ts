@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { chmodSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { eventually } from '../../support/eventually.js';
 import { PackageCluster, TIMEOUT_MS } from './cluster.js';
@@ -13,7 +13,11 @@ const linesOf = (word: string): string[] => Array.from({ length: 20 }, (_, i) =>
 describe('samza on a secure cluster', function () {
   let cluster: PackageCluster;
   this.bail(true);
-  before(async () => (cluster = await PackageCluster.start({ agents: 1, secure: true })));
+  before(async () => {
+    cluster = await PackageCluster.start({ agents: 1, secure: true });
+    // The job's jar is there.
+    chmodSync(cluster.dir, 0o755);
+  });
   after(() => cluster.stop());
 
   async function send(...words: readonly string[]): Promise<void> {

@@ -1,10 +1,21 @@
 import assert from 'node:assert/strict';
-import { chmodSync, copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { JOB, SUMS } from '../frameworks/spark/spark.js';
 import { eventually } from '../../support/eventually.js';
 import { PackageCluster, TIMEOUT_MS } from './cluster.js';
 import { blocksOf, shellOn } from './pages.js';
+
+const TAKEN = '/var/tmp/tepui-spark-events.0';
 
 describe('spark on a secure cluster', function () {
   let cluster: PackageCluster;
@@ -12,11 +23,16 @@ describe('spark on a secure cluster', function () {
   this.bail(true);
   before(async () => {
     cluster = await PackageCluster.start({ agents: 2, secure: true });
+    chmodSync(cluster.dir, 0o755);
     mkdirSync(file('.'));
     chmodSync(file('.'), 0o777);
     copyFileSync(JOB, file('job.py'));
   });
-  after(() => cluster.stop());
+  after(async () => {
+    await cluster.stop();
+    for (const name of readdirSync('/var/tmp').filter((one) => one.startsWith('tepui-spark-events.')))
+      rmSync(path.join('/var/tmp', name), { recursive: true });
+  });
 
   const file = (name: string) => path.join(cluster.dir, 'job', name);
   async function appears(name: string): Promise<void> {
@@ -33,7 +49,6 @@ describe('spark on a secure cluster', function () {
     const conf = [
       // A version manager's Python may be out of that user's reach.
       'spark.pyspark.python=/usr/bin/python3',
-      'spark.ui.enabled=false',
       'spark.driver.extraJavaOptions=-XX:TieredStopAtLevel=1',
       'spark.executor.extraJavaOptions=-XX:TieredStopAtLevel=1',
     ].flatMap((one) => ['--conf', one]);
@@ -44,7 +59,10 @@ describe('spark on a secure cluster', function () {
 
   it('installs, and starts a job in cluster mode', async () => {
     await shellOn(cluster)(blocksOf('../catalog/spark/README.md', 'sh', 'On a secure cluster')[0]!);
-    const output = await cluster.install('spark', 'maxCores=1', `eventLogs=${file('events')}`);
+    // Another user has taken a name that sorts before the history server's.
+    mkdirSync(TAKEN, { recursive: true });
+    chmodSync(TAKEN, 0o777);
+    const output = await cluster.install('spark', 'maxCores=1');
     assert.match(output, /^master +mesos:\/\/127\.0\.0\.1:\d+$/m);
     submission = await submit();
     await appears('map-0');
@@ -61,6 +79,14 @@ describe('spark on a secure cluster', function () {
         });
         assert.equal(status, 401, action);
       }
+  });
+
+  it('shows no web page without the password', async () => {
+    const { web, history } = await cluster.endpoints('spark');
+    const headers = { authorization: `Basic ${btoa(`spark:${await cluster.password('spark')}`)}` };
+    for (const url of [web!, history!, `${history}/api/v1/applications`])
+      assert.deepEqual([(await fetch(url)).status, (await fetch(url, { headers })).status], [401, 200], url);
+    assert.doesNotMatch(await cluster.tepui('logs', submission, '--stderr'), /service 'SparkUI'/);
   });
 
   it('authenticates the connections within a job', async () => {
@@ -80,9 +106,11 @@ describe('spark on a secure cluster', function () {
     for (const stage of ['map', 'reduce']) writeFileSync(file(`${stage}-go`), '');
     await appears('result.json');
     assert.deepEqual(JSON.parse(readFileSync(file('result.json'), 'utf8')), SUMS);
+    assert.deepEqual(readdirSync(TAKEN), []);
+    const headers = { authorization: `Basic ${btoa(`spark:${await cluster.password('spark')}`)}` };
     const url = `${(await cluster.endpoints('spark'))['history']}/api/v1/applications?status=completed`;
     await eventually(
-      async () => (await (await fetch(url)).text()).includes('"sums"'),
+      async () => (await (await fetch(url, { headers })).text()).includes('"sums"'),
       TIMEOUT_MS,
       'the history',
       2000,

@@ -20,7 +20,14 @@ function runPackageSuite(name: string): Promise<void> {
 
 describe('on two agents with three masters', () => {
   it('Open MPI passes the tests of support/mpi-suite.ts', () => {
-    debianPackages('openmpi-bin', 'python3-mpi4py');
+    debianPackages(
+      'containernetworking-plugins',
+      'nftables',
+      'iptables',
+      'conntrack',
+      'openmpi-bin',
+      'python3-mpi4py',
+    );
     return runSuite('mpi');
   });
 

@@ -1,6 +1,6 @@
 // Tags: ci
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { taskInfos, type Operator } from '../../../lib/client/index.js';
@@ -144,6 +144,38 @@ describe('the Unix users of teams and installations, on a root agent of a secure
     const all = [...lines.map(([uid]) => uid), pretender, ...Object.values(uids)];
     assert.equal(new Set(all).size, 7);
     assert.ok(!all.includes('0'));
+  });
+
+  it('reach their sandbox by its full path below a directory that only root may enter, and nothing else there', async () => {
+    fs.writeFileSync(path.join(cluster.dir, 'note'), '', { mode: 0o644 });
+    fs.chmodSync(cluster.dir, 0o750);
+    try {
+      const script = `echo kept > "$(realpath data)/f"; cat "$MESOS_SANDBOX/data/f"; test -e ${cluster.dir}/note || echo hidden`;
+      const volumes = [{ path: 'data', size: 1 }];
+      assert.equal(
+        await printed(tokens.admin, 'below/server', script, { volumes }, 'package:below'),
+        'kept hidden',
+      );
+      assert.equal(
+        await succeeds(tokens.admin, 'exec', 'below/server', '--', 'sh', '-c', script),
+        'kept\nhidden',
+      );
+    } finally {
+      fs.chmodSync(cluster.dir, 0o755);
+    }
+  });
+
+  it('read earlier and later sandboxes with readsSandboxes, which needs an admin and ends with the task', async () => {
+    const reader = { readsSandboxes: true };
+    await assert.rejects(printed(tokens.olga, 'spy', 'true', reader), /readsSandboxes: need an admin/);
+    const earlier = await printed(tokens.ann, 'earlier', 'pwd');
+    const uid = Number(await printed(tokens.admin, 'logs/shipper', 'id -u', reader, 'package:logs'));
+    const later = await printed(tokens.ann, 'later', 'pwd');
+    const reads = (): boolean[] =>
+      [earlier, later].map((one) => spawnSync('cat', [`${one}/stdout`], { uid, gid: uid }).status === 0);
+    assert.deepEqual([uid > 0, ...reads()], [true, true, true]);
+    await cluster.admin.services.remove('logs/shipper');
+    await eventually(() => !reads().includes(true), TIMEOUT_MS, 'the end of its access');
   });
 
   it('hold for health checks and exec, which other teams may not use', async () => {

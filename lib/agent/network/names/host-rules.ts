@@ -1,4 +1,4 @@
-// What tasks in the host's network may connect to. Routers see them as the host, so the host decides alone, by their sockets' cgroups.
+// What the host's users and the tasks in the host's network may connect to. Routers see them as the host, so the host decides alone, by their sockets' cgroups.
 import type { api } from '../../../protocol/wire/index.js';
 import { ALREADY_CHECKED, addressSet, clientChain, isRouterOrHost } from './access-rules.js';
 import type { Ruleset } from './ruleset.js';
@@ -24,7 +24,9 @@ export function hostRuleset(
 ): Ruleset {
   const ruleset: Ruleset = { sets: new Map(), chains: new Map() };
   const { sets, chains } = ruleset;
-  const groups = tasks.length === 0 ? [] : [...services.map(withVirtualAddress), ...others];
+  const all = [...services.map(withVirtualAddress), ...others];
+  const groups = tasks.length === 0 ? [] : all;
+  sets.set('root_only', addressSet(all.flatMap((one) => (one.refusesHostUsers ? one.instances : []))));
   sets.set('listed', addressSet(groups.flatMap(({ instances }) => instances)));
   const balanced = (tasks.length === 0 ? [] : services)
     .flatMap(({ instances }) => instances)
@@ -47,6 +49,8 @@ export function hostRuleset(
     // Any task may run `tepui lb`, which opens these to all.
     'ip daddr . tcp dport @balanced accept',
     ...Array.from({ length: CGROUP_LEVELS }, (_, i) => `socket cgroupv2 level ${i + 1} vmap @tasks`),
+    // No task's packet gets this far.
+    'ip daddr @root_only meta skuid != 0 reject with icmp type admin-prohibited',
   ]);
   chains.set('output', [
     'type filter hook output priority filter',

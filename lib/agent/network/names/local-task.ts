@@ -13,5 +13,12 @@ export function identityOf(container: Container): TaskNameIdentity {
 
 export function localTask(container: Container, address: string): LocalTask {
   const isInternal = container.launch.network?.internal === true;
-  return { id: container.executorId, address, ...identityOf(container), ...(isInternal && { isInternal }) };
+  const mpi = container.launch.barrier?.mpi === true;
+  return {
+    id: container.executorId,
+    address,
+    ...identityOf(container),
+    ...(isInternal && { isInternal }),
+    ...(mpi && { mpi }),
+  };
 }

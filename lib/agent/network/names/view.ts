@@ -18,6 +18,8 @@ export interface LocalTask extends TaskNameIdentity {
   readonly address: string;
   /** The spec's `internal`. */
   readonly isInternal?: true;
+  /** A rank of an MPI job. Its daemon starts programs for whoever connects. */
+  readonly mpi?: boolean | undefined;
 }
 
 export interface NamedInstance extends TaskNameIdentity {
@@ -33,7 +35,7 @@ export interface NamedInstance extends TaskNameIdentity {
   readonly balanced: readonly number[];
 }
 
-/** Tasks that admit the same clients: a service, or all other tasks of one role. */
+/** Tasks that admit the same clients: a service, an MPI job, or all other tasks of one role. */
 export interface AccessGroup {
   readonly name: string;
   /** The roles that may connect. Null: all. */
@@ -42,6 +44,8 @@ export interface AccessGroup {
   readonly clients: ReadonlySet<string> | null;
   /** Of `allowFrom`. Services that share one count as each other's `clients`. */
   readonly networks: ReadonlySet<string>;
+  /** Of the processes of the agents' hosts that are not tasks, only root's may connect. */
+  readonly refusesHostUsers?: true;
   readonly instances: readonly (TaskNameIdentity & Pick<NamedInstance, 'id' | 'address'>)[];
 }
 
@@ -137,6 +141,7 @@ export function clusterServices(
         : withDefaultRoles([role, ...network.roles, ...members.map((one) => one.role)]),
       clients: network.only_clients ? new Set(network.clients) : null,
       networks: new Set(network.networks),
+      ...(network.refuses_host_users === true && { refusesHostUsers: true as const }),
       instances: members,
       vacancies: vacancies.map(({ ordinal }) => ordinal),
     };
@@ -156,7 +161,7 @@ function subsetCandidates(
   });
 }
 
-/** The tasks of jobs and of other frameworks, by role. A listed address that a service has, or that is this agent's, is out of date. */
+/** The tasks of jobs and of other frameworks, by role or MPI job. A listed address that a service has, or that is this agent's, is out of date. */
 export function otherGroups(
   listed: Iterable<api.NetworkTask>,
   tasks: readonly LocalTask[],
@@ -167,16 +172,22 @@ export function otherGroups(
   const remote = [...listed]
     .filter(({ address }) => isIPv4(address) && !subnetHas(subnet, address) && !taken.has(address))
     .map(({ key, ...task }) => ({ ...task, id: key }));
-  const byRole = new Map<string, LocalTask[]>();
-  for (const task of [...tasks.filter((one) => !isOfService(one)), ...remote])
-    if (byRole.get(task.role)?.push(task) === undefined) byRole.set(task.role, [task]);
-  return [...byRole].map(([role, instances]) => ({
-    name: '',
-    roles: role === '' ? [] : withDefaultRoles([role]),
-    clients: null,
-    networks: new Set(),
-    instances,
-  }));
+  const groups = new Map<string, LocalTask[]>();
+  for (const task of [...tasks.filter((one) => !isOfService(one)), ...remote]) {
+    const key = task.mpi === true ? `${task.role} ${task.name}` : task.role;
+    if (groups.get(key)?.push(task) === undefined) groups.set(key, [task]);
+  }
+  return [...groups.values()].map((instances): AccessGroup => {
+    const { role, name, mpi } = instances[0]!;
+    const common = {
+      roles: role === '' ? [] : withDefaultRoles([role]),
+      networks: new Set<string>(),
+      instances,
+    };
+    return mpi === true
+      ? { ...common, name, clients: new Set(), refusesHostUsers: true }
+      : { ...common, name: '', clients: null };
+  });
 }
 
 export function isOfService({ name }: TaskNameIdentity): boolean {

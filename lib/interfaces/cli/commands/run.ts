@@ -72,6 +72,10 @@ export function addRun(program: Command, run: CommandRunner): void {
       'with --gang: only rank 0 runs the command, such as mpirun, which gets a host file and starts its processes in all ranks without SSH',
     )
     .option(
+      '--host-network',
+      "with --mpi: the ranks use their agents' network, where whoever reaches them can run code in them",
+    )
+    .option(
       '--within <field>',
       'with --gang: all ranks run on agents with one value of this field, such as rack or @zone',
     )
@@ -169,8 +173,13 @@ async function runGang(context: Context<RunFlags>, spec: CommandRunSpec): Promis
   );
 }
 
-function refuseGangFlags({ mpi, within, timeLimit }: RunFlags): void {
-  for (const [flag, value] of Object.entries({ '--mpi': mpi, '--within': within, '--time-limit': timeLimit }))
+function refuseGangFlags({ mpi, hostNetwork, within, timeLimit }: RunFlags): void {
+  for (const [flag, value] of Object.entries({
+    '--mpi': mpi,
+    '--host-network': hostNetwork,
+    '--within': within,
+    '--time-limit': timeLimit,
+  }))
     if (value !== undefined) throw new TepuiError('USAGE', `${flag} needs --gang`);
 }
 

@@ -9,6 +9,7 @@ import type { CommandRunSpec } from '../run/runner.js';
 export interface GangFlags {
   readonly name?: string;
   readonly mpi?: boolean;
+  readonly hostNetwork?: boolean;
   readonly within?: string;
   readonly timeLimit?: string;
   readonly publish?: readonly string[];
@@ -29,6 +30,7 @@ export function gangJob(run: CommandRunSpec, flags: GangFlags): JobInput {
     name: flags.name ?? `${run.name.slice(0, 40)}-${randomBytes(3).toString('hex')}`,
     count: run.instances,
     gang: { within, ...(mpi && { mpi }) },
+    ...(flags.hostNetwork === true && { network: 'host' }),
     command,
     image,
     user: run.user ?? (image === undefined ? ownUser() : undefined),

@@ -170,6 +170,11 @@ export async function deploy(deployment: Deployment, upgrading: boolean): Promis
   const author = before?.author ?? null;
   const { installation, needs, shipments } = await prepare(deployment);
   const services = await allServices(operator);
+  const running = services
+    .filter(({ manager, instances }) => manager === packages.managerOf(name) && instances.length > 0)
+    .map((one) => one.name);
+  if (before !== undefined)
+    packages.checkStopped(found, before.installation.params, installation.params, running);
   const render = (params: PackageInstallation['params']): Spec[] =>
     packages.previewOf(found, { ...installation, params }, packages.endpointsIn(services, name, true));
   const preview = render(installation.params);

@@ -37,7 +37,13 @@ export function showPackage(context: Context, given: string): number {
     key,
     one.values?.join('|') ?? one.type,
     one.default?.includes('${') === true ? '(computed)' : (one.default ?? '(required)'),
-    one.description + { any: '', grow: ' It can only grow.', never: ' It cannot change later.' }[one.change],
+    one.description +
+      {
+        any: '',
+        grow: ' It can only grow.',
+        stopped: ' It changes only while the services are stopped.',
+        never: ' It cannot change later.',
+      }[one.change],
   ]);
   context.print(
     { name, version, description, parameters },

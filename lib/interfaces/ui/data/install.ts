@@ -50,6 +50,16 @@ async function checkAgents(
   }
 }
 
+/** A secret that exists is kept: running tasks use it, or the user has chosen it. */
+async function generateTokens(names: readonly string[], signal: AbortSignal): Promise<void> {
+  if (names.length === 0) return;
+  const { secrets } = await call('Secrets/ListSecrets', {}, signal);
+  for (const name of names.filter((one) => !secrets.some((stored) => stored.name === one))) {
+    const digits = Array.from(crypto.getRandomValues(new Uint8Array(64)), (byte) => (byte % 16).toString(16));
+    await call('Secrets/SetSecret', { name, value: btoa(digits.join('')) }, signal);
+  }
+}
+
 /** A dry run. Throws an ApiError. */
 export async function previewInstall({
   specs,
@@ -78,6 +88,7 @@ export async function install(
     report('Checking the agents');
     await checkAgents(plan, signal);
   }
+  await generateTokens(plan.tokens, signal);
   for (let stage = 1; ; stage++) {
     const { specs, last, manager } = await call('Catalog/PlanInstall', { ...request, stage }, signal);
     const { changes } = await call(

@@ -135,7 +135,12 @@ function describeTask(
   const [network] = taskMessage(task).statuses?.[0]?.container_status?.network_infos ?? [];
   const address = network?.ip_addresses?.[0]?.ip_address;
   if (address === undefined) return null;
-  const described = { role: task.role, name: ownerName(launch), address };
+  const described = {
+    role: task.role,
+    name: ownerName(launch),
+    address,
+    ...(launch.barrier?.mpi && { mpi: true }),
+  };
   if (launch.copy_sets.some(({ id }) => primaries.has(id) && primaries.get(id) !== task.agentId))
     return { ...described, superseded: true };
   return launch.service === undefined ? described : null;

@@ -52,7 +52,7 @@ import {
 } from './masters.js';
 import { encryptionFindings } from './encryption.js';
 import { examineNetwork } from './network.js';
-import { balancerFindings, packageFindings, registryFindings } from './packages.js';
+import { balancerFindings, packageFindings, passwordFindings, registryFindings } from './packages.js';
 import { adviseWaiting, rebootExcuse, rebootExplains } from './reboots.js';
 import { receiverFindings } from './receivers.js';
 import { missingKeyFindings } from './restores.js';
@@ -263,6 +263,7 @@ async function examinePackages(
         .instances()
         .map(({ launchedMs }) => launchedMs),
     ),
+    ...passwordFindings(services),
     ...(await registryFindings(services, trusted, (name) => records(name).slots()[0]?.ip)),
   ];
 }

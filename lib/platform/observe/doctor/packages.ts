@@ -1,4 +1,4 @@
-// Installed packages that keep the masters' addresses, the CA, the release or their own address from their start.
+// Installed packages that keep the masters' addresses, the CA, the release or their own address from their start, or that lack a password.
 import { z } from 'zod';
 import { parseAddress } from '../../../protocol/net/index.js';
 import type { ServiceView } from '../../orchestrator/index.js';
@@ -17,8 +17,13 @@ export interface MasterAddressFacts {
 /** An upgrade makes these packages of the catalogue follow the masters. */
 const FOLLOWING_ORIGINS: readonly string[] = ['lb', 'postgres'];
 
+/** Installations of these packages from before the parameter `auth` have no password, also after an upgrade. */
+const GUARDED_ORIGINS: readonly string[] = ['kafka', 'cassandra', 'opensearch'];
+
 const recordSchema = z.object({
   origin: z.string(),
+  settings: z.object({ auth: z.unknown().optional() }).optional(),
+  params: z.object({ auth: z.unknown().optional() }).optional(),
   api: z.object({ masters: z.string() }).optional(),
   zookeeper: z.object({ servers: z.string() }).optional(),
   registry: z.object({ host: z.string().optional() }).optional(),
@@ -53,6 +58,28 @@ export function packageFindings(
           ? upgrade
           : `tepui services restart ${argument(name)}`,
       }));
+  });
+}
+
+/** Leaves out an installation whose operator has set `auth=false`. */
+export function passwordFindings(services: readonly ServiceView[]): Finding[] {
+  return services.flatMap((holder): Finding[] => {
+    const { origin = '', settings, params } = readRecord(holder) ?? {};
+    if (!GUARDED_ORIGINS.includes(origin) || params?.auth === true || settings?.auth !== undefined) return [];
+    const { name } = holder.spec;
+    return [
+      {
+        code: 'package-stale',
+        severity: 'warning',
+        subject_kind: 'service',
+        subject: name,
+        identity: `${name} password`,
+        summary: `${name} has no password, so every task of the cluster can read and change its data`,
+        evidence: ['it was installed before its package had one'],
+        remedy: `Stop ${name}, run the command, and start ${name} again. Its clients then need the password: see catalog/${origin}/README.md.`,
+        command: `tepui upgrade ${argument(name.split('/')[0]!)} --set auth=true`,
+      },
+    ];
   });
 }
 

@@ -2,6 +2,7 @@
 import { UNRESTRICTED } from '../../../protocol/auth/index.js';
 import { describeWait } from '../../../client/placement/index.js';
 import { asDeclared, roleAndAncestors } from '../../../base/resources/index.js';
+import { CLUSTER_NETWORK } from '../../../protocol/wire/index.js';
 import type { Spec } from '../../../workloads/spec/index.js';
 import { describeAmounts, describeLimit, describeRules } from '../engine/gangs/entries.js';
 import { openingsOn, packWithMasterPort, type GangShape } from '../engine/gangs/packing.js';
@@ -13,6 +14,9 @@ interface Cluster {
   readonly agents: readonly EngineAgent[];
   readonly quotaLimit?: (role: string, resource: string) => number | undefined;
 }
+
+const NO_NETWORK =
+  'gang.mpi: needs the cluster network, which is off. Set network.range on the masters, or let whoever reaches the agents run code in the job with `network: host` or --host-network';
 
 /**
  * Returns a function for one request, since it remembers what the agents have. As for single tasks, a cluster without
@@ -31,6 +35,7 @@ export function gangFaultFinder(cluster: Cluster): (spec: Spec, before: Spec | n
     return sizeFaults(shape, empty.sites, empty.supply);
   };
   return (spec, before) => {
+    if (lacksNetwork(spec, agents)) return [NO_NETWORK];
     const shape = shapeOf(spec);
     const key = JSON.stringify(shape);
     if (shape === null || key === JSON.stringify(before && shapeOf(before))) return [];
@@ -38,6 +43,11 @@ export function gangFaultFinder(cluster: Cluster): (spec: Spec, before: Spec | n
       found.set(key, [...quotaFaults(shape, cluster), ...(agents.length === 0 ? [] : sizeFaultsOf(shape))]);
     return found.get(key)!;
   };
+}
+
+function lacksNetwork(spec: Spec, agents: readonly EngineAgent[]): boolean {
+  const needsIt = spec.kind === 'job' && spec.gang?.mpi === true && spec.network === CLUSTER_NETWORK;
+  return needsIt && agents.length > 0 && agents.every(({ network }) => network === undefined);
 }
 
 /** Without what an upgrade of the agents, or their joining the network, would change. */

@@ -21,6 +21,7 @@ import {
   PROTOCOL_OF_TUNING,
   PROTOCOL_OF_REWRITES,
   PROTOCOL_OF_ROOT_IN_IMAGES,
+  PROTOCOL_OF_SANDBOX_READERS,
   PROTOCOL_OF_SHARED_VOLUMES,
   PROTOCOL_OF_SHARING_PODS,
   PROTOCOL_OF_TERMINALS,
@@ -109,6 +110,7 @@ export function taskLaunch(
     ...(isService && isMain && spec.idle === true && { idle: true }),
     ...(container.tty && { tty: true }),
     ...(container.stdinOpen && { stdin_open: true }),
+    ...(allowed === UNRESTRICTED && container.readsSandboxes === true && { reads_sandboxes: true }),
     ...(isDrill && { drill: true }),
     ...(held && { barrier: { mpi: launcherPort !== undefined } }),
     extra_health: isService && isMain ? spec.extraHealth.map((check) => healthCheckOf(check, portOf)) : [],
@@ -192,6 +194,8 @@ export function agentNeeds(spec: Spec, allowed: AuthorGrant): Pick<Want['request
     const key = spec.restart.keepFiles ? 'restart.keepFiles' : 'restart.maxRestarts';
     return { needs: { protocol: PROTOCOL_OF_RESTART_OPTIONS, key } };
   }
+  if (containersOf(spec).some((one) => one.readsSandboxes === true))
+    return { needs: { protocol: PROTOCOL_OF_SANDBOX_READERS, key: 'readsSandboxes' } };
   const tuned = TUNING_KEYS.find((name) => containersOf(spec).some((one) => one[name] !== undefined));
   if (tuned !== undefined) return { needs: { protocol: PROTOCOL_OF_TUNING, key: tuned } };
   if (softwareNamedBy(spec).length > 0)

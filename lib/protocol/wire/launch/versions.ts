@@ -28,3 +28,4 @@ export const PROTOCOL_OF_EARLY_PULLS = 6;
 /** For `keep_files` and `max_restarts`. */
 export const PROTOCOL_OF_RESTART_OPTIONS = 6;
 export const PROTOCOL_OF_UID_OWNERS = 6;
+export const PROTOCOL_OF_SANDBOX_READERS = 6;

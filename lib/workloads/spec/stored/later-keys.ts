@@ -209,4 +209,6 @@ export const LATER_KEYS: readonly LaterKey[] = [
   { kind: 'service', path: ['restart', 'maxRestarts'], level: 17 },
   { kind: 'service', path: ['restart', 'keepFiles'], default: false, level: 17 },
   { kind: 'job', path: ['oncePerService'], default: false, level: 17 },
+  { kind: 'service', path: ['allowFrom', 'hostUsers'], level: 17 },
+  ...ofContainers(['readsSandboxes'], { level: 17 }),
 ];

@@ -4,15 +4,17 @@ import com.datastax.driver.core.Session;
 import com.datastax.driver.core.SimpleStatement;
 import com.datastax.driver.core.exceptions.DriverException;
 import java.net.InetSocketAddress;
+import java.util.Arrays;
 
 /** Inserts the keys 0, 1, 2, … into shop.items at QUORUM, and prints what became of each. */
 public final class CqlWriter {
   private CqlWriter() {}
 
-  /** Takes the nodes as IP:PORT, and runs until it is killed. */
-  public static void main(String[] nodes) throws InterruptedException {
-    Cluster.Builder builder = Cluster.builder().withoutMetrics();
-    for (String node : nodes) {
+  /** Takes the password and the nodes as IP:PORT, and runs until it is killed. */
+  public static void main(String[] args) throws InterruptedException {
+    Cluster.Builder builder = Cluster.builder().withoutMetrics()
+        .withCredentials("cassandra", args[0]);
+    for (String node : Arrays.copyOfRange(args, 1, args.length)) {
       String[] parts = node.split(":");
       builder.addContactPointsWithPorts(
           new InetSocketAddress(parts[0], Integer.parseInt(parts[1])));

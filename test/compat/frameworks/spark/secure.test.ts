@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import path from 'node:path';
 import { authService, secretsService } from '../../../../lib/protocol/wire/index.js';
 import { DevCluster } from '../../../support/dev-cluster.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
-import { SUMS, Spark } from './spark.js';
-
-const GUIDE = new URL('../../../../../docs/guides/spark.md', import.meta.url);
+import { SUMS, Spark, driverCoresWorkaround } from './spark.js';
 
 describe('Apache Spark 3.5 on dev --secure', () => {
   let directory: ReturnType<typeof tempDirectory>;
@@ -53,8 +51,7 @@ describe('Apache Spark 3.5 on dev --secure', () => {
   });
 
   it('finishes a job in cluster mode, whose driver gets its token as a secret', async () => {
-    const [, workaround] = /```sh\n(# conf\/spark-env\.sh\n[^`]+)```/.exec(readFileSync(GUIDE, 'utf8'))!;
-    writeFileSync(path.join(spark.confDir, 'spark-env.sh'), workaround!);
+    writeFileSync(path.join(spark.confDir, 'spark-env.sh'), driverCoresWorkaround());
     await cluster.operator.invoke(secretsService.methods.setSecret, {
       name: 'spark/token',
       value: Buffer.from(env.TEPUI_TOKEN),

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { DevCluster } from '../../../support/dev-cluster.js';
 import type { Program } from '../../../support/program.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
-import { SUMS, Spark } from './spark.js';
-
-const GUIDE = new URL('../../../../../docs/guides/spark.md', import.meta.url);
+import { SUMS, Spark, driverCoresWorkaround } from './spark.js';
 
 const subscriptions = ({ stderr }: Program) => stderr.split('Subscribed at').length - 1;
 
@@ -58,8 +56,7 @@ describe('Apache Spark 3.5', () => {
   });
 
   it('finishes a job in cluster mode although its dispatcher is killed and restarted', async () => {
-    const [, workaround] = /```sh\n(# conf\/spark-env\.sh\n[^`]+)```/.exec(readFileSync(GUIDE, 'utf8'))!;
-    writeFileSync(path.join(spark.confDir, 'spark-env.sh'), workaround!);
+    writeFileSync(path.join(spark.confDir, 'spark-env.sh'), driverCoresWorkaround());
     const startDispatcher = async () => {
       const args = [
         '--master',

@@ -105,3 +105,9 @@ export class Spark {
     return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
   }
 }
+
+/** The lines of the package's `spark-env.sh` without which the dispatcher's drivers do not start. */
+export function driverCoresWorkaround(): string {
+  const file = new URL('../../../../../catalog/spark/package.yaml', import.meta.url);
+  return /args=\("\$@"\)[^]*?set -- .*\n/.exec(readFileSync(file, 'utf8'))![0];
+}

@@ -15,7 +15,7 @@ describe('an MPI all-reduce over 4 ranks', () => {
     assert.equal(state, 'succeeded', await site.cli('jobs logs allreduce'));
     assert.deepEqual(
       (await text(jobs.taskFiles(ranks[0]!).logs())).trim().split('\n'),
-      ranks.map(({ host, taskId }, rank) => `process ${rank} of 4: sum 10, on ${host} in task ${taskId}`),
+      ranks.map(({ taskId }, rank) => `process ${rank} of 4: sum 10, in task ${taskId}`),
     );
     assert.deepEqual(ranks.map(({ host }) => host).toSorted(), ['host1', 'host1', 'host2', 'host2']);
   });
@@ -24,10 +24,12 @@ describe('an MPI all-reduce over 4 ranks', () => {
     const { jobs, services } = site.operator;
     const program = "trap 'sleep 2; echo saved >> state; exit' TERM; echo up > state; sleep 600 & wait";
     const command = ['mpirun', 'sh', '-c', program];
-    await services.apply([{ kind: 'job', name: 'save', count: 3, cpus: 0.1, gang: { mpi: true }, command }]);
+    await services.apply([
+      { kind: 'job', name: 'save', manual: true, count: 3, cpus: 0.1, gang: { mpi: true }, command },
+    ]);
     const { gang } = await jobs.wait(
       'save',
-      1,
+      await jobs.run('save'),
       (run) => run.gang?.ranks.filter(({ state }) => state === 'running').length === 3,
     );
     const states = (): Promise<string[]> =>
@@ -40,6 +42,46 @@ describe('an MPI all-reduce over 4 ranks', () => {
       Array.from({ length: 3 }, () => 'up\nsaved\n'),
     );
   });
+
+  for (const network of [undefined, 'host'])
+    it(`lets ${network ? 'all' : 'only root and its own ranks'} connect to its daemon in the ${network ?? 'default'} network`, async () => {
+      const { jobs, services } = site.operator;
+      const name = `open-${network ?? 'default'}`;
+      const address = "$(echo $OMPI_MCA_orte_hnp_uri | sed -E 's|.*tcp://([^,:]*)[^:]*:([0-9]*).*|\\1/\\2|')";
+      const command = ['mpirun', 'sh', '-c', `echo ${address} > daemon; exec sleep 600`];
+      await services.apply([
+        { kind: 'job', name, manual: true, count: 2, cpus: 0.1, gang: { mpi: true }, network, command },
+      ]);
+      const { gang } = await jobs.wait(
+        name,
+        await jobs.run(name),
+        (run) => run.gang?.ranks[1]?.state === 'running',
+      );
+      const read = async () => (await text(jobs.taskFiles(gang!.ranks[1]!).download('daemon'))).trim();
+      const probe = `(: </dev/tcp/${await eventually(async () => (await read()) || false, 120_000)}) 2>/dev/null && echo open || echo closed`;
+      const seen: string[] = [];
+      for (const host of site.agentHosts)
+        for (const user of ['root', 'nobody'])
+          seen.push(await host.sh(`setpriv --reuid=${user} bash -c '${probe}'`));
+      for (const other of ['cluster', 'host']) {
+        const stranger = `${name}-${other}`;
+        await services.apply([
+          {
+            kind: 'job',
+            name: stranger,
+            manual: true,
+            cpus: 0.1,
+            network: other,
+            command: ['bash', '-c', probe],
+          },
+        ]);
+        await jobs.wait(stranger, await jobs.run(stranger));
+        seen.push((await site.cli(`jobs logs ${stranger}`)).trim());
+      }
+      await jobs.stop(name);
+      const others = network === 'host' ? 'open' : 'closed';
+      assert.deepEqual(seen, ['open', others, 'open', others, others, others]);
+    });
 
   it('also runs from the command line', async () => {
     const command = 'mpirun /usr/bin/python3 allreduce.py';

@@ -36,6 +36,9 @@ for name in nvidia0 nvidia1 nvidiactl; do cp -a zero $name; done
 mount --bind /dev/pts pts
 mount --rbind /run/dev /dev`;
 
+/** This cluster has no cluster network. */
+const MPI = { gang: { mpi: true }, network: 'host' };
+
 describe('gangs on two agents of one host', () => {
   const scratch = tempDirectory();
   const at = (name: string): string => path.join(scratch.path, name);
@@ -113,7 +116,7 @@ describe('gangs on two agents of one host', () => {
 
   it('run an all-reduce with a bare mpirun, each slot in its own task', async () => {
     const uris = [{ uri: at('sum'), executable: true }];
-    const job = { gang: { mpi: true }, command: 'mpirun.openmpi ./sum', uris, user: 'nobody' };
+    const job = { ...MPI, command: 'mpirun.openmpi ./sum', uris, user: 'nobody' };
     const lines = (tasks: number[]): string[] => tasks.map((task, rank) => `${rank} in task ${task}: 6`);
     assert.deepEqual(await output('four', { ...job, count: 4, cpus: 1 }), lines([0, 1, 2, 3]));
     assert.deepEqual(await output('two', { ...job, count: 2, cpus: 2 }), lines([0, 0, 1, 1]));
@@ -122,7 +125,7 @@ describe('gangs on two agents of one host', () => {
   it('launch inside an image without Node or a C library, as its user', async () => {
     const inside = 'echo $RANK $(id -u) $(cat /www/index.html)';
     const command = `$TEPUI_MPI_LAUNCHER rank1 '${inside}'`;
-    const job = { count: 2, gang: { mpi: true }, image, imageUser: 'app', command, readOnlyRoot: true };
+    const job = { count: 2, ...MPI, image, imageUser: 'app', command, readOnlyRoot: true };
     assert.deepEqual(await output('inside', job), ['1 1234 hello']);
   });
 
@@ -130,10 +133,7 @@ describe('gangs on two agents of one host', () => {
     const read = (user: string): string =>
       `setpriv --reuid=${user} cat "$file" > /dev/null 2>&1; echo ${user} $?`;
     const command = `file=$(grep -o "/run/tepui-secrets-[^' ]*" $TEPUI_MPI_LAUNCHER); ${read('root')}; ${read('nobody')}`;
-    assert.deepEqual(await output('users', { count: 1, gang: { mpi: true }, command }), [
-      'nobody 1',
-      'root 0',
-    ]);
+    assert.deepEqual(await output('users', { count: 1, ...MPI, command }), ['nobody 1', 'root 0']);
   });
 
   for (const inImage of [false, true]) {

@@ -112,7 +112,14 @@ describe('a cluster of 0.4.0 with containers, a volume with copies and a gang', 
     const data = { path: 'data', size: 5, copies: 3, failover: 'automatic', backup: false };
     const command = `until [ -e ${inDirectory('go')} ]; do sleep 1; done
       for rank in rank1 rank2; do $TEPUI_MPI_LAUNCHER $rank hostname; done; hostname; exec sleep 1d`;
-    const gang = { count: 3, cpus: 0.1, mem: 128, gang: { mpi: true }, constraints: ['hostname UNIQUE'] };
+    const gang = {
+      count: 3,
+      cpus: 0.1,
+      mem: 128,
+      gang: { mpi: true },
+      network: 'host',
+      constraints: ['hostname UNIQUE'],
+    };
     await site.apply(
       { ...container, name: 'web' },
       { ...SERVICE, name: 'ledger', command: 'exec sleep 1d', volumes: [data] },

@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { PROGRAMS } from '../../../../chaos/software/history-stores.js';
 import type { Service } from '../../../../lib/client/index.js';
 import { largerSetting } from '../../../../lib/platform/observe/doctor/package-limits.js';
+import { passwordFindings } from '../../../../lib/platform/observe/doctor/packages.js';
+import type { ServiceView } from '../../../../lib/platform/orchestrator/index.js';
 import * as packages from '../../../../lib/platform/packages/index.js';
 import { containersOf, specWarnings } from '../../../../lib/workloads/spec/index.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
@@ -119,6 +121,7 @@ describe('a package', () => {
       render('hadoop', settings).map((spec) => {
         assert.equal(spec.network, 'cluster');
         assert.ok(spec.ports.every(({ hostPort }) => hostPort === undefined));
+        assert.equal(spec.kind === 'service' && spec.allowFrom?.hostUsers, false);
         return spec.kind === 'service' ? spec.allowFrom?.services : undefined;
       });
     assert.deepEqual(
@@ -144,11 +147,63 @@ describe('a package', () => {
         assert.ok(pattern.test(JSON.stringify(render(name)[0])), `${name} ${pattern}`);
   });
 
-  it('of the catalogue names root only for the ports of lb, and to read all sandboxes', () => {
+  it('kafka, cassandra, opensearch and their clients get the password, unless they were installed without one', () => {
+    const owners = {
+      kafka: 'one',
+      cassandra: 'one',
+      opensearch: 'one',
+      samza: 'kafka',
+      'opensearch-logs': 'opensearch',
+    };
+    for (const [name, owner] of Object.entries(owners)) {
+      const key = owner === 'one' ? 'auth' : `${owner}Auth`;
+      const hasPassword = (settings: object): boolean[] =>
+        render(name, { ...REQUIRED[name], ...settings }).map(({ secrets }) =>
+          Object.values(secrets).includes(`packages/${owner}/password`),
+        );
+      assert.ok(hasPassword({}).every(Boolean) && !hasPassword({ [key]: 'false' }).some(Boolean), name);
+      assert.equal(packages.valuesOf(packages.loadPackage(name), REQUIRED[name] ?? {}, {})[key], false, name);
+    }
+  });
+
+  it("spark gives drivers the secrets that it is given, after the job's own", () => {
+    const { files } = render('spark', { secrets: 'A=packages/kafka/password,B=b' })[0]!;
+    const { content } = files.find(({ path }) => path === 'client/spark-defaults.conf')!;
+    assert.match(
+      content,
+      /^spark.mesos.driver.secret.names=spark\/token,spark\/token,packages\/kafka\/password,b$/m,
+    );
+    assert.match(content, /^spark.mesos.driver.secret.envkeys=TEPUI_TOKEN,_SPARK_AUTH_SECRET,A,B$/m);
+  });
+
+  it('changes a parameter with `change: stopped` only while no service runs', () => {
+    const check = (before: { auth?: boolean }, auth: boolean, running: string[]) => () =>
+      packages.checkStopped(packages.loadPackage('kafka'), before, { auth }, running);
+    assert.throws(check({}, true, ['one/broker']), /auth cannot change .* `tepui services stop one\/broker`/);
+    assert.throws(check({ auth: true }, false, ['one/broker']), /auth cannot change/);
+    assert.doesNotThrow(check({}, false, ['one/broker']));
+    assert.doesNotThrow(check({}, true, []));
+  });
+
+  it('without a password is named by the doctor, unless its operator has chosen that', () => {
+    const commands = (record: object): string[] => {
+      const spec = { name: 'one/broker', annotations: { 'tepui.package': JSON.stringify(record) } };
+      const view = { spec, status: { manager: 'package:one' } } as unknown as ServiceView;
+      return passwordFindings([view]).map(({ command }) => command);
+    };
+    for (const params of [{}, { auth: false }])
+      assert.deepEqual(commands({ origin: 'kafka', params }), ['tepui upgrade one --set auth=true']);
+    assert.deepEqual(commands({ origin: 'kafka', params: { auth: true } }), []);
+    assert.deepEqual(commands({ origin: 'kafka', params: { auth: false }, settings: { auth: 'no' } }), []);
+    assert.deepEqual(commands({ origin: 'storm', params: {} }), []);
+  });
+
+  it('of the catalogue names root only for lb', () => {
     const asRoot = packages
       .catalogNames()
       .filter((name) => render(name, REQUIRED[name]).some(({ user }) => user === 'root'));
-    assert.deepEqual(asRoot, ['lb', 'opensearch-logs']);
+    assert.deepEqual(asRoot, ['lb']);
+    assert.equal(render('opensearch-logs')[0]!.readsSandboxes, true);
     assert.equal(render('lb', { user: 'proxy' })[0]!.user, 'proxy');
   });
 
@@ -157,15 +212,17 @@ describe('a package', () => {
       { name: 'submit', port: 1 },
       { name: 'http', port: 2 },
     ];
-    const open = (name: string, clusterNetwork: boolean) => {
+    const open = (unauthenticated: true | string[], clusterNetwork: boolean) => {
       const instances = [{ ip: '192.0.2.1', ports, clusterNetwork }];
       const service = { name: 'one/a', manager: packages.managerOf('one'), spec: { ports }, instances };
       return packages
-        .openPortsOf(packages.loadPackage(name), 'one', [service as unknown as Service])
+        .openPortsOf({ ...packages.loadPackage('hadoop'), unauthenticated }, 'one', [
+          service as unknown as Service,
+        ])
         .map(({ port }) => port);
     };
     assert.deepEqual(
-      [open('spark', false), open('hadoop', false), open('hadoop', true)],
+      [open(['http'], false), open(true, false), open(true, true)],
       [['http'], ['submit', 'http'], []],
     );
   });
@@ -183,11 +240,7 @@ describe('a package', () => {
       const specs = render(name, REQUIRED[name]);
       const ports = specs.flatMap((spec) => spec.ports.map((port) => port.name));
       const { unauthenticated, binds } = packages.loadPackage(name);
-      assert.equal(
-        unauthenticated !== false,
-        ports.length > 0 && !['storm', 'history', 'registry', 'ray', 'dask', 'postgres'].includes(name),
-        name,
-      );
+      assert.equal(unauthenticated !== false, name === 'hadoop', name);
       assert.deepEqual(
         [...Object.keys(binds), ...(Array.isArray(unauthenticated) ? unauthenticated : [])].filter(
           (port) => !ports.includes(port),

@@ -7,6 +7,7 @@ import { agentCheckOf } from '../../agent-check.js';
 import { softwareId } from '../../archives.js';
 import {
   endpointsIn,
+  generatedSecret,
   installationId,
   isSameInstallation,
   managerOf,
@@ -31,6 +32,7 @@ const NO_PLAN: api.InstallPlan = {
   last: false,
   agent_check: '',
   agent_faults: [],
+  tokens: [],
 };
 
 export interface PlanInput {
@@ -100,7 +102,7 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
   const params = valuesOf(found, settings);
   const needs = needsOf(found, params);
   if (needs.zookeeper) return { needs_cli: 'it needs a znode and credentials for the ZooKeeper port' };
-  if ((needs.api ?? needs.registry) || Object.keys(needs.generatedSecrets).length > 0)
+  if ((needs.api ?? needs.registry) || Object.values(needs.generatedSecrets).includes('certificate'))
     return { needs_cli: 'it needs credentials of its own' };
   const services = statuses.map((one) => ({
     ...one,
@@ -112,6 +114,7 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
   const software = Object.keys(needs.software).filter((key) => !(key in inCluster));
   const archives = { ...inCluster, ...archivesOf(needs, request.archives) };
   if (software.some((key) => !(key in archives))) return { software };
+  const tokens = Object.keys(needs.generatedSecrets).map((key) => generatedSecret(name, key));
   const installation: PackageInstallation = {
     name,
     package: found.name,
@@ -120,6 +123,7 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
     id: installationId(clusterId, name),
     settings,
     params,
+    generatedSecrets: tokens.length > 0 ? tokens : undefined,
     operations: operationsSection(found),
     archives,
   };
@@ -141,6 +145,7 @@ function plan(input: PlanInput): Partial<api.InstallPlan> {
   return {
     ...common,
     specs,
+    tokens,
     agent_check: check === null ? '' : JSON.stringify(check.spec),
     agent_faults: [...(check?.faults ?? [])].map(([status, text]) => ({ exit_status: status, text })),
   };
