@@ -1,9 +1,10 @@
 // Tags: slow
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { Tree } from '../../lib/client/index.js';
-import { authService, jobsService } from '../../lib/protocol/wire/index.js';
+import { authService, jobsService, secretsService } from '../../lib/protocol/wire/index.js';
 import { eventually } from '../support/eventually.js';
 import { SecuredCluster, TIMEOUT_MS } from '../unit/protocol/auth/support/secured-cluster.js';
 
@@ -78,6 +79,23 @@ describe('one snapshot, restored several times', function () {
     assert.match(output, /Policies that keep their later changes: ops\n/);
     assert.match(await restoreOnline('--restore-policies'), /policies lose their later changes.*: ops\n/);
     assert.deepEqual(await allowed(), ['operator']);
+  });
+
+  it("keeps a secret's newer value, unless it is told to restore secrets", async () => {
+    snapshot = path.join(cluster.dir, 'with-secret');
+    const set = (value: string) => cli('secrets', 'set', 'key', '--file', cluster.write('key', value));
+    const has = async (value: string): Promise<boolean> => {
+      const sha256 = createHash('sha256').update(value).digest();
+      return (await cluster.admin.invoke(secretsService.methods.compareSecret, { name: 'key', sha256 }))
+        .equal;
+    };
+    await set('leaked');
+    await cli('snapshot', 'save', snapshot);
+    await set('fresh');
+    assert.match(await restoreOnline(), /Secrets that keep their later changes: key\n/);
+    assert.ok(await has('fresh'));
+    await restoreOnline('--restore-secrets');
+    assert.ok(await has('leaked'));
   });
 
   it('does not run a job again for a time at which it ran before a restore into a new directory', async () => {
