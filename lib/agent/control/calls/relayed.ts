@@ -1,10 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  ORCHESTRATOR_ID,
-  TepuiError,
-  type FrameworkId,
-  type TaskId,
-} from '../../../base/primitives/index.js';
+import { ORCHESTRATOR_ID, TepuiError, type TaskId } from '../../../base/primitives/index.js';
 import { findSearchQuestion } from '../../../workloads/history/index.js';
 import {
   agentReply,
@@ -133,7 +128,7 @@ async function serve(
     if (rewrite.pull)
       return { busy: !(await context.earlyPulls.pull(rewrite.task_id, rewrite.pull, signal)) };
     if (rewrite.probe) {
-      const ref = { frameworkId: ORCHESTRATOR_ID as FrameworkId, taskId: rewrite.task_id as TaskId };
+      const ref = { frameworkId: ORCHESTRATOR_ID, taskId: rewrite.task_id as TaskId };
       if (await context.checks.listens(ref, rewrite.probe.ports, signal)) return {};
       throw new TepuiError(
         'BAD_SPEC',

@@ -199,7 +199,7 @@ describe('the dependencies of a service', () => {
       await migration();
       await cluster.until(() => migrations().length === 2);
       const jobs = started().filter(isJob);
-      assert.deepEqual(jobs.map(({ env }) => env['TEPUI_JOB_SERVICE']).sort(), ['web', 'worker']);
+      assert.deepEqual(jobs.map(({ env }) => String(env['TEPUI_JOB_SERVICE'])).sort(), ['web', 'worker']);
     });
 
     it('an apply refuses a job that would run because it loses its schedule or parents', async () => {
