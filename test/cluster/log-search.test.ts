@@ -194,5 +194,7 @@ describe('searching logs without history', function () {
     await cluster.end('a1');
     const [gap] = (await searchAll(cluster.operator(red), { name: 'talk' })).gaps;
     assert.match(gap!.message, /some agents.*any output there is missing/);
+    const { code, stderr } = await logs(red, 'nightly', '--grep', 'absent');
+    assert.deepEqual([code, /the result is incomplete/.test(stderr)], [1, true], stderr);
   });
 });

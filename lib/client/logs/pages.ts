@@ -25,8 +25,8 @@ export function queryHistory<Request extends { readonly timeout_ms?: number }, R
 }
 
 /**
- * Returns whether this gap means that no history store answered. An empty result then does not prove that there are no
- * lines.
+ * Returns whether this gap means that a source of lines did not answer. An empty result then does not prove that there
+ * are no lines.
  */
 export function isUnanswered({ cause }: api.LogGap): boolean {
   return cause === 'unanswered';

@@ -354,7 +354,10 @@ describe('the requests of routes, with one load balancer for each version of HAP
     await new Promise((message, ended) =>
       cluster.admin.watch(discoveryService.methods.watch, { request: () => ({}), message, ended }),
     );
-    const { stdout, stderr } = await turnOn('blue/empty');
+    const { code, stdout, stderr } = await turnOn('blue/empty');
+    assert.equal(code, 1);
+    assert.equal((await cluster.cli(tokens.admin, 'logs', 'blue/empty', '--access', '-n', '1')).code, 1);
+    assert.equal((await cluster.cli(tokens.admin, 'logs', 'blue/empty', '--access', '--grep', 'z')).code, 1);
     assert.match(stdout + stderr, /not confirmed.*0\.3\.0.*ignores maintenance/s);
   });
 });

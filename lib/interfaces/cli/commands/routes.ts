@@ -137,6 +137,6 @@ async function maintenance(context: Context, service: string, state: string): Pr
       ...doubts,
       ...open.map(({ url }) => `${url} stays open, since TCP has no maintenance page`),
     ]);
-    return isSwitched(listed) ? EXIT.done : EXIT.endedBadly;
+    return isSwitched(listed) && gaps.length === 0 ? EXIT.done : EXIT.endedBadly;
   });
 }

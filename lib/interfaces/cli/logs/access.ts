@@ -41,7 +41,7 @@ export async function printAccessLog(
         return { pages: [] as api.AccessLogPage[], gaps: [error.message] };
       });
     for (const gap of gaps) warn(gap);
-    isUnanswered ||= pages.length === 0 && !follow;
+    isUnanswered ||= (pages.length === 0 || gaps.length > 0) && !follow;
     if (pages.length + gaps.length === 0)
       warn('no load balancer is connected, and only they keep access logs');
     return pages.map((page) => ({ ...page, service }));

@@ -94,6 +94,11 @@ export class AgentSearch {
       (names) =>
         `${names} cannot search before an upgrade, so \`tepui logs\` reads only tasks that the masters remember there`,
     );
+    if (!isStored && silent.length + unasked.length > 0)
+      gaps.push({
+        cause: 'unanswered',
+        message: 'not every agent was searched, so the result is incomplete',
+      });
     if (!isStored && this.deletedUntilMs > concernsMs) {
       const until = new Date(this.deletedUntilMs).toISOString();
       gaps.push({

@@ -69,10 +69,10 @@ export async function balancerLines(
             message:
               "no load balancer is connected, so requests that are only in the load balancers' own logs are missing",
           });
-        if (pages.length === 0 && source.history.stores('logs').length === 0)
+        if ((pages.length === 0 || gaps.length > 0) && source.history.stores('logs').length === 0)
           search.gaps.push({
             cause: 'unanswered',
-            message: 'no load balancer answered, so the result is incomplete',
+            message: `${pages.length === 0 ? 'no' : 'not every'} load balancer answered, so the result is incomplete`,
           });
         const hosts = [search.host, ...search.agents.map(({ hostname }) => hostname)];
         return pages.filter(({ balancer }) => search.host === '' || hosts.includes(balancer!.host));
