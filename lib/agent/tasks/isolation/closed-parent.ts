@@ -1,6 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { runToolSync } from '../../../base/tools/index.js';
 import { hasImage } from '../../../protocol/wire/index.js';
 import { mayEnter } from '../../common/confined/index.js';
 import type { AgentDirectory } from '../../common/names.js';
@@ -31,7 +31,7 @@ export class ClosedParentIsolator implements Isolator {
     const closed = parentsOf(this.directory.root).find((one) => !mayEnter(one, uid, groups));
     if (closed === undefined) return order;
     // Root in a container often may not mount. A task that uses only relative paths still works there.
-    this.mayMount ??= spawnSync('unshare', ['--mount', 'true'], { env: { PATH: SYSTEM_PATH } }).status === 0;
+    this.mayMount ??= canUnshareMounts();
     return this.mayMount ? this.withCover(closed, order) : order;
   }
 
@@ -46,6 +46,15 @@ export class ClosedParentIsolator implements Isolator {
       { source: cover, target: closed, readOnly: false },
     ];
     return { ...order, mounts: [...(order.mounts ?? []), ...mounts] };
+  }
+}
+
+function canUnshareMounts(): boolean {
+  try {
+    runToolSync('unshare', ['--mount', 'true'], { env: { PATH: SYSTEM_PATH } });
+    return true;
+  } catch {
+    return false;
   }
 }
 
