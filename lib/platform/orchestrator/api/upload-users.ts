@@ -1,17 +1,14 @@
 import type { Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
-import { splitOwner } from '../engine/records.js';
 import type { World } from '../engine/world.js';
 import { softwareNamedBy } from '../launch/software.js';
-import { ServiceRecords } from '../services/records.js';
 
-/** They include the versions to which a service can go back. */
+/** They include the versions to which a service can go back, and those that the runs of jobs use. */
 export function storedSpecs(world: World): Spec[] {
   return world.owners().flatMap((owner): Spec[] => {
-    const { kind, name } = splitOwner(owner);
     const current = world.record<Desired<Spec>>(owner)?.value;
     if (current === undefined) return [];
-    const versions = kind === 'service' ? new ServiceRecords(world, name).versions() : [];
+    const versions = world.parts<Desired<Spec>>(owner, 'version/').map(({ value }) => value);
     return [current, ...versions].map(({ spec }) => spec);
   });
 }

@@ -90,6 +90,7 @@ export class JobLauncher {
       run: run.number,
       index,
       failures,
+      version: this.job.version,
       taskIds: [`${spec.name.replaceAll('/', '_')}.${run.number}.${index}.${grant.unique}`],
       agentId: grant.agent.id,
       hostname: grant.agent.hostname,

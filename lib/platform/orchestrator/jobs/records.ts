@@ -1,4 +1,4 @@
-// What is stored for a job beside its spec: `#state`, `#successes`, `#run/NUMBER` and `#task/NUMBER/INDEX`.
+// What is stored for a job beside its spec: `#state`, `#successes`, `#run/NUMBER`, `#task/NUMBER/INDEX` and `#version/NUMBER`.
 import type { LaunchGrant, LaunchRights } from '../../../protocol/auth/index.js';
 import type { Range } from '../../../base/resources/index.js';
 import type { Desired } from '../engine/core.js';
@@ -107,6 +107,8 @@ export interface RunRecord {
   /** The job's version, and the time, when the run was opened. Absent from records that an earlier release wrote. */
   readonly version?: number;
   readonly openedMs?: number;
+  /** The job's version from which the first task was made. See `versions.ts`. */
+  readonly startedVersion?: number | undefined;
   /** `JobState.ended` with this run. Unlike `endedMs`, it orders runs whatever the clock did. */
   readonly endOrder?: number;
   readonly retries?: number;
@@ -150,6 +152,8 @@ export interface JobTaskRecord {
   readonly run: number;
   readonly index: number;
   readonly failures: number;
+  /** The job's version from which the task was made. Release 0.5.0 did not record it. */
+  readonly version?: number;
   /** The current attempt. Empty while the next one waits. */
   readonly taskIds: readonly string[];
   readonly agentId: string;

@@ -12,6 +12,7 @@ import { isGangRun, type GangRun, type GangMember } from './gang/state.js';
 import { JobLauncher } from './launch.js';
 import { taskKey, tasksOf, type TaskAttempt, type RunRecord, type JobTaskRecord } from './records.js';
 import { tooLate } from './triggers.js';
+import { jobOfRun, keepVersions } from './versions.js';
 import { locateShared } from '../volumes/core/lookup.js';
 
 /** These keep a step's writes within one command of the record store. The rest follows in the next step. */
@@ -20,6 +21,7 @@ export const RUNS_PER_STEP = 20;
 const WANTS_PER_STEP = 200;
 
 const ABANDONED = 'its deployment no longer waits for it';
+const CHANGED_RIGHTS = "the job's user, secrets or volumes have changed during the run; run it again";
 
 export class RunProgress {
   readonly writes: Write[] = [];
@@ -97,9 +99,26 @@ export class RunProgress {
       const capacity = Math.min((spec.parallelism ?? run.count) - live, WANTS_PER_STEP - this.wants.length);
       this.alarmsMs.push(...idle.map((one) => this.retryAtMs(one)).filter((atMs) => atMs > nowMs));
       const ready = [...idle.filter((one) => this.retryAtMs(one) <= nowMs), ...untried(run, tasks, capacity)];
-      for (const { index, failures } of ready.slice(0, Math.max(0, capacity)))
-        this.wants.push(launcher.want(run, index, failures));
+      if (capacity > 0 && ready.length > 0) this.askForTasks(launcher, run, tasks, ready.slice(0, capacity));
     }
+    this.writes.push(...keepVersions(this.world, this.draft, tasksByRun));
+  }
+
+  private askForTasks(
+    present: JobLauncher,
+    run: RunRecord,
+    tasks: readonly JobTaskRecord[],
+    next: readonly Pick<JobTaskRecord, 'index' | 'failures'>[],
+  ): void {
+    const { world, draft } = this;
+    const job = jobOfRun(world, present.job, run, tasks);
+    if (job === null) {
+      if (draft.changedRuns < RUNS_PER_STEP) draft.stop([run], CHANGED_RIGHTS);
+      return;
+    }
+    const launcher =
+      job === present.job ? present : new JobLauncher(world, job, locateShared(world, job.spec));
+    for (const { index, failures } of next) this.wants.push(launcher.want(run, index, failures));
   }
 
   private askForGang(launcher: JobLauncher, run: GangRun): void {
@@ -128,7 +147,10 @@ export class RunProgress {
         run,
         record.failures === 0 || run.stop !== null ? null : { ...record, taskIds: [], failedMs: record.atMs },
       ];
-    const started = run.startedMs === null ? draft.update(run.number, { startedMs: record.atMs }) : run;
+    const started =
+      run.startedMs === null
+        ? draft.update(run.number, { startedMs: record.atMs, startedVersion: record.version })
+        : run;
     if (verdict.kind === 'ended') {
       if (verdict.agentOk !== null) this.outcomes.push({ agentId: record.agentId, ok: verdict.agentOk });
       return this.end(started, record, verdict.attempt);

@@ -63,20 +63,22 @@ export function trigger(draft: JobDraft, records: JobRecordSource): void {
   startOnce(draft);
 }
 
-/** A snapshot does not know what ran after it was taken, so no run that was due before its restore starts. */
+/** A snapshot does not know what ran after it was taken, so no run that was due before its restore starts a task that it had yet to start. */
 export function followRestore(draft: JobDraft, world: World): void {
   const { restoredMs } = world;
   if (restoredMs === undefined || restoredMs === draft.state.restoredMs) return;
   draft.set({ restoredMs });
   // The state machine's time stays ahead after a clock was.
   const untilMs = Math.min(restoredMs, draft.nowMs);
-  const unstarted = draft.openRuns().filter(({ trigger, number, dueMs, startedMs }) => {
-    const ids = tasksOf(world, draft.name, number).flatMap(({ taskIds }) => taskIds);
+  const withTasksToStart = draft.openRuns().filter(({ trigger, number, dueMs, count, succeeded, failed }) => {
+    const live = tasksOf(world, draft.name, number).filter(({ taskIds, launched }) =>
+      taskIds.some((id) => launched || world.task(id)),
+    );
     const isRestored = (world.record(runKey(draft.name, number))?.version ?? Infinity) < world.historyStart;
     const wasDue = trigger === 'schedule' ? dueMs <= untilMs : isRestored;
-    return wasDue && startedMs === null && !ids.some((id) => world.task(id));
+    return wasDue && succeeded + failed + live.length < count;
   });
-  draft.stop(unstarted, RESTORED);
+  draft.stop(withTasksToStart, RESTORED);
   const { schedule } = draft.state;
   if (schedule === null || schedule.paused || schedule.nextMs === null || schedule.nextMs > untilMs) return;
   const next = slotsOf(schedule);

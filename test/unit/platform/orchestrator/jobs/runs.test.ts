@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { UNRESTRICTED } from '../../../../../lib/protocol/auth/index.js';
+import { uploadsInUse } from '../../../../../lib/platform/orchestrator/api/upload-users.js';
 import { startRun, stopRuns } from '../../../../../lib/platform/orchestrator/jobs/commands.js';
 import { stepJob } from '../../../../../lib/platform/orchestrator/jobs/core.js';
 import { JobRig } from './rig.js';
@@ -66,6 +67,72 @@ describe('the runs of a job', () => {
     assert.deepEqual(indexes, [...Array.from({ length: 700 }).keys()]);
     assert.equal(last().message, '1 of 700 tasks failed; the last failure: exit code 9');
     assert.deepEqual([last().tasks.length, last().tasks[0]!.index], [50, 5]);
+  });
+
+  describe('an array run whose job changes', () => {
+    const job = { name: 'j', manual: true, count: 3, parallelism: 1, retries: 1, retryDelay: 0 };
+    const start = () => rig.change('j', (draft) => startRun(draft, '', UNRESTRICTED));
+    const commands = () => rig.started.map(({ command }) => command.value);
+    const keptVersions = () => rig.world.parts('job/j', 'version/').length;
+
+    it('finishes with the program that it began with, and the next run has the new one', () => {
+      rig.apply({ ...job, command: 'old' });
+      start();
+      rig.apply({ ...job, command: 'new' });
+      rig.finish(1);
+      rig.apply({ ...job, command: 'newest' });
+      for (let i = 0; i < 3; i++) rig.finish();
+      assert.deepEqual([commands(), last().state], [['old', 'old', 'old', 'old'], 'succeeded']);
+      assert.equal(keptVersions(), 0);
+      start();
+      assert.equal(commands().at(-1), 'newest');
+    });
+
+    it('has the new program if none of its tasks had started', () => {
+      rig.capacity = 0;
+      rig.apply({ ...job, command: 'old' });
+      start();
+      rig.capacity = 1;
+      rig.apply({ ...job, command: 'new' });
+      rig.finish();
+      assert.deepEqual([commands(), keptVersions()], [['new', 'new'], 1]);
+    });
+
+    it('keeps the upload of its version', () => {
+      const [old, next] = ['a', 'b'].map((digit) => digit.repeat(32));
+      rig.apply({ ...job, upload: old });
+      start();
+      rig.apply({ ...job, upload: next });
+      assert.deepEqual(uploadsInUse(rig.world), new Set([old, next]));
+    });
+
+    it('gives its further tasks the new resources', () => {
+      rig.apply({ ...job, command: 'old', mem: 64 });
+      start();
+      rig.capacity = 0;
+      rig.apply({ ...job, command: 'new', mem: 512 });
+      rig.finish(1);
+      const [want] = stepJob('j', rig.world, rig.nowMs).wants!;
+      assert.equal(want!.request.memMb, 512);
+    });
+
+    it('is stopped if its next task would need a user, secret or volume that the job has given up', () => {
+      const before = [
+        { user: 'ann' },
+        { secrets: { A: 'a' } },
+        { volumesFrom: { service: 'db' }, retryDelay: 5 },
+      ];
+      for (const keys of before) {
+        rig = new JobRig();
+        rig.apply({ ...job, ...keys });
+        start();
+        rig.apply(job);
+        rig.pass(5);
+        rig.finish();
+        assert.equal(last().state, 'stopped', JSON.stringify(keys));
+        assert.match(last().message, /user, secrets or volumes have changed/);
+      }
+    });
   });
 
   it('a step that leaves ended tasks for the next one says so', () => {

@@ -91,6 +91,22 @@ describe('what starts a job', () => {
     );
   });
 
+  it('a restore stops a run with tasks still to start, and leaves one whose tasks had all started', () => {
+    rig.apply({ name: 'part', count: 3, parallelism: 1 });
+    rig.finish();
+    rig.apply({ name: 'retry', retries: 1, retryDelay: 3 });
+    rig.finish(1, 'retry');
+    rig.apply({ name: 'all', count: 2 });
+    rig.end(rig.live().at(-1)!, 0);
+    rig.settle();
+    rig.restoreAfter(5);
+    rig.finish();
+    assert.deepEqual(
+      [...['part', 'retry', 'all'].flatMap((name) => rig.summary(name)), rig.started.length],
+      ['stopped@0', 'stopped@0', 'succeeded@0', 5],
+    );
+  });
+
   it('a restore stops no run that was opened after it', () => {
     rig.capacity = 0;
     rig.world.apply({ records: [], tasks: [], agents: [], historyStart: 1 });

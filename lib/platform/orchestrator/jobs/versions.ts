@@ -1,0 +1,70 @@
+// All tasks of an array run get the program with which its first task started, so a result never mixes two versions.
+import { isDeepStrictEqual } from 'node:util';
+import type { Write } from '../engine/core.js';
+import { ownerOf, partKey } from '../engine/records.js';
+import { grantedRights } from '../launch/index.js';
+import { mountedHolders } from '../volumes/holders.js';
+import type { JobDraft } from './draft.js';
+import { isGangRun } from './gang/state.js';
+import type { DesiredJob, JobRecordSource, JobTaskRecord, RunRecord } from './records.js';
+import { workHash } from './triggers.js';
+
+function isArray(run: RunRecord): boolean {
+  return run.count > 1 && !isGangRun(run);
+}
+
+function versionKey(name: string, version: number): string {
+  return partKey(ownerOf('job', name), `version/${version}`);
+}
+
+/** Undefined until a task of the run has been recorded. */
+function startedVersion(run: RunRecord, tasks: readonly JobTaskRecord[]): number | undefined {
+  return run.startedVersion ?? tasks[0]?.version;
+}
+
+/** The writes that keep the versions which open array runs use, or may be about to use, and delete the others. */
+export function keepVersions(
+  records: JobRecordSource,
+  draft: JobDraft,
+  tasksByRun: ReadonlyMap<number, readonly JobTaskRecord[]>,
+): Write[] {
+  const { name, desired } = draft;
+  const runs = draft.openRuns().filter(isArray);
+  const used = new Set(
+    runs.map((run) => startedVersion(run, tasksByRun.get(run.number) ?? []) ?? desired.version),
+  );
+  const kept = records.parts<DesiredJob>(ownerOf('job', name), 'version/');
+  const unused = kept.filter(({ value }) => !used.has(value.version));
+  const isKept = kept.some(
+    ({ value }) => value.version === desired.version && value.createdMs === desired.createdMs,
+  );
+  return [
+    ...unused.map(({ key }) => ({ key, value: null })),
+    ...(used.has(desired.version) && !isKept
+      ? [{ key: versionKey(name, desired.version), value: desired }]
+      : []),
+  ];
+}
+
+/**
+ * Returns the job from which the run's next tasks are made. Resources and placement are always the present ones.
+ * Returns null if the run's version has other rights or volumes than the present one, since access checks see only that.
+ */
+export function jobOfRun(
+  records: JobRecordSource,
+  present: DesiredJob,
+  run: RunRecord,
+  tasks: readonly JobTaskRecord[],
+): DesiredJob | null {
+  const version = startedVersion(run, tasks) ?? present.version;
+  const kept = records.record<DesiredJob>(versionKey(present.spec.name, version))?.value;
+  if (!isArray(run) || version === present.version || kept === undefined) return present;
+  if (workHash(kept.spec, kept.createdMs) === workHash(present.spec, present.createdMs)) return present;
+  const [before, now] = [kept, present].map((job) => [grantedRights(job), mountedHolders(job.spec)]);
+  if (!isDeepStrictEqual(before, now)) return null;
+  const { cpus, mem, disk, gpus, resources, constraints, priority, retries } = present.spec;
+  return {
+    ...kept,
+    spec: { ...kept.spec, cpus, mem, disk, gpus, resources, constraints, priority, retries },
+  };
+}
