@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { hostname as hostName } from 'node:os';
 import path from 'node:path';
 import { TepuiError, must } from '../../base/primitives/index.js';
+import { unkeptVolumes } from '../../workloads/spec/index.js';
 import { hasImage, type ValidatedContainer } from '../../protocol/wire/index.js';
 import { makeRoot } from '../common/confined/index.js';
 import type { ProcessCommand, BindMount, SpawnOrder } from '../tasks/supervisor/port.js';
@@ -47,7 +48,6 @@ import { checkProgram } from './runtime/program.js';
 import { prepareStart } from './runtime/start.js';
 import type { ContainerSettings } from '../common/container-settings.js';
 import { findRuntime } from './tools.js';
-import { unkeptVolumes } from './unkept-volumes.js';
 import { withNamedDevices } from './runtime/devices.js';
 import { takeShares } from './runtime/shares.js';
 

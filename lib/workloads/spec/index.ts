@@ -106,3 +106,4 @@ export { absentFieldWarnings, type AbsentField } from './placement-fields.js';
 export { ALIAS } from './names.js';
 export { MOST_PORTS, type PortSpec } from './ports.js';
 export { withHiddenValues } from './hidden-values.js';
+export { unkeptVolumes } from './unkept-volumes.js';

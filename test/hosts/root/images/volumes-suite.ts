@@ -163,6 +163,23 @@ describe("a Compose project's volumes and files, on an agent that enforces limit
     assert.deepEqual([await inside('web', 'cat /etc/app.conf'), await taskOf('db')], ['two\n', db]);
   });
 
+  it("are needed outside Compose too: a spec may not begin to lose its image's VOLUME", async () => {
+    const native = path.join(scratch.path, 'plain.yaml');
+    const plain = { name: 'plain', image, command: 'sleep 600', instances: 0 };
+    const applyPlain = (keys: object): Promise<string> => {
+      fs.writeFileSync(native, stringify({ ...plain, ...keys }));
+      return tepui('apply', '-f', native);
+    };
+    const refusal = /plain.yaml: line 2: service plain: image: it declares a volume at \/var\/db, but none/;
+    await assert.rejects(applyPlain({}), refusal);
+    await assert.rejects(client.operator.services.get('plain'), { code: 'UNKNOWN_SERVICE' });
+    await applyPlain({ tmpfs: ['/var/db:size=1m'] });
+    await assert.rejects(applyPlain({}), refusal);
+    await client.operator.services.apply([plain]);
+    await applyPlain({ tmpfs: ['/run'] });
+    await tepui('delete', '-f', native);
+  });
+
   it('outlive a deletion', async () => {
     await tepui('delete', '-f', file);
     await apply();
