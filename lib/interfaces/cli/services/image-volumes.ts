@@ -41,7 +41,7 @@ async function findFaults(operator: Operator, spec: Spec): Promise<string[]> {
 }
 
 function mountsOf(spec: Spec): { readonly image: string | undefined; readonly targets: string[] }[] {
-  return containersOf(spec).map(({ image, mounts, tmpfs, networkShares = [] }) => ({
+  return containersOf(spec).map(({ image, mounts, tmpfs, networkShares }) => ({
     image,
     targets: [...mounts, ...networkShares, ...tmpfs.map(parseTmpfs)].flatMap((one) =>
       'path' in one ? one.path : [],
