@@ -32,7 +32,7 @@ describe('the export of a volume that a task writes to', function () {
   }
 
   before(async () => {
-    cluster = await VolumeCluster.start({ masters: 1, agents: 1 });
+    cluster = await VolumeCluster.start({ masters: 1, agents: 1, respawn: true });
     await cluster.deploy('db', WRITER);
     await writesOn();
   });
@@ -47,13 +47,39 @@ describe('the export of a volume that a task writes to', function () {
     await nothingIsLeft();
   });
 
+  it('keeps its moment while another export begins and ends', async () => {
+    let inner: Promise<Buffer> | undefined;
+    const outer = await exported(() => (inner ??= writesOn().then(() => exported(async () => {}))));
+    const [first, second] = [outer, await inner].map(
+      (input) => execFileSync('tar', ['-xO', './b'], { input, maxBuffer: 2 * OLD_BYTES }).length,
+    );
+    assert.ok(first! < second!, `${first} bytes, and then ${second}`);
+    await nothingIsLeft();
+  });
+
+  it('leaves no copy behind if its agent is killed during it', async () => {
+    const kill = async (): Promise<never> => {
+      assert.equal(cluster.directories('db').length, 2);
+      process.kill(cluster.announcement.agents[0]!.pid, 'SIGKILL');
+      throw new Error('the agent is killed');
+    };
+    await assert.rejects(exported(kill), /the agent is killed/);
+    await nothingIsLeft();
+    await eventually(() => exported(async () => {}).catch(() => undefined), TIMEOUT_MS);
+  });
+
   it('fails and leaves no file if no moment can be fixed, unless an inconsistent one is allowed', async () => {
     const file = path.join(cluster.dir, 'db.tar');
     // The agent cannot pause this process.
     const outsider = await cluster.file('db', 'outsider');
     const timer = setInterval(() => fs.appendFileSync(outsider, 'x'), 1);
     try {
-      const { exitCode, err } = await cluster.tepui(`volumes export db:0 -f ${file}`);
+      // An export rightly succeeds if no write falls into its pause.
+      const { exitCode, err } = await eventually(async () => {
+        fs.rmSync(file, { force: true });
+        const result = await cluster.tepui(`volumes export db:0 -f ${file}`);
+        return result.exitCode !== 0 && result;
+      }, TIMEOUT_MS);
       assert.match(err, /outsider.* changed while .*--allow-inconsistent/);
       assert.deepEqual([exitCode, fs.existsSync(file)], [3, false]);
       const allowed = await cluster.succeeds(`volumes export db:0 -f ${file} --allow-inconsistent`);
@@ -71,6 +97,16 @@ describe('the export of a volume that a task writes to', function () {
       await cluster.healthy('db');
     };
     await assert.rejects(exported(start), { code: 'VOLUME_IN_USE', message: /a task has started/ });
+  });
+
+  it('fails if a task has come and gone during it', async () => {
+    await cluster.stopService('db');
+    const visit = async (): Promise<void> => {
+      await cluster.operator.services.scale('db', 1);
+      await cluster.healthy('db');
+      await cluster.stopService('db');
+    };
+    await assert.rejects(exported(visit), { code: 'VOLUME_IN_USE', message: /a task has started/ });
   });
 
   it('fails if another process changes a file during it', async () => {

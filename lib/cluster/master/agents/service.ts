@@ -226,6 +226,10 @@ export class AgentService {
       this.backlogs.add(stream, request.agentId, updates);
     }
     this.arriving.keepAlive(stream);
+    // The revisions of another cluster mean nothing here, so its agent is refused at once.
+    const { clusterId } = this.context.replica.status();
+    if (clusterId !== null && (request.clusterId ?? clusterId) !== clusterId)
+      return this.propose(stream, request);
     // This master must first apply every revision that the agent has acted on. Otherwise it could tell the agent to
     // launch a task that the agent has already finished.
     this.context.replica.waitRevision(request.knownRevision, (reached) => {

@@ -42,7 +42,15 @@ describe('Apache Spark 3.5 on dev --secure', () => {
   it('finds the masters through zk:// over TLS, and finishes a job with its token as the secret', async () => {
     const file = path.join(directory.path, 'spark.token');
     writeFileSync(file, `${env.TEPUI_TOKEN}\n`);
-    const conf = { 'spark.mesos.principal': 'spark', 'spark.mesos.secret.file': file };
+    const conf = {
+      'spark.mesos.principal': 'spark',
+      'spark.mesos.secret.file': file,
+      'spark.authenticate': 'true',
+      'spark.authenticate.secret': 'shared',
+      'spark.executorEnv._SPARK_AUTH_SECRET': 'shared',
+      'spark.executor.defaultJavaOptions': '-Dspark.authenticate=true',
+      'spark.ui.enabled': 'false',
+    };
     const driver = spark.submit(['--master', `mesos://${cluster.zkUrl}`], conf, {
       TEPUI_TLS_CA: env.TEPUI_TLS_CA,
     });
