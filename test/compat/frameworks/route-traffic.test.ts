@@ -168,6 +168,7 @@ describe('the requests of routes, with one load balancer for each version of HAP
   it('`tepui routes` and the metrics count the requests of each URL', async () => {
     await get('A.shop.test:80', '/status/404');
     await get('shop.test');
+    await get('shop.test');
     await get('shop.test', '/.well-known/tepui/ready');
     await get('safe.test');
     await get('any', '/', { port: port + 2 });
@@ -176,11 +177,11 @@ describe('the requests of routes, with one load balancer for each version of HAP
       `http://empty.test:${port}/ blue/empty no-instances - 0/0 2 0 2`,
       `tcp://*:${port + 2} blue/raw serving - 1/1 2 0 0`,
       `https://safe.test:${port + 1}/ blue/safe no-instances safe (set) 0/0 2 0 0`,
-      `http://shop.test:${port}/ red/shop serving - 1/1 4 0 2`,
+      `http://shop.test:${port}/ red/shop serving - 1/1 6 0 2`,
       `http://*.shop.test:${port}/ red/shop serving - 1/1 2 2 0`,
     ]);
     assert.equal(await metric(/^tepui_route_requests_total.*route="shop.test".*status="5xx"/), 2);
-    assert.equal(await metric(/^tepui_route_response_duration_seconds_count.*route="shop.test"/), 4);
+    assert.equal(await metric(/^tepui_route_response_duration_seconds_count.*route="shop.test"/), 6);
   });
 
   it('the log has no query string or credential, and odd text stays in its field', async () => {
@@ -192,7 +193,7 @@ describe('the requests of routes, with one load balancer for each version of HAP
     };
     await get('shop.test', '/pay?card=hush', { headers });
     await get('shop.test', 'http://me:hush@shop.test/pay?card=hush', { headers });
-    await until(async () => (await routes('red/shop'))[0]!.recent?.requests === 8);
+    await until(async () => (await routes('red/shop'))[0]!.recent?.requests === 10);
     const entries = await log('red/shop -n 4', tokens.red);
     assert.deepEqual(
       entries.map(
