@@ -23,12 +23,12 @@ describe_task() {
   env | sed -n 's/^PORT_/-Dport./p' >>own.options
 }
 
-# A NodeManager tells others the name of its address. In the cluster network, only its own task knows that name.
+# A NodeManager and its application masters tell others the name of their address. In the cluster network, only its own task knows that name.
 hide_hostname() {
   echo "$address $address $(hostname)" >hosts
   echo '127.0.0.1 localhost' >>hosts
   for server in "$NAMENODE" "$RM_CLIENT"; do getent hosts "${server%:*}" | sed "s/ .*/ ${server%:*}/" >>hosts; done
-  echo -Djdk.net.hosts.file=hosts >>own.options
+  printf '"%s"\n' "-Djdk.net.hosts.file=$PWD/hosts" >>bind.options
 }
 
 # For the shuffle service, and for the application masters of the command `jar`, which inherit the variable.
@@ -66,8 +66,8 @@ daemon() {
       hadoop org.apache.hadoop.yarn.server.resourcemanager.ResourceManager
       ;;
     nodemanager)
-      if [ "$1" = cluster ]; then hide_hostname; fi
       bind_to_agent
+      if [ "$1" = cluster ]; then hide_hostname; fi
       hadoop "$HADOOP_BIND_OPTIONS" org.apache.hadoop.yarn.server.nodemanager.NodeManager
       ;;
   esac
