@@ -17,7 +17,7 @@ export interface LocalUserGateOptions {
   readonly onSearchError?: (error: unknown) => void;
 }
 
-/** Null admits the connection. */
+/** The reason for refusing a connection, or null if it is admitted. */
 type Refusal = string | null;
 
 interface Waiting {

@@ -38,7 +38,7 @@ export interface BundleRecord {
   /** Of the image. */
   readonly digest?: string | undefined;
   readonly dockerFiles?: DockerFiles;
-  /** Where the writable layer waits for the container's successor. See `kept-layers.ts`. */
+  /** The path to which the writable layer moves when the container ends, for its successor. See `kept-layers.ts`. */
   readonly keptLayer?: string | undefined;
   readonly unkeptVolumes?: readonly string[];
   readonly replacedVariables?: readonly string[];

@@ -34,7 +34,7 @@ interface Passage {
 export class ParentDirectories implements Isolator {
   private readonly options: ParentDirectoryOptions;
   private readonly passages: Map<Container, Passage> = new Map();
-  /** For each directory, how many passages each uid has. */
+  /** For each directory, the number of running containers for which each uid may enter it. */
   private readonly counts: Map<string, Map<number, number>> = new Map();
   private runsImages = false;
   private hasWarned = false;

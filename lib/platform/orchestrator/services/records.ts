@@ -246,7 +246,7 @@ export interface Deployment {
   readonly unmet?: true | undefined;
   /** That dependency is a service, and `update.autoResume` applies. */
   readonly resumes?: true | undefined;
-  /** The service had no instances when it began. While it is blocked, no old version starts beside its jobs. */
+  /** The deployment began with no instances. So the old version does not start while it waits for `dependsOn`. */
   readonly fromZero?: true | undefined;
   /** The most instances that the service has had a place for, and how many of those places it has lacked since the start. */
   readonly placed?: number;

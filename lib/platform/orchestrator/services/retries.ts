@@ -77,7 +77,7 @@ export class Retries {
     return [...untried, ...heirs.reverse(), ...due.map((retry) => this.successor(retry, launch))];
   }
 
-  /** Settles what was not claimed, and sums up the rest. The service is to have `count` instances of the version `hash`. */
+  /** Settles the retries that no launch took, and returns the backoff. The service should have `count` instances of the version `hash`. */
   finish(hash: string, count: number): ServiceStatusRecord['backoff'] {
     const { pass } = this;
     const staying = pass.members.filter(
