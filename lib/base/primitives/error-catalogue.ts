@@ -321,7 +321,17 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     certainty: 'unknown',
     meaning:
       "The last attempt of a scheduler's task failed, was lost or was cancelled. It may have done some or all of its work. That result is stored.",
-    remedy: 'Read the result in the error. To run the work again, use a new id.',
+    remedy: 'Read the result in the error. To run the work again, use a new id, or forget the task.',
+  },
+  RESULT_PENDING: {
+    certainty: 'not-done',
+    meaning: "A scheduler's task was submitted with `withResult`, and those writes have not been committed.",
+    remedy: 'Let a replica run the task again with `withResult`, or forget the task.',
+  },
+  RESULT_EXPIRED: {
+    certainty: 'not-done',
+    meaning: "The task has run, and its result has outlived the scheduler's `taskRetentionMs`.",
+    remedy: 'To run the work again, use a new id, or forget the task.',
   },
   UNKNOWN_SCHEDULER: {
     certainty: 'not-done',

@@ -185,6 +185,8 @@ export class ActivePeriod {
     const { path } = this.context;
     const data = schedulerProgressCodec.encode({
       ...counts,
+      uncommitted: 0,
+      expired: 0,
       waits: counts.waiting === 0 ? [] : this.waits.waits,
     });
     return { op: 'set', path: `${path}/status`, data };

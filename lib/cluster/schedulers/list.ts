@@ -20,7 +20,15 @@ const VISITED = 20_000;
 const REPLY_BYTES = 3 << 20;
 const REPLICAS_LISTED = 100;
 const REPLICA_NAME_BYTES = 255;
-const NO_PROGRESS: api.SchedulerProgress = { waiting: 0, running: 0, succeeded: 0, failed: 0, waits: [] };
+const NO_PROGRESS: api.SchedulerProgress = {
+  waiting: 0,
+  running: 0,
+  succeeded: 0,
+  failed: 0,
+  waits: [],
+  uncommitted: 0,
+  expired: 0,
+};
 
 export function listSchedulers(
   state: StateMachine,
@@ -85,6 +93,8 @@ function summarize(state: StateMachine, stored: StoredScheduler): api.SchedulerS
     replicas,
     progress: progressOf(state.tree, `${path}/status`),
     expires_ms: expiryOf(stored) ?? 0,
+    id: '',
+    team: '',
   };
 }
 

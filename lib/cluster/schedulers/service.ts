@@ -30,6 +30,9 @@ export function schedulersHandlers(replica: Replica, random: Random): Handlers<S
   }
 
   return {
+    attach: (stream) => stream.fail(new TepuiError('UNSUPPORTED', 'the masters run no queues yet')),
+    updateScheduler: () => Promise.reject(new TepuiError('UNSUPPORTED', 'the masters run no queues yet')),
+    listScheduledTasks: () => Promise.reject(new TepuiError('UNSUPPORTED', 'the masters run no queues yet')),
     async openScheduler(request, { access }) {
       checkName(request.name);
       return settle((state) => planOpen(state, random, access.principal.name, request));

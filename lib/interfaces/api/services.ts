@@ -63,6 +63,9 @@ export const SERVICES: readonly ServiceRow[] = [
     call: 'framework.call',
   }),
   row(schedulersService, {
+    attach: 'scheduler.call',
+    updateScheduler: 'scheduler.call',
+    listScheduledTasks: 'scheduler.call',
     openScheduler: 'framework.call',
     listSchedulers: 'framework.read',
     removeScheduler: 'framework.teardown',

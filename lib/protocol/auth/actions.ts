@@ -80,6 +80,7 @@ const ROWS = {
   'framework.read': { grant: 'read-only', on: 'framework', does: 'See a framework with its offers and operations' },
   'framework.call': { grant: 'operator', on: 'framework', does: 'Subscribe as a framework and send scheduler calls' },
   'framework.teardown': { grant: 'operator', on: 'framework', audited: true, does: 'Tear down a framework through the operator API' },
+  'scheduler.call': { grant: 'any-policy', on: 'none', does: 'Send requests about a scheduler, each of which needs an action on its framework' },
   'principal.impersonate': { grant: 'admin', on: 'none', audited: true, does: 'Name another principal in a framework, reservation or volume' },
 
   'task.read': { grant: 'read-only', on: 'task', does: 'See a task or executor with its spec and usage' },

@@ -148,7 +148,15 @@ describe('the service Schedulers', () => {
       rig.put(path, headOf('f'));
       rig.put(
         `${path}/status`,
-        schedulerProgressCodec.encode({ waiting: 1, running: 0, succeeded: 0, failed: 0, waits }),
+        schedulerProgressCodec.encode({
+          waiting: 1,
+          running: 0,
+          succeeded: 0,
+          failed: 0,
+          uncommitted: 0,
+          expired: 0,
+          waits,
+        }),
       );
     }
     const reply = await list(OPERATOR);

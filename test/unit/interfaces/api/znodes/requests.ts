@@ -20,7 +20,7 @@ export function remove(path: string): api.Operation {
 }
 
 export function check(path: string, condition: Partial<api.OperationCheck> = {}): api.Operation {
-  return { path, check: { absent: false, ...condition } };
+  return { path, check: { absent: false, unrestored: false, ...condition } };
 }
 
 export function setAcl(path: string, ...acl: api.Acl[]): api.Operation {
