@@ -11,6 +11,7 @@ export { CONVERSIONS_PER_COMMAND } from './conversions/apply.js';
 export { isVolume } from './conversions/draft.js';
 export type { OperationStatusView } from './conversions/types.js';
 export { recordsWriteLimits } from './records/limits.js';
+export { recordBytes } from './records/records.js';
 export { ANY_VERSION, type RecordsWrite, type RecordView, type RecordWrite } from './records/types.js';
 export type {
   AgentMode,

@@ -16,6 +16,7 @@ import {
 import { refusal } from '../refusals/refusal.js';
 
 const RECORD_FIXED_BYTES = 384;
+const NO_KEYS: ReadonlySet<string> = new Set();
 const NAMESPACE = /^[a-z][a-z0-9-]{0,62}$/;
 
 export const RECORD_CODECS: CodecsOf<RecordsWrite> = {
@@ -53,6 +54,7 @@ const RECORD: RecordCodec<RecordView> = {
 export class RecordTable implements RecordsView {
   readonly table: ObjectTable<RecordView>;
   private readonly keys: Map<string, Set<string>> = new Map();
+  private readonly bytes: Map<string, number> = new Map();
   /**
    * Counts the changes to this table, so that readers know when a value that they derived from a record may be stale.
    */
@@ -78,8 +80,20 @@ export class RecordTable implements RecordsView {
     return keys.sort().map((key) => must(this.get(namespace, key), 'a listed key has a record'));
   }
 
+  keysOf(namespace: string): ReadonlySet<string> {
+    return this.keys.get(namespace) ?? NO_KEYS;
+  }
+
+  bytesOf(namespace: string): number {
+    return this.bytes.get(namespace) ?? 0;
+  }
+
   write({ namespace, key, value }: RecordWrite, version: number): void {
     this.changes++;
+    this.addBytes(
+      namespace,
+      recordBytes(key, value) - recordBytes(key, this.get(namespace, key)?.value ?? null),
+    );
     if (value === null) {
       this.table.delete(`${namespace}/${key}`);
       unindex(this.keys, namespace, key);
@@ -92,8 +106,23 @@ export class RecordTable implements RecordsView {
 
   finishLoad(): void {
     this.changes++;
-    for (const { namespace, key } of this.table.list()) index(this.keys, namespace, key);
+    this.bytes.clear();
+    for (const { namespace, key, value } of this.table.list()) {
+      index(this.keys, namespace, key);
+      this.addBytes(namespace, recordBytes(key, value));
+    }
   }
+
+  private addBytes(namespace: string, difference: number): void {
+    const bytes = this.bytesOf(namespace) + difference;
+    if (bytes === 0) this.bytes.delete(namespace);
+    else this.bytes.set(namespace, bytes);
+  }
+}
+
+/** Returns about how much of the memory budget a record uses, or 0 for a record that does not exist. */
+export function recordBytes(key: string, value: Uint8Array | null): number {
+  return value === null ? 0 : RECORD_FIXED_BYTES + 2 * key.length + value.length;
 }
 
 /**

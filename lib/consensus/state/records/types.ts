@@ -48,4 +48,11 @@ export interface RecordsView {
    * same object.
    */
   list(namespace: string, prefix?: string): RecordView[];
+  /**
+   * Returns the namespace's keys at no cost, in an order that differs between masters. The set follows later changes until
+   * it becomes empty.
+   */
+  keysOf(namespace: string): ReadonlySet<string>;
+  /** Returns about how much of the memory budget the namespace's records use. */
+  bytesOf(namespace: string): number;
 }
