@@ -15,6 +15,7 @@ import { prepareReport, publish } from './report/publish.js';
 import { reportOf } from './report/report.js';
 import { runScenario } from './run-scenario.js';
 import { HOST_LOSS, OPERATIONS, readScenario, shippedScenarios } from './scenario.js';
+import { serveTestCluster } from './test-kit-command.js';
 import { WORKLOADS } from './workloads/names.js';
 
 /** The entry point of `tepui chaos`. The flags are defined in `lib/programs/main/chaos-commands.ts`. */
@@ -23,6 +24,7 @@ export const chaosCommand: ChaosCommand = async (verb, argument, flags, io) => {
   const guarded = runner(io, (code) => (exitCode = code));
   await guarded(flags, async () => {
     if (verb === 'list') return list(flags, io);
+    if (verb === 'cluster') return serveTestCluster(flags, io);
     if (verb === 'check') return check(argument, flags, io);
     if (flags.shrinkSeconds !== undefined && flags.shrink !== true)
       throw new TepuiError('USAGE', '--shrink-seconds limits the shrinking: add --shrink');

@@ -144,6 +144,11 @@ export class TestCluster {
     return leader;
   }
 
+  /** Kills a master, such as `m2`, with SIGKILL, and then restarts it. */
+  async killMaster(master: string, during: FaultDuration = DEFAULT_FAULT_MS): Promise<void> {
+    await this.run(new KillFault(this.cluster, [known('master', master, this.cluster.masters)]), during);
+  }
+
   /** Stops a master, such as `m2`, with SIGSTOP, and then resumes it. */
   async pauseMaster(master: string, during: FaultDuration = DEFAULT_FAULT_MS): Promise<void> {
     await this.run(new PauseFault(this.cluster, [known('master', master, this.cluster.masters)]), during);

@@ -22,11 +22,15 @@ export interface ChaosFlags {
   readonly against?: string;
   readonly yes?: boolean;
   readonly export?: string;
+  readonly masters?: string;
+  readonly agents?: string;
+  readonly auth?: boolean;
+  readonly agentTimeout?: string;
 }
 
 /** What `chaos/commands.ts` provides. It prints its own errors, and resolves with the exit code. */
 export type ChaosCommand = (
-  verb: 'list' | 'run' | 'check',
+  verb: 'list' | 'run' | 'check' | 'cluster',
   argument: string,
   flags: ChaosFlags,
   io: CliIo,
@@ -85,6 +89,15 @@ export const addChaos: AddCommands = (program, _run, { io, finish }) => {
     .option('--export <file>', 'write the operations on registers as JSON, for Porcupine')
     .option('--json', 'print the report as JSON')
     .action((history: string, flags: ChaosFlags) => call('check', history, flags));
+  chaos
+    .command('cluster')
+    .description('Run a cluster for your tests, and inject the faults that standard input asks for, in JSON')
+    .option('--masters <n>', 'the number of masters: 1, 3 or 5 (default: 3)')
+    .option('--agents <n>', 'the number of agents, up to 8 (default: 1)')
+    .option('--replicas <n>', 'how many replicas of your program get their own proxies (default: 1)')
+    .option('--auth', 'refuse clients that do not send the token')
+    .option('--agent-timeout <duration>', 'when a silent agent counts as unreachable (default: 15s)')
+    .action((flags: ChaosFlags) => call('cluster', '', flags));
   for (const option of chaos.commands.flatMap(({ options }) => options))
     if (option.required) option.argParser(onlyOnce(option.long!));
 };

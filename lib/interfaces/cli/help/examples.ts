@@ -256,4 +256,5 @@ export const EXAMPLES: readonly string[] = [
   'tepui chaos list',
   'tepui chaos run smoke --report out',
   'tepui chaos check out',
+  'tepui chaos cluster --agents 2',
 ];
