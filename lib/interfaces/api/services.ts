@@ -268,7 +268,7 @@ export const SERVICES: readonly ServiceRow[] = [
   // The handlers admit an agent for its own host, and ask others for `agent.drain`.
   row(rebootsService, { beginReboot: 'agent.call', cancelReboot: 'agent.call' }),
   row(seriesService, { querySeries: 'state.read' }),
-  row(relayService, { callAgent: 'agent.call' }),
+  row(relayService, { callAgent: 'agent.call', readLogs: 'scheduler.call' }),
   row(routesService, {
     listRoutes: 'service.read',
     setMaintenance: 'service.write',

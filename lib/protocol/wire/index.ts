@@ -171,11 +171,14 @@ export {
   type RestartPolicy,
   type RestartReport,
 } from './launch/restarts.js';
-export { readStatusDetails, withStatusDetails } from './launch/status-details.js';
+export { taskProducts } from './launch/codecs.js';
+export { readStatusDetails, withStatusDetails, withoutProducts } from './launch/status-details.js';
 export {
   emptyLaunch,
+  findTaskWork,
   ownerName,
   readTaskLaunch,
+  readTaskWork,
   visibleLabels,
   withTaskLaunch,
   type Delegated,

@@ -17,7 +17,7 @@ interface Position {
   readonly age: number;
   readonly offset: number;
   readonly skipped: boolean;
-  /** A tail starts here although it has fewer lines than were asked for. */
+  /** A tail starts here because of its limit in bytes. */
   readonly isTruncated?: true;
 }
 
@@ -26,7 +26,7 @@ type Piece = Omit<api.AgentReplyOutput, 'ended'>;
 
 /** The next piece of a task's stdout or stderr. `isDown`: the last process that wrote to it has exited. */
 export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean = false): Piece {
-  const { cursor, tail_lines: tailLines = null, timed } = request;
+  const { cursor, timed } = request;
   const parsed = /^\d{1,20}:(\d{1,15}):\w{8}$/.exec(cursor);
   if (cursor !== '' && parsed === null)
     throw new TepuiError('INVALID_ARGUMENT', 'the cursor is not from an earlier reply');
@@ -42,7 +42,7 @@ export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean =
     );
     if (!settled || files.length === 0) return { ...noOutput(request), more: !settled };
     const resumed = parsed === null ? null : resume(files, cursor, Number(parsed[1]));
-    if (timed === undefined) return pieceAt(files, resumed ?? startOf(files, tailLines));
+    if (timed === undefined) return pieceAt(files, resumed ?? startOf(files, request));
     const range = timed.previous ? previousProcess(files, times, resumed, isDown) : { from: oldest(files) };
     if (range === null) return noOutput(request);
     const visible = range.to === undefined ? files : endingAt(files, range.to);
@@ -51,7 +51,7 @@ export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean =
       resumed ??
       latest(
         range.from,
-        startOf(visible, tailLines, newest),
+        startOf(visible, request, newest),
         firstSince(visible, times, timed.since_ms, newest),
       );
     return pieceAt(visible, start, times, newest);
@@ -59,6 +59,17 @@ export function readOutput(sandbox: Sandbox, request: Request, isDown: boolean =
     times.close();
     for (const { fd } of files) fs.closeSync(fd);
   }
+}
+
+/** The last bytes of a task's stderr. It gives up early if a process that is still alive keeps renaming the files. */
+export function readStderrEnd(sandbox: Sandbox, bytes: number): Buffer {
+  const parts: Uint8Array[] = [];
+  for (let [cursor, more, length] = ['', true, 0]; more && length < bytes && parts.length < MAX_LOG_FILES;) {
+    const piece = readOutput(sandbox, { stderr: true, cursor, tail_bytes: bytes });
+    parts.push(piece.data);
+    [cursor, more, length] = [piece.cursor, piece.more, length + piece.data.length];
+  }
+  return Buffer.concat(parts).subarray(-bytes);
 }
 
 export function noOutput({ cursor, timed }: Request): Piece {
@@ -173,7 +184,17 @@ function resume(files: readonly OpenFile[], cursor: string, offset: number): Pos
   return age < 0 ? { age: files.length - 1, offset: 0, skipped: true } : { age, offset, skipped: false };
 }
 
-function startOf(files: readonly OpenFile[], tailLines: number | null, newest = 0): Position {
+function startOfLastBytes(files: readonly OpenFile[], bytes: number, newest: number): Position {
+  for (let [age, left] = [newest, bytes]; age < files.length; left -= files[age++]!.stats.size) {
+    const offset = files[age]!.stats.size - left;
+    if (offset > 0) return { age, offset, skipped: false, isTruncated: true };
+  }
+  return oldest(files);
+}
+
+function startOf(files: readonly OpenFile[], request: Request, newest = 0): Position {
+  const { tail_lines: tailLines = null, tail_bytes: tailBytes } = request;
+  if (tailBytes !== undefined) return startOfLastBytes(files, tailBytes, newest);
   if (tailLines === 0) return { age: newest, offset: files[newest]!.stats.size, skipped: false };
   if (tailLines === null) return oldest(files);
   const limitBytes = Math.min(Math.max(tailLines * TAIL_BYTES.perLine, TAIL_BYTES.least), TAIL_BYTES.most);

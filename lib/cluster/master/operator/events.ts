@@ -1,7 +1,7 @@
 // Translates the state machine's events into the events of the operator API's SUBSCRIBE stream.
 import { equalBytes } from '../../../base/primitives/index.js';
 import type { StateMachine, StateEvent } from '../../../consensus/state/index.js';
-import type { master, mesos } from '../../../protocol/wire/index.js';
+import { withoutProducts, type master, type mesos } from '../../../protocol/wire/index.js';
 import { taskStateName } from '../mesos/index.js';
 import { updateStatus } from '../scheduler/statuses.js';
 import type { OperatorView } from './cluster-view.js';
@@ -94,6 +94,6 @@ function statusOf(
     .updates(frameworkId, taskId)
     .find((one) => uuid && equalBytes(one.uuid, uuid));
   if (waiting === undefined) return task.state === state ? latestStatus(task) : known;
-  const { data: _data, ...status } = updateStatus(task, waiting);
+  const { data: _data, ...status } = withoutProducts(frameworkId, updateStatus(task, waiting));
   return { ...status, ...known };
 }

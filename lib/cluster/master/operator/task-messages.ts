@@ -8,6 +8,7 @@ import {
   withHiddenProgram,
   withHiddenSecrets,
   withHiddenTaskLabels,
+  withoutProducts,
   type MessageCodec,
   type mesos,
 } from '../../../protocol/wire/index.js';
@@ -53,13 +54,14 @@ export function taskMessage(task: TaskView): mesos.Task {
 }
 
 /**
- * Returns the task's current TaskStatus, without `data`. That is the agent's last status if the task is still in the
+ * Returns the task's current TaskStatus, without `data` and products. That is the agent's last status if the task is still in the
  * reported state. Otherwise the status is built from the masters' state, with the labels and container status that the
  * agent last reported.
  */
 export function latestStatus(task: TaskView): mesos.TaskStatus {
-  const { data: _data, ...reported } = decoded(mesosCodecs.taskStatus, task.status) ?? {};
-  const { state: reportedState, labels, container_status } = reported as Partial<mesos.TaskStatus>;
+  const kept: Partial<mesos.TaskStatus> = decoded(mesosCodecs.taskStatus, task.status) ?? {};
+  const { data: _data, ...reported } = withoutProducts(task.frameworkId, kept);
+  const { state: reportedState, labels, container_status } = reported;
   const state = taskStateName(task.state);
   const names = { task_id: { value: task.taskId }, agent_id: { value: task.agentId }, state };
   if (reportedState === state) return Object.assign(reported, names);

@@ -153,7 +153,10 @@ export function authorizeStep(
       ? [step.info]
       : (step.group.task_group.tasks ?? []).map((task) => ({ ...task, executor: step.group.executor }));
   const tasks = operation.tasks.map((task, i) => {
-    const launch = authorizeTask(access, framework, infos[i]!, content);
+    const info: Delegated<mesos.TaskInfo> = infos[i]!;
+    const rights = authorizeTask(access, framework, info, content);
+    const launch: AuthorizedLaunch =
+      info.launch?.work === undefined ? rights : { ...rights, scheduled: true };
     const { uidOwner } = launch;
     const complete = uidOwner === undefined ? launch : { ...launch, uid: uidOf(uidOwner, task.agentId) };
     return recordLaunch(task, complete, step.kind !== 'task');

@@ -22,5 +22,6 @@ export function relayHandlers(
         new EncodedMessage([Buffer.from(answer)])
       );
     },
+    readLogs: () => Promise.reject(new TepuiError('UNSUPPORTED', 'this master runs no schedulers')),
   };
 }

@@ -25,6 +25,8 @@ export interface AuthorizedLaunch {
   readonly uidOwner?: string | undefined;
   /** The uid and gid of `uidOwner`. */
   readonly uid?: number | undefined;
+  /** Set if the masters launched the task for a scheduler. Only then does its `TaskLaunch.work` count. */
+  readonly scheduled?: true;
 }
 
 /** The trailer of a launch that only `rootInImages` allows. It names no user and grants nothing else. */
@@ -43,6 +45,7 @@ export function withAuthorizedLaunch(spec: Uint8Array, launch: AuthorizedLaunch)
     privileges_granted: launch.grant.privileged,
     image_only: launch.imageOnly === true,
     ...(launch.uid !== undefined && { uid_owner: launch.uidOwner ?? '', uid: launch.uid }),
+    ...(launch.scheduled && { scheduled: true }),
   };
   return withTrailer(spec, encodeAuthorization(message));
 }
@@ -57,6 +60,7 @@ export function findAuthorizedLaunch(spec: Uint8Array): AuthorizedLaunch | null 
     grant: { root: message.root_granted, privileged: message.privileges_granted },
     ...(message.image_only && { imageOnly: true }),
     ...(message.uid !== undefined && { uidOwner: message.uid_owner, uid: message.uid }),
+    ...(message.scheduled === true && { scheduled: true }),
   };
 }
 

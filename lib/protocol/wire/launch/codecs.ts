@@ -10,4 +10,5 @@ function codec<T>(name: string): MessageCodec<T> {
 export const taskLaunch: MessageCodec<api.TaskLaunch> = codec('TaskLaunch');
 export const taskInfoExtension: MessageCodec<api.TaskInfoExtension> = codec('TaskInfoExtension');
 export const taskStatusExtension: MessageCodec<api.TaskStatusExtension> = codec('TaskStatusExtension');
+export const taskProducts: MessageCodec<api.TaskProducts> = codec('TaskProducts');
 export const launchAuthorization: MessageCodec<api.LaunchAuthorization> = codec('LaunchAuthorization');

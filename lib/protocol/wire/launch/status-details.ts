@@ -4,7 +4,7 @@ import { ORCHESTRATOR_ID } from '../../../base/primitives/index.js';
 import type * as api from '../generated/tepui.js';
 import type * as mesos from '../mesos/index.js';
 import { mesosCodecs } from '../mesos/mesos-codecs.js';
-import { unknownFieldsOf, withUnknownFields } from '../message/protobuf.js';
+import { dropUnknownFields, unknownFieldsOf, withUnknownFields } from '../message/protobuf.js';
 import { taskStatusExtension } from './codecs.js';
 import { detailsFromLabels, statusLabels } from './labels.js';
 
@@ -16,7 +16,8 @@ const KEPT_STATUS_BYTES = 4_096;
 
 /**
  * Adds `details` to a task's status: as labels, and for the orchestrator's tasks also as an extension field. The labels
- * are always added, because the manual documents some of them.
+ * are always added, because the manual documents some of them. A scheduler's task gets the extension only for its
+ * `produced`, at any size, since its engine reads the pending update and not the kept status.
  */
 export function withStatusDetails(
   frameworkId: string,
@@ -25,18 +26,30 @@ export function withStatusDetails(
 ): mesos.TaskStatus {
   const labels = statusLabels(details);
   const labelled = labels.length === 0 ? status : { ...status, labels: { labels } };
-  if (frameworkId !== ORCHESTRATOR_ID) return labelled;
+  if (frameworkId !== ORCHESTRATOR_ID && details.produced === undefined) return labelled;
   const typed = withUnknownFields(labelled, taskStatusExtension.encode({ details }));
+  if (details.produced !== undefined) return typed;
   // Leave out the extension field if it makes the status too large for the masters to keep. The labels hold the same
   // details.
   return mesosCodecs.taskStatus.encode(typed).length > KEPT_STATUS_BYTES ? labelled : typed;
 }
 
 /**
- * Reads the details of a status from its extension field, or else from its labels. Use it only for the orchestrator's
- * tasks, because a custom executor controls the whole content of its statuses.
+ * Reads the details of a status from its extension field, or else from its labels. Use it only for the tasks of the
+ * orchestrator and of schedulers, because a custom executor controls the whole content of its statuses.
  */
 export function readStatusDetails(status: Partial<mesos.TaskStatus>): api.StatusDetails {
   const extension = unknownFieldsOf(status);
   return (extension && taskStatusExtension.decode(extension).details) ?? detailsFromLabels(status.labels);
+}
+
+/**
+ * Returns a task's status as callers with only `task.read` may see it. The extension field of a scheduler's task has its
+ * value and its standard error. Only the orchestrator's tasks keep that field.
+ */
+export function withoutProducts<T extends Partial<mesos.TaskStatus>>(frameworkId: string, status: T): T {
+  if (frameworkId === ORCHESTRATOR_ID || unknownFieldsOf(status) === undefined) return status;
+  const copy = { ...status };
+  dropUnknownFields(copy);
+  return copy;
 }

@@ -6,14 +6,15 @@ import type * as api from '../generated/tepui.js';
 import type * as mesos from '../mesos/index.js';
 import { unknownFieldsOf, withUnknownFields } from '../message/protobuf.js';
 import { INSTRUCTION_LABELS, launchFromLabels } from '../compat/release-0-2.js';
+import { decodeTaskSpec, findAuthorizedLaunch, type AuthorizedLaunch } from './authorized-launch.js';
 import { taskInfoExtension, taskLaunch } from './codecs.js';
 import { OWNER_LABELS, label } from './labels.js';
 
 type Info = mesos.TaskInfo | mesos.ExecutorInfo;
 
 /**
- * A task or executor with the extra fields that the orchestrator passes to its master in-process. Clients cannot set
- * these fields, because no decoder produces them.
+ * A task or executor with the extra fields that the orchestrator or a scheduler's engine passes to its master
+ * in-process. Clients cannot set these fields, because no decoder produces them.
  */
 export type Delegated<T extends Info> = T & {
   readonly launch?: api.TaskLaunch;
@@ -28,8 +29,28 @@ export function emptyLaunch(): api.TaskLaunch {
   return (empty ??= taskLaunch.decode(new Uint8Array()));
 }
 
+/** A task with `work` also gets the field `Delegated.launch`, by which the master knows that no client wrote it. */
 export function withTaskLaunch<T extends Info>(info: T, launch: api.TaskLaunch): T {
-  return withUnknownFields(info, taskInfoExtension.encode({ launch }));
+  const marked = launch.work === undefined ? info : { ...info, launch };
+  return withUnknownFields(marked, taskInfoExtension.encode({ launch }));
+}
+
+/**
+ * Reads the inputs and outputs of a scheduler's task. Returns null for any other task, whatever fields its framework
+ * sent: masters store a framework's unknown fields, but write the trailer themselves.
+ */
+export function readTaskWork(
+  authorized: AuthorizedLaunch | null | undefined,
+  info: mesos.TaskInfo | null | undefined,
+): api.TaskLaunchWork | null {
+  const extension = authorized?.scheduled && info ? unknownFieldsOf(info) : undefined;
+  return (extension && taskInfoExtension.decode(extension).launch?.work) ?? null;
+}
+
+/** Like `readTaskWork`, for the `spec` of a task in the masters' state. */
+export function findTaskWork(spec: Uint8Array): api.TaskLaunchWork | null {
+  const authorized = findAuthorizedLaunch(spec);
+  return authorized?.scheduled ? readTaskWork(authorized, decodeTaskSpec(spec)) : null;
 }
 
 /**
