@@ -22,6 +22,7 @@ export type { ConnectionOptions, TlsOptions } from './connection.js';
 export { connectionFromEnv } from './environment.js';
 export type { EventHandlers } from './events.js';
 export type { ExecOptions, ExecOutput, ExecSession, WindowSize } from './exec.js';
+export type * from './files/types.js';
 export { Framework, type Accepted, type CallTransaction, type KillOptions } from './framework.js';
 export type { FrameworkHandlers, FrameworkOptions, SubscribedEvent } from './framework-options.js';
 export type {

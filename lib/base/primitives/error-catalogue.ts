@@ -358,6 +358,17 @@ export const CATALOGUE: Readonly<Record<ErrorCode, CatalogueEntry>> = {
     meaning: "A package's archive exceeds a `software` limit of the masters.",
     remedy: 'Free some disk, raise the limit, or give `--software-dir`.',
   },
+  FILE_MISSING: {
+    certainty: 'not-done',
+    meaning: "The masters' store lacks the file, or the caller's team does not hold it.",
+    remedy: 'Upload the file again. If a task produced it, forget that task and run it again.',
+  },
+  FILES_FULL: {
+    certainty: 'not-done',
+    meaning: 'The file exceeds a `files` limit of the masters, or their disks are too full.',
+    remedy:
+      'Forget tasks or remove schedulers whose files you no longer need, free some disk, or raise the limit.',
+  },
   UNKNOWN_UPLOAD: {
     certainty: 'not-done',
     meaning: 'The masters have no complete upload with this id.',

@@ -70,6 +70,8 @@ export type ErrorCode =
   | 'UPLOADS_FULL'
   | 'SOFTWARE_MISSING'
   | 'SOFTWARE_FULL'
+  | 'FILE_MISSING'
+  | 'FILES_FULL'
   | 'UNKNOWN_SERVICE'
   | 'UNKNOWN_VOLUME'
   | 'NOT_IN_TRASH'

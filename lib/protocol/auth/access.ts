@@ -30,6 +30,8 @@ export interface Access {
   launchRules(): readonly AuthorizationRule[] | null;
   /** Returns the owner whose uid the caller's tasks in these roles get. Undefined if policies are not enforced. */
   uidOwnerIn(role: string | readonly string[]): string | undefined;
+  /** Returns each team whose own policy gives the caller the action, and the caller itself as `principal:NAME`. */
+  teamsAllowing?(action: Action): readonly string[];
   /**
    * Throws if the caller may not do the action: UNAUTHENTICATED if the caller has no valid credentials, and otherwise
    * PERMISSION_DENIED. It throws only when policies are enforced, except that the mode `log` also enforces writes of

@@ -199,6 +199,11 @@ export class Permissions {
     return team?.uidOwner ?? `principal:${this.self}`;
   }
 
+  teamsAllowing(action: Action): string[] {
+    const allowing = this.teams.filter(({ permissions }) => permissions.allows(action));
+    return [...allowing.map(({ uidOwner }) => uidOwner), `principal:${this.self}`];
+  }
+
   /** Returns the principal's rules, reduced to the actions that can put code into a service's tasks. */
   launchRules(): AuthorizationRule[] {
     return (['task.launch', 'secret.use', 'task.exec', 'service.write'] as const).flatMap((action) =>

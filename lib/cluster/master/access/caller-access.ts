@@ -83,6 +83,10 @@ export class CallerAccess implements Access {
     return this.currentPermissions()?.launchRules() ?? [];
   }
 
+  teamsAllowing(action: Action): readonly string[] {
+    return this.currentPermissions()?.teamsAllowing(action) ?? [];
+  }
+
   uidOwnerIn(role: string | readonly string[]): string | undefined {
     return this.strictness === 'enforced' ? this.currentPermissions()?.uidOwnerIn(role) : undefined;
   }

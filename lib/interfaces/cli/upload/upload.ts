@@ -5,7 +5,7 @@ import { UPLOAD_LIMITS, uploadsService } from '../../../protocol/wire/index.js';
 import type { Context } from '../context.js';
 import { EXIT } from '../exit.js';
 import { printable } from '../table.js';
-import { OWN_IGNORE_FILE } from './ignore-rules.js';
+import { OWN_IGNORE_FILE } from '../../../protocol/files/index.js';
 import { formatSize, packDirectory, type PackedUpload } from './pack.js';
 import { untilInterrupted, withOperator } from '../commands/with-operator.js';
 

@@ -1,0 +1,2 @@
+export { FileClient } from './client.js';
+export type * from './types.js';

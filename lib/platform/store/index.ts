@@ -1,0 +1,2 @@
+/** The masters' store of files by checksum. */
+export { fileFault, referenceWrites, teamFileFault } from './records.js';

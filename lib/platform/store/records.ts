@@ -1,0 +1,99 @@
+// What the replicated state knows of tasks' files: one record for each file, and one marker for each reference to it.
+import { TepuiError } from '../../base/primitives/index.js';
+import { teamOf } from '../../cluster/master/index.js';
+import { ANY_VERSION, type RecordWrite, type StateMachine } from '../../consensus/state/index.js';
+import { ADMIN_LAUNCH, type Access } from '../../protocol/auth/index.js';
+import { ownCodec, type api } from '../../protocol/wire/index.js';
+
+export const FILES_NAMESPACE = 'files';
+/** A file of at most this size is in its record, and costs no sync of its own. */
+export const INLINE_BYTES = 1024;
+const STORED = ownCodec<api.StoredTaskFile>('tepui.v1.StoredTaskFile');
+const MARKER = new Uint8Array(0);
+
+type FileState = Pick<StateMachine, 'store'>;
+type NamedFile = Pick<api.FileReference, 'sha256' | 'size'>;
+
+export function findFile({ store }: FileState, sha256: string): api.StoredTaskFile | null {
+  const record = store.get(FILES_NAMESPACE, sha256);
+  return record && STORED.decode(record.value);
+}
+
+/** The write fails if the record changes before the commit. */
+export function fileWrite(
+  { store }: FileState,
+  sha256: string,
+  value: api.StoredTaskFile | null,
+): RecordWrite {
+  const expectedVersion = store.get(FILES_NAMESPACE, sha256)?.version ?? 0;
+  return { namespace: FILES_NAMESPACE, key: sha256, expectedVersion, value: value && STORED.encode(value) };
+}
+
+/** The namespace of a file's markers. A namespace has at most 63 characters, which leaves 240 bits of the checksum. */
+export function markerNamespace(sha256: string): string {
+  return `f-${sha256.slice(0, 60)}`;
+}
+
+export function isReferenced({ store }: FileState, sha256: string): boolean {
+  return store.keysOf(markerNamespace(sha256)).size > 0;
+}
+
+/**
+ * Returns the writes that belong in the commit of a record that begins or ceases to name files. They check no version, so
+ * they conflict with nothing. A file in both lists stays referenced. Commit them within a minute of `fileFault`.
+ */
+export function referenceWrites(
+  referrer: string,
+  added: readonly NamedFile[],
+  removed: readonly NamedFile[],
+): RecordWrite[] {
+  const values = new Map<string, Uint8Array | null>();
+  for (const { sha256 } of removed) values.set(markerNamespace(sha256), null);
+  for (const { sha256 } of added) values.set(markerNamespace(sha256), MARKER);
+  return [...values].map(([namespace, value]) => ({
+    namespace,
+    key: referrer,
+    expectedVersion: ANY_VERSION,
+    value,
+  }));
+}
+
+/** Returns whether one of the caller's teams holds the file. An admin holds every file. */
+export function isHeldBy(access: Access, { teams }: api.StoredTaskFile): boolean {
+  const own = teamOf(access);
+  if (own === undefined || teams.includes(own) || access.allows('task.launch', ADMIN_LAUNCH)) return true;
+  return access.teamsAllowing?.('upload.write').some((team) => teams.includes(team)) ?? false;
+}
+
+/** Returns why the caller may not give the file to a task, or null. */
+export function fileFault(state: FileState, access: Access, reference: NamedFile): TepuiError | null {
+  return faultUnless(state, reference, (file) => isHeldBy(access, file));
+}
+
+/** Returns why a task of this team cannot have produced the file that its agent reports, or null. */
+export function teamFileFault(state: FileState, team: string, reference: NamedFile): TepuiError | null {
+  return faultUnless(state, reference, ({ teams }) => teams.includes(team));
+}
+
+function faultUnless(
+  state: FileState,
+  { sha256, size }: NamedFile,
+  isHeld: (file: api.StoredTaskFile) => boolean,
+): TepuiError | null {
+  const file = findFile(state, sha256);
+  if (file === null || !isHeld(file) || (file.collecting && !isReferenced(state, sha256)))
+    return unknownFile(sha256);
+  if (file.size === size) return null;
+  return new TepuiError(
+    'INVALID_ARGUMENT',
+    `the file ${sha256.slice(0, 12)} has ${file.size} bytes, but the reference says ${size}. Use the reference as \`upload\` or a result gave it`,
+  );
+}
+
+/** Another team's file gets the same error as one that nobody has sent. */
+export function unknownFile(sha256: string): TepuiError {
+  return new TepuiError(
+    'FILE_MISSING',
+    `your team has no file ${JSON.stringify(sha256.slice(0, 12))} on the masters: it never sent one, or the file was deleted because no task named it. Upload it again, or forget the task that produced it and run that task again`,
+  );
+}
